@@ -18,7 +18,7 @@ class Books {
   readonly violations: string[] = [];
   readonly transferMs: number[] = [];
   readonly auditMs: number[] = [];
-  readonly abroadMs: number[] = [];
+  readonly remoteMs: number[] = [];
   moved = 0;
   refused = 0;
   timedOut = 0;
@@ -43,7 +43,7 @@ export const bank: Scenario = {
   run: async ({ trials, short = false, say }) =>
     withCluster({ sizes: short ? [3, 1] : [3, 3], settings: { partitions: short ? 3 : 8 } }, async (cluster) => {
       const books = new Books();
-      const [region, abroad] = [cluster.region(0), cluster.region(1)];
+      const [region, otherRegion] = [cluster.region(0), cluster.region(1)];
       const clients = await Promise.all(
         // Who went on in the other region would move money there at the same time.
         Array.from({ length: clientCount }, (_, i) => region.client(rotated(region.nodes, i), { failover: false })),
@@ -52,15 +52,17 @@ export const bank: Scenario = {
       await open(first, books);
       await cluster.level();
       const observers = await Promise.all(
-        Array.from({ length: observerCount }, (_, i) => abroad.client(rotated(abroad.nodes, i), { failover: false })),
+        Array.from({ length: observerCount }, (_, i) =>
+          otherRegion.client(rotated(otherRegion.nodes, i), { failover: false }),
+        ),
       );
       const work = Promise.all([
         ...clients.map((client, i) => serve(client, books, i)),
-        ...observers.map((client, i) => observe(client, books, `client ${i} abroad`)),
+        ...observers.map((client, i) => observe(client, books, `client ${i} in the second region`)),
       ]);
       for (let trial = 1; trial <= trials; trial++) {
         const before = books.moved;
-        await hurt(trial % 4 === 0 ? abroad : region, trial);
+        await hurt(trial % 4 === 0 ? otherRegion : region, trial);
         await progress(books);
         say(`kill ${trial}: ${books.moved - before} transfers, ${books.auditMs.length} audits so far`);
       }
@@ -120,7 +122,7 @@ async function serve(client: Client, books: Books, number: number): Promise<void
 
 async function observe(client: Client, books: Books, who: string): Promise<void> {
   while (!books.stopped) {
-    await audit(client, books, who, books.abroadMs);
+    await audit(client, books, who, books.remoteMs);
     await pause(5);
   }
 }
@@ -183,7 +185,7 @@ function figuresOf(books: Books): Figure[] {
     count('audits', books.auditMs.length),
     ...spread('a transfer, with its reading', books.transferMs),
     ...spread('an audit', books.auditMs),
-    count('audits in the second region', books.abroadMs.length),
-    ...spread('an audit there', books.abroadMs),
+    count('audits in the second region', books.remoteMs.length),
+    ...spread('an audit there', books.remoteMs),
   ];
 }

@@ -114,7 +114,7 @@ class ModelRun {
   readonly #prefix: string;
   #sessions: ModelSession[] = [];
   /** One of each region, for what has to be asked when all is healed. */
-  #askers: Client[] = [];
+  #clients: Client[] = [];
   /** What all nodes showed after the last round. */
   #shown = new Map<string, Shown>();
 
@@ -163,7 +163,7 @@ class ModelRun {
   /** In each region clients of each node, and as many that go to any of them, each used by several sessions. */
   async #connect(): Promise<void> {
     for (const [index, region] of this.#cluster.regions.entries()) {
-      this.#askers.push(await region.client(region.nodes, { discover: false }));
+      this.#clients.push(await region.client(region.nodes, { discover: false }));
       const places = Array.from({ length: clientsPerNode }, () => region.nodes).flat();
       const pinned = await Promise.all(places.map((node) => region.pinned(node)));
       const free = await Promise.all(places.map(() => region.client(region.nodes, { discover: false })));
@@ -187,7 +187,7 @@ class ModelRun {
 
   /** Two that create the text of one document at once create two texts, of which one is seen: so it is there before. */
   async #makeDocuments(): Promise<string[]> {
-    const [client] = this.#askers;
+    const [client] = this.#clients;
     for (let number = 0; number < keysPerType; number++) {
       await client?.document(keyOf(this.#prefix, 'document', number)).change((draft) => (draft['text'] = ''));
     }
@@ -206,7 +206,7 @@ class ModelRun {
       ]),
     );
     await this.#totals.timed('healing', this.#cluster.joined(patienceMs));
-    const writes = await this.#totals.timed('what became of each call', this.#journal.settle(this.#askers));
+    const writes = await this.#totals.timed('what became of each call', this.#journal.settle(this.#clients));
     this.#totals.rounds++;
     this.#totals.acknowledged += writes.filter(({ isApplied }) => isApplied).length;
     const judged = await this.#totals.timed('comparing and judging', this.#judge(writes, isolations));

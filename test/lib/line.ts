@@ -169,7 +169,7 @@ class Direction {
 }
 
 /** What passes: bytes, or something that one side does to the other. */
-type Passing = Buffer | (() => void);
+type LinkEvent = Buffer | (() => void);
 
 const nothing = Buffer.alloc(0);
 
@@ -183,7 +183,7 @@ class Way {
   /** Comes of a paused socket too, ahead of what waits here. */
   #hasEnded = false;
   /** In order, whatever each would have taken by itself. */
-  readonly #flight: { readonly what: Passing; readonly atMs: number }[] = [];
+  readonly #flight: { readonly what: LinkEvent; readonly atMs: number }[] = [];
   #flightBytes = 0;
   #timer: NodeJS.Timeout | null = null;
   /** The other side takes no more for now. */
@@ -243,7 +243,7 @@ class Way {
     this.#put(() => this.#to.end(), this.#direction.enterNothing());
   }
 
-  #put(what: Passing, atMs: number): void {
+  #put(what: LinkEvent, atMs: number): void {
     this.#flight.push({ what, atMs: Math.max(atMs, this.#flight.at(-1)?.atMs ?? 0) });
     if (typeof what !== 'function') this.#flightBytes += what.length;
     if (this.#timer === null) this.deliver();
@@ -266,7 +266,7 @@ class Way {
     }
   }
 
-  #hand(what: Passing): void {
+  #hand(what: LinkEvent): void {
     if (typeof what === 'function') {
       what();
       return;

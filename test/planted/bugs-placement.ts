@@ -20,13 +20,13 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/placement/places.ts',
-        find: 'const isLeaving = isMember && isHere && membership.wantedAs(node) === null && !isVoter(config, node);',
-        replace: 'const isLeaving = isMember && isHere && membership.wantedAs(node) === null;',
+        find: 'const isLeaving = isMember && hasState && membership.wantedAs(node) === null && !isVoter(config, node);',
+        replace: 'const isLeaving = isMember && hasState && membership.wantedAs(node) === null;',
       },
       {
         file: 'packages/replica/src/partition.ts',
-        find: 'if (this.receiver.tidy()) this.departure.ask(leader);',
-        replace: 'if (this.receiver.tidy()) this.#events.onLetGo(this);',
+        find: 'if (this.receiver.clearStaging()) this.departure.ask(leader);',
+        replace: 'if (this.receiver.clearStaging()) this.#events.onRemoved(this);',
       },
     ],
     bench: placement,
@@ -50,9 +50,9 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/placement/places.ts',
-        find: 'const holder = pending.count === 0 ? null : this.holderOf(id);',
+        find: 'const holder = pending.count === 0 ? null : this.reachableReplicaOf(id);',
         replace: `for (const held of [...pending.all()]) if (held.holderCount > 0) pending.release(held.write.op.dot);
-    const holder = pending.count === 0 ? null : this.holderOf(id);`,
+    const holder = pending.count === 0 ? null : this.reachableReplicaOf(id);`,
       },
     ],
     bench: placement,

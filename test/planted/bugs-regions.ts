@@ -78,8 +78,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/crdt/src/join.ts',
-        find: 'return isGone(part, side, other) ? [] : [part];',
-        replace: 'return isGone(part, side, other) ? [part] : [part];',
+        find: 'return isRemovedByOther(part, side, other) ? [] : [part];',
+        replace: 'return isRemovedByOther(part, side, other) ? [part] : [part];',
       },
     ],
     bench: returningRegions,
@@ -150,8 +150,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/regions/returns.ts',
-        find: 'if (this.#shown !== null) this.ended(origin);',
-        replace: 'if (this.#shown === -1) this.ended(origin);',
+        find: 'if (this.#sentUpTo !== null) this.endLog(origin);',
+        replace: 'if (this.#sentUpTo === -1) this.endLog(origin);',
       },
     ],
     bench: tests('packages/replica/src/scenes/regions/restored.test.ts'),
@@ -191,7 +191,7 @@ export const regionBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/replica/src/replica.ts',
-        find: 'this.#quorumless.beginAnew();',
+        find: 'this.#quorumless.resetSequences();',
         replace: '',
       },
     ],
@@ -227,9 +227,9 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/crdt/src/dot-store.ts',
-        find: '  return { entries: seen === null ? mergedEntries(a, b, codec) : withSeen(a, b, { seen, codec }), context };',
+        find: '  return { entries: seen === null ? mergedEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec }), context };',
         replace:
-          '  const entries = seen === null ? mergedEntries(a, b, codec) : withSeen(a, b, { seen, codec });\n  return { entries, context: CausalContext.of(entries.values().map(({ dot }) => dot)) };',
+          '  const entries = seen === null ? mergedEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec });\n  return { entries, context: CausalContext.of(entries.values().map(({ dot }) => dot)) };',
       },
     ],
     bench: simulator,

@@ -101,7 +101,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/values/values.ts',
-        find: 'if (stamp.wallMs <= this.#reading.clampMs) return stamp;',
+        find: 'if (stamp.wallMs <= this.#batch.clampMs) return stamp;',
         replace: 'if (stamp.wallMs > 0) return stamp;',
       },
     ],
@@ -126,8 +126,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/offline/pending.ts',
-        find: 'found.push(...heldOf({ key, bytes: value.slice(), left: 0 }));',
-        replace: 'heldOf({ key, bytes: value.slice(), left: 0 });',
+        find: 'found.push(...decodePack({ key, bytes: value.slice(), left: 0 }));',
+        replace: 'decodePack({ key, bytes: value.slice(), left: 0 });',
       },
     ],
     bench: simulator,
@@ -138,8 +138,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/offline/quorumless.ts',
-        find: "partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, asking, early });",
-        replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, asking, early });",
+        find: "partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
+        replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
       },
     ],
     bench: simulator,
@@ -199,8 +199,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/values/values.ts',
-        find: 'const stamp = stampAfter(header.clock, this.#reading.wallMs, this.#reading.replica);',
-        replace: 'const stamp = stampAfter(stampZero, this.#reading.wallMs, this.#reading.replica);',
+        find: 'const stamp = stampAfter(header.clock, this.#batch.wallMs, this.#batch.replica);',
+        replace: 'const stamp = stampAfter(stampZero, this.#batch.wallMs, this.#batch.replica);',
       },
     ],
     bench: simulator,
@@ -271,7 +271,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/reads/feed-watcher.ts',
-        find: 'if (!this.endBroken()) this.beginReset();',
+        find: 'if (!this.endIfStateIsPartial()) this.beginReset();',
         replace: 'void partition;',
       },
     ],

@@ -8,8 +8,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/commands/spanning.ts',
-        find: 'carryOut(machine, one.preparation, end);',
-        replace: "carryOut(machine, one.preparation, 'neither');",
+        find: 'applyBranch(machine, one.preparation, end);',
+        replace: "applyBranch(machine, one.preparation, 'neither');",
       },
     ],
     bench: bank,
@@ -44,8 +44,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/transactions/spanning-calls.ts',
-        find: 'if (this.#isShown(late)) return tell(asker, end);',
-        replace: 'if (late.looked.size === 0) return tell(asker, end);',
+        find: 'if (this.#isVisible(late)) return tell(waiter, end);',
+        replace: 'if (late.looked.size === 0) return tell(waiter, end);',
       },
     ],
     bench: bank,

@@ -5,14 +5,14 @@ type Command = Awaited<ReturnType<typeof buildProgram>>;
 
 const terminal: Terminal = {
   out: () => {},
-  outTaken: () => Promise.resolve(),
+  outDrained: () => Promise.resolve(),
   outClosed: false,
   err: () => {},
   errIsTty: false,
   readInput: () => Promise.resolve(new Uint8Array()),
   env: {},
   interrupted: new AbortController().signal,
-  heedAllSignals: () => {},
+  trapAllSignals: () => {},
   ask: () => Promise.resolve(null),
   input: async function* () {},
 };

@@ -3,4 +3,5 @@ export const longFiles: Readonly<Record<string, string>> = {
   'packages/replica/src/partition.ts':
     'One class wires the parts of a partition together and lists the order of its turn.',
   'packages/replica/src/replica.ts': 'One class wires the parts of a node together and lists the order of a turn.',
+  'packages/server/src/node-server.ts': 'One class wires the parts of a server together, and starts and stops them.',
 };

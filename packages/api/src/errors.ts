@@ -212,7 +212,7 @@ const otherErrors = {
     retry: 'no',
   },
 
-  // What the HTTP faces add.
+  // What the HTTP APIs add.
   NOT_FOUND: { text: 'The requested resource does not exist.', httpStatus: 404, definite: true, retry: 'no' },
   METHOD_NOT_ALLOWED: {
     text: 'This path does not support the HTTP method.',
@@ -277,7 +277,7 @@ const otherErrors = {
 } as const;
 
 /**
- * The one table of errors: everything that a call can fail with, whether a replica, a connection, the HTTP face or the
+ * The one table of errors: everything that a call can fail with, whether a replica, a connection, the HTTP API or the
  * client itself says so. `docs/errors.md` is generated from it.
  */
 export const errorTable: typeof replicaErrors & typeof otherErrors = { ...replicaErrors, ...otherErrors };

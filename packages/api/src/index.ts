@@ -33,7 +33,7 @@ export {
   valueTypes,
   type EarlierView,
   type FieldKinds,
-  type HttpFace,
+  type HttpRoute,
   type Share,
   type ValueChange,
   type ValueType,

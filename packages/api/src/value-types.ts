@@ -1,5 +1,5 @@
 /**
- * Every type of value as the outside knows it: what may be asked of it, and how it is shown. Messages, the HTTP face with its
+ * Every type of value as the outside knows it: what may be asked of it, and how it is shown. Messages, the HTTP API with its
  * OpenAPI document and the command line are made from this; `crdt/src/types` has what a type does. Order and names are part of the
  * protocol: append only.
  */
@@ -78,7 +78,7 @@ export const valueTypes = {
 } as const;
 
 /** Of every type but the register, which `/v1/kv` serves. */
-export interface HttpFace {
+export interface HttpRoute {
   /** In addresses: `/v1/<path>/<key>`. */
   readonly path: string;
   /** In the OpenAPI document, as what it shows and what a write does. */

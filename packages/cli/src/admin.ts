@@ -4,7 +4,7 @@ import type { Database } from './database.ts';
 import { CliError } from './exit-code.ts';
 
 /** A command's connection, through which it reaches the other nodes of the same cluster. */
-export interface Asking {
+export interface AdminConnection {
   readonly db: Pick<Database, 'cluster' | 'endpoint'>;
   readonly signal: AbortSignal;
   readonly credentials: Credentials | undefined;
@@ -18,7 +18,7 @@ export type NodeAddresses = Omit<KnownNode, 'cluster'>;
  */
 export async function locate(
   { region, node, clientUrl, adminUrl, peerUrl = '' }: NodeAddresses,
-  { db, signal, credentials }: Asking,
+  { db, signal, credentials }: AdminConnection,
 ): Promise<Located | NotLocated> {
   const cluster = db.cluster();
   if (cluster === null) return { problem: 'the connection to the cluster was lost' };
@@ -47,7 +47,7 @@ export class AdminRefusal extends CliError {
 /** Sends a GET, or a POST of `body`. Rejects with {@link AdminRefusal}, or with {@link CliError} if the node is unreachable. */
 export async function requestAdmin(
   { node, url, body }: { readonly node: string; readonly url: string; readonly body?: object },
-  { signal, credentials }: Omit<Asking, 'db'>,
+  { signal, credentials }: Omit<AdminConnection, 'db'>,
 ): Promise<Response> {
   const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) } as const;
   const response = await request(url, { ...credentials, signal, ...(body && post) }).catch((error: unknown) => {

@@ -6,7 +6,7 @@ import { formatJson, jsonValue, visible } from './output.ts';
 import { shownJson, shownText, type Shown } from './shown.ts';
 
 /** Returns the error message and exit code for a timeout or a refusal, or null if the call succeeded. */
-export function complaint(result: Answered): { readonly text: string; readonly code: ExitCode } | null {
+export function describeFailure(result: Answered): { readonly text: string; readonly code: ExitCode } | null {
   if (result.outcome === 'undecided') {
     return {
       text: `timeout, undecided: the write may have been applied, or may be applied later. ${nextStep(result)}`,
@@ -35,7 +35,7 @@ function nextStep({ ticket, receipt }: Answered): string {
 
 /** Prints the response to a write: one line, or the full response as JSON. */
 export function printWrite(session: Session, result: KeyResult): ExitCode {
-  return printDone(session, result, { json: jsonResponse(result), more: '' });
+  return printWriteResult(session, result, { json: jsonResponse(result), more: '' });
 }
 
 /**
@@ -69,7 +69,7 @@ async function mayBeSecret({ db }: Session, key: string): Promise<boolean> {
 export function printDelete(session: Session, result: DeleteResult): ExitCode {
   const { existed } = result;
   const done = existed === undefined ? {} : { done: existed ? 'deleted' : 'there was no such key' };
-  return printDone(session, result, { json: jsonResponse(result), more: '', ...done });
+  return printWriteResult(session, result, { json: jsonResponse(result), more: '', ...done });
 }
 
 /** Like {@link printWrite}, for a type other than a register. Includes the resulting value if the response has one. */
@@ -83,10 +83,10 @@ export async function printUpdate(session: Session, result: ViewResult): Promise
       : result.view === null
         ? 'the key does not exist'
         : await shownText(result.view);
-  return printDone(session, result, { json, more, ...(refused === undefined ? {} : { refused }) });
+  return printWriteResult(session, result, { json, more, ...(refused === undefined ? {} : { refused }) });
 }
 
-function printDone(
+function printWriteResult(
   { terminal, output }: Session,
   result: Answered,
   {
@@ -96,7 +96,7 @@ function printDone(
     refused,
   }: { readonly json: object; readonly more: string; readonly done?: string; readonly refused?: string },
 ): ExitCode {
-  const failed = complaint(result);
+  const failed = describeFailure(result);
   const { receipt, version } = result;
   const regions = regionsText(result);
   if (output === 'json') terminal.out(formatJson(json));
@@ -118,7 +118,7 @@ function regionsText({ replicatedTo }: Pick<Answered, 'replicatedTo'>): string {
 /** Prints only the value of a key. Text ends in a newline; with `raw`, the bytes are printed unchanged. */
 export function printValue(session: Session, result: KeyResult, raw: boolean): ExitCode {
   const { terminal, output } = session;
-  const failed = complaint(result);
+  const failed = describeFailure(result);
   if (output === 'json') {
     terminal.out(formatJson(jsonResponse(result)));
     return failed?.code ?? (result.value === null ? exitCode.refused : exitCode.valid);
@@ -151,7 +151,7 @@ export async function printView(
   print: (shown: Shown) => string | Promise<string>,
 ): Promise<ExitCode> {
   const { terminal, output } = session;
-  const failed = complaint(result);
+  const failed = describeFailure(result);
   if (output === 'json') terminal.out(formatJson(await jsonOfView(result)));
   else if (failed !== null) terminal.err(`${failed.text}\n`);
   else if (result.view === null) terminal.err('not found\n');

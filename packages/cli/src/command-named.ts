@@ -1,5 +1,5 @@
 /** The flags that nearly every command accepts, and whether each takes a value. */
-const common: Readonly<Record<string, boolean>> = {
+const commonFlags: Readonly<Record<string, boolean>> = {
   '-o': true,
   '--output': true,
   '--endpoint': true,
@@ -21,8 +21,8 @@ export function splitSettings(args: readonly string[]): {
   let at = 0;
   for (let word = args[0]; word !== undefined; word = args[at]) {
     const [name = ''] = word.split('=', 1);
-    if (!Object.hasOwn(common, name)) break;
-    at += common[name] === true && name === word ? 2 : 1;
+    if (!Object.hasOwn(commonFlags, name)) break;
+    at += commonFlags[name] === true && name === word ? 2 : 1;
   }
   return { settings: args.slice(0, at), rest: args.slice(at) };
 }

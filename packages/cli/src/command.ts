@@ -6,7 +6,7 @@ import type { NodeAddresses } from './admin.ts';
 import type { Credentials } from './credentials.ts';
 import type { CallOptions, Database } from './database.ts';
 import { CliError, exitCode } from './exit-code.ts';
-import { keyOf } from './key-text.ts';
+import { keyFromArgument } from './key-text.ts';
 import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 import type { OutputFormat } from './output.ts';
 import type { Terminal } from './terminal.ts';
@@ -57,7 +57,7 @@ export function onRun<Flags extends object>(
   body: (flags: Flags, args: readonly string[]) => Promise<number> | number,
 ): Command {
   return command.action(async (): Promise<void> => {
-    context.exit = await body(command.opts<Flags>(), namedKeys(command));
+    context.exit = await body(command.opts<Flags>(), unescapedArgs(command));
   });
 }
 
@@ -65,10 +65,10 @@ export function onRun<Flags extends object>(
  * Returns the arguments. A leading key or prefix is unescaped, so that the output of `kv ls --keys-only` is valid
  * input.
  */
-function namedKeys({ args, registeredArguments: [first] }: Command): readonly string[] {
+function unescapedArgs({ args, registeredArguments: [first] }: Command): readonly string[] {
   const [named, ...rest] = args;
   return named !== undefined && (first?.name() === 'key' || first?.name() === 'prefix')
-    ? [keyOf(named), ...rest]
+    ? [keyFromArgument(named), ...rest]
     : args;
 }
 
@@ -166,7 +166,7 @@ export function onSession<Flags extends ConnectionFlags>(
 ): Command {
   return onRun<Flags>(context, command, (flags, args) =>
     runSession(context, flags, (session, connectMs) =>
-      body(session, { ...flags, ...whatIsLeft(flags, connectMs) }, args),
+      body(session, { ...flags, ...remainingTimeout(flags, connectMs) }, args),
     ),
   );
 }
@@ -183,17 +183,17 @@ export function onLongSession<Flags extends ConnectionFlags>(
 }
 
 /** Like {@link onSession}, but keeps trying while no node can be reached, as when the cluster is starting. */
-export function onPatientSession<Flags extends ConnectionFlags>(
+export function onRetryingSession<Flags extends ConnectionFlags>(
   context: CliContext,
   command: Command,
   body: SessionBody<Flags>,
 ): Command {
   return onRun<Flags>(context, command, (flags, args) =>
-    runPatientSession(context, flags, (session, left) => body(session, left, args)),
+    runRetryingSession(context, flags, (session, left) => body(session, left, args)),
   );
 }
 
-/** Like {@link onPatientSession} if `--timeout` limits the wait, and like {@link onSession} otherwise. */
+/** Like {@link onRetryingSession} if `--timeout` limits the wait, and like {@link onSession} otherwise. */
 export function onSessionUntilTimeout<Flags extends TimedFlags>(
   context: CliContext,
   command: Command,
@@ -202,18 +202,18 @@ export function onSessionUntilTimeout<Flags extends TimedFlags>(
   return onRun<Flags>(context, command, (flags, args) =>
     flags.timeout === undefined
       ? runSession(context, flags, (session) => body(session, flags, args))
-      : runPatientSession(context, flags, (session, left) => body(session, left, args)),
+      : runRetryingSession(context, flags, (session, left) => body(session, left, args)),
   );
 }
 
-async function runPatientSession<Flags extends ConnectionFlags>(
+async function runRetryingSession<Flags extends ConnectionFlags>(
   context: CliContext,
   flags: Flags,
   body: (session: Session, left: Flags) => Promise<number>,
 ): Promise<number> {
   const { terminal } = context;
   const startMs = performance.now();
-  const leftFlags = (): Flags & TimedFlags => ({ ...flags, ...whatIsLeft(flags, performance.now() - startMs) });
+  const leftFlags = (): Flags & TimedFlags => ({ ...flags, ...remainingTimeout(flags, performance.now() - startMs) });
   for (let attempt = 0; ; attempt++) {
     try {
       return await runSession(context, leftFlags(), (session) => body(session, leftFlags()));
@@ -271,7 +271,7 @@ export function routeOf({
 }
 
 /** Returns the `timeout` flag reduced by `passedMs`. Less than 10 ms is ignored. */
-function whatIsLeft({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
+function remainingTimeout({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
   return timeout === undefined || passedMs < 10 ? {} : { timeout: Math.max(1, Math.ceil(timeout - passedMs)) };
 }
 
@@ -300,12 +300,12 @@ export function collect(text: string, before: readonly string[] = []): string[] 
 
 /** Parses an integer of at least 1. */
 export function parseCount(text: string): number {
-  return parseWhole(text, 1);
+  return parseInteger(text, 1);
 }
 
 /** Parses an integer of at least 0. */
 export function parseIndex(text: string): number {
-  return parseWhole(text, 0);
+  return parseInteger(text, 0);
 }
 
 /** Milliseconds, from a number or a duration such as `5s`. */
@@ -329,7 +329,7 @@ function parsePositive(kind: 'duration' | 'size', text: string): number {
   throw new InvalidArgumentError(`It must be an integer of at least 1 ${kind === 'size' ? 'byte' : 'ms'}.`);
 }
 
-function parseWhole(text: string, min: number): number {
+function parseInteger(text: string, min: number): number {
   const value = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
   throw new InvalidArgumentError(`It must be an integer of at least ${min}.`);

@@ -29,7 +29,7 @@ afterEach(() => {
 function start(folders: readonly string[] = [kept]): string {
   const code = new CompiledCode(folder, 'run', folders);
   const result = (code.load('main.cjs') as { run: () => string }).run();
-  code.keep();
+  code.saveCache();
   return result;
 }
 

@@ -50,7 +50,7 @@ export class CompiledCode {
   readonly #require: NodeJS.Require;
   readonly #modules = new Map<string, { exports: unknown }>();
   readonly #loaded = new Map<string, Loaded>();
-  readonly #known: ReadonlyMap<string, Compiled>;
+  readonly #cached: ReadonlyMap<string, Compiled>;
   #isComplete = true;
 
   /**
@@ -62,7 +62,7 @@ export class CompiledCode {
     // The tag depends on the V8 version, the V8 flags and the CPU.
     this.#files = folders.map((each) => join(each, `${purpose}-${cachedDataVersionTag().toString(36)}`));
     this.#require = createRequire(join(folder, 'index.cjs'));
-    this.#known = this.#files.reduce<ReadonlyMap<string, Compiled>>(
+    this.#cached = this.#files.reduce<ReadonlyMap<string, Compiled>>(
       (found, file) => (found.size > 0 ? found : readCompiled(file)),
       new Map(),
     );
@@ -77,7 +77,7 @@ export class CompiledCode {
     const file = join(this.#folder, name);
     const bytes = readFileSync(file);
     const sourceCrc = crc32(bytes);
-    const known = this.#known.get(name);
+    const known = this.#cached.get(name);
     const script = new Script(
       `(function (exports, require, module, __filename, __dirname) {${bytes.toString('utf8')}\n})`,
       {
@@ -96,7 +96,7 @@ export class CompiledCode {
    * Saves the code of all functions that ran, if any file had to be compiled from source. Does nothing if no cache
    * directory is writable.
    */
-  keep(): void {
+  saveCache(): void {
     if (this.#isComplete) return;
     for (const file of this.#files) {
       const fresh = `${file}.${process.pid}`;
@@ -108,7 +108,7 @@ export class CompiledCode {
         continue;
       }
       try {
-        writeFileSync(fresh, this.#compiled());
+        writeFileSync(fresh, this.#serialize());
         renameSync(fresh, file);
         return;
       } catch {
@@ -122,7 +122,7 @@ export class CompiledCode {
     return Object.assign(load, this.#require);
   }
 
-  #compiled(): Buffer {
+  #serialize(): Buffer {
     const codes: Uint8Array[] = [];
     const parts: Part[] = [];
     for (const [file, { script, sourceCrc }] of this.#loaded) {

@@ -8,13 +8,7 @@ import type {
   Voters,
   WatchedChange,
 } from '@skerry/client';
-import type {
-  Member,
-  Outcome,
-  ReceiptState,
-  ValueType,
-  valueTypes,
-} from '@skerry/protocol';
+import type { Member, Outcome, ReceiptState, ValueType, valueTypes } from '@skerry/protocol';
 import type { Hold, Scope, Waiting } from '@skerry/recipes';
 import type { Shown } from './shown.ts';
 

@@ -1,12 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { givenProblem, type Handed } from './given-text.ts';
+import { inputEncodingProblem, type RawProcessInput } from './given-text.ts';
 
 const latin1 = (...texts: readonly string[]): Uint8Array[] => texts.map((text) => Buffer.from(text, 'latin1'));
 const utf8 = (...texts: readonly string[]): Uint8Array[] => texts.map((text) => Buffer.from(text));
 
 describe('what a command was given', () => {
-  const problem = (args: readonly string[], handed: Partial<Handed>, env: Record<string, string> = {}): string | null =>
-    givenProblem(args, env, () => ({ args: null, environment: null, ...handed }));
+  const problem = (
+    args: readonly string[],
+    handed: Partial<RawProcessInput>,
+    env: Record<string, string> = {},
+  ): string | null => inputEncodingProblem(args, env, () => ({ args: null, environment: null, ...handed }));
 
   test('is taken where it is text, U+FFFD too', () => {
     expect(problem(['kv', 'get', 'café'], {})).toBeNull();

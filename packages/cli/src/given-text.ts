@@ -8,7 +8,7 @@ const replacement = '\uFFFD';
  * The raw arguments and environment of the process, before Node decoded them. Null if the operating system does not
  * expose them.
  */
-export interface Handed {
+export interface RawProcessInput {
   readonly args: readonly Uint8Array[] | null;
   readonly environment: readonly Uint8Array[] | null;
 }
@@ -18,10 +18,10 @@ export interface Handed {
  * Latin-1 terminal sends `café` with an invalid byte, which Node decodes as `caf\uFFFD`. The command would then write
  * the wrong key, and the same key for `café` and `cafè`.
  */
-export function givenProblem(
+export function inputEncodingProblem(
   args: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
-  handed: () => Handed = readHanded,
+  handed: () => RawProcessInput = readRawProcessInput,
 ): string | null {
   const variables = Object.entries(environment)
     .filter(([name]) => name.startsWith('SKERRY_'))
@@ -61,7 +61,7 @@ function shown(raw: Uint8Array | undefined, text: string): string {
     .join('');
 }
 
-function readHanded(): Handed {
+function readRawProcessInput(): RawProcessInput {
   return { args: entriesOf('/proc/self/cmdline'), environment: entriesOf('/proc/self/environ') };
 }
 

@@ -7,7 +7,7 @@ import { resolveSettings, type ConnectionFlags, type Settings } from './settings
 
 export type Api = Pick<Settings, 'endpoints' | 'credentials'>;
 
-export interface Order {
+export interface ApiRequest {
   readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
   readonly path: string;
   readonly body?: object;
@@ -17,7 +17,7 @@ export interface Order {
 }
 
 /** The fields that any response may have. A proxy's response has none. */
-interface Remarks {
+interface CommonResponseFields {
   readonly code?: string;
   readonly detail?: string;
   readonly warnings?: readonly string[];
@@ -30,9 +30,9 @@ const refusalCodes: readonly unknown[] = ['SCHEMA_VIOLATION', 'UPGRADE_FIRST'];
 /** A node was reached, and responded with an error. */
 export class ApiError extends CliError {
   readonly status: number;
-  readonly problem: Remarks;
+  readonly problem: CommonResponseFields;
 
-  constructor(status: number, problem: Remarks) {
+  constructor(status: number, problem: CommonResponseFields) {
     const isRefusal = [403, 404].includes(status) || refusalCodes.includes(problem.code);
     super(
       `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}`,
@@ -54,7 +54,7 @@ export function settingsOf(context: CliContext, flags: ConnectionFlags): Setting
 export async function callApi<Body>(
   { endpoints, credentials }: Api,
   { terminal }: Pick<CliContext, 'terminal'>,
-  { method = 'GET', path, body, timeoutMs = timeoutMsDefault, isQuery = method === 'GET' }: Order,
+  { method = 'GET', path, body, timeoutMs = timeoutMsDefault, isQuery = method === 'GET' }: ApiRequest,
 ): Promise<Body> {
   const accessToken = await currentToken(credentials.accessToken);
   const problems: string[] = [];
@@ -77,8 +77,9 @@ export async function callApi<Body>(
       mayHaveChanged ||= !isQuery && (signal.aborted || /ECONNRESET|EPIPE|UND_ERR_SOCKET/.test(why));
       continue;
     }
-    if (!response.ok) throw new ApiError(response.status, (await response.json().catch(() => ({}))) as Remarks);
-    const answer = (await response.json()) as Body & Remarks;
+    if (!response.ok)
+      throw new ApiError(response.status, (await response.json().catch(() => ({}))) as CommonResponseFields);
+    const answer = (await response.json()) as Body & CommonResponseFields;
     for (const warning of answer.warnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
     return answer;
   }

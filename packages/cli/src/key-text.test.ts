@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { keyArgument, keyLine, keyOf } from './key-text.ts';
+import { keyArgument, keyLine, keyFromArgument } from './key-text.ts';
 
 test.each([
   ['app/mode', 'app/mode'],
@@ -18,7 +18,7 @@ test.each([
   ['', ''],
 ])('the key %j is the line %s, which names it again', (key, line) => {
   expect(keyLine(key)).toBe(line);
-  expect(keyOf(line)).toBe(key);
+  expect(keyFromArgument(line)).toBe(key);
 });
 
 test('each key has a line of its own, without line breaks, and comes back from it', () => {
@@ -27,8 +27,8 @@ test('each key has a line of its own, without line breaks, and comes back from i
   fc.assert(
     fc.property(key, (each) => {
       expect(keyLine(each)).not.toMatch(/[\n\r\u0085\u2028]/);
-      expect(keyOf(keyLine(each))).toBe(each);
-      expect(keyOf(keyArgument(each))).toBe(each);
+      expect(keyFromArgument(keyLine(each))).toBe(each);
+      expect(keyFromArgument(keyArgument(each))).toBe(each);
     }),
     { numRuns: 5_000 },
   );

@@ -18,15 +18,15 @@ const long: Readonly<Record<string, string>> = Object.fromEntries(
  * drops.
  */
 // eslint-disable-next-line no-control-regex -- control characters are what this is about
-const misread = /[\u0000-\u0008\u000a-\u001f\u007f-\u009f\u2028\u2029]|^[ \t]|[ \t]$/;
+const needsEscaping = /[\u0000-\u0008\u000a-\u001f\u007f-\u009f\u2028\u2029]|^[ \t]|[ \t]$/;
 
-/** Formats a key as one line. {@link keyOf} is the inverse. */
+/** Formats a key as one line. {@link keyFromArgument} is the inverse. */
 export function keyLine(key: string): string {
-  return misread.test(key) || isEscaped(key) ? escape(key) : key;
+  return needsEscaping.test(key) || isEscaped(key) ? escape(key) : key;
 }
 
 /**
- * Formats a key for output that is not line-based, such as NUL-separated output. Escapes only keys that {@link keyOf}
+ * Formats a key for output that is not line-based, such as NUL-separated output. Escapes only keys that {@link keyFromArgument}
  * would misread.
  */
 export function keyArgument(key: string): string {
@@ -34,7 +34,7 @@ export function keyArgument(key: string): string {
 }
 
 /** Returns the key that an argument denotes, unescaping it if necessary. */
-export function keyOf(argument: string): string {
+export function keyFromArgument(argument: string): string {
   return isEscaped(argument) ? unescape(argument) : argument;
 }
 
@@ -42,7 +42,7 @@ export function keyOf(argument: string): string {
 function isEscaped(text: string): boolean {
   if (!text.startsWith(begin) || !text.endsWith(end) || text.length < begin.length + end.length) return false;
   const key = unescape(text);
-  return escape(key) === text && (misread.test(key) || isEscaped(key));
+  return escape(key) === text && (needsEscaping.test(key) || isEscaped(key));
 }
 
 function escape(key: string): string {

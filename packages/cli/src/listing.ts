@@ -19,7 +19,7 @@ export async function printListing(terminal: Terminal, parts: AsyncIterable<stri
       if (text.length < pieceLength) continue;
       terminal.out(text);
       text = '';
-      await terminal.outTaken();
+      await terminal.outDrained();
       if (terminal.outClosed) return;
     }
   } catch (error) {

@@ -7,7 +7,7 @@ import { holdHangUp } from './server/hang-up.ts';
 import { setServerFlags } from './server-flags.ts';
 
 /** The delay before a node saves its code cache. By then it has run all its common code paths. */
-const serverKeepAfterMs = 15_000;
+const serverSaveCacheAfterMs = 15_000;
 
 /**
  * The entry point of the bundled program. `folder` is the bundle's directory, which has `command.cjs` for the CLI and
@@ -25,12 +25,12 @@ export function start(folder: string): Promise<void> {
   ]);
   if (isServer) {
     setTimeout(() => {
-      code.keep();
-    }, serverKeepAfterMs).unref();
+      code.saveCache();
+    }, serverSaveCacheAfterMs).unref();
   } else {
     // Save only on success. Otherwise each mistyped command name would leave a cache file.
     process.once('exit', (exitCode) => {
-      if (exitCode === 0) code.keep();
+      if (exitCode === 0) code.saveCache();
     });
   }
   const program = code.load(isServer ? 'server.cjs' : 'command.cjs') as typeof Program;

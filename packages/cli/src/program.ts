@@ -3,14 +3,14 @@ import { Command, CommanderError } from 'commander';
 import { commandNamed, splitSettings } from './command-named.ts';
 import type { CliContext } from './command.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from './exit-code.ts';
-import { givenProblem } from './given-text.ts';
+import { inputEncodingProblem } from './given-text.ts';
 import { visible } from './output.ts';
 import { expandShortcut } from './shortcuts.ts';
-import { meantLine, setWarning, typeLine } from './slips.ts';
+import { suggestionLine, setWarning, wrongTypeHint } from './slips.ts';
 import { processTerminal, type Terminal } from './terminal.ts';
 import { cliTypes } from './types/registry.ts';
 
-interface Listed {
+interface CommandEntry {
   readonly about: string;
   readonly load: () => Promise<(context: CliContext) => Command>;
 }
@@ -18,7 +18,7 @@ interface Listed {
 /**
  * The commands by name. Each is loaded on demand, because loading the server's modules takes longer than reading a key.
  */
-const listed: Readonly<Record<string, Listed>> = {
+const commandTable: Readonly<Record<string, CommandEntry>> = {
   dev: {
     about: 'run a local development cluster, one process per node, until interrupted',
     load: async () => (await import('./commands/dev.ts')).devCommand,
@@ -134,7 +134,7 @@ const listed: Readonly<Record<string, Listed>> = {
   },
 };
 
-async function commandOf(load: (typeof cliTypes)[number]['load']): ReturnType<Listed['load']> {
+async function commandOf(load: (typeof cliTypes)[number]['load']): ReturnType<CommandEntry['load']> {
   const type = await load();
   return (context) => type.command(context);
 }
@@ -158,7 +158,7 @@ export, restore or apply.
 
 Flags override environment variables, which override the --config file.`,
     );
-  for (const [name, { about, load }] of Object.entries(listed)) {
+  for (const [name, { about, load }] of Object.entries(commandTable)) {
     const command = only === undefined || only === name ? (await load())(context) : new Command(name);
     program.addCommand(command.description(about));
   }
@@ -172,7 +172,7 @@ Flags override environment variables, which override the --config file.`,
         context.terminal.err(text);
       },
       outputError: (text, write) => {
-        write(text + (meantLine(command, args, text) || dashHint(command, text)));
+        write(text + (suggestionLine(command, args, text) || dashHint(command, text)));
       },
     });
   }
@@ -215,12 +215,12 @@ export async function runCli(
     program.hook('preAction', (_, command) => {
       ran = command;
     });
-    await program.parseAsync(behindCommand(program, words, settings), { from: 'user' });
+    await program.parseAsync(insertFlagsAfterCommand(program, words, settings), { from: 'user' });
     return context.exit;
   } catch (error) {
     const code = await report(error, terminal);
     if (ran !== null && isTypedError(error) && error.code === 'WRONG_TYPE')
-      terminal.err(typeLine(ran, error.detail ?? ''));
+      terminal.err(wrongTypeHint(ran, error.detail ?? ''));
     return code;
   }
 }
@@ -228,7 +228,7 @@ export async function runCli(
 /**
  * Inserts the common flags (`settings`) after the last subcommand name, because each subcommand declares them itself.
  */
-function behindCommand(program: Command, words: readonly string[], settings: readonly string[]): string[] {
+function insertFlagsAfterCommand(program: Command, words: readonly string[], settings: readonly string[]): string[] {
   let at = 0;
   for (let command: Command | undefined = program; ; at++) {
     command = command.commands.find((one) => one.name() === words[at]);
@@ -275,7 +275,7 @@ const nodeExitCodeMin = 64;
 /** The program's entry point. Runs the command line of this process. */
 export async function main(): Promise<void> {
   const args = process.argv.slice(2);
-  const problem = givenProblem(args, process.env);
+  const problem = inputEncodingProblem(args, process.env);
   if (problem !== null) {
     process.stderr.write(`skerry: ${problem}\n`);
     process.exitCode = args[0] === 'server' ? (await import('@skerry/server')).exitCodes.config : exitCode.failure;

@@ -166,12 +166,12 @@ function requireSome(where: string, endpoints: readonly string[] | undefined): r
   return endpoints;
 }
 
-const otherWays =
+const otherClusterHint =
   '. Nothing was sent. To use another cluster, set --endpoint or SKERRY_ENDPOINTS, or set SKERRY_DATA to ' +
   'the directory of a dev cluster';
 
 function devState(env: Environment): DevState {
-  return requireRunningDevState(resolve(dataDirOf(undefined, env)), otherWays);
+  return requireRunningDevState(resolve(dataDirOf(undefined, env)), otherClusterHint);
 }
 
 /** Returns the dev cluster if all of `endpoints` belong to it, in any region, so that its certificates are used. */

@@ -64,7 +64,7 @@ export async function shownText(shown: Shown): Promise<string> {
  * {@link shownText} with control characters escaped. Returns the error message for a document that cannot be loaded,
  * such as an incomplete one.
  */
-export async function textOrWhyNot(shown: Shown): Promise<string> {
+export async function shownTextOrError(shown: Shown): Promise<string> {
   try {
     return visible(await shownText(shown));
   } catch (error) {
@@ -73,7 +73,7 @@ export async function textOrWhyNot(shown: Shown): Promise<string> {
 }
 
 /** {@link shownJson}, or the error message for a document that cannot be loaded. */
-export async function jsonOrWhyNot(shown: Shown | null): Promise<object | null> {
+export async function shownJsonOrError(shown: Shown | null): Promise<object | null> {
   if (shown === null) return null;
   try {
     return await shownJson(shown);

@@ -20,12 +20,12 @@ const synonyms: Readonly<Record<string, string>> = {
 /**
  * Suggests a corrected command line for one that commander rejected with `error`. Returns '' if there is no suggestion.
  */
-export function meantLine(command: Command, args: readonly string[], error: string): string {
-  const line = meant(command, args, error);
+export function suggestionLine(command: Command, args: readonly string[], error: string): string {
+  const line = suggestCommand(command, args, error);
   return line === null ? '' : `Try: skerry ${line}\n`;
 }
 
-function meant(command: Command, args: readonly string[], error: string): string | null {
+function suggestCommand(command: Command, args: readonly string[], error: string): string | null {
   const [, unknown = ''] = /unknown command '(.*)'/s.exec(error) ?? [];
   const isOfKeys = command.parent === null || command.name() === 'kv';
   if (isOfKeys && Object.hasOwn(synonyms, unknown)) {
@@ -45,7 +45,7 @@ function meant(command: Command, args: readonly string[], error: string): string
  * After a `WRONG_TYPE` error, suggests the command that reads the key or shows its type. `detail` is the node's error
  * detail.
  */
-export function typeLine(command: Command, detail: string): string {
+export function wrongTypeHint(command: Command, detail: string): string {
   const [key] = command.args;
   if (key === undefined) return '';
   const [, type] = /^the key is a (\w+)/.exec(detail) ?? [];

@@ -6,7 +6,7 @@ export interface Terminal {
   /** Writes to standard output, exactly as given. */
   out(data: string | Uint8Array): void;
   /** Resolves when standard output has drained and can take more data. */
-  outTaken(): Promise<void>;
+  outDrained(): Promise<void>;
   /** True once the reader has closed standard output. */
   readonly outClosed: boolean;
   /** Writes to standard error, exactly as given. */
@@ -23,7 +23,7 @@ export interface Terminal {
   /** Aborted when the user interrupts (SIGINT, SIGTERM) or the reader closes standard output. */
   readonly interrupted: AbortSignal;
   /** Makes SIGHUP and SIGQUIT abort `interrupted` too, instead of killing the process immediately. */
-  heedAllSignals(): void;
+  trapAllSignals(): void;
 }
 
 export function processTerminal(): Terminal {
@@ -59,7 +59,7 @@ export function processTerminal(): Terminal {
     out: (data) => {
       if (!outClosed) stdout.write(data);
     },
-    outTaken: async () => {
+    outDrained: async () => {
       if (stdout.writableNeedDrain && !outClosed) await once(stdout, 'drain', { signal: abort.signal }).catch(() => {});
     },
     get outClosed() {
@@ -90,7 +90,7 @@ export function processTerminal(): Terminal {
     },
     env: process.env,
     interrupted: abort.signal,
-    heedAllSignals: () => {
+    trapAllSignals: () => {
       process.on('SIGHUP', interrupt);
       process.on('SIGQUIT', interrupt);
     },

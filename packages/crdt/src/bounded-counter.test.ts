@@ -82,7 +82,7 @@ describe('a bounded counter', () => {
     }
 
     /** Merges the other region's state, and then reacts to it as a real region does. */
-    hear(other: Region): void {
+    mergeFrom(other: Region): void {
       this.#nowMs = Math.max(this.#nowMs, other.#nowMs);
       if (other.state === null) return;
       this.state = this.state === null ? other.state : mergeValues(this.state, other.state).state;
@@ -95,15 +95,15 @@ describe('a bounded counter', () => {
   }
 
   /** Exchanges states between the regions for enough rounds to finish all transfers. */
-  function talk(...regions: readonly Region[]): void {
+  function exchangeStates(...regions: readonly Region[]): void {
     for (let round = 0; round < 6; round++)
-      for (const one of regions) for (const other of regions) if (one !== other) one.hear(other);
+      for (const one of regions) for (const other of regions) if (one !== other) one.mergeFrom(other);
   }
 
   it('gives every region a share by itself', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 100));
-    talk(r1, r2, r3);
+    exchangeStates(r1, r2, r3);
     expect(r1.left + r2.left + r3.left).toBe(100);
     expect(Math.min(r1.left, r2.left, r3.left)).toBeGreaterThan(10);
   });
@@ -111,23 +111,23 @@ describe('a bounded counter', () => {
   it('refuses what is not here, and has it brought', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     expect(r2.write(bounded('take', 90))).toBe(false);
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     expect(r2.write(bounded('take', 90))).toBe(true);
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     expect([total(r1.state), total(r2.state)]).toEqual([10, 10]);
   });
 
   it('brings together what several regions have, of which one is out of reach', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
-    talk(r1, r2, r3);
+    exchangeStates(r1, r2, r3);
     // r3 holds part of the total, and is partitioned from the other regions.
     const wanted = 30 - r3.left;
     for (let attempt = 0; attempt < 3; attempt++) {
       r2.write(bounded('gather', wanted));
-      talk(r1, r2);
+      exchangeStates(r1, r2);
     }
     expect(r2.left).toBe(wanted);
   });
@@ -135,35 +135,35 @@ describe('a bounded counter', () => {
   it('does not keep for a large wish, which cannot be met, what others ask for', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
-    talk(r1, r2, r3);
+    exchangeStates(r1, r2, r3);
     // r3 is partitioned from the other regions, and r1's user eventually stops retrying.
     for (let attempt = 0; attempt < 4; attempt++) {
       r1.write(bounded('take', 28));
-      talk(r1, r2);
+      exchangeStates(r1, r2);
     }
     expect(r2.left).toBe(0);
     r2.write(bounded('take', 2));
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     expect(r2.write(bounded('take', 2))).toBe(true);
   });
 
   it('ends with a delete, though rights were moving', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
-    r2.hear(r1);
+    r2.mergeFrom(r1);
     r1.write({ type: 'delete' });
     // r2 opens its account before it has received the delete.
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     expect([total(r1.state), total(r2.state)]).toEqual([0, 0]);
     r2.write(bounded('add', 7));
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     expect([total(r1.state), total(r2.state)]).toEqual([7, 7]);
   });
 
   it('loses the share of a region that is gone, and nothing else', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     const { left } = r1;
     r1.gone.add(2);
     r1.write(bounded('take', 1));
@@ -173,13 +173,13 @@ describe('a bounded counter', () => {
   it('does not give twice what went to an account that was deleted', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
-    r2.hear(r1);
-    r1.hear(r2);
+    r2.mergeFrom(r1);
+    r1.mergeFrom(r2);
     // A transfer to r2 is in transit.
     const { left } = r1;
     r2.write({ type: 'delete' });
     r1.write(bounded('take', 1));
-    talk(r1, r2);
+    exchangeStates(r1, r2);
     expect(total(r1.state)).toBe(left - 1);
   });
 });

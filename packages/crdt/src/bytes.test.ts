@@ -21,7 +21,7 @@ const text = (value: string): Uint8Array => utf8Encode(value);
  * Each list has the writes to one key, which two replicas make alternately. A function receives the value that its
  * writer sees.
  */
-const stories: Readonly<Record<string, readonly (WriteRequest | ((seen: Value | null) => WriteRequest))[]>> = {
+const scenarios: Readonly<Record<string, readonly (WriteRequest | ((seen: Value | null) => WriteRequest))[]>> = {
   register: [
     { type: 'register', value: text('a') },
     { type: 'register', value: text('b') },
@@ -90,7 +90,7 @@ const stories: Readonly<Record<string, readonly (WriteRequest | ((seen: Value | 
  */
 it('writes and values have the bytes that they always had', async () => {
   const lines: string[] = [];
-  for (const [name, requests] of Object.entries(stories)) {
+  for (const [name, requests] of Object.entries(scenarios)) {
     lines.push(`# ${name}`);
     const seen = CausalContext.empty();
     let value: Value | null = null;

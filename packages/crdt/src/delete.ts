@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import type { Dot } from './dot.ts';
 import type { Stamp } from './stamp.ts';
-import { describe, describedAt, valueTypes, type DeletedPart } from './types/registry.ts';
+import { describe, typeAtIndex, valueTypes, type DeletedPart } from './types/registry.ts';
 import { decodeParts, isLiving, type Value } from './value.ts';
 
 /**
@@ -41,5 +41,5 @@ export function encodeDelete(w: ByteWriter, op: DeleteOperation): void {
 }
 
 export function decodeDelete(r: ByteReader): DeleteOperation {
-  return { type: 'delete', parts: decodeParts(r, 'a delete', (place) => describedAt(place).decodeDeleted(r)) };
+  return { type: 'delete', parts: decodeParts(r, 'a delete', (place) => typeAtIndex(place).decodeDeleted(r)) };
 }

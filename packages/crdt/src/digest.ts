@@ -1,4 +1,4 @@
-import { add, addText, begin, finishInto, type Digest } from './mixing.ts';
+import { mixWord, mixText, beginDigest, finishInto, type Digest } from './mixing.ts';
 import { describe, valueTypes } from './types/registry.ts';
 import { isTombstone, type Value } from './value.ts';
 
@@ -17,10 +17,10 @@ export function valueDigest(key: string, value: Value): Digest {
 export function addDigest(sum: Uint32Array, sign: 1 | -1): (key: string, value: Value) => void {
   return (key, value) => {
     if (isTombstone(value)) return;
-    begin();
-    addText(key);
+    beginDigest();
+    mixText(key);
     for (const part of value.parts) {
-      add(0x100 + valueTypes.indexOf(part.type));
+      mixWord(0x100 + valueTypes.indexOf(part.type));
       describe(part).digest(part);
     }
     finishInto(sum, sign);

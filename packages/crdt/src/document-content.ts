@@ -21,34 +21,34 @@ export function documentPathText(path: DocumentPath): string {
 }
 
 /** A number that Automerge would store as an integer, so that it would be rounded or be read back as a bigint. */
-export interface WideNumber {
+export interface FloatOnlyNumber {
   /** Relative to the value that was checked. */
   readonly path: DocumentPath;
   readonly value: number;
 }
 
 /** True if `value` must be stored explicitly as a float to be read back unchanged. */
-export function isWide(value: number): boolean {
+export function needsFloat(value: number): boolean {
   return Object.is(value, -0) || (Number.isInteger(value) && Math.abs(value) >= Number.MAX_SAFE_INTEGER);
 }
 
 /**
- * Validates `value`, and returns the positions of its {@link isWide} numbers. `placeOf` returns the path of `value`,
+ * Validates `value`, and returns the positions of its {@link needsFloat} numbers. `placeOf` returns the path of `value`,
  * and is called only to build an error message.
  * @throws TypeError with the path of a value that a document cannot store, such as a lone surrogate, a bigint beyond 64
  * bits, a function or a `Map`.
  */
-export function checkContent(value: unknown, placeOf: () => DocumentPath): WideNumber[] {
-  const wide: WideNumber[] = [];
+export function checkContent(value: unknown, placeOf: () => DocumentPath): FloatOnlyNumber[] {
+  const wide: FloatOnlyNumber[] = [];
   const check = (at: unknown, path: DocumentPath): void => {
     const fail = (why: string): never => refuse([...placeOf(), ...path], why);
     if (path.length > documentDepthMax) fail(`a document can be at most ${documentDepthMax} levels deep`);
     switch (typeof at) {
       case 'string':
-        if (!isWellFormed(at)) fail(`the text ${halfPair}`);
+        if (!isWellFormed(at)) fail(`the text ${loneSurrogateMessage}`);
         return;
       case 'number':
-        if (isWide(at)) wide.push({ path, value: at });
+        if (needsFloat(at)) wide.push({ path, value: at });
         return;
       case 'bigint':
         if (BigInt.asIntN(64, at) !== at && BigInt.asUintN(64, at) !== at)
@@ -62,11 +62,11 @@ export function checkContent(value: unknown, placeOf: () => DocumentPath): WideN
           for (const [i, item] of at.entries()) check(item, [...path, i]);
         } else if (isMap(at)) {
           for (const [name, child] of Object.entries(at)) {
-            if (!isWellFormed(name)) fail(`the name ${JSON.stringify(name)} ${halfPair}`);
+            if (!isWellFormed(name)) fail(`the name ${JSON.stringify(name)} ${loneSurrogateMessage}`);
             check(child, [...path, name]);
           }
         } else if (!keptKinds.has(kindOf(at))) fail(`a document cannot store a value of type ${kindOf(at)}`);
-        else if (kindOf(at) === 'Date' && Number.isNaN(Number(at))) fail(noDate);
+        else if (kindOf(at) === 'Date' && Number.isNaN(Number(at))) fail(invalidDateMessage);
         return;
       default:
         fail(`a document cannot store a value of type ${typeof at}`);
@@ -76,23 +76,23 @@ export function checkContent(value: unknown, placeOf: () => DocumentPath): WideN
   return wide;
 }
 
-export const halfPair = 'has a lone surrogate, such as half of an emoji';
+export const loneSurrogateMessage = 'has a lone surrogate, such as half of an emoji';
 
-export const noDate = 'the date is invalid';
+export const invalidDateMessage = 'the date is invalid';
 
 export function refuse(path: DocumentPath, why: string): never {
   throw new TypeError(`${documentPathText(path)}: ${why}`);
 }
 
-/** Must differ from every {@link isWide} number. Zero would not work, because Automerge skips a write of -0 over 0. */
+/** Must differ from every {@link needsFloat} number. Zero would not work, because Automerge skips a write of -0 over 0. */
 const placeholder = 1;
 
-/** Returns a copy with a placeholder instead of every {@link isWide} number. */
-export function withoutWide(value: unknown): unknown {
-  if (typeof value === 'number') return isWide(value) ? placeholder : value;
-  if (Array.isArray(value)) return value.map(withoutWide);
+/** Returns a copy with a placeholder instead of every {@link needsFloat} number. */
+export function withFloatPlaceholders(value: unknown): unknown {
+  if (typeof value === 'number') return needsFloat(value) ? placeholder : value;
+  if (Array.isArray(value)) return value.map(withFloatPlaceholders);
   if (typeof value !== 'object' || value === null || !isMap(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, withoutWide(child)]));
+  return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, withFloatPlaceholders(child)]));
 }
 
 const keptKinds: ReadonlySet<string> = new Set(['Date', 'Object', 'Uint8Array']);

@@ -3,36 +3,36 @@ import { isWellFormed } from '@skerry/base';
 import {
   checkContent,
   documentDepthMax,
-  halfPair,
-  isWide,
-  noDate,
+  loneSurrogateMessage,
+  needsFloat,
+  invalidDateMessage,
   refuse,
-  withoutWide,
+  withFloatPlaceholders,
   type DocumentPath,
-  type WideNumber,
+  type FloatOnlyNumber,
 } from './document-content.ts';
-import { FirstStructures, type DocumentHandle } from './document-first.ts';
-import { fillStructure } from './document-initial.ts';
+import { DeterministicContainers, type DocumentHandle } from './document-first.ts';
+import { fillContainer } from './document-initial.ts';
 
 /**
  * Intercepts the writes of one edit. Every assignment and list method of the draft reaches Automerge through `handle`,
  * so this function wraps the handle's methods. The wrappers reject values that a document cannot store, preserve
- * numbers exactly, and create empty containers identically on every client (see {@link FirstStructures}).
+ * numbers exactly, and create empty containers identically on every client (see {@link DeterministicContainers}).
  * The write of an empty list or object is deferred until the draft is next used, and includes the contents at that
  * time. Otherwise `(draft.lines ??= []).push('bread')` would lose its item, because it pushes to the assigned array and
  * Automerge stores a copy. Call the returned function at the end of the edit, to flush the last deferred write.
  */
 export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, draft: object): () => void {
-  let writeGiven: (() => void) | null = null;
+  let deferredWrite: (() => void) | null = null;
   const settle = (): void => {
-    while (writeGiven !== null) {
-      const write = writeGiven;
-      writeGiven = null;
+    while (deferredWrite !== null) {
+      const write = deferredWrite;
+      deferredWrite = null;
       write();
     }
   };
-  settleBefore(handle, settle);
-  const first = new FirstStructures(automerge, handle);
+  flushBeforeEachCall(handle, settle);
+  const first = new DeterministicContainers(automerge, handle);
   const putObject = handle.putObject.bind(handle);
   const makeFirst = (object: string, name: string | number, value: unknown): boolean => {
     if (typeof name === 'number') return false;
@@ -54,10 +54,10 @@ export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, 
       const write = (): void => void putTree(object, prop, value);
       if (Object.keys(value).length > 0) write();
       else {
-        writeGiven = () => {
+        deferredWrite = () => {
           if (!makeFirst(object, prop, value)) write();
           else if (Object.keys(value).length > 0)
-            fillStructure(memberAt(draft, [...pathOf(handle, object), prop]), value);
+            fillContainer(memberAt(draft, [...pathOf(handle, object), prop]), value);
         };
       }
       // The draft ignores the returned object ID.
@@ -79,7 +79,7 @@ function guardValues(handle: DocumentHandle): void {
   /**
    * Automerge stores all integral numbers in a nested value as integers, so this rewrites those that must be floats.
    */
-  const writeWide = (tree: string, wide: readonly WideNumber[]): string => {
+  const writeWide = (tree: string, wide: readonly FloatOnlyNumber[]): string => {
     for (const { path, value } of wide) {
       const parent = path.slice(0, -1).reduce<string>((id, step) => idAt(handle, id, step), tree);
       put(parent, path.at(-1) ?? 0, value, 'f64');
@@ -101,11 +101,11 @@ function guardValues(handle: DocumentHandle): void {
     },
     putObjectFromHydrate(object, step, value: object) {
       const wide = check(handle, { object, step }, value);
-      return writeWide(putTree(object, step, wide.length === 0 ? value : withoutWide(value)), wide);
+      return writeWide(putTree(object, step, wide.length === 0 ? value : withFloatPlaceholders(value)), wide);
     },
     insertObjectFromHydrate(object, step, value) {
       const wide = check(handle, { object, step }, value);
-      return writeWide(insertTree(object, step, wide.length === 0 ? value : withoutWide(value)), wide);
+      return writeWide(insertTree(object, step, wide.length === 0 ? value : withFloatPlaceholders(value)), wide);
     },
     spliceFromHydrate(object, index, deleted, values: readonly unknown[]) {
       const wide = values.flatMap((value, i) =>
@@ -114,7 +114,7 @@ function guardValues(handle: DocumentHandle): void {
           path: [index + i, ...found.path],
         })),
       );
-      spliceTrees(object, index, deleted, wide.length === 0 ? values : withoutWide(values));
+      spliceTrees(object, index, deleted, wide.length === 0 ? values : withFloatPlaceholders(values));
       writeWide(object, wide);
     },
   };
@@ -131,9 +131,9 @@ function pathOf(handle: DocumentHandle, object: string): DocumentPath {
   return handle.objInfo(object).path ?? [];
 }
 
-function check(handle: DocumentHandle, { object, step }: Place, value: unknown): readonly WideNumber[] {
+function check(handle: DocumentHandle, { object, step }: Place, value: unknown): readonly FloatOnlyNumber[] {
   if (typeof step === 'string' && !isWellFormed(step))
-    refuse(pathOf(handle, object), `the name ${JSON.stringify(step)} ${halfPair}`);
+    refuse(pathOf(handle, object), `the name ${JSON.stringify(step)} ${loneSurrogateMessage}`);
   return checkContent(value, () => [...pathOf(handle, object), step]);
 }
 
@@ -143,15 +143,15 @@ function checkScalar(
   { value, kind }: { value: unknown; kind: Kind | undefined },
 ): void {
   check(handle, at, value);
-  if (kind === 'timestamp' && Number.isNaN(value)) refuse([...pathOf(handle, at.object), at.step], noDate);
+  if (kind === 'timestamp' && Number.isNaN(value)) refuse([...pathOf(handle, at.object), at.step], invalidDateMessage);
 }
 
 function kindOf(value: unknown, kind: Kind | undefined): Kind | undefined {
-  return kind === 'int' && typeof value === 'number' && isWide(value) ? 'f64' : kind;
+  return kind === 'int' && typeof value === 'number' && needsFloat(value) ? 'f64' : kind;
 }
 
 /** The handle methods through which drafts and text edits read and write. */
-const uses = [
+const draftMethods = [
   'delete',
   'get',
   'getAll',
@@ -171,9 +171,9 @@ const uses = [
   'updateText',
 ] as const satisfies readonly (keyof DocumentHandle)[];
 
-function settleBefore(handle: DocumentHandle, settle: () => void): void {
+function flushBeforeEachCall(handle: DocumentHandle, settle: () => void): void {
   const methods = handle as unknown as Record<string, (...args: readonly unknown[]) => unknown>;
-  for (const name of uses) {
+  for (const name of draftMethods) {
     const method = methods[name]?.bind(handle);
     if (method === undefined) throw new TypeError(`Automerge has no ${name}`);
     methods[name] = (...args) => {

@@ -1,8 +1,8 @@
 import type * as Automerge from '@automerge/automerge';
 import { ByteReader, DecodeError, isWellFormed, toHex } from '@skerry/base';
-import { documentDepthMax, halfPair, refuse, type DocumentPath } from './document-content.ts';
+import { documentDepthMax, loneSurrogateMessage, refuse, type DocumentPath } from './document-content.ts';
 import { guardDraft } from './document-draft.ts';
-import { actorAfter, namelessActor } from './document-first.ts';
+import { actorFromHash, placeholderActor } from './document-first.ts';
 import { fillDocument } from './document-initial.ts';
 
 /**
@@ -100,7 +100,7 @@ function edited(
   // Without `time`, Automerge would read the wall clock for a field that Skerry never uses.
   const after = automerge.change(before, { time: 0 }, (draft) => {
     const settle = guardDraft(automerge, automerge.getBackend(before), draft);
-    withStack(() => {
+    catchStackOverflow(() => {
       edit(draft, textEdits(automerge, draft));
       settle();
     });
@@ -146,9 +146,9 @@ function engineOn(automerge: typeof Automerge): DocumentEngine {
       const fill: Edit = (draft) => {
         fillDocument(draft, content);
       };
-      const nameless = apply([], namelessActor, fill);
-      const own = hashesOf(automerge, nameless.after, namelessActor).at(-1);
-      const first = own === undefined ? nameless : apply([], actorAfter(own), fill);
+      const nameless = apply([], placeholderActor, fill);
+      const own = hashesOf(automerge, nameless.after, placeholderActor).at(-1);
+      const first = own === undefined ? nameless : apply([], actorFromHash(own), fill);
       const base = first.bytes === null ? [] : [first.bytes];
       const last = apply(base, actor, edit);
       const bytes = [...base, ...(last.bytes === null ? [] : [last.bytes])];
@@ -167,7 +167,7 @@ function engineOn(automerge: typeof Automerge): DocumentEngine {
 
 function textEdits(automerge: typeof Automerge, draft: Automerge.Doc<Draft>): TextEdits {
   const checkText = (path: DocumentPath, text: string): void => {
-    if (!isWellFormed(text)) refuse(path, `the text ${halfPair}`);
+    if (!isWellFormed(text)) refuse(path, `the text ${loneSurrogateMessage}`);
   };
   return {
     splice: (path, at, deleteCount, insert) => {
@@ -186,7 +186,7 @@ function textEdits(automerge: typeof Automerge, draft: Automerge.Doc<Draft>): Te
 }
 
 /** Turns a stack overflow into a `TypeError`. Automerge recurses into a value before its depth can be checked here. */
-function withStack(edit: () => void): void {
+function catchStackOverflow(edit: () => void): void {
   try {
     edit();
   } catch (error) {

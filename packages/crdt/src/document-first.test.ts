@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 
 /** Applies each edit concurrently to `base`, and returns the merged document. */
-function atOnce(base: readonly Uint8Array[], ...edits: readonly ((draft: Draft) => void)[]): Draft {
+function editConcurrently(base: readonly Uint8Array[], ...edits: readonly ((draft: Draft) => void)[]): Draft {
   return engine.read([...base, ...edits.map((edit, i) => engine.edit(base, `e${i}`, edit)!)]);
 }
 
@@ -30,7 +30,7 @@ const pushing =
 
 describe('structures that two make at once', () => {
   it('are one in a new document, whatever is edited besides', () => {
-    const made = atOnce(
+    const made = editConcurrently(
       [],
       (draft) => {
         draft.title = 'a';
@@ -53,7 +53,7 @@ describe('structures that two make at once', () => {
   });
 
   it('are filled by what is done to them as they are given', () => {
-    const made = atOnce(
+    const made = editConcurrently(
       [],
       (draft) => (draft.lines ??= []).push(1),
       (draft) => (draft.lines ??= []).push(2, 2 ** 53),
@@ -86,7 +86,7 @@ describe('structures that two make at once', () => {
       draft.db.hosts.b.tags ??= [];
       draft.db.hosts.b.tags.push(item);
     };
-    const { hosts } = atOnce(old, add(1), add(2)).db;
+    const { hosts } = editConcurrently(old, add(1), add(2)).db;
     expect(hosts.a.toSorted()).toEqual([1, 2]);
     expect(hosts.b.tags.toSorted()).toEqual([1, 2]);
   });
@@ -98,7 +98,7 @@ describe('structures that two make at once', () => {
       pushing(1),
       (draft) => void delete draft.lines,
     );
-    expect(atOnce(before, pushing(2), pushing(3)).lines.toSorted()).toEqual([2, 3]);
+    expect(editConcurrently(before, pushing(2), pushing(3)).lines.toSorted()).toEqual([2, 3]);
   });
 
   it('are one text', () => {
@@ -112,7 +112,7 @@ describe('structures that two make at once', () => {
 
   it('replace what stands there, when a value is assigned over another one', () => {
     const before = chain(pushing(1));
-    expect(atOnce(before, (draft) => void (draft.lines = []))).toEqual({ lines: [] });
+    expect(editConcurrently(before, (draft) => void (draft.lines = []))).toEqual({ lines: [] });
   });
 
   it('are made for few of what one edit makes, and not within tables and lists', () => {
@@ -200,7 +200,7 @@ describe('a document of any past', () => {
           const edits = adding.map((places, i) => (draft: Draft) => {
             for (const [j, at] of places.entries()) add(draft, at, `new ${i}.${j}`);
           });
-          const text = JSON.stringify(atOnce(base, ...edits));
+          const text = JSON.stringify(editConcurrently(base, ...edits));
           for (const [i, places] of adding.entries())
             for (const j of places.keys()) expect(text).toContain(`"new ${i}.${j}"`);
         },

@@ -7,9 +7,9 @@ export type DocumentHandle = ReturnType<typeof Automerge.getBackend>;
  * An object with more properties is treated as a table, whose entries are added one by one. A separate change for each
  * entry would be too expensive.
  */
-export const namesMax = 64;
+export const objectPropertiesMax = 64;
 /** The most containers that one edit creates deterministically, because each needs a separate change. */
-export const firstStructuresMax = 64;
+export const deterministicContainersMax = 64;
 /** How often a property can be deleted and recreated before its container is created like any other value. */
 const roundsMax = 8;
 const rootId = '_root';
@@ -27,11 +27,11 @@ const actions = { map: 'makeMap', list: 'makeList', text: 'makeText' } as const;
  * depends only on the change that created the parent. Clients that create the container concurrently therefore produce
  * the same change.
  */
-export class FirstStructures {
+export class DeterministicContainers {
   readonly #automerge: typeof Automerge;
   readonly #handle: DocumentHandle;
   #changes: ChangeMade[] | null = null;
-  #left: number = firstStructuresMax;
+  #left: number = deterministicContainersMax;
 
   constructor(automerge: typeof Automerge, handle: DocumentHandle) {
     this.#automerge = automerge;
@@ -43,17 +43,17 @@ export class FirstStructures {
    * `name` has a value, or `object` is a table or is nested in a table or list.
    */
   make(object: string, name: string, kind: Kind): boolean {
-    if (this.#left === 0 || this.#isWithinMany(object)) return false;
+    if (this.#left === 0 || this.#isInTableOrList(object)) return false;
     const replaced = this.#handle.getAll(object, name);
     if (replaced.some(([datatype]) => datatype !== 'null')) return false;
     const pred = replaced.map((value) => String(value.at(-1)));
-    const makers = [...(object === rootId ? [] : [object]), ...pred].map((id) => this.#makerOf(id));
+    const makers = [...(object === rootId ? [] : [object]), ...pred].map((id) => this.#changeContaining(id));
     if (makers.includes(null)) return false;
     let deps = [...new Set(makers.map((maker) => maker?.hash ?? ''))].sort();
     let startOp = Math.max(0, ...makers.map((maker) => maker?.maxOp ?? 0)) + 1;
     for (let round = 0; round < roundsMax; round++) {
       const ops = [{ action: actions[kind], obj: object, key: name, pred: round === 0 ? pred : [] }];
-      const { bytes, hash, actor } = this.#named({ startOp, deps, ops });
+      const { bytes, hash, actor } = this.#encodeWithDerivedActor({ startOp, deps, ops });
       if (this.#handle.getChangeByHash(hash) === null) {
         this.#handle.applyChanges([bytes]);
         this.#changes?.push({ actor, hash, startOp, maxOp: startOp });
@@ -71,7 +71,7 @@ export class FirstStructures {
    * Encodes the change under an actor derived from its bytes. An actor has only one first change, so no document could
    * contain two different encodings under the same actor.
    */
-  #named(change: Pick<Automerge.DecodedChange, 'startOp' | 'deps' | 'ops'>): {
+  #encodeWithDerivedActor(change: Pick<Automerge.DecodedChange, 'startOp' | 'deps' | 'ops'>): {
     readonly bytes: Uint8Array;
     readonly hash: string;
     readonly actor: string;
@@ -79,17 +79,17 @@ export class FirstStructures {
     const encode = (actor: string): Uint8Array =>
       this.#automerge.encodeChange({ ...change, actor, author: null, seq: 1, time: 0, message: null });
     const hashOf = (bytes: Uint8Array): string => this.#automerge.decodeChange(bytes).hash;
-    const actor = actorAfter(hashOf(encode(namelessActor)));
+    const actor = actorFromHash(hashOf(encode(placeholderActor)));
     const bytes = encode(actor);
     return { bytes, hash: hashOf(bytes), actor };
   }
 
-  #isWithinMany(object: string): boolean {
+  #isInTableOrList(object: string): boolean {
     let at = rootId;
-    if (this.#handle.length(at) >= namesMax) return true;
+    if (this.#handle.length(at) >= objectPropertiesMax) return true;
     for (const step of this.#handle.objInfo(object).path ?? []) {
       const [type, id] = this.#handle.getWithType(at, step) ?? [];
-      if (type !== 'map' || this.#handle.length(id as string) >= namesMax) return true;
+      if (type !== 'map' || this.#handle.length(id as string) >= objectPropertiesMax) return true;
       at = id as string;
     }
     return false;
@@ -99,7 +99,7 @@ export class FirstStructures {
    * The change that contains an operation (`12@actor`). Returns null if the operation belongs to the current edit,
    * which no other client can reproduce.
    */
-  #makerOf(id: string): ChangeMade | null {
+  #changeContaining(id: string): ChangeMade | null {
     const [counter = '', actor = ''] = id.split('@');
     this.#changes ??= this.#handle.getChangesMeta([]);
     const isIn = (change: ChangeMade): boolean =>
@@ -109,9 +109,9 @@ export class FirstStructures {
 }
 
 /** The placeholder actor with which a change is first encoded, to compute the hash that gives its real actor. */
-export const namelessActor = '0000000000000000';
+export const placeholderActor = '0000000000000000';
 
 /** Derives an actor from a change's hash. It has the same length as the editors' actors. */
-export function actorAfter(hash: string): string {
-  return hash.slice(0, namelessActor.length);
+export function actorFromHash(hash: string): string {
+  return hash.slice(0, placeholderActor.length);
 }

@@ -1,44 +1,44 @@
-import { firstStructuresMax, namesMax } from './document-first.ts';
+import { deterministicContainersMax, objectPropertiesMax } from './document-first.ts';
 
 type Json = Record<string, unknown>;
 
 /** The most items passed as arguments to one `push` call. */
-const itemsAtOnce = 1_000;
+const itemsPerPush = 1_000;
 
 /** The tree of containers that were created empty and must still be filled, by property name. */
-interface Opened extends Map<string, Opened> {}
+interface CreatedContainers extends Map<string, CreatedContainers> {}
 
 /**
  * Writes `content` into an empty `draft`. It first creates the containers empty, breadth-first and sorted by name, so
  * that they are identical for every `content` that has them. It then fills them, and writes all other values directly.
  */
 export function fillDocument(draft: Json, content: Readonly<Json>): void {
-  fill(draft, content, openStructures(draft, content));
+  fill(draft, content, createContainers(draft, content));
 }
 
 /** Copies `content` into an empty list or object of a draft. */
-export function fillStructure(empty: object, content: object): void {
+export function fillContainer(empty: object, content: object): void {
   if (Array.isArray(content)) fillList(empty as unknown[], content);
   else fillDocument(empty as Json, content as Json);
 }
 
 function fillList(list: unknown[], items: readonly unknown[]): void {
-  for (let at = 0; at < items.length; at += itemsAtOnce) list.push(...items.slice(at, at + itemsAtOnce));
+  for (let at = 0; at < items.length; at += itemsPerPush) list.push(...items.slice(at, at + itemsPerPush));
 }
 
-function openStructures(draft: Json, content: Readonly<Json>): Opened {
-  const root: Opened = new Map();
+function createContainers(draft: Json, content: Readonly<Json>): CreatedContainers {
+  const root: CreatedContainers = new Map();
   const queue = [{ draft, content, opened: root }];
-  let left = firstStructuresMax;
+  let left = deterministicContainersMax;
   for (const holder of queue) {
     for (const name of Object.keys(holder.content).sort()) {
       const value = holder.content[name];
       const isList = Array.isArray(value);
       // A table is written in one assignment, which is much faster.
-      if (!isList && (!isObject(value) || Object.keys(value).length > namesMax)) continue;
+      if (!isList && (!isObject(value) || Object.keys(value).length > objectPropertiesMax)) continue;
       if (left-- <= 0) return root;
       holder.draft[name] = isList ? [] : {};
-      const opened: Opened = new Map();
+      const opened: CreatedContainers = new Map();
       holder.opened.set(name, opened);
       if (!isList) queue.push({ draft: holder.draft[name] as Json, content: value as Json, opened });
     }
@@ -46,7 +46,7 @@ function openStructures(draft: Json, content: Readonly<Json>): Opened {
   return root;
 }
 
-function fill(draft: Json, content: Readonly<Json>, opened: Opened): void {
+function fill(draft: Json, content: Readonly<Json>, opened: CreatedContainers): void {
   for (const name of Object.keys(content).sort()) {
     const value = content[name];
     const inner = opened.get(name);

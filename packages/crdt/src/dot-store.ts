@@ -40,13 +40,13 @@ export function mergeStores<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCod
   const context = a.context.clone();
   context.merge(b.context);
   const seen = b.context.dots(deltaDotsMax);
-  return { entries: seen === null ? mergedEntries(a, b, codec) : withSeen(a, b, { seen, codec }), context };
+  return { entries: seen === null ? mergedEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec }), context };
 }
 
 /** A context with more dots belongs to a full state or to a large remove. Scanning all entries is then no slower. */
 const deltaDotsMax = 64;
 
-function withSeen<T>(
+function mergeSmallDelta<T>(
   a: DotStore<T>,
   b: DotStore<T>,
   { seen, codec }: { readonly seen: readonly Dot[]; readonly codec: PayloadCodec<T> },
@@ -60,7 +60,7 @@ function withSeen<T>(
     else if (!mine) entries = entries.with(theirs);
     else {
       const known = entries.get(name);
-      if (known !== undefined) entries = entries.with(agreed(known, theirs, codec));
+      if (known !== undefined) entries = entries.with(resolveSameDot(known, theirs, codec));
     }
   }
   return entries;
@@ -73,7 +73,7 @@ function mergedEntries<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCodec<T>
     const name = dotToText(mine.dot);
     const other = theirs.get(name);
     theirs.delete(name);
-    if (other !== undefined) merged.push(agreed(mine, other, codec));
+    if (other !== undefined) merged.push(resolveSameDot(mine, other, codec));
     else if (!b.context.has(mine.dot)) merged.push(mine);
   }
   for (const other of theirs.values()) if (!a.context.has(other.dot)) merged.push(other);
@@ -150,7 +150,7 @@ function decodeSorted(r: ByteReader, next: () => Dot): readonly Dot[] {
  * directory restored from an old backup). The larger bytes then win on every replica, so the fault loses one write but
  * the replicas still converge.
  */
-function agreed<T>(a: DotEntry<T>, b: DotEntry<T>, codec: PayloadCodec<T>): DotEntry<T> {
+function resolveSameDot<T>(a: DotEntry<T>, b: DotEntry<T>, codec: PayloadCodec<T>): DotEntry<T> {
   if (a.payload === b.payload) return a;
   const bytesOf = (payload: T): Uint8Array => {
     const w = new ByteWriter();

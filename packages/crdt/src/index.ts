@@ -55,23 +55,23 @@ export {
   type MergeResult,
   type Value,
 } from './value.ts';
-export type { DiscardReason, DotAlias, Home, IncrementSum } from './type.ts';
+export type { DiscardReason, DotAlias, WriterRegion, IncrementSum } from './type.ts';
 export type { RegisterState } from './types/register.ts';
 export { valueTypes, type Part, type PartView, type TypedRequest, type ValueType } from './types/registry.ts';
 export {
   applyOperation,
   confirmOperation,
-  copyWasReplaced,
+  duplicateWasReplaced,
   decodeOperation,
   encodeOperation,
   generationOf,
   isRegisterOperation,
-  leftOf,
-  observing,
+  residualOperation,
+  alsoReplacing,
   operationDelta,
-  takenAway,
+  removedWrites,
   withOwnBytes,
-  withoutKey,
+  forCollectedKey,
   type Operation,
   type OperationBody,
 } from './operation.ts';
@@ -104,6 +104,6 @@ export { loadDocumentEngine, type DocumentEdit, type DocumentEngine, type TextEd
 export { addDigest, valueDigest } from './digest.ts';
 export type { Digest } from './mixing.ts';
 export { withoutSeen } from './without-seen.ts';
-export { isOrphan, joinValues, knowsWrite, type Joined, type Side } from './join.ts';
+export { isOrphan, joinValues, knowsWrite, type JoinResult, type JoinSide } from './join.ts';
 export { skippedDotsMin, undoStaleWrites } from './stale-writes.ts';
 export { prepareRemoteRemoval } from './remote-removal.ts';

@@ -1,7 +1,7 @@
 import { replicaId } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { CausalContext, joinValues, stampZero, type RegisterState, type Side } from './index.ts';
+import { CausalContext, joinValues, stampZero, type RegisterState, type JoinSide } from './index.ts';
 
 const replica = replicaId(1);
 
@@ -17,7 +17,7 @@ function write(n: number, isAlive = true): RegisterState {
   };
 }
 
-function side(holds: RegisterState | null, saw: readonly number[], collectedMs = 100): Side {
+function side(holds: RegisterState | null, saw: readonly number[], collectedMs = 100): JoinSide {
   const dots = [...saw.map((sequence) => ({ replica, sequence })), ...(holds === null ? [] : [holds.dot])];
   return {
     value: holds && { parts: [holds] },
@@ -26,12 +26,12 @@ function side(holds: RegisterState | null, saw: readonly number[], collectedMs =
   };
 }
 
-const shown = (a: Side, b: Side): number | null => {
+const shown = (a: JoinSide, b: JoinSide): number | null => {
   const [part] = joinValues(a, b).state?.parts ?? [];
   return part?.type === 'register' ? (part.value?.[0] ?? null) : null;
 };
 
-it.each<[string, Side, Side, number | null]>([
+it.each<[string, JoinSide, JoinSide, number | null]>([
   ['stays where the other side has never seen it', side(write(1), []), side(null, []), 1],
   ['goes where the other side has seen it and holds nothing', side(write(1), []), side(null, [1]), null],
   [

@@ -7,7 +7,7 @@ import { isLiving, mergeValues, partOf, valueStamp, type Discarded, type Value }
 import type { Operation } from './operation.ts';
 
 /** One region's state of a key, as input to {@link joinValues}. */
-export interface Side {
+export interface JoinSide {
   /** Null if the region never had the key, or has collected its tombstone. */
   readonly value: Value | null;
   /** The dots of all writes, to any key, whose outcome the region knows. */
@@ -16,7 +16,7 @@ export interface Side {
   readonly collected: Stamp;
 }
 
-export interface Joined {
+export interface JoinResult {
   /** Null if nothing remains, not even a tombstone. */
   readonly state: Value | null;
   readonly discarded: readonly Discarded[];
@@ -32,10 +32,10 @@ export interface Joined {
  *
  * The result is therefore correct even if one side has collected its tombstones.
  */
-export function joinValues(mine: Side, theirs: Side): Joined {
+export function joinValues(mine: JoinSide, theirs: JoinSide): JoinResult {
   const discarded: Discarded[] = [];
-  const own = leftBy(theirs, mine, { takes: false, discarded });
-  const given = leftBy(mine, theirs, { takes: true, discarded });
+  const own = survivingValue(theirs, mine, { takes: false, discarded });
+  const given = survivingValue(mine, theirs, { takes: true, discarded });
   if (own === null || given === null) return { state: own ?? given, discarded };
   const merged = mergeValues(own, given);
   return { state: merged.state, discarded: [...discarded, ...merged.discarded] };
@@ -51,24 +51,24 @@ export function knowsWrite(value: Value | null, type: Part['type'], write: Dot):
  * True if the operation depends on writes that were deleted and whose tombstone was collected, on a replica that has
  * applied `seen` and stores `value`.
  */
-export function isOrphan({ body }: Operation, { value, seen }: Omit<Side, 'collected'>): boolean {
+export function isOrphan({ body }: Operation, { value, seen }: Omit<JoinSide, 'collected'>): boolean {
   if (body.type === 'delete') return false;
   return describe(body).isOrphan?.(body, { state: partOf(value, body.type), applied: seen }) === true;
 }
 
-interface Joining {
+interface JoinOptions {
   /** True if the value is being received from the other region, false if it is the local value. */
   readonly takes: boolean;
   readonly discarded: Discarded[];
 }
 
 /** The value of `side` without the writes that `other` has removed. */
-function leftBy(other: Side, side: Side, joining: Joining): Value | null {
+function survivingValue(other: JoinSide, side: JoinSide, joining: JoinOptions): Value | null {
   const { value } = side;
   if (value === null) return null;
   const parts = value.parts.flatMap((part) => {
-    if (part.type !== 'register') return [partLeftBy(other, part, joining)];
-    return isGone(part, side, other) ? [] : [part];
+    if (part.type !== 'register') return [survivingPart(other, part, joining)];
+    return isRemovedByOther(part, side, other) ? [] : [part];
   });
   if (parts.length === 0) return null;
   return parts.length === value.parts.length && parts.every((part, at) => part === value.parts[at]) ? value : { parts };
@@ -78,26 +78,26 @@ function leftBy(other: Side, side: Side, joining: Joining): Value | null {
  * True if `other` has removed `register` and collected the tombstone. If `other` has a later write or tombstone, the
  * normal merge decides by timestamp instead, unless `side` has in turn removed that later write.
  */
-function isGone(register: RegisterState, side: Side, other: Side): boolean {
+function isRemovedByOther(register: RegisterState, side: JoinSide, other: JoinSide): boolean {
   if (register.value === null || !other.seen.has(register.dot)) return false;
   const theirs = partOf(other.value, 'register');
   // A tombstone with the same dot means that the write was deleted before it reached `other`, where it only removed its
   // predecessor.
   if (theirs !== null && equalDots(theirs.dot, register.dot))
     return theirs.value === null && equalStamps(theirs.stamp, register.stamp);
-  if (theirs !== null && compareStamps(theirs.stamp, register.stamp) > 0) return isGone(theirs, other, side);
-  return mayBeForgotten(register, other.collected);
+  if (theirs !== null && compareStamps(theirs.stamp, register.stamp) > 0) return isRemovedByOther(theirs, other, side);
+  return mayBeCollected(register, other.collected);
 }
 
-function partLeftBy(other: Side, part: Exclude<Part, RegisterState>, { takes, discarded }: Joining): Part {
+function survivingPart(other: JoinSide, part: Exclude<Part, RegisterState>, { takes, discarded }: JoinOptions): Part {
   const type = describe(part);
   const { seen, collected } = other;
   const state = partOf(other.value, part.type);
   const isSeen = state === null && type.isSeen(part, seen);
-  const isOld = mayBeForgotten(part, collected);
+  const isOld = mayBeCollected(part, collected);
   if (isSeen && !isOld) return part;
   const left =
-    type.withoutForgotten?.(part, { state, applied: seen, takes }, discarded) ?? type.withoutSeen(part, state, seen);
+    type.withoutCollected?.(part, { state, applied: seen, takes }, discarded) ?? type.withoutSeen(part, state, seen);
   if (left.type === 'register' || state !== null || !isOld || (left === part && !isSeen) || !isLiving(left))
     return left;
   // No dot records that an empty set or a zero counter exists, so the part is deleted together with its last write.
@@ -108,6 +108,6 @@ function partLeftBy(other: Side, part: Exclude<Part, RegisterState>, { takes, di
  * True if a collected tombstone may be late enough to have deleted `part`. If not, and the other side has seen its dots
  * anyway, a region that was restored from a backup has reused those dots.
  */
-function mayBeForgotten(part: Part, collected: Stamp): boolean {
+function mayBeCollected(part: Part, collected: Stamp): boolean {
   return compareStamps(valueStamp({ parts: [part] }), collected) <= 0;
 }

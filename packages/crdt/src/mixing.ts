@@ -17,20 +17,20 @@ let high = 0;
 let low = 0;
 let count = 0;
 
-export function begin(): void {
+export function beginDigest(): void {
   high = highSeed;
   low = lowSeed;
   count = 0;
 }
 
-export function add(word: number): void {
+export function mixWord(word: number): void {
   count++;
   high = stepHigh(high, word);
   low = stepLow(low, word);
 }
 
 /** Mixes in one word per UTF-16 code unit. */
-export function addText(text: string): void {
+export function mixText(text: string): void {
   let ownHigh = high;
   let ownLow = low;
   for (let i = 0; i < text.length; i++) {
@@ -44,14 +44,14 @@ export function addText(text: string): void {
 }
 
 /** Mixes in a safe integer as two words. */
-export function addNumber(value: number): void {
+export function mixNumber(value: number): void {
   addHalves(value | 0, highHalf(value));
 }
 
 /** Takes halves, because V8 allocates a larger number that is passed to a function which it has not inlined. */
 function addHalves(lowWord: number, highWord: number): void {
-  add(lowWord);
-  add(highWord);
+  mixWord(lowWord);
+  mixWord(highWord);
 }
 
 function highHalf(value: number): number {
@@ -59,21 +59,21 @@ function highHalf(value: number): number {
 }
 
 export function mixStamp(stamp: Stamp | null): void {
-  if (stamp === null) return add(0x5eed);
+  if (stamp === null) return mixWord(0x5eed);
   addHalves(stamp.wallMs | 0, highHalf(stamp.wallMs));
-  add(stamp.counter);
+  mixWord(stamp.counter);
   addHalves(stamp.replica | 0, highHalf(stamp.replica));
 }
 
 export function mixDot(dot: Dot): void {
   addHalves(dot.replica | 0, highHalf(dot.replica));
-  addNumber(dot.sequence);
+  mixNumber(dot.sequence);
 }
 
-export function mixBig(value: bigint): void {
+export function mixBigInt(value: bigint): void {
   let left = value;
   do {
-    add(Number(left & 0xffff_ffffn));
+    mixWord(Number(left & 0xffff_ffffn));
     left >>= 32n;
   } while (left > 0n);
 }

@@ -14,9 +14,9 @@ import {
   type PayloadCodec,
 } from './dot-store.ts';
 import { decodeLifetime, deleted, encodeLifetime, mergeLifetimes, mixLifetime, type Lifetime } from './lifetime.ts';
-import { add } from './mixing.ts';
+import { mixWord } from './mixing.ts';
 import type { Stamp } from './stamp.ts';
-import type { Renaming, Taken, TypeDescription } from './type.ts';
+import type { DotRenamer, RemovedWrites, TypeDescription } from './type.ts';
 
 /** The state of an observed-remove type: each write stays until a write that observed it replaces or removes it. */
 export interface StoreState<Name extends string, Payload> extends Lifetime {
@@ -31,7 +31,7 @@ export interface DeletedStore<Name extends string> {
 }
 
 /** The members of `TypeDescription` that all observed-remove types share. */
-type Shared =
+type SharedMembers =
   | 'type'
   | 'merge'
   | 'weight'
@@ -45,7 +45,7 @@ type Shared =
   | 'decode'
   | 'observe'
   | 'deletion'
-  | 'takenBy'
+  | 'removedByDelete'
   | 'renameDeleted'
   | 'encodeDeleted'
   | 'decodeDeleted';
@@ -55,7 +55,10 @@ export function observedRemove<Name extends string, Payload>(
   type: Name,
   codec: PayloadCodec<Payload>,
   isLiving: (state: StoreState<Name, Payload>) => boolean,
-): Pick<TypeDescription<StoreState<Name, Payload>, never, never, DeletedStore<Name>, never>, Shared | 'isLiving'> {
+): Pick<
+  TypeDescription<StoreState<Name, Payload>, never, never, DeletedStore<Name>, never>,
+  SharedMembers | 'isLiving'
+> {
   return {
     type,
     isLiving,
@@ -84,8 +87,8 @@ export function observedRemove<Name extends string, Payload>(
       ...deleted(stamp),
       writes: removeDelta(dot, observed),
     }),
-    takenBy: ({ observed }): Taken => ({ dots: observed }),
-    renameDeleted: (one, names: Renaming) => ({ ...one, observed: names.dots(one.observed) }),
+    removedByDelete: ({ observed }): RemovedWrites => ({ dots: observed }),
+    renameDeleted: (one, names: DotRenamer) => ({ ...one, observed: names.dots(one.observed) }),
     encodeDeleted: (w, { observed }) => encodeDots(w, observed),
     decodeDeleted: (r) => ({ type, observed: decodeDots(r) }),
   };
@@ -94,19 +97,19 @@ export function observedRemove<Name extends string, Payload>(
 /**
  * Implements further members of `TypeDescription` for types whose writes list the dots that they replace in `observed`.
  */
-export function observing<Name extends string, Write extends { readonly observed: readonly Dot[] }>(
+export function observedDotsMethods<Name extends string, Write extends { readonly observed: readonly Dot[] }>(
   type: Name,
 ): Pick<
   TypeDescription<StoreState<Name, unknown>, Write, never, DeletedStore<Name>, never>,
-  'takes' | 'left' | 'rename' | 'copies'
+  'removes' | 'residual' | 'rename' | 'copies'
 > {
   return {
-    takes: ({ observed }) => ({ dots: observed }),
-    left: ({ observed }) => (observed.length === 0 ? null : { type, observed }),
+    removes: ({ observed }) => ({ dots: observed }),
+    residual: ({ observed }) => (observed.length === 0 ? null : { type, observed }),
     rename: (write, names) => ({ ...write, observed: names.dots(write.observed) }),
     copies: {
       wasReplaced,
-      observing: (write, first) => ({ ...write, observed: including(write.observed, first) }),
+      observing: (write, first) => ({ ...write, observed: withDot(write.observed, first) }),
     },
   };
 }
@@ -115,8 +118,8 @@ export function mixStore(state: Lifetime & { readonly writes: DotStore<unknown> 
   mixLifetime(state);
   // The entries' digests are added up, so their order does not matter.
   const { high, low } = state.writes.entries.digest;
-  add(high);
-  add(low);
+  mixWord(high);
+  mixWord(low);
 }
 
 export function storeDots({ writes }: { readonly writes: DotStore<unknown> }): readonly Dot[] {
@@ -150,6 +153,6 @@ export function wasReplaced({ writes }: { readonly writes: DotStore<unknown> }, 
 }
 
 /** Adds `one` to `dots`, keeping them sorted and unique. */
-export function including(dots: readonly Dot[], one: Dot): readonly Dot[] {
+export function withDot(dots: readonly Dot[], one: Dot): readonly Dot[] {
   return dots.some((dot) => equalDots(dot, one)) ? dots : [...dots, one].sort(compareDots);
 }

@@ -3,10 +3,10 @@ import type { CausalContext } from './context.ts';
 import { decodeDelete, deleteDelta, encodeDelete, type DeleteOperation } from './delete.ts';
 import { decodeDot, encodeDot, type Dot } from './dot.ts';
 import { decodeStamp, encodeStamp, stampBytes, type Stamp } from './stamp.ts';
-import type { Taken } from './type.ts';
-import { generationHolding } from './types/counter/counter.ts';
+import type { RemovedWrites } from './type.ts';
+import { generationOfIncrement } from './types/counter/counter.ts';
 import { overwrites } from './types/register.ts';
-import { describe, describedAt, valueTypes, type Part, type TypedWrite } from './types/registry.ts';
+import { describe, typeAtIndex, valueTypes, type Part, type TypedWrite } from './types/registry.ts';
 import { mergeValues, partOf, type Discarded, type MergeResult, type Value } from './value.ts';
 
 export type OperationBody = TypedWrite | DeleteOperation;
@@ -31,7 +31,7 @@ export function applyOperation(state: Value | null, op: Operation, applied: Caus
   const whole = operationDelta(op);
   if (isOverwrite(whole, state)) return { state: whole, discarded: nothingDiscarded };
   const gone: Discarded[] = [];
-  const delta = applied === null ? whole : arriving(whole, { state, applied }, gone);
+  const delta = applied === null ? whole : withoutDeleted(whole, { state, applied }, gone);
   if (state === null) return { state: delta, discarded: gone };
   const merged = mergeValues(state, delta);
   const lost = op.body.type === 'delete' ? [] : lossesOf(op.body, state, merged.state);
@@ -56,14 +56,14 @@ export function operationDelta({ body, dot, stamp }: Operation): Value {
 }
 
 /** Removes from the delta whatever this replica has already deleted, as `applied` shows. Adds the losses to `gone`. */
-function arriving(
+function withoutDeleted(
   delta: Value,
   { state, applied }: { readonly state: Value | null; readonly applied: CausalContext },
   gone: Discarded[],
 ): Value {
-  if (delta.parts.every((part) => describe(part).arriving === undefined)) return delta;
+  if (delta.parts.every((part) => describe(part).withoutDeleted === undefined)) return delta;
   const parts = delta.parts.map(
-    (part) => describe(part).arriving?.(part, { state: partOf(state, part.type), applied }, gone) ?? part,
+    (part) => describe(part).withoutDeleted?.(part, { state: partOf(state, part.type), applied }, gone) ?? part,
   );
   return { parts };
 }
@@ -98,13 +98,13 @@ export function confirmOperation(op: Operation, state: Value | null): Operation 
 
 /** The generation of a counter increment in `value`; null if `value` no longer has the increment. */
 export function generationOf(value: Value | null, increment: Dot): number | null {
-  return generationHolding(partOf(value, 'counter'), increment);
+  return generationOfIncrement(partOf(value, 'counter'), increment);
 }
 
 /** The writes that the operation removes or replaces. */
-export function takenAway(body: OperationBody): Taken {
-  if (body.type !== 'delete') return describe(body).takes(body);
-  const taken = body.parts.map((part) => describe(part).takenBy(part));
+export function removedWrites(body: OperationBody): RemovedWrites {
+  if (body.type !== 'delete') return describe(body).removes(body);
+  const taken = body.parts.map((part) => describe(part).removedByDelete(part));
   return { dots: taken.flatMap(({ dots }) => dots), sums: taken.flatMap(({ sums = [] }) => sums) };
 }
 
@@ -112,10 +112,10 @@ export function takenAway(body: OperationBody): Taken {
  * The remaining effect of a write that was removed before it arrived: a delete of the writes that it replaced. This is
  * needed because its remover lists only this write, not its predecessors. Returns null if no effect remains.
  */
-export function leftOf(op: Operation): Operation | null {
+export function residualOperation(op: Operation): Operation | null {
   const { dot, body } = op;
   if (body.type === 'delete') return op;
-  const left = describe(body).left(body, dot);
+  const left = describe(body).residual(body, dot);
   if (left === 'all') return op;
   return left === null ? null : { ...op, body: { type: 'delete', parts: [left] } };
 }
@@ -124,7 +124,7 @@ export function leftOf(op: Operation): Operation | null {
  * Adapts a write to a key whose tombstone was collected. A write that only removes content becomes a delete, so that it
  * does not recreate the key. It would not have done so with the tombstone in place either.
  */
-export function withoutKey(body: OperationBody): OperationBody {
+export function forCollectedKey(body: OperationBody): OperationBody {
   const deleted = body.type === 'delete' ? null : (describe(body).asDelete?.(body) ?? null);
   return deleted === null ? body : { type: 'delete', parts: [deleted] };
 }
@@ -133,7 +133,7 @@ export function withoutKey(body: OperationBody): OperationBody {
  * True if a write has replaced this operation, the unapplied duplicate of a retried write, while the original `first`
  * is still live.
  */
-export function copyWasReplaced(value: Value, { dot, body }: Operation, first: Dot): boolean {
+export function duplicateWasReplaced(value: Value, { dot, body }: Operation, first: Dot): boolean {
   const part = body.type === 'delete' ? null : partOf(value, body.type);
   return part !== null && describe(part).copies?.wasReplaced(part, dot, first) === true;
 }
@@ -142,7 +142,7 @@ export function copyWasReplaced(value: Value, { dot, body }: Operation, first: D
  * Returns the write, changed to replace `first` too. Returns null if writes of its type replace nothing, or replace by
  * timestamp.
  */
-export function observing(body: OperationBody, first: Dot): OperationBody | null {
+export function alsoReplacing(body: OperationBody, first: Dot): OperationBody | null {
   return body.type === 'delete' ? null : (describe(body).copies?.observing(body, first) ?? null);
 }
 
@@ -173,5 +173,5 @@ export function decodeOperation(r: ByteReader): Operation {
   const tag = r.u8();
   if (tag === deleteTag) return { dot, stamp, body: decodeDelete(r) };
   if (tag > valueTypes.length) throw new DecodeError(`unknown operation ${tag}`);
-  return { dot, stamp, body: describedAt(tag < deleteTag ? tag : tag - 1).decodeWrite(r) };
+  return { dot, stamp, body: typeAtIndex(tag < deleteTag ? tag : tag - 1).decodeWrite(r) };
 }

@@ -4,8 +4,8 @@ import type { Dot } from './dot.ts';
 import { defaultLimits, type ValueLimits } from './limits.ts';
 import type { Operation } from './operation.ts';
 import type { Stamp } from './stamp.ts';
-import type { Home, Writer } from './type.ts';
-import { describe, describedByCode, type TypedRequest, type ValueType } from './types/registry.ts';
+import type { WriterRegion, Writer } from './type.ts';
+import { describe, typeByRequestCode, type TypedRequest, type ValueType } from './types/registry.ts';
 import { partOf, valueType, visiblePart, type Value } from './value.ts';
 
 /** A user's write, before `prepareOperation` binds it to the state that the writer saw. */
@@ -36,7 +36,7 @@ export interface WriteIdentity {
   readonly stamp: Stamp;
   readonly limits?: ValueLimits;
   /** The region that makes the write. Only consistent writes have it. */
-  readonly home?: Home;
+  readonly home?: WriterRegion;
 }
 
 /**
@@ -65,7 +65,7 @@ export function encodeRequest(w: ByteWriter, request: UpdateRequest): void {
 
 export function decodeRequest(r: ByteReader): UpdateRequest {
   const code = r.u8();
-  return describedByCode(code).decodeRequest(r, code) as UpdateRequest;
+  return typeByRequestCode(code).decodeRequest(r, code) as UpdateRequest;
 }
 
 /** True if the write must be refused and return the current value, because it would take more than is available. */

@@ -2,14 +2,14 @@ import type { ReplicaId } from '@skerry/base';
 import type { CausalContext } from './context.ts';
 import { compareDots, equalDots, type Dot } from './dot.ts';
 import type { Operation, OperationBody } from './operation.ts';
-import type { DotAlias, Renaming } from './type.ts';
+import type { DotAlias, DotRenamer } from './type.ts';
 import { describe } from './types/registry.ts';
 
 /**
  * Maps the dots of duplicate writes to the dots of their originals (see `DotAlias`), and rewrites operations
  * accordingly.
  */
-export class DotAliases implements Renaming {
+export class DotAliases implements DotRenamer {
   readonly #byReplica: Map<ReplicaId, Map<number, DotAlias>> = new Map();
 
   get isEmpty(): boolean {

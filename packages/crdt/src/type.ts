@@ -38,7 +38,7 @@ export interface IncrementSum {
  * The writes that another write removes or replaces. `sums` has folded counter increments, whose individual dots are
  * unknown.
  */
-export interface Taken {
+export interface RemovedWrites {
   readonly dots: readonly Dot[];
   readonly sums?: readonly IncrementSum[];
 }
@@ -61,7 +61,7 @@ export interface DotAlias {
 }
 
 /** Replaces the dots of duplicate writes with the dots of their originals. */
-export interface Renaming {
+export interface DotRenamer {
   dot(dot: Dot): Dot;
   /** The result is sorted and deduplicated, because both the duplicate and the original may have been observed. */
   dots(dots: readonly Dot[]): readonly Dot[];
@@ -73,11 +73,11 @@ export interface Writer {
   readonly dot: Dot;
   readonly limits: ValueLimits;
   /** Present for a consistent write, whose `dot.replica` is then the ID of the region's log. */
-  readonly home?: Home;
+  readonly home?: WriterRegion;
 }
 
 /** The region that makes a consistent write, and its view of the other regions' logs. */
-export interface Home {
+export interface WriterRegion {
   readonly region: string;
   /** True if no more writes are expected from the log, because it has ended or its region was evicted. */
   isGone(log: ReplicaId): boolean;
@@ -95,7 +95,7 @@ export interface Receiver<State> {
  * The other side of a join. `takes` is true if that side receives the part, and false if the part's replica receives
  * that side's state.
  */
-export interface Joining<State> extends Receiver<State> {
+export interface JoinPeer<State> extends Receiver<State> {
   readonly takes: boolean;
 }
 
@@ -135,7 +135,7 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
    * Like {@link withoutSeen}, which is the default, but for a join. The other side may have collected deletes that
    * `state` never saw.
    */
-  withoutForgotten?(state: State, other: Joining<State>, losses: Loss<State>[]): State;
+  withoutCollected?(state: State, other: JoinPeer<State>, losses: Loss<State>[]): State;
   /** See `isOrphan` in `join.ts`. Omit it if no write depends on another. */
   isOrphan?(write: Write, receiver: Receiver<State>): boolean;
   /** True if the state itself records the outcome of `write`. */
@@ -160,20 +160,20 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   /** The smallest state that holds the write's effect. */
   delta(write: Write, dot: Dot, stamp: Stamp): State;
   /** The writes that `write` removes or replaces. */
-  takes(write: Write): Taken;
+  removes(write: Write): RemovedWrites;
   /**
    * The remaining effect of a write that was removed before it arrived: a delete of the writes that it replaced,
    * because its remover lists only this write. Returns null if no effect remains, and `'all'` if the write only removes
    * and so applies unchanged.
    */
-  left(write: Write, dot: Dot): Deleted | 'all' | null;
+  residual(write: Write, dot: Dot): Deleted | 'all' | null;
   /**
    * For a write that only removes, the equivalent delete, which does not create the key. Omit it if every write creates
    * the key.
    */
   asDelete?(write: Write): Deleted | null;
   /** Replaces the dots of duplicates that the write observed with those of their originals. */
-  rename(write: Write, names: Renaming): Write;
+  rename(write: Write, names: DotRenamer): Write;
   /** Returns the write with copies of the bytes that the state retains. Omit it if the state retains none. */
   withOwnBytes?(write: Write): Write;
   /**
@@ -182,11 +182,11 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
    */
   confirm?(write: Write, state: State | null, replica: ReplicaId): Write;
   /** Removes from an incoming delta whatever the receiver has already applied, deleted and collected. */
-  arriving?(delta: State, receiver: Receiver<State>, losses: Loss<State>[]): State;
+  withoutDeleted?(delta: State, receiver: Receiver<State>, losses: Loss<State>[]): State;
   /** The values that the write discarded between `before` and `after`, in addition to those that `merge` reports. */
   losses?(write: Write, before: State, after: State): readonly Loss<State>[];
   /**
-   * Handles duplicates of retried writes, for observed-remove types. See `copyWasReplaced` and `observing` in
+   * Handles duplicates of retried writes, for observed-remove types. See `duplicateWasReplaced` and `observing` in
    * `operation.ts`.
    */
   readonly copies?: {
@@ -201,8 +201,8 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   /** The delta of a delete. */
   deletion(deleted: Deleted, dot: Dot, stamp: Stamp): State;
   /** The writes that the delete removes. */
-  takenBy(deleted: Deleted): Taken;
-  renameDeleted(deleted: Deleted, names: Renaming): Deleted;
+  removedByDelete(deleted: Deleted): RemovedWrites;
+  renameDeleted(deleted: Deleted, names: DotRenamer): Deleted;
   encodeDeleted(w: ByteWriter, deleted: Deleted): void;
   decodeDeleted(r: ByteReader): Deleted;
 

@@ -4,7 +4,7 @@ import type { Dot } from './dot.ts';
 import { latestStamp } from './lifetime.ts';
 import { compareStamps, stampMax, stampZero, type Stamp } from './stamp.ts';
 import type { Loss } from './type.ts';
-import { describe, describedAt, valueTypes, type Part, type ValueType } from './types/registry.ts';
+import { describe, typeAtIndex, valueTypes, type Part, type ValueType } from './types/registry.ts';
 
 /**
  * The state of a key. It has one or more *parts*, at most one per type, in the order of {@link valueTypes}. Nearly all
@@ -132,7 +132,7 @@ export function encodeValue(w: ByteWriter, value: Value): void {
 export function decodeValue(r: ByteReader): Value {
   const format = r.u8();
   if (format !== valueFormat) throw new DecodeError(`unknown value format ${format}`);
-  return { parts: decodeParts(r, 'a value', (place) => describedAt(place).decode(r)) };
+  return { parts: decodeParts(r, 'a value', (place) => typeAtIndex(place).decode(r)) };
 }
 
 /**

@@ -5,7 +5,7 @@ import { describe, type Part } from './types/registry.ts';
 import { isLiving, partOf, type Value } from './value.ts';
 
 /** The local replica's state of a key for which it receives another replica's value. */
-interface Known {
+interface LocalState {
   /** The local value; null if the replica never had the key, or has collected its tombstone. */
   readonly mine: Value | null;
   /** All dots that the replica has applied, of any key. */
@@ -20,19 +20,19 @@ interface Known {
  * nothing remains, and the key was last written no later than `collected`, the result is a tombstone, from which the
  * other replica learns of the delete. Registers are unchanged, because they merge by timestamp.
  */
-export function withoutSeen(value: Value, known: Known): Value {
+export function withoutSeen(value: Value, known: LocalState): Value {
   const parts = value.parts.map((part) => partWithout(part, known));
   return parts.every((part, index) => part === value.parts[index]) ? value : { parts };
 }
 
-function partWithout(part: Part, { mine, seen, collected }: Known): Part {
+function partWithout(part: Part, { mine, seen, collected }: LocalState): Part {
   const left = describe(part).withoutSeen(part, partOf(mine, part.type), seen);
   if (left === part || mine !== null || left.type === 'register') return left;
   const dead = { ...left, deletedAt: left.writtenAt };
-  return isLiving(dead) || !mayBeForgotten(left, collected) ? left : dead;
+  return isLiving(dead) || !mayBeCollected(left, collected) ? left : dead;
 }
 
 /** True if the last write is old enough that a collected tombstone may have deleted it. */
-function mayBeForgotten({ writtenAt }: Lifetime, collected: Stamp): boolean {
+function mayBeCollected({ writtenAt }: Lifetime, collected: Stamp): boolean {
   return writtenAt !== null && compareStamps(writtenAt, collected) <= 0;
 }

@@ -6,7 +6,7 @@ import type { Outcome, ReceiptState } from '@skerry/api';
 import { httpViolationSchema, type HttpViolation } from './http-schemas.ts';
 
 /**
- * Bodies of the HTTP face (docs/http.md). JSON carries a value as text; bytes that are not UTF-8 as base64, and then
+ * Bodies of the HTTP API (docs/http.md). JSON carries a value as text; bytes that are not UTF-8 as base64, and then
  * `encoding` says so. A body of `PUT` is the value itself.
  */
 export interface HttpKeyResponse {

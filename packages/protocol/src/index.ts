@@ -99,7 +99,7 @@ export {
   type HttpViolation,
   type HttpViolationsResponse,
 } from './http-schemas.ts';
-export { httpFaces, openApiDocument } from './openapi.ts';
+export { httpValueRoutes, openApiDocument } from './openapi.ts';
 export { consistentCut, type CutPoint, type PartitionHistory } from './backup-cut.ts';
 export { hasFlags, isFlags, noKey } from '@skerry/api';
 export { isLagKnown, withLagKnown } from './region-lag.ts';

@@ -8,7 +8,7 @@ import {
   httpSwapBodySchema,
   httpWatchEventSchema,
 } from './http.ts';
-import { valueTypes, type HttpFace, type ValueType } from '@skerry/api';
+import { valueTypes, type HttpRoute, type ValueType } from '@skerry/api';
 import { httpBodySchema, httpConflictsResponseSchema, httpRegionsResponseSchema } from './http-values.ts';
 import { historyPaths, historySchemas, message, revision } from './openapi-history.ts';
 import {
@@ -49,14 +49,14 @@ import { jsonSchemaOf } from './json-schema.ts';
 import { statusAnswerSchema } from './status-schema.ts';
 import { schemaPaths, schemaSchemas } from './openapi-schemas.ts';
 
-interface Face extends HttpFace {
+interface ValueRoute extends HttpRoute {
   readonly type: ValueType;
   /** `put` where the body says what the value is to be, `post` where it says what to do with it. */
   readonly method: 'post' | 'put';
 }
 
 /** Types that have addresses of their own. */
-export const httpFaces: readonly Face[] = Object.entries(valueTypes).flatMap(([type, described]) =>
+export const httpValueRoutes: readonly ValueRoute[] = Object.entries(valueTypes).flatMap(([type, described]) =>
   'http' in described
     ? [
         {
@@ -75,7 +75,7 @@ const schemas: Readonly<Record<string, z.ZodType>> = {
   DeletedResponse: httpDeletedResponseSchema,
   WatchEvent: httpWatchEventSchema,
   ReceiptResponse: httpReceiptResponseSchema,
-  ...Object.fromEntries(httpFaces.map(({ name, type }) => [`${name}Body`, httpBodySchema(type)])),
+  ...Object.fromEntries(httpValueRoutes.map(({ name, type }) => [`${name}Body`, httpBodySchema(type)])),
   ...documentSchemas,
   ...transactionSchemas,
   ...historySchemas,
@@ -86,7 +86,7 @@ const schemas: Readonly<Record<string, z.ZodType>> = {
   Problem: httpProblemSchema,
 };
 
-/** The OpenAPI 3.1 document of the HTTP face, made from the schemas that check its bodies. */
+/** The OpenAPI 3.1 document of the HTTP API, made from the schemas that check its bodies. */
 export function openApiDocument(options: { readonly version: string; readonly serverUrl?: string }): JsonObject {
   return {
     openapi: '3.1.0',
@@ -207,7 +207,7 @@ export function openApiDocument(options: { readonly version: string; readonly se
           { 200: { description: 'The number of deleted keys.', content: json('DeletedResponse') } },
         ),
       },
-      ...Object.fromEntries(httpFaces.map((face) => [`/v1/${face.path}/{key}`, value(face)])),
+      ...Object.fromEntries(httpValueRoutes.map((route) => [`/v1/${route.path}/{key}`, value(route)])),
       ...transactionPaths,
       ...historyPaths,
       ...schemaPaths,
@@ -272,7 +272,7 @@ const declined: JsonObject = {
 };
 
 /** The two operations of a key of one type. */
-function value({ name, shows, does, method, type }: Face): JsonObject {
+function value({ name, shows, does, method, type }: ValueRoute): JsonObject {
   return {
     parameters: [keyParameter],
     get: operation(

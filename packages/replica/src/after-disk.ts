@@ -1,9 +1,9 @@
 import type { ConfigState, Message, Raft } from '@skerry/raft';
-import type { Departure, LifeBegun } from './group/departure.ts';
+import type { ReplicaRemoval, LifeBegun } from './group/departure.ts';
 import type { ChunkStaged, SnapshotReceiver } from './group/snapshot-receiver.ts';
 import type { CausalityWaits } from './offline/causality.ts';
 import type { Acknowledgement, PackWritten } from './offline/pending.ts';
-import { acknowledge, acknowledgeRetry, type Holder } from './offline/quorumless.ts';
+import { acknowledge, acknowledgeRetry, type QuorumlessPartition } from './offline/quorumless.ts';
 
 /**
  * Every effect that a partition must delay until its earlier writes are durable. This ordering is the only contract
@@ -21,15 +21,15 @@ export type AfterDisk =
   | Acknowledgement;
 
 /** The members of `Partition` that these effects use. */
-interface Waiting extends Holder {
-  readonly departure: Departure;
+interface AfterDiskTarget extends QuorumlessPartition {
+  readonly departure: ReplicaRemoval;
   readonly receiver: SnapshotReceiver;
   readonly causality: CausalityWaits;
   isConfigDurable: boolean;
   appliedDurable: number;
 }
 
-export function carryOut(partition: Waiting, effect: AfterDisk): void {
+export function runAfterDisk(partition: AfterDiskTarget, effect: AfterDisk): void {
   const { turn } = partition;
   switch (effect.kind) {
     // This node may count itself toward a majority (I2, I4).
@@ -37,7 +37,7 @@ export function carryOut(partition: Waiting, effect: AfterDisk): void {
       return partition.raft.persisted(effect.id);
     // Votes and acknowledgements guarantee that the data is on disk (I1, I4).
     case 'raftMessages':
-      for (const message of effect.messages) turn.send(message.to, partition.departure.signed(message));
+      for (const message of effect.messages) turn.send(message.to, partition.departure.wrapOutgoing(message));
       return;
     // This membership configuration survives a restart.
     case 'configWritten':
@@ -49,7 +49,7 @@ export function carryOut(partition: Waiting, effect: AfterDisk): void {
       return;
     // The node may request its removal, because a restart can no longer reuse its previous membership generation.
     case 'lifeBegun':
-      return partition.departure.begun(effect);
+      return partition.departure.generationStored(effect);
     // The sender may send the next chunk. After the last chunk, Raft may install the snapshot.
     case 'chunkStaged':
       return partition.receiver.staged(effect);
@@ -57,7 +57,7 @@ export function carryOut(partition: Waiting, effect: AfterDisk): void {
     case 'packWritten':
       for (const held of effect.writes) held.durable = true;
       partition.promotions.durable(effect.writes);
-      for (const acknowledgement of effect.acknowledgements) carryOut(partition, acknowledgement);
+      for (const acknowledgement of effect.acknowledgements) runAfterDisk(partition, acknowledgement);
       return;
     case 'writeHeld':
       return acknowledge(partition, effect);

@@ -5,15 +5,15 @@ import type { StorageReader } from './ports/storage.ts';
 import { decodeBatch } from './state/batch.ts';
 import { decodeCommand, type Command, type CommandId } from './state/command.ts';
 import {
-  abroadFeature,
+  remoteTxnFeature,
   features,
   flagsFeature,
   idempotencyFeature,
   lockRegionsFeature,
-  namesFeature,
+  causalMergeFeature,
   revisionsFeature,
   safeEvictionFeature,
-  spanningFeature,
+  crossPartitionTxnFeature,
   splitFeature,
   zonesFeature,
 } from './state/features.ts';
@@ -25,7 +25,7 @@ import { decodeEntryList, decodeRegionEntry } from './state/regions/region-entry
 import { decodeResult, type CommandResult } from './state/result.ts';
 import { decodeSession } from './state/sessions.ts';
 import { activeKeys, storedHeaders } from './state/stored.ts';
-import type { SpanningTxn } from './state/transactions/spanning-txn.ts';
+import type { CrossPartitionTxn } from './state/transactions/spanning-txn.ts';
 import { decisionLayout, preparedLayout, waitingLayout } from './state/transactions/spanning.ts';
 import { decodeConflict } from './state/values/ledger.ts';
 import { stateKeys, versionKey, type StateKeys } from './store/keys.ts';
@@ -88,22 +88,22 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   placementRules: 'placement',
   place: 'placement',
   memberTraits: zonesFeature,
-  txnInUse: spanningFeature,
-  txnPrepare: spanningFeature,
-  txnDecide: spanningFeature,
-  txnAsk: spanningFeature,
-  txnEnd: spanningFeature,
-  txnEnded: spanningFeature,
-  txnAbroad: abroadFeature,
-  txnEndWhole: abroadFeature,
+  txnInUse: crossPartitionTxnFeature,
+  txnPrepare: crossPartitionTxnFeature,
+  txnDecide: crossPartitionTxnFeature,
+  txnAsk: crossPartitionTxnFeature,
+  txnEnd: crossPartitionTxnFeature,
+  txnEnded: crossPartitionTxnFeature,
+  txnAbroad: remoteTxnFeature,
+  txnEndWhole: remoteTxnFeature,
   txnAskOf: splitFeature,
   partitionsWanted: splitFeature,
   splitBegin: splitFeature,
   splitClose: splitFeature,
-  goByNames: namesFeature,
-  joinValues: namesFeature,
-  newLog: namesFeature,
-  nextLog: namesFeature,
+  goByNames: causalMergeFeature,
+  joinValues: causalMergeFeature,
+  newLog: causalMergeFeature,
+  nextLog: causalMergeFeature,
   safeEviction: safeEvictionFeature,
   discardHeld: safeEvictionFeature,
   historySwitch: revisionsFeature,
@@ -218,7 +218,7 @@ function* usesOfId({ idempotency, note }: CommandId): Uses {
   if (note !== undefined) yield revisionsFeature;
 }
 
-function* usesOfTxn({ id, then, otherwise }: Pick<SpanningTxn, 'id' | 'then' | 'otherwise'>): Uses {
+function* usesOfTxn({ id, then, otherwise }: Pick<CrossPartitionTxn, 'id' | 'then' | 'otherwise'>): Uses {
   yield* usesOfId(id);
   if ([...then, ...otherwise].some((one) => one.kind === 'set' && one.flags !== undefined)) yield flagsFeature;
 }
@@ -226,7 +226,7 @@ function* usesOfTxn({ id, then, otherwise }: Pick<SpanningTxn, 'id' | 'then' | '
 function* usesOfEntries(entries: readonly Uint8Array[]): Uses {
   for (const entry of entries) {
     const { effects, whole } = decodeRegionEntry(entry);
-    if (whole !== undefined) yield abroadFeature;
+    if (whole !== undefined) yield remoteTxnFeature;
     for (const { op } of effects) yield useOfPart(op.body);
   }
 }

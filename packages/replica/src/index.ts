@@ -3,7 +3,7 @@ export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
 export { currentRelease, previousRelease, releaseText, type Release } from './state/cluster-version.ts';
 export { handshakeWords, releaseField, releaseOf } from './turn/announcement.ts';
-export { features, namesFeature } from './state/features.ts';
+export { features, causalMergeFeature } from './state/features.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
 export { decodeRegionEntry } from './state/regions/region-entry.ts';
 export {
@@ -58,7 +58,7 @@ export {
 export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
 export type { PeerMessage } from './turn/peer-message.ts';
 export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
-export { Pace, type Flow } from './turn/pace.ts';
+export { CongestionWindow, type Flow } from './turn/pace.ts';
 export { orderIn } from './state/leases/lease-order.ts';
 export {
   isForeignLease,

@@ -3,9 +3,9 @@ import { type CausalContext, type Dot, type HybridClock } from '@skerry/crdt';
 import { logIndex, term, type ConfigState, type Entry, type Output, type Raft } from '@skerry/raft';
 import { CausalityWaits } from './offline/causality.ts';
 import { ClusterTime } from './group/cluster-time.ts';
-import { Committed } from './group/committed.ts';
-import { Departure } from './group/departure.ts';
-import { Division } from './group/division.ts';
+import { CommittedEntries } from './group/committed.ts';
+import { ReplicaRemoval } from './group/departure.ts';
+import { PartitionSplit } from './group/division.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import type { RegionState } from './group/region-state.ts';
 import { Gates } from './offline/gates.ts';
@@ -21,7 +21,7 @@ import { Promotions } from './offline/promotions.ts';
 import { Proposals } from './writes/proposals.ts';
 import type { StoredLog } from './group/stored-log.ts';
 import { ReadAhead } from './offline/read-ahead.ts';
-import { Reads, type WaitingRead } from './group/reads.ts';
+import { ReadIndexQueue, type WaitingRead } from './group/reads.ts';
 import { Staleness } from './group/staleness.ts';
 import { recordResignation } from './group/sole-survivor.ts';
 import { SnapshotReceiver } from './group/snapshot-receiver.ts';
@@ -30,10 +30,10 @@ import { clusterVersionIn, decodeBatch } from './state/batch.ts';
 import { RegionLinks } from './regions/region-links.ts';
 import type { Slice } from './state/slice.ts';
 import { StateMachine, type StateOptions } from './state/state-machine.ts';
-import { firstAsk } from './turn/asking.ts';
+import { firstRequestNumber } from './turn/asking.ts';
 import type { Turn } from './turn/turn.ts';
 import { Writes } from './writes/writes.ts';
-import { carryOut, type AfterDisk } from './after-disk.ts';
+import { runAfterDisk, type AfterDisk } from './after-disk.ts';
 import { LinkCounters } from './group/core.ts';
 import { LogRetention } from './group/log-retention.ts';
 import { isFinalized } from './state/cluster-version.ts';
@@ -61,8 +61,8 @@ export class Partition implements OfflineCore {
   readonly writes: Writes;
   readonly promotions: Promotions;
   readonly membership: Membership;
-  readonly departure: Departure;
-  readonly division: Division;
+  readonly departure: ReplicaRemoval;
+  readonly division: PartitionSplit;
   readonly links: RegionLinks;
   readonly linkCounters: LinkCounters = new LinkCounters();
   readonly causality: CausalityWaits;
@@ -86,13 +86,13 @@ export class Partition implements OfflineCore {
   readonly #raft: Raft;
   /** The node's tick up to which Raft has been ticked. */
   #raftTick: number;
-  readonly #reads: Reads;
+  readonly #reads: ReadIndexQueue;
   readonly #sender: SnapshotSender;
   readonly log: StoredLog;
   readonly #retention: LogRetention;
   readonly #host: PartitionHost;
   readonly #events: PartitionEvents<Partition>;
-  readonly #committed: Committed;
+  readonly #committed: CommittedEntries;
   #generation: number;
   #storageHealthy = true;
   #snapshotInstalled = false;
@@ -104,12 +104,12 @@ export class Partition implements OfflineCore {
     this.id = id;
     this.turn = turn;
     this.clock = clock;
-    this.readAhead = new ReadAhead(`${turn.options.replica} ${firstAsk(turn)}`);
+    this.readAhead = new ReadAhead(`${turn.options.replica} ${firstRequestNumber(turn)}`);
     this.regionState = host.regionState;
     this.#host = host;
     this.#events = events;
     turn.schedule.add(id);
-    this.#committed = new Committed(turn);
+    this.#committed = new CommittedEntries(turn);
     this.#sender = new SnapshotSender(turn, id, {
       onProgress: (to, index) => this.#retention.hold(to, index),
       onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
@@ -124,11 +124,11 @@ export class Partition implements OfflineCore {
     this.config = state.header.config;
     this.clusterTime = new ClusterTime(state.header.clusterMs, turn.now.monoMs);
     this.appliedDurable = state.applied;
-    this.division = new Division(this);
+    this.division = new PartitionSplit(this);
     clock.observe(this.state.header.clock);
     this.pending = new PendingWrites(id, turn, (effect) => this.afterDisk(effect));
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
-    this.#reads = new Reads(raft);
+    this.#reads = new ReadIndexQueue(raft);
     this.proposals = new Proposals(this);
     this.writes = new Writes(this, {
       isEmpty: () => this.pending.count === 0,
@@ -136,7 +136,7 @@ export class Partition implements OfflineCore {
     });
     this.promotions = new Promotions(this);
     this.membership = new Membership(this);
-    this.departure = new Departure(this);
+    this.departure = new ReplicaRemoval(this);
     this.links = new RegionLinks(this);
     this.causality = new CausalityWaits(this);
     this.receiver = new SnapshotReceiver({
@@ -146,7 +146,7 @@ export class Partition implements OfflineCore {
       afterDisk: (effect) => this.afterDisk(effect),
       onComplete: (message) => {
         this.#snapshotInstalled = false;
-        this.raft.step(this.division.inPlaceOf(message, { log, generation: this.receiver.stagedGeneration }));
+        this.raft.step(this.division.adjustSnapshot(message, { log, generation: this.receiver.stagedGeneration }));
         this.#drain();
         return this.#snapshotInstalled;
       },
@@ -179,7 +179,7 @@ export class Partition implements OfflineCore {
     return this.leader !== null && this.turn.connected.has(this.leader);
   }
 
-  keepers(least: number): Iterable<NodeId> {
+  pushTargets(least: number): Iterable<NodeId> {
     return this.#host.keepersOf(this.id, least);
   }
 
@@ -209,7 +209,7 @@ export class Partition implements OfflineCore {
     switch (message.kind) {
       case 'raft':
       case 'raftOf': {
-        const heard = this.departure.heard(from, message);
+        const heard = this.departure.filterIncoming(from, message);
         if (heard === null) return;
         this.staleness.received(from, heard);
         return this.raft.step(heard);
@@ -230,13 +230,13 @@ export class Partition implements OfflineCore {
         if (this.#host.isAway(this.id)) for (const dot of message.dots) this.#settle(dot);
         return;
       case 'leave':
-        this.departure.asked(from, message, this.membership.wantedAs(from) !== null);
+        this.departure.receiveLeaveRequest(from, message, this.membership.wantedAs(from) !== null);
         return;
       case 'left':
-        if (this.pending.count === 0 && this.departure.isLetGo(message)) this.#events.onLetGo(this);
+        if (this.pending.count === 0 && this.departure.isRemovalConfirmed(message)) this.#events.onRemoved(this);
         return;
       case 'chunk':
-        if (!this.departure.isStill) this.receiver.receive(from, message);
+        if (!this.departure.isPaused) this.receiver.receive(from, message);
         return;
       case 'chunked':
         this.#sender.acknowledged(from, message.transfer, message.number);
@@ -253,7 +253,7 @@ export class Partition implements OfflineCore {
   peerUp(node: NodeId): void {
     this.promotions.peerUp(node);
     // Messages that were in flight on the previous connection are lost.
-    if (node === this.leader) this.#askLeader();
+    if (node === this.leader) this.#resendToLeader();
   }
 
   peerDown(node: NodeId, reset: boolean): void {
@@ -294,13 +294,13 @@ export class Partition implements OfflineCore {
     return this.state.header.regions.size === 0 ? ticks : Math.min(ticks, schedule.ticksToHeartbeat);
   }
 
-  get isAtWork(): boolean {
+  get hasWork(): boolean {
     const waiting = this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#sender.activeCount;
     if (
       waiting + this.promotions.copyWaits.count > 0 ||
       this.isBehind ||
       this.proposals.isWaiting ||
-      this.division.isAtWork
+      this.division.hasWork
     )
       return true;
     return this.receiver.isClearing || this.links.isAtWork || !this.state.isSettled;
@@ -308,7 +308,7 @@ export class Partition implements OfflineCore {
 
   /** The number of ticks for which the partition can stay idle if no event arrives, or 0 if it has work. */
   restTicks(): number {
-    return this.turn.schedule.isAwake(this.id) && this.isAtWork ? 0 : this.#raft.restTicks();
+    return this.turn.schedule.isAwake(this.id) && this.hasWork ? 0 : this.#raft.restTicks();
   }
 
   /**
@@ -347,7 +347,7 @@ export class Partition implements OfflineCore {
     // 2. Send durable pending writes to the leader. They go first, because some consistent writes wait for them.
     this.promotions.pump();
     // 3. On the leader, process the messages from other regions.
-    this.links.takeIn();
+    this.links.proposeReceived();
     // 4. Send waiting consistent writes to the leader.
     this.writes.send();
     // 5. On the leader, propose all these commands in as few log entries as possible.
@@ -357,7 +357,7 @@ export class Partition implements OfflineCore {
     // 7. Persist and send Raft's output, and apply committed entries.
     this.#drain();
     // 8. Send newly applied writes to other regions.
-    this.links.passOn();
+    this.links.sendApplied();
     // 9. Send more snapshot chunks, if the turn has time left.
     this.#sender.flush();
   }
@@ -374,12 +374,12 @@ export class Partition implements OfflineCore {
 
   durable(effect: AfterDisk): void {
     this.turn.schedule.wake(this.id);
-    carryOut(this, effect);
+    runAfterDisk(this, effect);
   }
 
   /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
   get isBehind(): boolean {
-    if (this.division.isDue) return this.division.canGoOn;
+    if (this.division.isDue) return this.division.canProceed;
     return !this.#committed.isEmpty || this.#reads.isBehind || this.#sender.isBehind;
   }
 
@@ -399,10 +399,10 @@ export class Partition implements OfflineCore {
 
   #takeOutput(): void {
     const { raft } = this;
-    for (let output = raft.takeOutput(); output !== null; output = raft.takeOutput()) this.#handOut(output);
+    for (let output = raft.takeOutput(); output !== null; output = raft.takeOutput()) this.#processOutput(output);
   }
 
-  #handOut(output: Output): void {
+  #processOutput(output: Output): void {
     const { schedule } = this.turn;
     const isChange = output.persist !== null || output.committed.length > 0 || output.config !== null;
     if (output.soft !== null || (isChange && this.isLeader)) schedule.alert(this.id);
@@ -423,7 +423,7 @@ export class Partition implements OfflineCore {
     }
     for (const message of output.messages) {
       if (message.kind === 'snapshot') this.#sender.start(message.to, message.term);
-      else this.turn.send(message.to, this.departure.signed(message));
+      else this.turn.send(message.to, this.departure.wrapOutgoing(message));
     }
     this.#committed.add(output);
     if (output.committed.length === 0 && output.config !== null) this.#setConfig(output.config);
@@ -499,12 +499,12 @@ export class Partition implements OfflineCore {
       this.proposals.elected();
       this.links.elected();
     }
-    this.#askLeader();
+    this.#resendToLeader();
     this.#events.onTopology(this);
   }
 
   /** Resends everything that waits for the leader, because earlier messages may have been lost. */
-  #askLeader(): void {
+  #resendToLeader(): void {
     this.writes.leaderChanged();
     this.promotions.leaderChanged();
     this.#reads.restart();
@@ -520,18 +520,18 @@ export class Partition implements OfflineCore {
   /**
    * True if this node has the partition's state, and false if the partition is only a placeholder or is still joining.
    */
-  get isHere(): boolean {
+  get hasState(): boolean {
     return !isJoining(this.config);
   }
 
   /**
    * Requests removal from the group, once pending writes, consistent writes and outgoing snapshots have finished. The
-   * caller repeats this until {@link PartitionEvents.onLetGo} fires.
+   * caller repeats this until {@link PartitionEvents.onRemoved} fires.
    */
   leave(leader: NodeId | null): void {
     if (this.pending.count + this.writes.waitingCount + this.#sender.activeCount > 0) return;
     this.turn.schedule.wake(this.id);
-    if (this.receiver.tidy()) this.departure.ask(leader);
+    if (this.receiver.clearStaging()) this.departure.ask(leader);
   }
 
   /** Discards the replica's state and log, but keeps its term and vote. This object must not be used afterwards. */
@@ -553,7 +553,7 @@ export class Partition implements OfflineCore {
     this.log.reset({ index: logIndex(snapshot.index), term: term(snapshot.term), config: snapshot.config });
     this.receiver.switched();
     this.#snapshotInstalled = true;
-    const wasHere = this.isHere;
+    const wasHere = this.hasState;
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
     this.turn.versions.raise(this.state.header.clusterVersion);
@@ -578,7 +578,7 @@ export class Partition implements OfflineCore {
    * Completes the due split. This partition keeps one half of its keys, and the partition for the other half can then
    * be opened.
    */
-  divide(): void {
+  completeSplit(): void {
     if (this.isLeader) this.links.resigned();
     this.division.finish();
     this.#openState(this.state.header);

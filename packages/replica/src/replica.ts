@@ -3,23 +3,23 @@ import { HybridClock } from '@skerry/crdt';
 import { Admin } from './admin/admin.ts';
 import { skipEarlierRevisions, type BackupRestore } from './admin/restored-revisions.ts';
 import { Upgrade } from './admin/upgrade.ts';
-import { Growth } from './admin/growth.ts';
-import { seenOfRoots } from './admin/seen-of-roots.ts';
+import { SplitPolicy } from './admin/growth.ts';
+import { seenByInitialPartition } from './admin/seen-of-roots.ts';
 import { GossipMembership } from './placement/gossip-membership.ts';
 import { Splits } from './placement/splits.ts';
 import { countConflict, type ConflictTotal } from './reads/conflicts.ts';
-import { isNothing } from './turn/effects.ts';
+import { hasNoEffects } from './turn/effects.ts';
 import { HistoryReads } from './reads/history-reads.ts';
 import { KeyReads } from './reads/key-reads.ts';
 import { Lists } from './reads/lists.ts';
 import { Partition } from './partition.ts';
-import { isOfGroup, type PeerMessage } from './turn/peer-message.ts';
+import { isRaftGroupMessage, type PeerMessage } from './turn/peer-message.ts';
 import type { StorageSource } from './ports/storage.ts';
-import { Leaders } from './placement/leaders.ts';
+import { LeaderBalancer } from './placement/leaders.ts';
 import { placementWarnings, type PlacementWarning } from './placement/warnings.ts';
-import { Mover } from './placement/mover.ts';
+import { PlacementReconciler } from './placement/mover.ts';
 import { Places } from './placement/places.ts';
-import { Quorumless } from './offline/quorumless.ts';
+import { QuorumlessWrites } from './offline/quorumless.ts';
 import type { LogBatch } from './ports/link.ts';
 import { RegionDirectory } from './admin/region-directory.ts';
 import type { Effects, Now, ReplicaOptions, RequestHandle, Seen } from './turn/replica-api.ts';
@@ -60,7 +60,7 @@ export class Replica {
   readonly #clock: HybridClock;
   readonly #partitions: Partition[] = [];
   readonly #host: PartitionHost;
-  readonly #quorumless: Quorumless;
+  readonly #quorumless: QuorumlessWrites;
   readonly #readCache: ReadCache;
   readonly #watches: Watches;
   readonly #keyReads: KeyReads;
@@ -71,18 +71,18 @@ export class Replica {
   readonly #conflicts: Map<string, ConflictTotal> = new Map();
   readonly #transactions: Transactions;
   readonly #places: Places;
-  readonly #mover: Mover;
-  readonly #leaders: Leaders;
+  readonly #mover: PlacementReconciler;
+  readonly #leaders: LeaderBalancer;
   readonly #router: RequestRouter;
   readonly #splits: Splits;
   readonly #gossipMembership: GossipMembership;
-  readonly #growth: Growth;
+  readonly #growth: SplitPolicy;
   readonly #upgrade: Upgrade;
   readonly #voters: VotingRegions;
   #stampsAhead = 0;
   #conflictsDropped = 0;
   /** The storage batches that are not durable yet, oldest first. */
-  readonly #underWay: { readonly id: number; readonly sinceMs: number }[] = [];
+  readonly #batchesInFlight: { readonly id: number; readonly sinceMs: number }[] = [];
   #isStorageHealthy = true;
   /** True if the state of partition 0 includes the region's first entry. */
   #isFounded: boolean;
@@ -97,19 +97,19 @@ export class Replica {
     this.#host = {
       regionState: new RegionState(this.#turn, this.#partitions),
       saveState,
-      keepersOf: (partition, least) => this.#places.keepersOf(partition, least),
-      isAway: (partition) => this.#places.isAway(partition),
+      keepersOf: (partition, least) => this.#places.pushTargetsOf(partition, least),
+      isAway: (partition) => this.#places.isRemote(partition),
       replicasOf: (partition) => this.#places.replicasOf(partition),
     };
     this.#clock = new HybridClock(options.replica);
-    this.#quorumless = new Quorumless(this.#turn, this.#clock);
+    this.#quorumless = new QuorumlessWrites(this.#turn, this.#clock);
     this.#saves = new SaveSchedule(options, now.monoMs);
     this.#openAll();
     this.#isFounded = this.#host.regionState.header.origin !== 0;
     this.#places = new Places(this.#turn, this.#partitions, {
-      onAway: (partition) => this.#router.moveAway(partition),
-      onHeardOf: (slice) => this.#splits.heardOf(slice),
-      onLed: (groups) => this.#gossipMembership.spread(groups),
+      onRemote: (partition) => this.#router.partitionLeft(partition),
+      onSliceReported: (slice) => this.#splits.recordReportedSlice(slice),
+      onLedGroupsChanged: (groups) => this.#gossipMembership.spread(groups),
       saveState,
     });
     this.#gossipMembership = new GossipMembership(this.#turn, this.#places, () => this.#admin.topologyChanged());
@@ -121,12 +121,12 @@ export class Replica {
       onDue: () => this.#router.updateWatches(),
       onSplit: (half, whole) => this.#onSplit(half, whole),
     });
-    this.#mover = new Mover(this.#turn, this.#partitions, this.#places);
-    this.#leaders = new Leaders(this.#turn, this.#partitions, this.#places);
+    this.#mover = new PlacementReconciler(this.#turn, this.#partitions, this.#places);
+    this.#leaders = new LeaderBalancer(this.#turn, this.#partitions, this.#places);
     this.#transactions = new Transactions(this.#partitions, {
-      isAway: (partition) => this.#places.isAway(partition),
+      isAway: (partition) => this.#places.isRemote(partition),
       leaderOf: (partition) => this.#places.leaderOf(partition),
-      look: (key, asking) => this.#router.look(key, asking),
+      look: (key, responder) => this.#router.readRemoteKey(key, responder),
     });
     this.#readCache = new ReadCache(this.#turn, this.#partitions);
     this.#watches = new Watches(this.#turn, this.#partitions, this.#readCache);
@@ -135,7 +135,7 @@ export class Replica {
     this.#lists = new Lists(this.#turn, this.#partitions, this.#readCache);
     this.#historyReads = new HistoryReads(this.#turn, this.#partitions, this.#readCache);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
-    this.#growth = new Growth(this.#turn, { ...placed, admin: this.#admin });
+    this.#growth = new SplitPolicy(this.#turn, { ...placed, admin: this.#admin });
     this.#voters = new VotingRegions(this.#turn, placed);
     const voters = (): VoterView['announced'] => this.#voters.view.announced;
     this.#regions = new RegionDirectory(this.#turn, { ...placed, admin: this.#admin, growth: this.#growth, voters });
@@ -165,7 +165,7 @@ export class Replica {
       voters: this.#voters,
       upgrade: this.#upgrade,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
-      onSeen: (seen) => this.#regions.seenElsewhere(seen),
+      onSeen: (seen) => this.#regions.noteRemotePositions(seen),
     });
   }
 
@@ -178,9 +178,9 @@ export class Replica {
     if (writer === null) return;
     const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
     const terms = partitions.map(({ raft }) => raft.status().term);
-    restored.note(writer, logs, terms);
+    restored.record(writer, logs, terms);
     restored.isSurvivor = options.restoredAs === undefined;
-    this.#quorumless.beginAnew();
+    this.#quorumless.resetSequences();
   }
 
   /** Opens a partition from storage and connects its events to the node's components. */
@@ -213,8 +213,8 @@ export class Replica {
         this.#regions.applied();
         this.#admin.membersChanged();
       },
-      onMissedSplit: (partition, wasHere) => this.#splits.missed(partition, wasHere),
-      onLetGo: ({ id }) => {
+      onMissedSplit: (partition, wasHere) => this.#splits.recordMissedSplits(partition, wasHere),
+      onRemoved: ({ id }) => {
         this.#partitions[id]?.clear();
         this.#partitions[id] = this.#open(id);
         this.#saveState();
@@ -277,17 +277,17 @@ export class Replica {
         ? this.#upgrade.receive(from, message.fields)
         : this.#voters.rejoin(rememberedBy);
     }
-    if (message.kind === 'clockAsk') return this.#turn.clocks.asked(from, message.sentMs);
+    if (message.kind === 'clockAsk') return this.#turn.clocks.onRequest(from, message.sentMs);
     if (message.kind === 'clock') {
       this.#turn.roundTrips.measured(from, message.sentMs);
-      return this.#turn.clocks.told(from, message);
+      return this.#turn.clocks.onResponse(from, message);
     }
     if (message.kind === 'epoch') return this.#turn.epoch.adopt(message.epoch);
     if (message.kind === 'relay' && isVoterFrame(message.frame))
       return this.#voters.messenger.receive(message.region, message.frame, message.note);
     if (message.kind === 'gossip') return this.#gossipMembership.receive(from, message.message);
     if (message.kind === 'unreached') return this.#leaders.connectivity.receive(from, message.members);
-    if (message.kind === 'removed') return this.#admin.toldRemoved(message.index);
+    if (message.kind === 'removed') return this.#admin.receiveRemoved(message.index);
     if (message.kind === 'synchronized') return this.#regions.synchronization.reported();
     if (message.kind === 'peerState') {
       if (message.storageFull) this.#turn.peersFull.add(from);
@@ -295,13 +295,15 @@ export class Replica {
       return;
     }
     if (message.kind === 'groups') {
-      if (this.#places.hear(from, message.groups)) this.#admin.topologyChanged();
+      if (this.#places.receiveReports(from, message.groups)) this.#admin.topologyChanged();
       return;
     }
     if (this.#router.subRequests.receive(from, message)) return;
     const { slices } = this.#turn;
-    const partition = this.#partitions[isOfGroup(message) ? message.partition : (slices.idOf(message.partition) ?? -1)];
-    if (partition === undefined || !slices.has(partition.id) || !this.#places.isFor(partition.id, message)) return;
+    const partition =
+      this.#partitions[isRaftGroupMessage(message) ? message.partition : (slices.idOf(message.partition) ?? -1)];
+    if (partition === undefined || !slices.has(partition.id) || !this.#places.acceptsMessage(partition.id, message))
+      return;
     if (message.kind === 'progress') return this.#regions.progress.receive(partition.id, message);
     if (!this.#keyReads.receive(partition, from, message)) partition.receive(from, message);
   }
@@ -392,7 +394,7 @@ export class Replica {
   seen(): Seen {
     const seen = this.#regions.seen();
     if (!this.#turn.slices.isSplit) return seen;
-    return seenOfRoots(seen, {
+    return seenByInitialPartition(seen, {
       turn: this.#turn,
       partitions: this.#partitions,
       places: this.#places,
@@ -443,7 +445,7 @@ export class Replica {
   /** Tests call this after a flush. It fails if code gave a partition work without waking it. */
   assertNoMissedWakeUp(): void {
     const { schedule, slices, options } = this.#turn;
-    for (const { id, isAtWork } of this.#partitions)
+    for (const { id, hasWork: isAtWork } of this.#partitions)
       if (isAtWork && slices.has(id))
         assert(schedule.isAwake(id), 'a partition with work is awake', { node: options.node, partition: id });
   }
@@ -455,7 +457,7 @@ export class Replica {
    * delayed by up to the same time, some tens of ms.
    */
   restTicks(): number {
-    if (this.#router.openCount + this.#voters.openCount > 0 || this.#underWay.length > 0) return 0;
+    if (this.#router.openCount + this.#voters.openCount > 0 || this.#batchesInFlight.length > 0) return 0;
     const turn = this.#turn;
     if (turn.storageFull) return 0;
     const untilSave = turn.store.deferredCount > 0 ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
@@ -465,7 +467,7 @@ export class Replica {
   readonly #restTicksOf = (id: PartitionId): number => {
     const partition = this.#partitions[id] as Partition;
     const ticks = partition.restTicks();
-    return ticks === 0 && this.#places.isAtRest(partition) ? Number.POSITIVE_INFINITY : ticks;
+    return ticks === 0 && this.#places.isDormant(partition) ? Number.POSITIVE_INFINITY : ticks;
   };
 
   /**
@@ -500,7 +502,7 @@ export class Replica {
 
   #checkStorage(): void {
     const { now, options, storageFull } = this.#turn;
-    const oldest = this.#underWay[0];
+    const oldest = this.#batchesInFlight[0];
     const stalledMs = oldest === undefined ? 0 : now.monoMs - Math.max(oldest.sinceMs, this.#lastDurableMs);
     const isHealthy = stalledMs <= options.timing.storageStallMs || storageFull;
     if (isHealthy && this.#isStorageHealthy) return;
@@ -511,7 +513,8 @@ export class Replica {
   /** Batch `id` and all before it are durable. */
   durable(id: number, now: Now): void {
     this.#turn.now = now;
-    while (this.#underWay.length > 0 && (this.#underWay[0] as { id: number }).id <= id) this.#underWay.shift();
+    while (this.#batchesInFlight.length > 0 && (this.#batchesInFlight[0] as { id: number }).id <= id)
+      this.#batchesInFlight.shift();
     this.#lastDurableMs = now.monoMs;
     this.#turn.durable(id);
   }
@@ -558,9 +561,9 @@ export class Replica {
     this.#voters.begin();
     this.#router.flush();
     if (this.#quorumless.flush() && this.#turn.slices.isSplit) this.#regions.applied();
-    this.#transactions.begin();
+    this.#transactions.beginTurn();
     for (const id of schedule.active) (this.#partitions[id] as Partition).flush();
-    for (const { id } of this.#transactions.passOn()) this.#partitions[id]?.flush();
+    for (const { id } of this.#transactions.finishTurn()) this.#partitions[id]?.flush();
     this.#splits.flush();
     this.#voters.applied();
     this.#lists.flush();
@@ -568,7 +571,7 @@ export class Replica {
     this.#watches.flush();
     if (this.#saves.isDue(now.monoMs, store, this.#partitions)) this.#saveState();
     const batch = store.takeBatch();
-    if (batch !== null) this.#underWay.push({ id: batch.id, sinceMs: now.monoMs });
+    if (batch !== null) this.#batchesInFlight.push({ id: batch.id, sinceMs: now.monoMs });
     const answers = this.#regions.synchronization.marked(this.#router.takeAnswers());
     const directory = this.#admin.takeDirectory();
     if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
@@ -578,7 +581,7 @@ export class Replica {
     const regions = this.#regions.take();
     schedule.settle(this.#restTicksOf);
     const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions };
-    return isNothing(effects) ? null : effects;
+    return hasNoEffects(effects) ? null : effects;
   }
 
   /**
@@ -648,7 +651,7 @@ export class Replica {
       storage_full: this.#turn.storageFull ? 1 : 0,
       peers_connected: this.#turn.connected.size,
       members_dead: this.#turn.dead?.size ?? 0,
-      partitions_elsewhere: this.#places.awayCount,
+      partitions_elsewhere: this.#places.remoteCount,
       snapshot_sent_bytes_total: this.#turn.snapshotBytesSent,
       elections_won_total: this.#turn.electionsWon,
     };

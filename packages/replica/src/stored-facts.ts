@@ -2,7 +2,7 @@ import type { NodeId, RegionId, ReplicaId } from '@skerry/base';
 import { logStart } from './group/open-group.ts';
 import type { StorageReader } from './ports/storage.ts';
 import { isPlacedElsewhere } from './state/cluster/placement.ts';
-import { storedRoots } from './turn/slices.ts';
+import { storedInitialPartitionCount } from './turn/slices.ts';
 import { storedHeaders } from './state/stored.ts';
 
 /** A node's setup, as derived from its stored records. */
@@ -26,7 +26,7 @@ export interface StoredFacts {
 
 export function storedFacts(storage: StorageReader, replica: ReplicaId): StoredFacts {
   const headers = storedHeaders(storage);
-  const roots = storedRoots(storage) ?? headers.length;
+  const roots = storedInitialPartitionCount(storage) ?? headers.length;
   const [first] = headers;
   const [node = null] = [...(first?.admitted ?? [])].find(([, incarnation]) => incarnation === replica) ?? [];
   return {

@@ -2,17 +2,17 @@ import { compareText, partitionId, type RegionId } from '@skerry/base';
 import type { ConflictEntry, ListEntry } from '@skerry/api';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import type { StorageReader } from './ports/storage.ts';
-import { ownerOf } from './state/header.ts';
+import { keyFilterOf } from './state/header.ts';
 import { leasedBy } from './state/leases/lease-owner.ts';
 import { decodeLease } from './state/leases/leases.ts';
 import { mergeRules } from './state/lock-regions/record.ts';
 import { lockRecordsIn } from './state/lock-regions/stored.ts';
 import { decodeKeyRecord } from './state/values/key-record.ts';
 import { conflictEntry, decodeConflict } from './state/values/ledger.ts';
-import { Recording, type RecordedKey } from './state/recording.ts';
+import { BackupRecording, type RecordedKey } from './state/recording.ts';
 import type { StateMachine } from './state/state-machine.ts';
 import { storedHeaders, activeKeys, userRange } from './state/stored.ts';
-import { flagsOf, split, viewOf } from './state/values/view.ts';
+import { flagsOf, entryFieldsOf, viewOf } from './state/values/view.ts';
 import type { StateKeys } from './store/keys.ts';
 import { scanOver } from './store/scan-over.ts';
 
@@ -39,7 +39,7 @@ export function storedPartitions(view: StorageReader): StoredPartition[] {
     applied: header.applied,
     keys: activeKeys(view, partition),
     modulus: header.split.modulus,
-    owns: ownerOf(partitionId(partition), header),
+    owns: keyFilterOf(partitionId(partition), header),
   }));
 }
 
@@ -71,7 +71,7 @@ export function* storedEntries(
     yield {
       key,
       version: stampToText(valueStamp(value)),
-      ...split(shown),
+      ...entryFieldsOf(shown),
       ...flagsOf(value),
       lease: outlives ? null : (lease ?? (leasedBy(key, decoded) === null ? null : remoteLease)),
     };
@@ -103,7 +103,7 @@ export function* storedConflicts(
 }
 
 export interface OpenRecording {
-  readonly recording: Recording;
+  readonly recording: BackupRecording;
   /** False if the recording has a gap, because the state was replaced or split meanwhile. */
   readonly stop: () => boolean;
 }
@@ -112,7 +112,7 @@ export interface OpenRecording {
 export function startRecording(current: () => StateMachine): OpenRecording {
   const state = current();
   const { modulus } = state.header.split;
-  const recording = new Recording((key) => state.store.get(state.keys.user(key))?.slice() ?? null);
+  const recording = new BackupRecording((key) => state.store.get(state.keys.user(key))?.slice() ?? null);
   state.recordings.add(recording);
   const stop = (): boolean => {
     state.recordings.delete(recording);

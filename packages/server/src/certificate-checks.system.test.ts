@@ -7,12 +7,12 @@ import { createTestDirectory, removeTestDirectory } from '../../../test/lib/dire
 import {
   foreignCertificate,
   type ForeignCertificate,
-  type ForeignOrder,
+  type ForeignCertificateRequest,
 } from '../../cli/src/testing/foreign-certificates.ts';
-import { certificatesOf, followFiles } from './certificates.ts';
+import { certificatesOf, watchCertificateFiles } from './certificates.ts';
 import { loadConfig, type ServerConfig } from './config.ts';
 import { startServer } from './server.ts';
-import { keptLog } from './testing/logs.ts';
+import { capturingLog } from './testing/logs.ts';
 
 const name = { cluster: 'test', region: 'north', node: 'a' };
 const withPeer = { peers: [{ node: 'b', peerUrl: 'wss://127.0.0.1:1' }] };
@@ -38,7 +38,10 @@ afterEach(() => {
   removeTestDirectory(folder);
 });
 
-type Files = Partial<ForeignOrder> & { readonly trust?: 'root' | 'intermediate'; readonly separator?: string };
+type Files = Partial<ForeignCertificateRequest> & {
+  readonly trust?: 'root' | 'intermediate';
+  readonly separator?: string;
+};
 
 /** Writes a node certificate that the intermediate signed, followed by the intermediate. Returns the private key. */
 async function install({ trust = 'root', separator = '\n', ...order }: Files = {}): Promise<string> {
@@ -58,7 +61,7 @@ function configOf(settings: object = {}): ServerConfig {
 /** The test calls `look` in place of the timer. */
 async function load(settings: object = {}): Promise<LiveCertificates> {
   const certificates = (await certificatesOf(configOf(settings))) as LiveCertificates;
-  followFiles(certificates, configOf(settings), keptLog(lines));
+  watchCertificateFiles(certificates, configOf(settings), capturingLog(lines));
   certificates.stop();
   return certificates;
 }
@@ -120,7 +123,7 @@ test('a path that cannot be inspected is logged, and does not end the node', asy
 
 test('a node serves a renewed chain that has no subject and no newline between certificates, and reports its expiry', async () => {
   await install({ untilMs: intermediateEndMs - 1_000 });
-  const server = await startServer(configOf(), { onFatal: () => {}, order: 'newRegion' }, { log: keptLog(lines) });
+  const server = await startServer(configOf(), { onFatal: () => {}, order: 'newRegion' }, { log: capturingLog(lines) });
   const tls = { ca: (await foreignCertificate({ subject: 'CN=unrelated' })).cert + root.cert };
   const expiryMs = async (): Promise<number> => {
     const text = await (await request(`${server.adminUrl}/metrics`, { tls })).text();

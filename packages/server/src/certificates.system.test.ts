@@ -6,7 +6,7 @@ import { makeCertificates } from '../../cli/src/certs/folder.ts';
 import { filesOf } from '../../cli/src/certs/files.ts';
 import { type ConfigError, loadConfig, type ServerConfig } from './config.ts';
 import { startServer } from './server.ts';
-import { keptLog } from './testing/logs.ts';
+import { capturingLog } from './testing/logs.ts';
 
 const hosts = ['localhost', '127.0.0.1'];
 let folder = '';
@@ -32,7 +32,7 @@ describe('a node', () => {
     ['of a client', 'ops', {}, /is not a node certificate: create one with skerry certs create --node/],
     ['without its key', 'a', { tlsKey: 'nowhere.pem' }, /cannot read nowhere.pem: the file does not exist/],
   ])('does not start with the certificate %s, and changes nothing', async (_, name, change, why) => {
-    const starting = startServer(configOf(name, change), { onFatal: () => {} }, { log: keptLog([]) });
+    const starting = startServer(configOf(name, change), { onFatal: () => {} }, { log: capturingLog([]) });
     await expect(starting).rejects.toThrow(why);
     await expect(starting).rejects.toMatchObject({ name: 'CertificateError' });
     expect(existsSync(join(folder, 'data'))).toBe(false);
@@ -40,7 +40,11 @@ describe('a node', () => {
 
   test('announces encrypted addresses, and tells until when its certificate lasts', async () => {
     const said: string[] = [];
-    const server = await startServer(configOf('a'), { onFatal: () => {}, order: 'newRegion' }, { log: keptLog(said) });
+    const server = await startServer(
+      configOf('a'),
+      { onFatal: () => {}, order: 'newRegion' },
+      { log: capturingLog(said) },
+    );
     expect([server.clientUrl, server.peerUrl, server.adminUrl].map((url) => url.split(':')[0])).toEqual([
       'wss',
       'wss',

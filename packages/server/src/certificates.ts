@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import type { ServerConfig } from './config.ts';
 
 /** A certificate that expires within this time causes a warning at startup and whenever a certificate is loaded. */
-const soonMs = 14 * 24 * 3_600_000;
+const expiryWarningMs = 14 * 24 * 3_600_000;
 
 /** Null if the node does not use TLS. Rejects with `CertificateError` if the files are unusable or belong to another node. */
 export async function certificatesOf(config: ServerConfig): Promise<LiveCertificates | null> {
@@ -51,18 +51,18 @@ export function certificateMetrics(certificates: LiveCertificates | null): Recor
 }
 
 /** Starts to reload the certificate files when they change, and logs each result. */
-export function followFiles(certificates: LiveCertificates, config: ServerConfig, log: Logger): void {
-  const tell = (): void => {
+export function watchCertificateFiles(certificates: LiveCertificates, config: ServerConfig, log: Logger): void {
+  const logLoaded = (): void => {
     const { endMs } = certificates.current;
     const until = dateOf(endMs);
-    if (endMs - Date.now() < soonMs) log.warn({ until }, 'the node certificate expires soon: renew it');
+    if (endMs - Date.now() < expiryWarningMs) log.warn({ until }, 'the node certificate expires soon: renew it');
     else log.info({ until }, 'loaded the node certificate');
     const problem = handshakeProblem(certificates.current, config);
     if (problem !== null) log.warn(`other nodes would reject this node: ${problem}`);
   };
-  tell();
+  logLoaded();
   certificates.watch({
-    changed: tell,
+    changed: logLoaded,
     refused: ({ message }) => log.error(`cannot load the new certificates, keeping the previous ones: ${message}`),
   });
 }

@@ -40,7 +40,7 @@ test.each([
   onTestFinished(() => region.stop());
   for (const name of names) await region.untilReady(name);
   (await TestClient.greeted(region.node('a').server?.clientUrl ?? '')).socket.terminate();
-  const leader = await region.untilLed();
+  const leader = await region.untilLeader();
   const away = names.find((name) => name !== leader) ?? '';
   await region.kill(away);
   const value = 'v'.repeat(200_000);

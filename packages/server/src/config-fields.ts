@@ -158,7 +158,7 @@ function optional(kind: ConfigFieldKind, schema: z.ZodType, value: unknown, desc
   return { kind, schema: schema.default(value), description, default: shown, reloads: false, parts: [] };
 }
 
-function live(field: ConfigField): ConfigField {
+function reloadable(field: ConfigField): ConfigField {
   return { ...field, reloads: true };
 }
 
@@ -222,7 +222,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     null,
     'Port for the Consul API; off if unset, and 0 picks a free port.',
   ),
-  staleReadPrefixes: live(
+  staleReadPrefixes: reloadable(
     optional(
       'list',
       z.array(z.string()),
@@ -318,7 +318,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     null,
     "URL that etcd's member list reports for this node. Defaults to the host of the client URL, with etcdPort.",
   ),
-  allowedOrigins: live(
+  allowedOrigins: reloadable(
     optional(
       'list',
       z.array(originSchema),
@@ -340,7 +340,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     false,
     'Require a client certificate signed by a CA in tlsCa on the client, etcd and Consul ports (mutual TLS).',
   ),
-  bootstrapToken: live(
+  bootstrapToken: reloadable(
     optional(
       'text',
       z.string().trim().min(16, 'must have at least 16 characters').nullable(),
@@ -348,7 +348,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
       'Administrator token of at least 16 characters, used to create other tokens. Setting it enables access control.',
     ),
   ),
-  openRequestsPerSecond: live(
+  openRequestsPerSecond: reloadable(
     optional(
       'number',
       z.int().min(1).nullable(),
@@ -362,10 +362,10 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     false,
     'Always require an access token, and refuse to start on a non-loopback address without TLS.',
   ),
-  auditPrefixes: live(
+  auditPrefixes: reloadable(
     optional('list', z.array(z.string()), [], 'Key prefixes whose requests are recorded in the audit log.'),
   ),
-  logLevel: live(
+  logLevel: reloadable(
     optional('text', z.enum(logLevels), 'info', 'One of trace, debug, info, warn, error, fatal or silent.'),
   ),
   logBufferBytes: optional(
@@ -420,7 +420,7 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     0,
     'How long a node keeps serving after SIGTERM while a partition would lose its quorum without it.',
   ),
-  stopMsMax: live(
+  stopMsMax: reloadable(
     optional(
       'number',
       z.int().min(1),

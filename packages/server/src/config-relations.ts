@@ -100,9 +100,10 @@ function tlsProblems(config: ServerConfig): [keyof ServerConfig, string][] {
     ];
   if (given.length === 0) return config.tlsClients ? [['tlsClients', 'requires tlsCa, tlsCert and tlsKey']] : [];
   const plain = (url: string): boolean => url.startsWith('ws:');
-  const says = (url: string): string => `${url} is not a TLS address, but this node uses TLS: use wss://`;
+  const notTlsMessage = (url: string): string => `${url} is not a TLS address, but this node uses TLS: use wss://`;
   const problems: [keyof ServerConfig, string][] = [];
-  for (const { peerUrl } of config.peers) if (plain(peerUrl)) problems.push(['peers', says(peerUrl)]);
-  for (const url of config.regions.flatMap(({ urls }) => urls)) if (plain(url)) problems.push(['regions', says(url)]);
+  for (const { peerUrl } of config.peers) if (plain(peerUrl)) problems.push(['peers', notTlsMessage(peerUrl)]);
+  for (const url of config.regions.flatMap(({ urls }) => urls))
+    if (plain(url)) problems.push(['regions', notTlsMessage(url)]);
   return problems;
 }

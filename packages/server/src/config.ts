@@ -71,7 +71,7 @@ export function loadConfig(
       } catch (error) {
         const { message } = error as Error;
         if (variable === null) problems.push(`${field}: ${message}`);
-        else problems.push(`${field} (${variable}): ${message}${linkHint(field, source[field])}`);
+        else problems.push(`${field} (${variable}): ${message}${serviceLinkHint(field, source[field])}`);
       }
     }
   }
@@ -97,7 +97,7 @@ function readField(field: string, value: unknown): unknown {
 }
 
 /** Explains the origin of a value such as `tcp://10.96.0.7:7110`, which the operator did not set. */
-function linkHint(field: string, value: unknown): string {
+function serviceLinkHint(field: string, value: unknown): string {
   if (!/^(tcp|udp|sctp):\/\//.test(String(value))) return '';
   const service = `skerry-${dashed(field.replace(/Port$/, ''), '-')}`;
   return `; Kubernetes and Docker set this variable for a service named ${service}: override it with --${dashed(field, '-')}`;

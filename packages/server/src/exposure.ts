@@ -4,7 +4,7 @@ export function isLoopbackHost(host: string): boolean {
 }
 
 /** A warning if other machines can reach this node without access control or without TLS. Null otherwise. */
-export function exposureOf(
+export function exposureWarning(
   { host, tlsCert }: { readonly host: string; readonly tlsCert: string | null },
   { hasRules }: { readonly hasRules: boolean },
 ): string | null {

@@ -5,9 +5,9 @@ import { pollUntil } from './poll.ts';
 import type { OpenRequests } from './requests.ts';
 
 /** The maximum time that a graceful shutdown spends on transferring leadership. */
-export const handOverMsMax = 1_000;
+export const leadershipTransferMsMax = 1_000;
 
-export interface HandOverOptions {
+export interface LeadershipTransferOptions {
   readonly node: NodeId;
   readonly status: () => NodeStatus;
   readonly isStopped: () => boolean;
@@ -18,9 +18,9 @@ export interface HandOverOptions {
 /**
  * Transfers the leadership of every partition that has other voters, and waits for at most `msMax` until that is done.
  */
-export async function handOver(
+export async function transferAllLeadership(
   requests: OpenRequests,
-  { node, status, isStopped, log, msMax }: HandOverOptions,
+  { node, status, isStopped, log, msMax }: LeadershipTransferOptions,
 ): Promise<void> {
   const leads = (): boolean => status().partitions.some(({ leader, voters }) => leader === node && voters.length > 1);
   if (!leads()) return;

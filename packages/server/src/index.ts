@@ -1,7 +1,7 @@
 export type { ClientSocket } from './clients/client-socket.ts';
 export { ClientConnection, type ConnectionHost } from './clients/connection.ts';
 export { MembersView } from './clients/members.ts';
-export { SeenView } from './clients/seen.ts';
+export { AppliedPositionsTracker } from './clients/seen.ts';
 export {
   ConfigError,
   describeConfig,
@@ -19,4 +19,4 @@ export {
 export { exitCodes, type Fatal } from './fatal.ts';
 export { defaultClientLimits, defaultPeerLimits, type ClientLimits, type PeerLimits } from './limits.ts';
 export { OpenRequests } from './requests.ts';
-export { startServer, type RunningServer, type ServerEvents, type StartOrder } from './server.ts';
+export { startServer, type RunningServer, type ServerEvents, type RecoveryMode } from './server.ts';

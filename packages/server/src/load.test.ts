@@ -1,11 +1,11 @@
 import { beforeEach, expect, test } from 'vitest';
-import { Load } from './load.ts';
+import { LoadMeter } from './load.ts';
 
 let activeMs: number;
-let load: Load;
+let load: LoadMeter;
 beforeEach(() => {
   activeMs = 1_000;
-  load = new Load(() => activeMs, 0);
+  load = new LoadMeter(() => activeMs, 0);
 });
 
 test('a node is as busy as its event loop was in the last 15 s', () => {

@@ -6,7 +6,7 @@ const samplesMax = 3;
  * Measures how busy a node is, from 0 to 1, as an input for scaling decisions. The load is the fraction of the last 15
  * s in which the event loop was active, or in which writes were queued for the disk, whichever is larger.
  */
-export class Load {
+export class LoadMeter {
   readonly #activeMs: () => number;
   #samples: readonly number[] = [];
   #last: { readonly atMs: number; readonly activeMs: number };

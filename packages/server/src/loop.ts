@@ -14,7 +14,7 @@ import type {
   Storage,
 } from '@skerry/replica';
 import { fatalOf, type Fatal } from './fatal.ts';
-import { Load } from './load.ts';
+import { LoadMeter } from './load.ts';
 import type { ReadClocks, ReplicaLike } from './replica-like.ts';
 import { Ticker } from './ticker.ts';
 
@@ -74,7 +74,7 @@ export class TurnLoop {
   /** Batches submitted and not yet durable. */
   #batchesOpen = 0;
   #lastBatchMs = Number.NEGATIVE_INFINITY;
-  readonly load: Load = new Load(() => performance.eventLoopUtilization().active, performance.now());
+  readonly load: LoadMeter = new LoadMeter(() => performance.eventLoopUtilization().active, performance.now());
   /** The time from submitting a batch until it is durable. */
   readonly syncLatency: Latency = new Latency();
 
@@ -243,15 +243,15 @@ export class TurnLoop {
     const effects = this.#replica.flush(now, () => performance.now() < endMs);
     if (effects !== null) {
       if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
-      this.#carryOut(effects);
+      this.#performEffects(effects);
     }
     // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
     if (this.#replica.isBehind) this.#schedule();
-    this.#ticker.settle(now.monoMs, this.#ticked);
+    this.#ticker.scheduleNext(now.monoMs, this.#ticked);
     this.#ticked = false;
   }
 
-  #carryOut({ batch, messages, answers, parked, directory, regions, link }: Effects): void {
+  #performEffects({ batch, messages, answers, parked, directory, regions, link }: Effects): void {
     // Start the disk write first, because it takes longest. The replica holds back every message that depends on it.
     if (batch !== null) this.#submit(batch.id, batch.writes);
     for (const [to, list] of messages) this.#options.send(to, list);

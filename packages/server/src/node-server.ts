@@ -14,27 +14,27 @@ import type { FastifyInstance } from 'fastify';
 import { makeAdminApi } from './admin/face.ts';
 import { tokenOf } from './access/callers.ts';
 import { NodeAccess } from './access/node-access.ts';
-import { configuredRegions, unnamedRegionWarnings } from './admin/unnamed-regions.ts';
+import { configuredRegions, unconfiguredRegionWarnings } from './admin/unnamed-regions.ts';
 import { addRelay } from './admin/relay.ts';
-import { factsOf, reportNews } from './admin/reporter.ts';
+import { statusSnapshotOf, logStatusChanges } from './admin/reporter.ts';
 import { BackgroundScrub } from './background.ts';
 import { ClientGateway } from './clients/gateway.ts';
-import { exposureOf } from './exposure.ts';
+import { exposureWarning } from './exposure.ts';
 import { fatalOf, type Fatal } from './fatal.ts';
 import { FrontEnds, type FrontEndUrls } from './front-ends/front-ends.ts';
-import { handOver, handOverMsMax } from './hand-over.ts';
+import { transferAllLeadership, leadershipTransferMsMax } from './hand-over.ts';
 import { HttpApi } from './http/face.ts';
-import { joining, lostFolder, removed, starting, type Absence } from './folder/absence.ts';
+import { joining, lostDataDirectory, removed, starting, type NotReadyReason } from './folder/absence.ts';
 import { startBootstrapCheck, type BootstrapEvents } from './folder/bootstrap.ts';
-import { goOnAlone, mayBeMember, untilWhole } from './folder/entering.ts';
-import { Standing } from './folder/standing.ts';
+import { continueAsSoleSurvivor, mayBeMember, untilCaughtUp } from './folder/entering.ts';
+import { Readiness } from './folder/standing.ts';
 import { TurnLoop } from './loop.ts';
 import { autoJoinWord } from './maintenance/admissions.ts';
 import { Maintenance } from './maintenance/maintenance.ts';
-import { consolesOf, Origins } from './origins.ts';
-import { emptyWords } from './peers/features.ts';
+import { consoleOrigins, Origins } from './origins.ts';
+import { emptyNodeFeatures } from './peers/features.ts';
 import { Incarnations } from './peers/incarnations.ts';
-import type { Greeter, PeerListener, Upgrade } from './peers/listener.ts';
+import type { PeerAcceptor, PeerListener, Upgrade } from './peers/listener.ts';
 import { PeerMesh } from './peers/mesh.ts';
 import type { BootstrapCheck } from './peers/bootstrap-check.ts';
 import { cryptoRandom } from './random.ts';
@@ -42,12 +42,12 @@ import { LinkedRegions } from './region-link.ts';
 import { nodeWarnings } from './node-warnings.ts';
 import { nodeMetrics } from './node-metrics.ts';
 import { advertisedUrls, contactsOf, helloOf, type NodeServerParts, type Urls } from './node-parts.ts';
-import { isOpen } from './reload.ts';
+import { isUnsecured } from './reload.ts';
 import { readClocks, type ReplicaLike } from './replica-like.ts';
 import { OpenRequests } from './requests.ts';
 import { SchemaStage } from './schemas/schema-stage.ts';
 import type { Caller } from './access/table.ts';
-import type { Facts } from './admin/news.ts';
+import type { StatusSnapshot } from './admin/news.ts';
 
 export type { NodeStorage, Urls } from './node-parts.ts';
 
@@ -74,9 +74,9 @@ export class NodeServer {
   #mesh: PeerMesh | null = null;
   /** Checks with the other voters whether a node without data may start. Null if no check was started. */
   #bootstrapCheck: BootstrapCheck | null = null;
-  readonly #standing: Standing;
+  readonly #readiness: Readiness;
   /** True while the node has joined an existing region and is still catching up. */
-  #joins = false;
+  #isJoining = false;
   #links: LinkedRegions | null = null;
   #peerListener: PeerListener | null = null;
   #directory: readonly DirectoryEntry[] = [];
@@ -111,8 +111,8 @@ export class NodeServer {
     const { partitions: partitionCount, clientLimits } = config;
     const origins = new Origins(config.allowedOrigins, {
       onForeign: (why) => log.warn(`rejected a request: ${why}`),
-      consoles: () => consolesOf(this.#replica?.regions() ?? []),
-      trustsMachine: isOpen(config),
+      consoles: () => consoleOrigins(this.#replica?.regions() ?? []),
+      trustsMachine: isUnsecured(config),
     });
     this.origins = origins;
     this.#gateway = new ClientGateway({
@@ -154,13 +154,13 @@ export class NodeServer {
       directory: () => this.#directory,
       regions: () => this.#regions(),
     });
-    this.#standing = new Standing(this.#apis, log);
+    this.#readiness = new Readiness(this.#apis, log);
     this.maintenance = new Maintenance(parts, {
       requests: this.#requests,
       status: () => this.status(),
       directory: () => this.#directory,
       mesh: () => this.#mesh,
-      isServing: () => this.#standing.absence === null,
+      isServing: () => this.#readiness.notReadyReason === null,
       isRemoved: () => this.#isRemoved,
     });
     this.#admin = makeAdminApi({
@@ -194,8 +194,8 @@ export class NodeServer {
       storagePendingMs: () => Math.round(storage.pendingForMs()),
       countError: (code) => this.#adminErrorCounts.set(code, (this.#adminErrorCounts.get(code) ?? 0) + 1),
       stopping: () => this.#stopped !== null,
-      absence: () => this.#standing.absence,
-      whyNotRolled: () => this.maintenance.whyNotRolled(),
+      notReadyReason: () => this.#readiness.notReadyReason,
+      rollingNotReadyReason: () => this.maintenance.rollingNotReadyReason(),
     });
     addRelay({
       own: config,
@@ -203,7 +203,7 @@ export class NodeServer {
       admin: this.#admin,
       upgrade: (request, socket, head) => this.#gateway.upgrade(request, socket, head),
       admits: async (request) =>
-        origins.senderOf(request) !== 'foreign' && this.access.admits(tokenOf(request.headers)),
+        origins.classify(request) !== 'foreign' && this.access.admits(tokenOf(request.headers)),
       members: () => this.#directory,
       regions: () => this.#regions(),
       certificates,
@@ -216,17 +216,26 @@ export class NodeServer {
   }
 
   /** The handler for incoming peer connections, or null if there is none yet. */
-  get greeter(): Greeter | null {
+  get greeter(): PeerAcceptor | null {
     return this.#mesh ?? this.#bootstrapCheck;
   }
 
   /** The feature words that this node currently sends in its peer handshake. */
   get features(): readonly string[] {
     const version = `cluster-version=${releaseText(this.#replica?.clusterVersion ?? previousRelease)}`;
-    const words = [...handshakeWords, version, ...this.#frontEnds.words, ...(this.#replica?.admissionWords() ?? [])];
-    if (this.#mesh === null && this.#bootstrapCheck !== null) return [...words, this.#bootstrapCheck.word];
-    if (!this.#joins) return words;
-    return [...words, emptyWords.waits, ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : [])];
+    const words = [
+      ...handshakeWords,
+      version,
+      ...this.#frontEnds.handshakeFeatures,
+      ...(this.#replica?.admissionWords() ?? []),
+    ];
+    if (this.#mesh === null && this.#bootstrapCheck !== null) return [...words, this.#bootstrapCheck.stateFeature];
+    if (!this.#isJoining) return words;
+    return [
+      ...words,
+      emptyNodeFeatures.waits,
+      ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : []),
+    ];
   }
 
   /** Accepts connections from other regions. Null before the start, or if the link does not use the peer port. */
@@ -248,17 +257,17 @@ export class NodeServer {
 
   /** Checks that the region is new, before this node votes or serves. `lostBy` is an earlier start's result. */
   bootstrapCheck(lostBy: string | null, events: BootstrapEvents): void {
-    const reject = (absence: Absence): void => this.#standing.turnAway(absence);
+    const reject = (notReadyReason: NotReadyReason): void => this.#readiness.setNotReady(notReadyReason);
     this.#bootstrapCheck = startBootstrapCheck(this.#parts, events, { lostBy, reject });
   }
 
-  /** Starts the replica. With `onWhole`, the node is joining: it catches up, calls `onWhole`, and only then serves. */
-  start(replica: ReplicaLike, onWhole: (() => Promise<void>) | null = null): void {
+  /** Starts the replica. With `onCaughtUp`, the node is joining: it catches up, calls `onCaughtUp`, and only then serves. */
+  start(replica: ReplicaLike, onCaughtUp: (() => Promise<void>) | null = null): void {
     const { config, storage, log, certificates, makeLink } = this.#parts;
     this.#bootstrapCheck?.stop();
-    this.#joins = onWhole !== null;
-    const facts = (): Facts => factsOf(this.status(), this.#replica, storage.pendingForMs());
-    this.#reporter = reportNews(facts(), facts, log);
+    this.#isJoining = onCaughtUp !== null;
+    const facts = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#replica, storage.pendingForMs());
+    this.#reporter = logStatusChanges(facts(), facts, log);
     this.#replica = replica;
     const loop = new TurnLoop({
       replica,
@@ -272,7 +281,7 @@ export class NodeServer {
         this.#requests.deliver(answers);
         this.#gateway.endTurn();
       },
-      link: (effects) => this.#links?.carryOut(effects),
+      link: (effects) => this.#links?.performEffects(effects),
       onDirectory: (entries) => this.#setDirectory(entries),
       onRegions: (entries) => {
         this.#mesh?.rejectOldPeers();
@@ -280,7 +289,7 @@ export class NodeServer {
         this.#gateway.setRegions(entries);
         this.#logUnnamedRegions();
       },
-      onFatal: (fatal) => this.#die(fatal),
+      onFatal: (fatal) => this.#abort(fatal),
     });
     this.#loop = loop;
     this.#mesh = new PeerMesh({
@@ -297,17 +306,17 @@ export class NodeServer {
         peerUp: (node, theirs) => loop.peerUp(node, theirs),
         peerDown: (node, reset) => loop.peerDown(node, reset),
         receive: (from, messages) => {
-          this.#links?.gate.overhear(messages);
+          this.#links?.gate.inspectRelayed(messages);
           loop.receive(from, messages);
         },
         met: (hello, theirs) => {
-          this.maintenance.met(hello, theirs);
-          this.#frontEnds.met(hello.node, theirs);
+          this.maintenance.onHandshake(hello, theirs);
+          this.#frontEnds.recordPeerHandshake(hello.node, theirs);
         },
         linksChanged: () => this.maintenance.announce(),
         fail: (cause) => loop.fail(cause),
         // After a replacement, a peer that was down may wrongly report that this node has lost its data.
-        stranger: (by) => this.#standing.turnAway(lostFolder(config, by)),
+        incarnationRejectedBy: (by) => this.#readiness.setNotReady(lostDataDirectory(config, by)),
       },
       random: cryptoRandom(),
       log,
@@ -320,10 +329,10 @@ export class NodeServer {
     if (this.#storageFull) loop.setStorageFull(true);
     if (this.#failure !== null) loop.fail(this.#failure);
     this.#gateway.setSeen(replica.seen());
-    if (onWhole === null) void this.#serve();
+    if (onCaughtUp === null) void this.#serve();
     else {
-      this.#standing.turnAway(joining(this.#node));
-      this.#serveWhenWhole(onWhole).catch((error: unknown) => this.fail(error));
+      this.#readiness.setNotReady(joining(this.#node));
+      this.#serveWhenCaughtUp(onCaughtUp).catch((error: unknown) => this.fail(error));
     }
   }
 
@@ -344,16 +353,21 @@ export class NodeServer {
   }
 
   /** Removes all other members from the region (`--sole-survivor`), and resolves when that is done. */
-  async goOnAlone(): Promise<void> {
+  async recoverAsSoleSurvivor(): Promise<void> {
     const isStopped = (): boolean => this.#stopped !== null;
     this.maintenance.isRecovering = true;
-    await goOnAlone(this.#requests, { node: this.#node, members: () => this.#directory, isStopped, ...this.#parts });
+    await continueAsSoleSurvivor(this.#requests, {
+      node: this.#node,
+      members: () => this.#directory,
+      isStopped,
+      ...this.#parts,
+    });
     this.maintenance.isRecovering = false;
   }
 
   /** Like {@link fail}, for errors that occur before the replica exists. */
-  die(cause: unknown): void {
-    if (this.#stopped === null) this.#die(fatalOf(cause));
+  failBeforeStart(cause: unknown): void {
+    if (this.#stopped === null) this.#abort(fatalOf(cause));
   }
 
   /** Graceful shutdown: transfers leadership, drains and redirects clients, and makes queued writes durable. */
@@ -374,19 +388,19 @@ export class NodeServer {
     await this.access.load(this.#requests, this.#parts.storage);
     const exposed = this.#exposure();
     if (exposed !== null) this.#parts.log.warn(`INSECURE: ${exposed}`);
-    if (this.#stopped === null) this.#standing.serve();
+    if (this.#stopped === null) this.#readiness.serve();
   }
 
-  async #serveWhenWhole(onWhole: () => Promise<void>): Promise<void> {
-    await untilWhole(this.#requests);
-    await onWhole();
-    this.#joins = false;
+  async #serveWhenCaughtUp(onCaughtUp: () => Promise<void>): Promise<void> {
+    await untilCaughtUp(this.#requests);
+    await onCaughtUp();
+    this.#isJoining = false;
     this.#parts.log.info('the node has caught up with the region and is ready');
     await this.#serve();
   }
 
   #refuseSoon(handle: RequestHandle): void {
-    const { detail } = this.#standing.absence ?? starting;
+    const { detail } = this.#readiness.notReadyReason ?? starting;
     setImmediate(() => this.#requests.deliver([{ handle, answer: { kind: 'error', code: 'NO_LEADER', detail } }]));
   }
 
@@ -398,7 +412,7 @@ export class NodeServer {
     this.maintenance.stop();
     const isStopped = (): boolean => this.#loop?.stopped !== false;
     const sides = { node: this.#node, status: () => this.status(), isStopped, log };
-    await handOver(this.#requests, { ...sides, msMax: Math.min(handOverMsMax, leftMs()) });
+    await transferAllLeadership(this.#requests, { ...sides, msMax: Math.min(leadershipTransferMsMax, leftMs()) });
     await Promise.all(this.#apis.map((api) => api.stop(leftMs(), () => this.#isRemoved)));
     this.#stopBackground();
     this.#loop?.saveApplied();
@@ -408,7 +422,7 @@ export class NodeServer {
     log.info({ tookMs: Math.round(performance.now() - startedMs) }, 'stopped');
   }
 
-  #die(fatal: Fatal): void {
+  #abort(fatal: Fatal): void {
     this.#parts.log.fatal({ kind: fatal.kind, exitCode: fatal.exitCode }, fatal.message);
     this.#stopped ??= Promise.resolve();
     this.#endConnections();
@@ -447,7 +461,7 @@ export class NodeServer {
 
   #setDirectory(entries: readonly DirectoryEntry[]): void {
     this.#directory = entries;
-    if (this.#stopped === null) this.#standing.setRemoval(this.#isRemoved ? removed(this.#node) : null);
+    if (this.#stopped === null) this.#readiness.setRemoval(this.#isRemoved ? removed(this.#node) : null);
     this.#mesh?.setDirectory(entries);
     this.maintenance.announce();
     this.#gateway.setDirectory(entries, this.status());
@@ -455,13 +469,13 @@ export class NodeServer {
 
   #logUnnamedRegions(): void {
     const { config, log } = this.#parts;
-    const [warning] = unnamedRegionWarnings(config, this.#regions());
+    const [warning] = unconfiguredRegionWarnings(config, this.#regions());
     if (warning !== undefined && !this.#hasUnnamedRegions) log.warn(`${warning.what} ${warning.todo}`);
     this.#hasUnnamedRegions = warning !== undefined;
   }
 
   #exposure(): string | null {
-    return exposureOf(this.#parts.config, { hasRules: this.access.table.isOn });
+    return exposureWarning(this.#parts.config, { hasRules: this.access.table.isOn });
   }
 
   #describe(): object {
@@ -482,7 +496,7 @@ export class NodeServer {
       exposed: this.#exposure(),
       warnings: nodeWarnings(config, { ...started, access: this.access, upgrade }),
       configuredRegions: configuredRegions(config),
-      notReady: this.#standing.absence?.detail ?? null,
+      notReady: this.#readiness.notReadyReason?.detail ?? null,
       clients: this.#gateway.connectionCount,
       connectedPeers: this.#mesh?.connected() ?? [],
       cut: this.#mesh?.cutNodes() ?? [],

@@ -1,7 +1,7 @@
 import type { UpgradeStatus } from '@skerry/replica';
 import type { NodeAccess } from './access/node-access.ts';
 import { keyWarnings } from './access/warnings.ts';
-import { unnamedRegionWarnings } from './admin/unnamed-regions.ts';
+import { unconfiguredRegionWarnings } from './admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, type Warning } from './admin/upgrade.ts';
 import type { ServerConfig } from './config.ts';
 import type { PeerMesh } from './peers/mesh.ts';
@@ -27,7 +27,7 @@ export function nodeWarnings(
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
     ...upgradeWarnings(upgrade, config.clusterVersion),
-    ...unnamedRegionWarnings(config, replica?.regions() ?? []),
+    ...unconfiguredRegionWarnings(config, replica?.regions() ?? []),
     ...keyWarnings(access.table.issuers, access.nowMs()),
   ];
 }

@@ -2,7 +2,7 @@ import { SeededRandom } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../../../test/lib/ports.ts';
-import { Nonsense } from './testing/nonsense.ts';
+import { RequestFuzzer } from './testing/nonsense.ts';
 import { TestRegion } from './testing/region.ts';
 import { TestClient } from './testing/test-client.ts';
 import { until } from './testing/until.ts';
@@ -18,7 +18,7 @@ const patienceMs = 30_000;
  * Sends every operation `repeats` times per round. Some requests never complete, so each round waits only until the
  * node has read them.
  */
-async function sendNonsense(region: TestRegion, nonsense: Nonsense): Promise<void> {
+async function sendNonsense(region: TestRegion, nonsense: RequestFuzzer): Promise<void> {
   const clients = await Promise.all(region.running().map(({ server }) => TestClient.greeted(server.clientUrl)));
   let requestId = 0;
   for (let round = 0; round < rounds; round++) {
@@ -53,7 +53,7 @@ test.each([
   onTestFinished(() => region.stop());
   const [port = 0] = await freePorts(1);
   await expectService(region, 'before');
-  await sendNonsense(region, new Nonsense(new SeededRandom(seed), { region: 'region-1', members: names, port }));
+  await sendNonsense(region, new RequestFuzzer(new SeededRandom(seed), { region: 'region-1', members: names, port }));
   await expectService(region, 'after');
   for (const name of names) await region.kill(name);
   await Promise.all(names.map((name) => region.startNode(name, { bootstrap: names })));

@@ -1,6 +1,6 @@
 import { LinkedList, type Linked } from '@skerry/base';
 import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
-import type { Show } from './access/decide.ts';
+import type { ResponseFilter } from './access/decide.ts';
 import type { HeldWrites } from './access/held-writes.ts';
 import type { Caller } from './access/table.ts';
 import type { Admitted, Flow } from './admission/admission-queue.ts';
@@ -68,7 +68,7 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
    */
   arrivedMs: number;
   /** Filters the responses for the caller. Null if the caller may see everything. */
-  show: Show | null = null;
+  show: ResponseFilter | null = null;
   /** The caller's rights when the request was passed on, if `show` needs them. */
   admittedRights: Rights | null = null;
   /** True for an administrative operation that reached the replica. The audit log records its result. */

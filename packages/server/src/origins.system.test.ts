@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { startTestServer } from './testing/test-server.ts';
-import { Origins, readOrigin, type Asked } from './origins.ts';
+import { Origins, readOrigin, type OriginRequest } from './origins.ts';
 
 /** A request to a node at 127.0.0.1:7110. */
-function asked(headers: Asked['headers']): Asked {
+function asked(headers: OriginRequest['headers']): OriginRequest {
   return { headers: { host: '127.0.0.1:7110', ...headers }, socket: { localAddress: '127.0.0.1', localPort: 7_110 } };
 }
 const browser = { 'user-agent': 'Mozilla/5.0', 'accept-language': 'en', 'accept-encoding': 'gzip, deflate' };
@@ -33,13 +33,13 @@ describe('who sends a request', () => {
     ['a page behind a proxy that says the host', { ...browser, origin: ours, 'x-forwarded-host': 'app.example.com' }],
     ['somebody who follows a link', { ...browser, 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }],
   ])('%s goes on', (_, headers) => {
-    expect(none.senderOf(asked(headers))).not.toBe('foreign');
+    expect(none.classify(asked(headers))).not.toBe('foreign');
   });
 
   test.each(['http://localhost:5173', 'http://app.localhost', 'http://127.0.0.1:8080', 'http://[::1]:3000'])(
     'a page of this machine may ask: %s',
     (origin) => {
-      expect(none.senderOf(asked({ ...browser, origin, 'sec-fetch-site': 'cross-site' }))).toBe('listed');
+      expect(none.classify(asked({ ...browser, origin, 'sec-fetch-site': 'cross-site' }))).toBe('listed');
     },
   );
 
@@ -52,17 +52,17 @@ describe('who sends a request', () => {
     ['a page whose name points here since it was loaded', renamed],
     ['its WebSocket', { ...renamed, origin: 'http://evil.example:7110' }],
   ])('%s is foreign', (_, headers) => {
-    expect(none.senderOf(asked({ ...browser, ...headers }))).toBe('foreign');
-    expect(new Origins([ours]).senderOf(asked({ ...browser, ...headers }))).toBe('foreign');
-    expect(new Origins(['*']).senderOf(asked({ ...browser, ...headers }))).not.toBe('foreign');
+    expect(none.classify(asked({ ...browser, ...headers }))).toBe('foreign');
+    expect(new Origins([ours]).classify(asked({ ...browser, ...headers }))).toBe('foreign');
+    expect(new Origins(['*']).classify(asked({ ...browser, ...headers }))).not.toBe('foreign');
   });
 
   test('a page that is listed may ask, and no other one of its site', () => {
     const listed = new Origins([ours]);
-    expect(listed.senderOf(asked({ origin: ours, 'sec-fetch-site': 'cross-site' }))).toBe('listed');
-    expect(listed.senderOf(asked({ origin: 'https://example.com' }))).toBe('foreign');
-    expect(listed.senderOf(asked({ origin: 'http://app.example.com' }))).toBe('foreign');
-    expect(new Origins(['http://evil.example:7110']).senderOf(asked(renamed))).toBe('own');
+    expect(listed.classify(asked({ origin: ours, 'sec-fetch-site': 'cross-site' }))).toBe('listed');
+    expect(listed.classify(asked({ origin: 'https://example.com' }))).toBe('foreign');
+    expect(listed.classify(asked({ origin: 'http://app.example.com' }))).toBe('foreign');
+    expect(new Origins(['http://evil.example:7110']).classify(asked(renamed))).toBe('own');
   });
 });
 
@@ -70,12 +70,12 @@ test('the operator is told of each page that is turned away, once', () => {
   const told: string[] = [];
   const origins = new Origins([], { onForeign: (why) => told.push(why) });
   for (const origin of ['https://a.example', 'https://a.example', 'https://b.example'])
-    origins.senderOf(asked({ ...browser, origin }));
+    origins.classify(asked({ ...browser, origin }));
   expect(told).toEqual([
     'the request comes from a web page at https://a.example, which is not listed in allowedOrigins',
     'the request comes from a web page at https://b.example, which is not listed in allowedOrigins',
   ]);
-  for (let at = 0; at < 1_000; at++) origins.senderOf(asked({ ...browser, origin: `https://${at}.example` }));
+  for (let at = 0; at < 1_000; at++) origins.classify(asked({ ...browser, origin: `https://${at}.example` }));
   expect(told.length).toBe(100);
 });
 

@@ -8,13 +8,13 @@ import type { RegionStatus } from '@skerry/replica';
  * - `listed`: a page from another origin that is allowed.
  * - `foreign`: a page from any other origin.
  */
-export type Sender = 'own' | 'listed' | 'foreign';
+export type OriginKind = 'own' | 'listed' | 'foreign';
 
 /** The maximum number of distinct rejections that are logged, so that made-up origins cannot flood the log. */
-const toldMax = 100;
+const reportedMax = 100;
 
 /** The parts of Node.js's `IncomingMessage` that the origin check needs. */
-export interface Asked {
+export interface OriginRequest {
   readonly headers: IncomingMessage['headers'];
   readonly socket: { readonly localAddress?: string | undefined; readonly localPort?: number | undefined };
 }
@@ -40,7 +40,7 @@ export class Origins {
   readonly #consoles: () => readonly string[];
   #trustsMachine: boolean;
   /** The rejection reasons that were already reported. */
-  readonly #told = new Set<string>();
+  readonly #reported = new Set<string>();
 
   /**
    * - `allowed`: the allowed origins, normalized by {@link readOrigin}.
@@ -72,35 +72,35 @@ export class Origins {
     this.#trustsMachine = trustsMachine;
   }
 
-  senderOf(request: Asked): Sender {
-    const sender = this.#judge(request);
-    const why = sender === 'foreign' ? foreignPage(request) : null;
-    if (why !== null && !this.#told.has(why) && this.#told.size < toldMax) {
-      this.#told.add(why);
+  classify(request: OriginRequest): OriginKind {
+    const sender = this.#kindOf(request);
+    const why = sender === 'foreign' ? foreignOriginMessage(request) : null;
+    if (why !== null && !this.#reported.has(why) && this.#reported.size < reportedMax) {
+      this.#reported.add(why);
       this.#onForeign(why);
     }
     return sender;
   }
 
-  #judge(request: Asked): Sender {
+  #kindOf(request: OriginRequest): OriginKind {
     const { origin, 'sec-fetch-site': site, 'sec-fetch-mode': mode } = request.headers;
     if (origin === undefined) {
       if (this.#listed.has('*')) return 'own';
-      if (isOfBrowser(request) && this.#isRenamed(request)) return 'foreign';
+      if (isFromBrowser(request) && this.#isDnsRebinding(request)) return 'foreign';
       // Reject images and scripts that another site embeds. Allow navigation, because only the user sees that response.
       return (site === 'cross-site' || site === 'same-site') && mode !== 'navigate' ? 'foreign' : 'own';
     }
-    if (this.#listed.has('*') || this.#listed.has(origin) || this.#isOfMachine(origin)) return 'listed';
+    if (this.#listed.has('*') || this.#listed.has(origin) || this.#isTrustedLoopback(origin)) return 'listed';
     if (site === 'same-origin') return 'own';
     const { host, 'x-forwarded-host': asked } = request.headers;
     // Proxies often forward the host name without its port.
     const own = [origin, origin.replace(/:\d+$/, '')].map((text) => text.replace(/^.*:\/\//, ''));
     const isSame = [host, asked].some((name) => typeof name === 'string' && own.includes(name.toLowerCase()));
-    if (isSame && !this.#isRenamed(request)) return 'own';
+    if (isSame && !this.#isDnsRebinding(request)) return 'own';
     return this.#consoles().includes(origin) ? 'listed' : 'foreign';
   }
 
-  #isOfMachine(origin: string): boolean {
+  #isTrustedLoopback(origin: string): boolean {
     return this.#trustsMachine && isLoopback(hostOf(origin));
   }
 
@@ -109,7 +109,7 @@ export class Origins {
    * node. Its `Host` header has that name with the node's port. A request through a proxy on this machine names the
    * proxy's port instead.
    */
-  #isRenamed({ headers: { host = '' }, socket }: Asked): boolean {
+  #isDnsRebinding({ headers: { host = '' }, socket }: OriginRequest): boolean {
     const name = hostOf(`http://${host}`);
     return (
       isLoopback(socket.localAddress ?? '') &&
@@ -125,13 +125,13 @@ export class Origins {
 /**
  * The origins of the consoles that the nodes of these regions serve. A console also sends requests to the other nodes.
  */
-export function consolesOf(regions: readonly Pick<RegionStatus, 'state' | 'nodes'>[]): string[] {
+export function consoleOrigins(regions: readonly Pick<RegionStatus, 'state' | 'nodes'>[]): string[] {
   const nodes = regions.flatMap((region) => (region.state === 'evicted' ? [] : region.nodes));
   return nodes.flatMap(({ adminUrl }) => (URL.canParse(adminUrl) ? [new URL(adminUrl).origin] : []));
 }
 
 /** The reason for rejecting a request from a foreign origin. */
-export function foreignPage({ headers: { origin, host } }: Pick<Asked, 'headers'>): string {
+export function foreignOriginMessage({ headers: { origin, host } }: Pick<OriginRequest, 'headers'>): string {
   return `the request comes from a web page at ${origin ?? host ?? 'another site'}, which is not listed in allowedOrigins`;
 }
 
@@ -140,7 +140,7 @@ export function foreignPage({ headers: { origin, host } }: Pick<Asked, 'headers'
  * change but not omit. Node.js's `fetch` sends it too, but adds `Sec-Fetch-Mode` without `Sec-Fetch-Site`, which no
  * browser does.
  */
-function isOfBrowser({ headers }: Asked): boolean {
+function isFromBrowser({ headers }: OriginRequest): boolean {
   return headers['accept-language'] !== undefined && headers['sec-fetch-mode'] === undefined;
 }
 

@@ -95,7 +95,7 @@ test('frames, batches and subscriptions go to the link, and what it tells is pas
   const frame = Uint8Array.of(1);
   const batch = { partition, origin, region: r1, first: 1, last: 1, bytes: frame };
   const log = { region: r2, origin };
-  links.carryOut({
+  links.performEffects({
     frames: [{ region: r2, frame }],
     batches: [batch],
     subscriptions: [{ partition, origin: log, from: null }],
@@ -169,7 +169,7 @@ async function startTwo(): Promise<readonly [TestRegion, TestRegion]> {
   const urls = first.running().map(({ server }) => server.peerUrl);
   const second = await TestRegion.start(['b1'], { region: 'region-2', regions: `region-1=${urls.join('|')}` });
   regions.push(second);
-  await Promise.all([first.untilLed(), second.untilLed()]);
+  await Promise.all([first.untilLeader(), second.untilLeader()]);
   return [first, second];
 }
 
@@ -203,13 +203,13 @@ test('regions of different size exchange what is written, not while they are cut
   await untilEqual(second, 'b1', 'k1', 'from the first');
   for (const name of ['a1', 'a2', 'a3']) await untilEqual(first, name, 'k2', 'from the second');
 
-  await second.order('b1', '/chaos/cut', { regions: ['region-1'] });
+  await second.adminPost('b1', '/chaos/cut', { regions: ['region-1'] });
   await eventually('a1 knows', async () => !(await linked(first, 'a1')));
   await first.set('a2', 'k1', 'cut');
   await first.set('a2', 'k3', 'cut');
   expect([await second.get('b1', 'k1'), await second.get('b1', 'k3')]).toEqual(['from the first', null]);
 
-  expect(await second.order('b1', '/chaos/heal', {})).toMatchObject({ status: 200, body: { cutRegions: [] } });
+  expect(await second.adminPost('b1', '/chaos/heal', {})).toMatchObject({ status: 200, body: { cutRegions: [] } });
   await untilEqual(second, 'b1', 'k1', 'cut');
   await untilEqual(second, 'b1', 'k3', 'cut');
   const metrics = await (await fetch(`${second.node('b1').server?.adminUrl}/metrics`)).text();
@@ -226,12 +226,12 @@ test('goes by another node, where the one that it went by is cut off from its ow
   };
   const lost = await via();
   const others = ['a1', 'a2', 'a3'].filter((name) => name !== lost);
-  await first.order(lost, '/chaos/cut', { peers: others });
+  await first.adminPost(lost, '/chaos/cut', { peers: others });
   await eventually('b1 has another way', async () => others.includes(await via()));
   await second.set('b1', 'k', 'on its way');
   for (const name of others) await untilEqual(first, name, 'k', 'on its way');
 
-  await first.order(lost, '/chaos/heal', {});
+  await first.adminPost(lost, '/chaos/heal', {});
   await untilEqual(first, lost, 'k', 'on its way');
   await eventually('it is linked again', () => linked(first, lost));
 }, 30_000);

@@ -61,7 +61,7 @@ export class LinkedRegions {
     });
   }
 
-  carryOut({ frames, batches, subscriptions }: LinkEffects): void {
+  performEffects({ frames, batches, subscriptions }: LinkEffects): void {
     const { link } = this.carrier;
     for (const { region, frame } of frames) link.send(region, frame);
     for (const batch of batches) link.log?.publish(batch);

@@ -15,7 +15,7 @@ afterEach(async () => {
 
 async function start(options: Readonly<Record<string, unknown>> = {}): Promise<TestRegion> {
   region = await TestRegion.start(names, options);
-  await region.untilLed();
+  await region.untilLeader();
   return region;
 }
 
@@ -107,22 +107,22 @@ test('a region with fewer nodes than copies says what is missing', async () => {
 test('a leader that dies is replaced, and the survivors go on', async () => {
   const region = await start();
   await region.set('a', 'k', 'before');
-  const leader = await region.untilLed();
+  const leader = await region.untilLeader();
   await region.kill(leader);
-  const next = await region.untilLed();
+  const next = await region.untilLeader();
   expect(next).not.toBe(leader);
   expect(await region.get(next, 'k')).toBe('before');
   expect(await region.set(next, 'k', 'after')).toMatchObject({ status: 200 });
   await region.startNode(leader, { bootstrap: names });
-  await region.untilLed();
+  await region.untilLeader();
   expect(await region.get(leader, 'k')).toBe('after');
 });
 
 test('a leader that is cut off is replaced, takes quorum-less writes, and joins again when healed', async () => {
   const region = await start();
-  const leader = await region.untilLed();
+  const leader = await region.untilLeader();
   const others = names.filter((name) => name !== leader);
-  await region.order(leader, '/chaos/cut', { peers: others });
+  await region.adminPost(leader, '/chaos/cut', { peers: others });
   await until('another leader', () => {
     const seen = others.map((name) => region.node(name).server?.status().partitions[0]?.leader);
     return seen.every((name) => name !== undefined && name !== null && name !== leader);
@@ -135,8 +135,8 @@ test('a leader that is cut off is replaced, takes quorum-less writes, and joins 
   });
   const weak = await region.set(leader, 'weak', 'w', 'consistent=false');
   expect(weak.status).toBe(202);
-  await region.order(leader, '/chaos/heal', {});
-  await region.untilLed();
+  await region.adminPost(leader, '/chaos/heal', {});
+  await region.untilLeader();
   expect(await region.get(leader, 'k')).toBe('majority');
   // Read from the node that has the pending write first: it promotes the write before it responds. The others may not
   // have it before then.
@@ -162,7 +162,7 @@ test('a node that lost its folder is refused under its name until the members ta
   await region.startNode(lost, { join: true });
   const { replica, peerUrl, clientUrl, adminUrl } = await region.adminStatus(lost);
   const member = { node: lost, peerUrl, clientUrl, adminUrl, replica };
-  expect(await region.order(live, '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
+  expect(await region.adminPost(live, '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
   await until(
     'it is a voter that caught up',
     () => {
@@ -181,7 +181,7 @@ test('a node that lost its folder is refused under its name until the members ta
   // Restart with the original flags: a node that has joined must not bootstrap the region again.
   await region.kill(lost);
   await region.startNode(lost, { bootstrap: names });
-  await region.untilLed();
+  await region.untilLeader();
   expect(await region.get(lost, 'k')).toBe('v');
 }, 20_000);
 
@@ -192,22 +192,22 @@ test('a fourth node joins, and a member leaves', async () => {
   await region.startNode('d', { join: true });
   const { peerUrl, clientUrl, adminUrl } = await region.adminStatus('d');
   expect(
-    await region.order('a', '/admin/members', { add: [{ node: 'd', peerUrl, clientUrl, adminUrl }] }),
+    await region.adminPost('a', '/admin/members', { add: [{ node: 'd', peerUrl, clientUrl, adminUrl }] }),
   ).toMatchObject({ status: 200 });
   await until('four voters', () => region.node('d').server?.status().partitions[0]?.voters.length === 4, 10_000);
   await region.untilReady('d');
   expect(await region.get('d', 'k')).toBe('v');
-  expect(await region.order('d', '/admin/members', { remove: ['a'] })).toMatchObject({ status: 200 });
+  expect(await region.adminPost('d', '/admin/members', { remove: ['a'] })).toMatchObject({ status: 200 });
   await until('three voters', () => region.node('d').server?.status().partitions[0]?.voters.length === 3, 10_000);
-  expect(await region.order('b', '/admin/members', { remove: ['a'] })).toMatchObject({
+  expect(await region.adminPost('b', '/admin/members', { remove: ['a'] })).toMatchObject({
     body: { code: 'MEMBER_UNKNOWN' },
   });
 }, 20_000);
 
-test('a planned stop of the leader hands over before anybody notices an absence', async () => {
+test('a planned stop of the leader hands over before anybody notices an notReadyReason', async () => {
   const region = await start();
   await region.set('a', 'k', 'v');
-  const leader = await region.untilLed();
+  const leader = await region.untilLeader();
   const other = names.find((name) => name !== leader) ?? '';
   const before = performance.now();
   const stopping = region.node(leader).server?.stop();

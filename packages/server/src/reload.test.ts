@@ -2,18 +2,18 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { NodeAccess } from './access/node-access.ts';
 import { ConfigError, loadConfig, type ServerConfig } from './config.ts';
 import { Origins } from './origins.ts';
-import { reload, takeOver, type LiveParts } from './reload.ts';
-import { keptLog } from './testing/logs.ts';
+import { reload, applyReloadable, type ReloadTargets } from './reload.ts';
+import { capturingLog } from './testing/logs.ts';
 
 const file = { node: 'a', region: 'north', dataFolder: 'a', bootstrap: ['a'] };
 const load = (change: object): ServerConfig => loadConfig({ file: { ...file, ...change } });
 
 let lines: string[];
-let parts: LiveParts;
+let parts: ReloadTargets;
 
 beforeEach(() => {
   lines = [];
-  const [config, log] = [load({ bootstrapToken: 'the-first-of-the-tokens' }), keptLog(lines)];
+  const [config, log] = [load({ bootstrapToken: 'the-first-of-the-tokens' }), capturingLog(lines)];
   parts = {
     config,
     log,
@@ -31,7 +31,7 @@ test('a limit changes where it is read, and a port stays', () => {
     clientPort: 9,
     clientLimits: { pingMs: 70, frameBytesMax: 3_000_000 },
   });
-  expect(takeOver(config, next)).toEqual({
+  expect(applyReloadable(config, next)).toEqual({
     taken: ['clientLimits.pingMs'],
     kept: ['clientPort', 'clientLimits.frameBytesMax'],
   });
@@ -44,14 +44,14 @@ describe('a reload', () => {
 
   test('is in force at once for who is connected, and says what it did', async () => {
     const old = parts.access.table.callerOf('the-first-of-the-tokens');
-    expect([old.problem(), parts.origins.senderOf(page9)]).toEqual([null, 'foreign']);
+    expect([old.problem(), parts.origins.classify(page9)]).toEqual([null, 'foreign']);
     const change = {
       bootstrapToken: 'the-next-of-the-tokens',
       allowedOrigins: ['https://app.example'],
       logLevel: 'warn',
     };
     await reload(parts, async () => load({ ...change, partitions: 2 }));
-    expect([old.problem(), parts.origins.senderOf(page9)]).toEqual([
+    expect([old.problem(), parts.origins.classify(page9)]).toEqual([
       expect.stringContaining('unknown access token'),
       'listed',
     ]);
@@ -62,7 +62,7 @@ describe('a reload', () => {
       'these changed settings require a restart: partitions',
     ]);
     // Audit entries are logged at any log level.
-    parts.access.audit.tell('anna', 'looked');
+    parts.access.audit.write('anna', 'looked');
     expect(lines).toHaveLength(3);
   });
 

@@ -3,11 +3,11 @@ import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
 import type { NodeAccess } from './access/node-access.ts';
 import { describeConfig, type ServerConfig } from './config.ts';
-import { exposureOf } from './exposure.ts';
+import { exposureWarning } from './exposure.ts';
 import type { Origins } from './origins.ts';
 
 /** The components of a node that use reloadable settings. */
-export interface LiveParts {
+export interface ReloadTargets {
   /** Components read their limits from this object on each use, so a reload modifies it in place. */
   readonly config: ServerConfig;
   readonly log: Logger;
@@ -28,7 +28,7 @@ export interface SettingChanges {
 /**
  * Applies the reloadable settings that `read` returns, and logs the result. An invalid configuration changes nothing.
  */
-export async function reload(parts: LiveParts, read: () => Promise<ServerConfig>): Promise<void> {
+export async function reload(parts: ReloadTargets, read: () => Promise<ServerConfig>): Promise<void> {
   const { config, log, certificates, access, origins } = parts;
   let next: ServerConfig;
   try {
@@ -37,8 +37,8 @@ export async function reload(parts: LiveParts, read: () => Promise<ServerConfig>
     log.error(`cannot reload the settings, keeping the previous ones: ${(error as Error).message}`);
     return;
   }
-  const { taken, kept } = takeOver(config, next);
-  origins.allow(config.allowedOrigins, { trustsMachine: isOpen(config) });
+  const { taken, kept } = applyReloadable(config, next);
+  origins.allow(config.allowedOrigins, { trustsMachine: isUnsecured(config) });
   void certificates?.look();
   // Log this at `info` whatever the level is, so that a change of the level in either direction is confirmed.
   const text = taken.length === 0 ? 'settings reloaded: nothing changed' : `settings reloaded: ${taken.join(', ')}`;
@@ -46,7 +46,7 @@ export async function reload(parts: LiveParts, read: () => Promise<ServerConfig>
   log.level = config.logLevel;
   access.configure(config, log);
   if (kept.length > 0) log.warn(`these changed settings require a restart: ${kept.join(', ')}`);
-  const exposed = exposureOf(config, { hasRules: access.table.isOn });
+  const exposed = exposureWarning(config, { hasRules: access.table.isOn });
   if (exposed !== null) log.warn(`INSECURE: ${exposed}`);
 }
 
@@ -54,12 +54,12 @@ export async function reload(parts: LiveParts, read: () => Promise<ServerConfig>
  * True if the node has no TLS, bootstrap token or `secure` setting. Such a node also allows web pages served from
  * loopback addresses.
  */
-export function isOpen({ tlsCert, bootstrapToken, secure }: ServerConfig): boolean {
+export function isUnsecured({ tlsCert, bootstrapToken, secure }: ServerConfig): boolean {
   return tlsCert === null && bootstrapToken === null && !secure;
 }
 
 /** Copies the reloadable settings from `next` into `config`, and reports all differences. */
-export function takeOver(config: ServerConfig, next: ServerConfig): SettingChanges {
+export function applyReloadable(config: ServerConfig, next: ServerConfig): SettingChanges {
   const taken: string[] = [];
   const kept: string[] = [];
   const compare = (target: object, source: object, setting: Setting): void => {

@@ -2,14 +2,14 @@ import { assertPresent, Latencies, Latency, NumberTable } from '@skerry/base';
 import { isWrite, parseTicket, partitionOf, partitionOfQueue, queueOf, type RequestMessage } from '@skerry/protocol';
 import { type Answer, type ClientRequest, type NodeAnswer, type Effects, type RequestHandle } from '@skerry/replica';
 import { isAdministration, keysNamedBy } from './access/decide.ts';
-import { Delays } from './access/delays.ts';
+import { RateLimitDelays } from './access/delays.ts';
 import {
-  asInquiry,
-  authorize,
-  judge,
+  asPendingCheck,
+  reauthorizeWatch,
+  checkAccess,
   unauthenticated,
-  type Inquiry,
-  type Judgement,
+  type PendingAccessCheck,
+  type AccessResult,
   type RequestAccess,
 } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
@@ -48,7 +48,7 @@ export interface OpenRequestsOptions extends Pick<AdmissionHost<OpenRequest>, 'n
 interface Validating {
   readonly schemas: SchemaStage;
   readonly request: ClientRequest;
-  readonly judged: Inquiry | Judgement;
+  readonly judged: PendingAccessCheck | AccessResult;
   readonly sinceMs: number;
 }
 
@@ -105,7 +105,7 @@ export class OpenRequests {
   readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
   readonly #watches = new WatchRights((watch) => this.#restart(watch));
   readonly #changes = new OpenChanges();
-  readonly #delays = new Delays<OpenRequest>({
+  readonly #delays = new RateLimitDelays<OpenRequest>({
     nowMs: () => this.#options.access.nowMs(),
     later: (delayMs, run) => this.#options.later(delayMs, run),
     start: (open) => {
@@ -298,9 +298,9 @@ export class OpenRequests {
     const { access, schemas } = this.#options;
     const request = afterWaiting(open.request, nowMs - open.arrivedMs, open.timeoutMs);
     if (caller === null) return this.#pass(open, { request, show: null });
-    const judged = judge(request, { caller, isNative: isConnection }, access);
+    const judged = checkAccess(request, { caller, isNative: isConnection }, access);
     if ('answer' in judged) this.#pass(open, judged);
-    else if (schemas !== null && (schemas.concerns(request.operation) || validating?.blocks(request) === true))
+    else if (schemas !== null && (schemas.appliesTo(request.operation) || validating?.blocks(request) === true))
       this.#validate(open, { schemas, request, judged, sinceMs: nowMs });
     else if ('queries' in judged || held?.blocks(request) === true) this.#hold(open, judged, nowMs);
     else this.#pass(open, judged);
@@ -339,8 +339,8 @@ export class OpenRequests {
   }
 
   /** Holds a request until its queries have responses, and earlier writes of its keys have been passed on. */
-  #hold(open: OpenRequest, judged: Inquiry | Judgement, sinceMs: number): void {
-    const { queries, conclude } = asInquiry(judged);
+  #hold(open: OpenRequest, judged: PendingAccessCheck | AccessResult, sinceMs: number): void {
+    const { queries, conclude } = asPendingCheck(judged);
     const held = (open.source.held ??= new HeldWrites({ needsQuorum: true }));
     held.hold(open.handle, open.request);
     const answers: Answer[] = [];
@@ -360,7 +360,7 @@ export class OpenRequests {
     if (queries.length === 0) held.release(open.handle, pass);
   }
 
-  #pass(open: OpenRequest, judged: Judgement): void {
+  #pass(open: OpenRequest, judged: AccessResult): void {
     const { handle } = open;
     if ('answer' in judged) return this.#respondSoon(handle, judged.answer);
     const { caller } = open.source;
@@ -380,7 +380,7 @@ export class OpenRequests {
     this.#target.cancel(this.#watches.replicaHandleOf(handle));
     const replicaHandle = ++this.#lastHandle;
     this.#watches.moved(handle, replicaHandle);
-    const judged = authorize(
+    const judged = reauthorizeWatch(
       { operation: { ...operation, cursor: '' }, timeoutMs: null },
       caller,
       this.#options.access,
@@ -439,7 +439,7 @@ export class OpenRequests {
     if (request.operation.kind === 'changes') this.#changes.remove(open.handle);
     if (open.phase === 'queued') this.#delays.remove(open);
     flow?.queue.remove(open, flow, servedMs);
-    if (open.isAudited) this.#options.access.audit?.ended(source.caller?.name ?? '', request.operation, answer);
+    if (open.isAudited) this.#options.access.audit?.recordResult(source.caller?.name ?? '', request.operation, answer);
   }
 }
 

@@ -3,21 +3,21 @@ import { nodeId, regionId, replicaId } from '@skerry/base';
 import { Replica, type NodeStatus, type ReplicaOptions, type Storage, type StorageEvents } from '@skerry/replica';
 import { openStorage } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
-import { certificatesOf, followFiles } from './certificates.ts';
+import { certificatesOf, watchCertificateFiles } from './certificates.ts';
 import type { ServerConfig } from './config.ts';
 import { intervalKeysMax } from './heap.ts';
 import type { Fatal } from './fatal.ts';
-import { claimFolder, FolderSettingsError } from './folder/home.ts';
+import { claimDataDirectory, DataDirectoryMismatchError } from './folder/home.ts';
 import {
   hasJoined,
-  readPast,
-  wentOnAlone,
-  writeAlone,
-  writeBegan,
-  writeJoins,
-  writeLost,
-  writeWhole,
-  type Past,
+  readDirectoryState,
+  isSoleSurvivorDone,
+  setSoleSurvivorDone,
+  markBootstrapped,
+  markJoining,
+  markDataLost,
+  markCaughtUp,
+  type DirectoryState,
 } from './folder/past.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './log.ts';
@@ -60,13 +60,13 @@ export interface ServerParts {
  * - `restored`: the data directories of all nodes in the region were restored from backups, so the region uses new
  *   writer IDs.
  */
-export type StartOrder = 'newRegion' | 'soleSurvivor' | 'restored';
+export type RecoveryMode = 'newRegion' | 'soleSurvivor' | 'restored';
 
 export interface ServerEvents {
   /** Called when the node has stopped after a fatal error. Its process must exit with `fatal.exitCode`. */
   readonly onFatal: (fatal: Fatal) => void;
   /** The operator's recovery flag for this start. Default: none. */
-  readonly order?: StartOrder | null;
+  readonly order?: RecoveryMode | null;
 }
 
 /**
@@ -76,7 +76,7 @@ export interface ServerEvents {
  * On failure, nothing is left open, and the promise rejects with:
  * - `CertificateError`, before anything is changed
  * - `StorageOpenError` or `StorageCorruptError`, if the data directory is unusable
- * - `FolderSettingsError`, if the data directory belongs to another node or does not fit `order`
+ * - `DataDirectoryMismatchError`, if the data directory belongs to another node or does not fit `order`
  * - the operating system's error, if a port cannot be opened
  */
 export async function startServer(
@@ -121,8 +121,8 @@ export async function startServer(
     onFatal,
   });
   try {
-    claimFolder(config, storage, storage.identity.replica);
-    const past = await pastOf(config, storage, order);
+    claimDataDirectory(config, storage, storage.identity.replica);
+    const past = await resolveStartState(config, storage, order);
     const peerListener = await listenForPeers({
       host: config.host,
       port: config.peerPort,
@@ -133,9 +133,9 @@ export async function startServer(
       link: () => server.linkUpgrade,
     });
     const urls = await server.listen(peerListener);
-    if (certificates !== null) followFiles(certificates, config, log);
+    if (certificates !== null) watchCertificateFiles(certificates, config, log);
     const make = parts.makeReplica ?? ((options, source) => new Replica(options, source, readClocks()));
-    const takePart = (isJoining: boolean): void => {
+    const startReplica = (isJoining: boolean): void => {
       const founders = hasJoined(storage) ? [] : config.bootstrap;
       const isSoleVoter = order === 'soleSurvivor';
       const restored = order === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
@@ -157,23 +157,23 @@ export async function startServer(
       early.server = server;
       if (early.full) server.setStorageFull(true);
       if (early.problem !== null) server.fail(early.problem);
-      server.start(replica, isJoining ? () => writeWhole(storage) : null);
-      if (isSoleVoter) void server.goOnAlone();
+      server.start(replica, isJoining ? () => markCaughtUp(storage) : null);
+      if (isSoleVoter) void server.recoverAsSoleSurvivor();
       log.info({ ...urls, replica: storage.identity.replica }, 'node started');
     };
-    if (past.kind === 'member' || past.kind === 'joins') takePart(past.kind === 'joins');
+    if (past.kind === 'member' || past.kind === 'joins') startReplica(past.kind === 'joins');
     else {
-      const dieOf = (error: unknown): void => server.die(error);
+      const dieOf = (error: unknown): void => server.failBeforeStart(error);
       const startAfter = (written: Promise<void>, isJoining: boolean): void =>
-        void written.then(() => takePart(isJoining)).catch(dieOf);
+        void written.then(() => startReplica(isJoining)).catch(dieOf);
       server.bootstrapCheck(past.kind === 'lost' ? past.knownBy : null, {
-        agreed: () => startAfter(writeBegan(storage), false),
+        agreed: () => startAfter(markBootstrapped(storage), false),
         lost: (by) => {
-          if (config.autoJoin) startAfter(writeJoins(storage), true);
-          else writeLost(storage, by).catch(dieOf);
+          if (config.autoJoin) startAfter(markJoining(storage), true);
+          else markDataLost(storage, by).catch(dieOf);
         },
         unknown: () => {
-          if (config.autoJoin) startAfter(writeJoins(storage), true);
+          if (config.autoJoin) startAfter(markJoining(storage), true);
         },
       });
     }
@@ -195,31 +195,35 @@ export async function startServer(
 /**
  * Reads the node's membership state from the data directory, and applies the operator's recovery flag, if there is one.
  */
-async function pastOf(config: ServerConfig, storage: NodeStorage, order: StartOrder | null): Promise<Past> {
-  const stored = readPast(storage, storage.identity.replica, config.join);
-  const past: Past = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
+async function resolveStartState(
+  config: ServerConfig,
+  storage: NodeStorage,
+  order: RecoveryMode | null,
+): Promise<DirectoryState> {
+  const stored = readDirectoryState(storage, storage.identity.replica, config.join);
+  const past: DirectoryState = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
   if (order === 'newRegion') {
-    if (past.kind === 'member' || config.join) throw new FolderSettingsError(noNewRegion(config));
-    await writeBegan(storage);
+    if (past.kind === 'member' || config.join) throw new DataDirectoryMismatchError(noNewRegion(config));
+    await markBootstrapped(storage);
     return { kind: 'member' };
   }
   if (order === 'soleSurvivor' && past.kind !== 'member')
-    throw new FolderSettingsError(
+    throw new DataDirectoryMismatchError(
       `${config.dataFolder} contains no data: use --sole-survivor only on the node that still has the data of the region.`,
     );
   if (order === 'restored' && past.kind !== 'member')
-    throw new FolderSettingsError(
+    throw new DataDirectoryMismatchError(
       `${config.dataFolder} contains no data: use --restored only on a data directory that was restored from a backup.`,
     );
-  if (wentOnAlone(storage)) {
+  if (isSoleSurvivorDone(storage)) {
     if (order === 'soleSurvivor')
-      throw new FolderSettingsError(
+      throw new DataDirectoryMismatchError(
         `${config.dataFolder} was already recovered with --sole-survivor. Using the flag again would remove the members that have ` +
           'joined since. Start without it. If those members are also lost, start once without the flag, and then again with it.',
       );
-    await writeAlone(storage, false);
+    await setSoleSurvivorDone(storage, false);
   }
-  if (past.kind === 'joins') await writeJoins(storage);
+  if (past.kind === 'joins') await markJoining(storage);
   return past;
 }
 

@@ -16,7 +16,7 @@ function setUp() {
     if (byTimer) owner.wakeUps++;
     owner.ticks += count;
     if (count > 0) owner.log.push(count);
-    ticker.settle(performance.now(), count > 0);
+    ticker.scheduleNext(performance.now(), count > 0);
   };
   const ticker = new Ticker({ tickMs, onDue: () => take(true), restTicks: () => owner.rest });
   ticker.start();

@@ -2,7 +2,7 @@
  * The node starts to rest after about this many consecutive idle ticks. Switching timers for shorter pauses is not
  * worth the cost.
  */
-const calmTicksMin = 3;
+const idleTicksMin = 3;
 /**
  * A postponed timer is replaced only once it is due within this many ticks, which is more than the heartbeat interval.
  */
@@ -28,7 +28,7 @@ export class Ticker {
   #planned = 1;
   /** When the timer of the current rest is due. Null if there is no such timer, or it has fired. */
   #dueMs: number | null = null;
-  #calmTicks = 0;
+  #idleTicks = 0;
 
   /**
    * `restTicks` returns the number of ticks until the first one that may have an effect, or 0 if the node is busy.
@@ -61,7 +61,7 @@ export class Ticker {
   stop(): void {
     this.#dueMs = null;
     this.#tickedMs = null;
-    this.#calmTicks = 0;
+    this.#idleTicks = 0;
     // `clearTimeout` also clears an interval.
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -80,16 +80,16 @@ export class Ticker {
   }
 
   /** Schedules the next wake-up after a flush. `ticked` is true if that turn included a tick. */
-  settle(nowMs: number, ticked: boolean): void {
+  scheduleNext(nowMs: number, ticked: boolean): void {
     if (this.#timer === null || (this.#tickedMs === null && !ticked)) return;
     const ticks = this.#restTicks();
     if (ticks === 0) {
       if (this.#tickedMs !== null) this.start();
-      this.#calmTicks = 0;
+      this.#idleTicks = 0;
       return;
     }
     if (this.#tickedMs === null) {
-      if (++this.#calmTicks < calmTicksMin) return;
+      if (++this.#idleTicks < idleTicksMin) return;
       this.#tickedMs = nowMs;
     }
     this.#planned = ticks;

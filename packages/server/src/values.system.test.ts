@@ -11,7 +11,7 @@ import { TestRegion } from './testing/region.ts';
 let region: TestRegion;
 beforeAll(async () => {
   region = await TestRegion.start(['a', 'b', 'c']);
-  await region.untilLed();
+  await region.untilLeader();
 }, 30_000);
 afterAll(() => region.stop());
 afterEach(() => expect(region.fatals).toEqual([]));
@@ -155,14 +155,14 @@ test('a quorum-less addition has a receipt and counts once when it is promoted',
 });
 
 test('a session that goes to a node that is cut off is told that it is behind, and no longer when it is healed', async () => {
-  const leader = await region.untilLed();
+  const leader = await region.untilLeader();
   const [one = '', other = ''] = ['a', 'b', 'c'].filter((name) => name !== leader);
   const first = await post(one, 'counter/session', { add: 1 });
   const local = 'counter/session?consistent=false';
   expect((await call(other, `${local}&timeout=5000`, { session: first.session })).body).toMatchObject({
     view: { total: '1' },
   });
-  await region.order(other, '/chaos/cut', { peers: ['a', 'b', 'c'].filter((name) => name !== other) });
+  await region.adminPost(other, '/chaos/cut', { peers: ['a', 'b', 'c'].filter((name) => name !== other) });
   const { session } = await post(one, 'counter/session', { add: 1 });
   const asBefore = (await call(other, `${local}&timeout=50`)).body;
   expect([asBefore.behind, asBefore.view]).toEqual([undefined, { type: 'counter', total: '1' }]);
@@ -171,7 +171,7 @@ test('a session that goes to a node that is cut off is told that it is behind, a
     behind: true,
     stalenessMs: expect.any(Number),
   });
-  await region.order(other, '/chaos/heal', {});
+  await region.adminPost(other, '/chaos/heal', {});
   const { body } = await call(other, `${local}&timeout=5000`, { session });
   expect([body.behind, body.view]).toEqual([undefined, { type: 'counter', total: '2' }]);
 });

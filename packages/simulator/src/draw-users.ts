@@ -13,7 +13,7 @@ const bankSalt = 21_773 * 2 ** 33;
 const accountsSalt = 53 * 2 ** 33;
 const bankShare = 0.15;
 /** Chosen likewise. */
-const abroadSalt = 61 * 2 ** 33;
+const otherRegionsSalt = 61 * 2 ** 33;
 /** Enough for regions to agree on what their nodes can do. */
 const calmMs = 2_500;
 
@@ -29,10 +29,10 @@ export function withBank(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + accountsSalt);
   const partitionCount = randomPick(random, [2, 3, 4]);
   const bank = { ...plan, accounts: randomInt(random, 2, 8), partitionCount, moveChance: 0 };
-  const abroad = new SeededRandom(plan.seed + abroadSalt);
-  if (plan.others.length === 0 || !randomChance(abroad, 0.7)) return { ...bank, others: [] };
+  const regionRandom = new SeededRandom(plan.seed + otherRegionsSalt);
+  if (plan.others.length === 0 || !randomChance(regionRandom, 0.7)) return { ...bank, others: [] };
   // With a log that is short, regions compare their states instead.
-  const regionLogBytesMax = randomPick(abroad, [4_000, 256 * 1_024 * 1_024, 256 * 1_024 * 1_024]);
+  const regionLogBytesMax = randomPick(regionRandom, [4_000, 256 * 1_024 * 1_024, 256 * 1_024 * 1_024]);
   return {
     ...bank,
     calmMs,

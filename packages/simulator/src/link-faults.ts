@@ -160,7 +160,7 @@ export class LinkFaults {
       ({ replica }) =>
         replica !== null &&
         replica.regions().every(({ state }) => state !== 'evicted') &&
-        replica.partitionsForTests.every(({ state }) => state.regions.out().length === 0),
+        replica.partitionsForTests.every(({ state }) => state.regions.evictedRegions().length === 0),
     );
   }
 

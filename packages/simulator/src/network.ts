@@ -1,5 +1,11 @@
 import { assertPresent, replicaId, randomChance, type NodeId, type SeededRandom } from '@skerry/base';
-import { decodePeerFrame, encodePeerFrame, handshakeWords, namesFeature, type PeerMessage } from '@skerry/replica';
+import {
+  decodePeerFrame,
+  encodePeerFrame,
+  handshakeWords,
+  causalMergeFeature,
+  type PeerMessage,
+} from '@skerry/replica';
 import type { EventQueue } from './event-queue.ts';
 import type { Machine } from './machine.ts';
 import type { Plan } from './plan.ts';
@@ -62,7 +68,7 @@ export class Network {
     this.delayMs = options.plan.delayMs;
     const { legacyRuleShare, safetyMs } = options.plan;
     if (legacyRuleShare !== undefined) {
-      this.#features = new Set(handshakeWords.filter((feature) => feature !== namesFeature));
+      this.#features = new Set(handshakeWords.filter((feature) => feature !== causalMergeFeature));
       options.queue.at(legacyRuleShare * safetyMs, () => this.#upgrade());
     }
     const names = [...options.machines.keys()];

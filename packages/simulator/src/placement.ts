@@ -73,7 +73,7 @@ export function copiesLeftWithout(world: World, node: NodeId): number {
 
 /** True if the node has the partition. */
 export function holds({ replica }: Machine, partition: number): boolean {
-  return replica?.partitionsForTests[partition]?.isHere === true;
+  return replica?.partitionsForTests[partition]?.hasState === true;
 }
 
 /** How many copies of each partition there have to be in the end; partition 0 is on every member. */

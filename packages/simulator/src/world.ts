@@ -27,12 +27,12 @@ import type { Trace } from './trace.ts';
 interface OpenRequest {
   readonly machine: Machine;
   readonly life: number;
-  readonly asker: Asker;
+  readonly caller: Caller;
   over: boolean;
 }
 
 /** Who waits for an answer. */
-export interface Asker {
+export interface Caller {
   /**
    * May come more than once only for a watch. `label` names the process and the data folder that answered, `seen` what it
    * had applied by then; null where there is one region only.
@@ -191,7 +191,7 @@ export class World {
       if (open.machine !== machine) continue;
       this.#open.delete(handle);
       open.over = true;
-      if (reset) this.queue.after(this.#clientDelayMs(), () => open.asker.onLost());
+      if (reset) this.queue.after(this.#clientDelayMs(), () => open.caller.onLost());
     }
   }
 
@@ -214,16 +214,16 @@ export class World {
   }
 
   /** Sends a request; the answer or the loss is told later, or nothing ever is. */
-  request(name: NodeId, request: ClientRequest, asker: Asker): RequestHandle {
+  request(name: NodeId, request: ClientRequest, caller: Caller): RequestHandle {
     const handle = this.#nextHandle++;
     const machine = this.machine(name);
     const { life } = machine;
     this.queue.after(this.#clientDelayMs(), () => {
       if (!machine.isUp || machine.life !== life) {
-        this.queue.after(this.#clientDelayMs(), () => asker.onLost());
+        this.queue.after(this.#clientDelayMs(), () => caller.onLost());
         return;
       }
-      this.#open.set(handle, { machine, life, asker, over: false });
+      this.#open.set(handle, { machine, life, caller, over: false });
       this.trace.line(`${machine.name} < #${handle} ${describeRequest(request)}`);
       machine.input(life, () => {
         const keepsAuthor = (): boolean => machine.replica?.partitionsForTests[0]?.regionState.wantsHistory === true;
@@ -262,14 +262,14 @@ export class World {
       open.over = true;
       this.#open.delete(handle);
       this.sometimes.saw('answer lost');
-      if (this.#clientNet.uint32() % 2 === 0) this.queue.after(this.#clientDelayMs(), () => open.asker.onLost());
+      if (this.#clientNet.uint32() % 2 === 0) this.queue.after(this.#clientDelayMs(), () => open.caller.onLost());
       return;
     }
     const { label } = machine;
     const seen = this.plan.others.length > 0 ? (machine.replica?.seen() ?? null) : null;
     // Of a watch several come, and a connection keeps their order.
     this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>
-      open.asker.onAnswer(answer, label, seen),
+      open.caller.onAnswer(answer, label, seen),
     );
   }
 

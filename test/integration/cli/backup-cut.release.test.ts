@@ -64,7 +64,7 @@ test('a backup goes through pipes, and brings roles and tokens back on request',
 
   const plain = (await run(source, 'backup save -')).out;
   expect(plain).not.toContain('hash');
-  expect(region.said.filter((line) => line.includes('backup'))).toHaveLength(1);
+  expect(region.logLines.filter((line) => line.includes('backup'))).toHaveLength(1);
   expect((await run(target, 'backup verify -', gzipSync(plain))).out).toMatch(/^whole: 1 key of/);
   expect((await run(target, 'backup restore - --as new --with-access', plain)).err).toContain('saved without');
   expect((await run(target, 'backup restore - --as new', plain.slice(0, -100))).code).toBe(1);

@@ -50,13 +50,13 @@ test('a backup under load is one moment of each partition, with values of all ty
     new DevProcess(await freeBasePort(), ['--regions', '1', '--nodes', '1', ...partitions]),
   );
   await Promise.all([source.dev.ready(), target.dev.ready()]);
-  const [db, abroad, restored] = await Promise.all([
+  const [db, otherRegion, restored] = await Promise.all([
     connected(source.dev),
     connected(source.dev, 1),
     connected(target.dev),
   ]);
   await source.dev.skerry('chaos', 'cut', 'region-1', 'region-2');
-  await Promise.all([db.set('ledger', 'one'), abroad.set('ledger', 'two')]);
+  await Promise.all([db.set('ledger', 'one'), otherRegion.set('ledger', 'two')]);
   await source.dev.skerry('chaos', 'heal');
   await until('the ledger has what lost', async () => (await db.conflicts('')).entries.length === 1, 30_000);
 
@@ -99,7 +99,7 @@ test('a backup under load is one moment of each partition, with values of all ty
   const torn = new Map([...valuesOfSecond].filter(([key]) => !key.startsWith('load/text/')));
   for (const [key, value] of valuesOfFirst) if (key.startsWith('load/text/')) torn.set(key, value);
   expect(load.judge(torn, { from: first.from, to: second.to })).toEqual(Array<string>(partitionCount).fill('violated'));
-  await Promise.all([db, abroad, restored].map((each) => each.close()));
+  await Promise.all([db, otherRegion, restored].map((each) => each.close()));
 }, 180_000);
 
 function disposable(dev: DevProcess): AsyncDisposable & { readonly dev: DevProcess } {

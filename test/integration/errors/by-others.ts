@@ -8,7 +8,7 @@ const counted = 'client_request_errors_total';
 const jsonPost = { method: 'POST', headers: { 'content-type': 'application/json' } };
 const alone = { alone: true } as const;
 
-/** What the HTTP faces add. */
+/** What the HTTP APIs add. */
 export const byHttp: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   NOT_FOUND: [
     { what: 'an address', provoke: (node) => problemOf(`${node.httpUrl}/v2/kv/k`), counted },

@@ -6,7 +6,7 @@ import { until } from '../../../packages/server/src/testing/until.ts';
 test('on a partitioned node, HTTP and client watches say behind, and a client that knows other nodes moves', async () => {
   const region = await TestRegion.start(['a', 'b', 'c']);
   onTestFinished(() => region.stop());
-  await region.untilLed();
+  await region.untilLeader();
   const urls = region.running().map(({ server }) => server.clientUrl);
   const db = await connect({ endpoints: urls.slice(0, 1) });
   onTestFinished(() => db.close());
@@ -24,7 +24,7 @@ test('on a partitioned node, HTTP and client watches say behind, and a client th
   // Nodes announce their addresses through the log, shortly after the first election.
   await until('the client to know all nodes', () => db.members.filter(({ clientUrl }) => clientUrl).length === 3);
 
-  await region.order('a', '/chaos/cut', { peers: ['b', 'c'] });
+  await region.adminPost('a', '/chaos/cut', { peers: ['b', 'c'] });
   expect(await region.set('b', 'k', 'missed')).toMatchObject({ status: 200 });
   await until('the stream to say behind', () => stream.includes('"behind":true'), 15_000);
   await until('the client to get the change', () => batches.some(({ events }) => events.length > 0), 15_000);

@@ -51,14 +51,14 @@ export async function rebuildFounder(link: Readonly<Record<string, unknown>>): P
   expect(await add.ended).toBe(0);
   const warning = /he settings of n1 name no other region/;
   expect(add.output).toMatch(warning);
-  expect(r1.said.join()).toMatch(warning);
+  expect(r1.logLines.join()).toMatch(warning);
   expect(JSON.stringify((await r1.adminStatus('n1'))['warnings'])).toMatch(warning);
   expect((await r2.adminStatus('n1'))['warnings']).toEqual([]);
   await expect.poll(() => countingVoters(old), eventually).toEqual(['r1', 'r2', 'r3']);
   expect(await old.replicated({ regions: 'all' })).toMatchObject({ valid: true });
 
   const setLinks = (action: string): Promise<unknown> =>
-    Promise.all([r2, r3].map((region) => region.order('n1', `/chaos/${action}`, { regions: ['r1'] })));
+    Promise.all([r2, r3].map((region) => region.adminPost('n1', `/chaos/${action}`, { regions: ['r1'] })));
   await setLinks('cut');
   const hold = await lock(old, 'l', global);
   await r1.kill('n1');

@@ -12,7 +12,7 @@ const clients: Client[] = [];
 
 beforeAll(async () => {
   region = await TestRegion.start(names);
-  await region.untilLed();
+  await region.untilLeader();
 });
 afterAll(() => region.stop());
 afterEach(async () => {

@@ -6,7 +6,7 @@ import { endpointOf, skerry } from '../cli/in-process.ts';
 test('local reads report their staleness, and maxStalenessMs rejects them on a partitioned node', async () => {
   const region = await TestRegion.start(['a', 'b', 'c']);
   onTestFinished(() => region.stop());
-  await region.untilLed();
+  await region.untilLeader();
   const urls = region.running().map(({ server }) => server.clientUrl);
   const db = await connect({ endpoints: urls.slice(0, 1) });
   onTestFinished(() => db.close());
@@ -18,8 +18,8 @@ test('local reads report their staleness, and maxStalenessMs rejects them on a p
   expect(await db.get('k', { maxStalenessMs: 0 })).not.toHaveProperty('stalenessMs');
 
   // No node keeps a majority, so it does not matter which one the client uses.
-  await region.order('a', '/chaos/cut', { peers: ['b', 'c'] });
-  await region.order('b', '/chaos/cut', { peers: ['c'] });
+  await region.adminPost('a', '/chaos/cut', { peers: ['b', 'c'] });
+  await region.adminPost('b', '/chaos/cut', { peers: ['c'] });
   await expect
     .poll(async () => (await db.get('k', { consistent: false })).stalenessMs, { timeout: 10_000 })
     .toBeGreaterThan(600);

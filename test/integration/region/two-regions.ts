@@ -66,8 +66,8 @@ export class TwoRegions {
   }
 
   async link(action: 'cut' | 'heal'): Promise<void> {
-    for (const { name } of this.west.nodes) await this.west.order(name, `/chaos/${action}`, { regions: ['east'] });
-    await this.east.order('e1', `/chaos/${action}`, { regions: ['west'] });
+    for (const { name } of this.west.nodes) await this.west.adminPost(name, `/chaos/${action}`, { regions: ['east'] });
+    await this.east.adminPost('e1', `/chaos/${action}`, { regions: ['west'] });
   }
 
   async stop(): Promise<void> {

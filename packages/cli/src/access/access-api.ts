@@ -1,5 +1,5 @@
 import type { CliContext } from '../command.ts';
-import { callApi, type Api, type Order } from '../http-api.ts';
+import { callApi, type Api, type ApiRequest } from '../http-api.ts';
 
 export interface Rule {
   readonly prefix: string;
@@ -68,6 +68,6 @@ export interface Self {
 }
 
 /** Calls the access API. `path` is relative to `/v1/access`. */
-export function callAccess<Body>(api: Api, context: CliContext, order: Order): Promise<Body> {
+export function callAccess<Body>(api: Api, context: CliContext, order: ApiRequest): Promise<Body> {
   return callApi(api, context, { ...order, path: `/v1/access${order.path === '' ? '' : `/${order.path}`}` });
 }

@@ -39,7 +39,7 @@ export function tokenTable(tokens: readonly Token[]): string {
     { heading: 'TOKEN', cell: ({ id }) => id },
     { heading: 'NAME', cell: ({ name }) => name },
     { heading: 'ROLES', cell: ({ roles }) => roles.join(' ') },
-    { heading: 'EXPIRES', cell: ({ endMs }) => untilOf(endMs) },
+    { heading: 'EXPIRES', cell: ({ endMs }) => expiryText(endMs) },
   ]);
 }
 
@@ -68,7 +68,7 @@ export function loginLine({ issuer, subject, roles, endMs }: Login): string {
   return `issuer: ${issuer}; subject: ${visible(subject)}; roles: ${roles.join(', ') || 'none'}; expires: ${expiry}\n`;
 }
 
-function untilOf(endMs: number | null): string | null {
+function expiryText(endMs: number | null): string | null {
   if (endMs === null) return null;
   return `${new Date(endMs).toISOString().slice(0, 16)}Z${endMs <= Date.now() ? ' (expired)' : ''}`;
 }

@@ -3,11 +3,11 @@ import type { RegionId } from '@skerry/base';
 import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
 import { CliError } from '../exit-code.ts';
 import { decompressed } from '../files/decompress.ts';
-import { storedRegister, type Stored } from '../files/records.ts';
+import { storedRegister, type ExportedValue } from '../files/records.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
 
 /** The header line of a backup. */
-export interface BackupHead {
+export interface BackupHeader {
   readonly cluster: string;
   readonly region: string;
   readonly node: string;
@@ -26,7 +26,7 @@ export interface BackupHead {
 /** A key and its value at the time of the backup. */
 export interface BackupKey {
   readonly key: string;
-  readonly stored: Stored;
+  readonly stored: ExportedValue;
   readonly version: string;
   /** The lease that the key was attached to, if any. */
   readonly lease: string | null;
@@ -64,7 +64,7 @@ export type BackupItem =
   | BackupAccess
   | BackupSchema
   | BackupApplyRecord
-  | { readonly kind: 'head'; readonly head: BackupHead }
+  | { readonly kind: 'head'; readonly head: BackupHeader }
   | { readonly kind: 'key'; readonly key: BackupKey }
   | { readonly kind: 'lockRegion'; readonly rule: LockAssignment }
   | { readonly kind: 'conflict' };
@@ -90,11 +90,11 @@ export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem
   let hash = createHash('sha256');
   let number = 0;
   /** The last line that a checksum has verified. */
-  let sound = 0;
+  let lastVerifiedLine = 0;
   let isOpen = false;
-  const parts = new Parts();
+  const parts = new BackupParts();
   const damaged = (why: string): CliError =>
-    new CliError(`${path} is corrupt between lines ${sound + 1} and ${number}: ${why}. Use another backup`);
+    new CliError(`${path} is corrupt between lines ${lastVerifiedLine + 1} and ${number}: ${why}. Use another backup`);
   for await (const line of linesOf(input)) {
     number++;
     let fields: Record<string, unknown>;
@@ -114,7 +114,7 @@ export async function* readBackup(input: BackupInput): AsyncGenerator<BackupItem
     } else if (!isOpen) throw damaged('unexpected data after the end marker');
     else if (fields['skerry'] === 'sum' || fields['skerry'] === 'end') {
       if (fields['sha256'] !== hash.copy().digest('hex')) throw damaged('checksum mismatch');
-      sound = number;
+      lastVerifiedLine = number;
       isOpen = fields['skerry'] === 'sum';
     } else if (fields['skerry'] !== undefined) {
       const item = itemOf(fields);
@@ -158,13 +158,13 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
 }
 
 /** Tracks the part headers read so far. Together they must cover every partition. */
-class Parts {
-  #first: BackupHead | null = null;
+class BackupParts {
+  #first: BackupHeader | null = null;
   /** The partitions that no part has covered yet. Empty for a complete backup. */
   missing: readonly number[] = [];
 
   /** Returns false if the part does not belong to the same backup, or repeats a partition. */
-  add(head: BackupHead): boolean {
+  add(head: BackupHeader): boolean {
     const { cluster, region, prefix, partitions = [], of = 0 } = head;
     if (this.#first === null) {
       this.#first = head;
@@ -180,7 +180,7 @@ class Parts {
   }
 }
 
-function headOf(fields: Record<string, unknown>): BackupHead | string {
+function headOf(fields: Record<string, unknown>): BackupHeader | string {
   if (fields['skerry'] === 'export') return 'is an export, not a backup. Load it with skerry kv import';
   if (fields['skerry'] !== 'backup') return 'is not a Skerry backup';
   if (!formats.includes(fields['format']))
@@ -193,7 +193,7 @@ function headOf(fields: Record<string, unknown>): BackupHead | string {
     typeof value === 'number' && value >= 0 && value <= partitionsMax;
   if (!isCount(of) || !Array.isArray(partitions) || !partitions.every(isCount))
     return 'has an invalid partition list in its header';
-  return fields as unknown as BackupHead;
+  return fields as unknown as BackupHeader;
 }
 
 function keyOf({ key, version, lease, ...entry }: KeyLine, bytes: number): BackupKey | null {
@@ -201,7 +201,7 @@ function keyOf({ key, version, lease, ...entry }: KeyLine, bytes: number): Backu
   return stored === null ? null : { key, stored, version, lease: lease ?? null, bytes };
 }
 
-function registerOf({ value, encoding, flags }: Pick<KeyLine, 'value' | 'encoding' | 'flags'>): Stored | null {
+function registerOf({ value, encoding, flags }: Pick<KeyLine, 'value' | 'encoding' | 'flags'>): ExportedValue | null {
   return value === null ? null : storedRegister(Buffer.from(value, encoding ?? 'utf8'), flags);
 }
 
@@ -214,7 +214,7 @@ const readers: Readonly<Record<string, (value: never, encoding: 'base64' | 'utf8
 };
 
 /** Returns null for a type that this version does not know. */
-function storedOf(view: HttpView): Stored | null {
+function storedOf(view: HttpView): ExportedValue | null {
   if (view.type === 'document')
     return { type: view.type, changes: Buffer.concat(view.chunks.map((chunk) => Buffer.from(chunk, 'base64'))) };
   if (!Object.hasOwn(valueTypes, view.type)) return null;
@@ -223,7 +223,7 @@ function storedOf(view: HttpView): Stored | null {
     const value = (view as Readonly<Record<string, unknown>>)[name];
     return read === undefined ? [] : [[name, read(value as never, view.encoding ?? 'utf8')] as const];
   });
-  return { type: view.type, ...Object.fromEntries(fields) } as Stored;
+  return { type: view.type, ...Object.fromEntries(fields) } as ExportedValue;
 }
 
 /** Yields each line, including its newline. */

@@ -6,7 +6,7 @@ import { temporaryFolder } from '../testing/fake-node.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { backupInput } from './input.ts';
-import { restore, type Restored, type RestoreMode } from './restore.ts';
+import { restore, type RestoreCounts, type RestoreMode } from './restore.ts';
 
 const counter = { key: 'k', value: null, view: { type: 'counter', total: '3' }, version: '1' };
 
@@ -24,7 +24,7 @@ async function restored(
     readonly isNew?: boolean;
     readonly signal?: AbortSignal;
   },
-): Promise<Restored> {
+): Promise<RestoreCounts> {
   using folder = temporaryFolder();
   const file = join(folder.path, 'backup.jsonl');
   const head = { skerry: 'backup', format: 1, cluster: 'c', region: 'r', node: 'n', prefix: '', timeMs: 0 };

@@ -2,9 +2,9 @@ import { setMaxListeners } from 'node:events';
 import type { Database } from '../database.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 import { applyStored, elementGate, type ApplyOptions } from '../files/apply-record.ts';
-import { holdReason } from '../files/holds.ts';
+import { lockKeySkipReason } from '../files/holds.ts';
 import { forEachLimited } from '../files/pool.ts';
-import type { StoredKey } from '../files/records.ts';
+import type { ExportedKey } from '../files/records.ts';
 import { countOf, Spinner } from '../files/report.ts';
 import { visible } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
@@ -32,7 +32,7 @@ export interface RestoreOptions {
   readonly hasSchemas?: boolean;
 }
 
-export interface Restored {
+export interface RestoreCounts {
   written: number;
   /** Keys that already existed or, in a rewind, were unchanged. */
   kept: number;
@@ -60,8 +60,8 @@ export async function restore(
   input: BackupInput,
   { db, terminal }: { readonly db: Database; readonly terminal: Terminal },
   { mode, prefix, isNew, keys, call, hasSchemas = false }: RestoreOptions,
-): Promise<Restored> {
-  const restored: Restored = { written: 0, kept: 0, held: 0, deleted: 0 };
+): Promise<RestoreCounts> {
+  const restored: RestoreCounts = { written: 0, kept: 0, held: 0, deleted: 0 };
   const spinner = new Spinner(terminal);
   const signal = terminal.interrupted;
   const late = abortedAfter(signal, graceMs);
@@ -72,12 +72,12 @@ export async function restore(
     let read = 0;
     for await (const key of keysOf(input, prefix)) {
       spinner.show(`Validating: ${read++} of ${countOf(keys, 'key')}`);
-      if (fateOf(key, present, mode) === 'written') yield key;
+      if (restoreActionFor(key, present, mode) === 'written') yield key;
     }
   }
   async function* toWrite(): AsyncGenerator<BackupKey, void, undefined> {
     for await (const key of keysOf(input, prefix)) {
-      const fate = fateOf(key, present, mode);
+      const fate = restoreActionFor(key, present, mode);
       present.delete(key.key);
       spinner.show(`Restoring: ${done++} of ${countOf(keys, 'key')}`);
       if (fate === 'written') yield key;
@@ -86,7 +86,7 @@ export async function restore(
   }
   const write = async (batch: readonly BackupKey[]): Promise<void> => {
     const isWhole = batch.length > 1 && (await writeTogether(db, batch, context.call));
-    const writeOne = mode === 'merge' ? addMissing : putBack;
+    const writeOne = mode === 'merge' ? addMissing : overwriteKey;
     for (const { key, stored } of batch)
       restored[isWhole || (await writeOne(db, { key, stored }, context)) ? 'written' : 'kept']++;
   };
@@ -106,12 +106,12 @@ export async function restore(
 }
 
 /** `present` has the versions of the keys that exist. */
-function fateOf(
+function restoreActionFor(
   { key, stored, version, lease }: BackupKey,
   present: ReadonlyMap<string, string>,
   mode: RestoreMode,
 ): 'held' | 'kept' | 'written' {
-  if (lease !== null || holdReason(key) !== null) return 'held';
+  if (lease !== null || lockKeySkipReason(key) !== null) return 'held';
   const there = present.get(key);
   // A value that merges can receive changes from other regions without a new version.
   const isKept = there !== undefined && (mode === 'merge' || (stored.type === 'register' && there === version));
@@ -160,7 +160,7 @@ function abortedAfter(signal: AbortSignal, ms: number): AbortSignal {
 type Context = Parameters<typeof applyStored>[2];
 
 /** Creates a key if it is missing. Returns false if it exists, with any type. */
-async function addMissing(db: Database, record: StoredKey, context: Context): Promise<boolean> {
+async function addMissing(db: Database, record: ExportedKey, context: Context): Promise<boolean> {
   const { key, stored } = record;
   try {
     if (stored.type === 'register' && stored.flags !== undefined) {
@@ -196,7 +196,7 @@ async function addMissing(db: Database, record: StoredKey, context: Context): Pr
  * Creates a counter. If another client, such as a second restore, created it since the check, undoes the increment and
  * returns false. Otherwise the two totals would add up.
  */
-async function addCounter(db: Database, { key, stored }: StoredKey, call: ApplyOptions): Promise<boolean> {
+async function addCounter(db: Database, { key, stored }: ExportedKey, call: ApplyOptions): Promise<boolean> {
   const type = await cliType(stored.type as 'counter');
   let total = 0n;
   for (const change of type.changesTo(stored, null)) {
@@ -213,7 +213,7 @@ async function addCounter(db: Database, { key, stored }: StoredKey, call: ApplyO
   return true;
 }
 
-async function putBack(db: Database, record: StoredKey, context: Context): Promise<true> {
+async function overwriteKey(db: Database, record: ExportedKey, context: Context): Promise<true> {
   const apply = async (): Promise<void> => {
     if (!(await applyStored(db, record, context))) throw timedOut();
   };
@@ -236,7 +236,7 @@ async function deleteAll(
 ): Promise<number> {
   let deleted = 0;
   await forEachLimited(keys, { limit: keysMax, signal }, async (key) => {
-    if (holdReason(key) !== null) return;
+    if (lockKeySkipReason(key) !== null) return;
     if ((await db.delete(key, call)).timeout) throw timedOut();
     deleted++;
   });

@@ -1,7 +1,7 @@
-import type { Asking } from '../admin.ts';
+import type { AdminConnection } from '../admin.ts';
 import type { Session } from '../command.ts';
 import { visible } from '../output.ts';
-import { askOwnRegion } from '../regions/own-region.ts';
+import { requestOwnRegion } from '../regions/own-region.ts';
 
 /**
  * Makes an empty region skip the revisions of the backup's region, from which etcd and Consul clients would otherwise
@@ -10,12 +10,12 @@ import { askOwnRegion } from '../regions/own-region.ts';
 export async function skipEarlierRevisions(
   { db, terminal }: Session,
   savedAtMs: number,
-  credentials: Asking['credentials'],
+  credentials: AdminConnection['credentials'],
 ): Promise<void> {
   const signal = terminal.interrupted;
   try {
     const request = { path: '/admin/backup/restore', body: { savedAtMs } };
-    await askOwnRegion(await db.regions({ signal }), request, { db, signal, credentials });
+    await requestOwnRegion(await db.regions({ signal }), request, { db, signal, credentials });
   } catch (error) {
     signal.throwIfAborted();
     // A node of an earlier release has no such route, and a merge does not need the right to operate.

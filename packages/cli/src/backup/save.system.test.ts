@@ -5,7 +5,7 @@ import type { NodeStatus } from '@skerry/protocol';
 import { expect, it } from 'vitest';
 import type { Database } from '../database.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
-import { backupPieces, nextPart } from './save.ts';
+import { backupChunks, nextPart } from './save.ts';
 
 /** `voters` lists the voters of each partition. */
 function status(voters: readonly string[][], peers = ['n2', 'n3', 'n4']): NodeStatus {
@@ -62,7 +62,7 @@ async function askedOf(statuses: readonly number[], voters: readonly string[][][
   } as unknown as Database;
   try {
     const session = { db, terminal: testTerminal({}), output: 'table', home: null } as const;
-    for await (const piece of backupPieces(session, { prefix: '' }, undefined))
+    for await (const piece of backupChunks(session, { prefix: '' }, undefined))
       expect(Buffer.from(piece).toString()).toBe('x');
     return asked;
   } finally {

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeId } from '@skerry/base';
 import { consistentCut, type CutPoint, type NodeStatus, type PartitionHistory } from '@skerry/protocol';
-import { AdminRefusal, locate, requestAdmin, type Asking } from '../admin.ts';
+import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../admin.ts';
 import type { Session } from '../command.ts';
 import { CliError } from '../exit-code.ts';
 
-interface What {
+interface BackupScope {
   readonly prefix: string;
   readonly local?: boolean;
   readonly withAccess?: boolean;
@@ -25,7 +25,7 @@ interface Source extends Part {
 }
 
 /** How long to retry. A partition may be moving between nodes, or a failed node may still be considered up. */
-const patienceMs = 5_000;
+const retryForMs = 5_000;
 const pauseMs = 250;
 /** A node releases a snapshot after a minute of silence, and reading an earlier part may take longer. */
 const renewEveryMs = 15_000;
@@ -38,16 +38,20 @@ const finalStatuses: readonly number[] = [401, 403, 404];
  * separate parts, all at one consistent cut. Until the first byte, a failure restarts the backup, because a partition
  * may have just moved or its node may have just started.
  */
-export async function* backupPieces(
+export async function* backupChunks(
   session: Session,
-  what: What,
-  credentials: Asking['credentials'],
+  what: BackupScope,
+  credentials: AdminConnection['credentials'],
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const asking = { db: session.db, credentials, signal: session.terminal.interrupted };
-  for (const untilMs = performance.now() + patienceMs; ; await delay(pauseMs, undefined, { signal: asking.signal })) {
+  const connection = { db: session.db, credentials, signal: session.terminal.interrupted };
+  for (
+    const untilMs = performance.now() + retryForMs;
+    ;
+    await delay(pauseMs, undefined, { signal: connection.signal })
+  ) {
     let hasBegun = false;
     try {
-      for await (const piece of attempt(session, what, asking)) {
+      for await (const piece of attempt(session, what, connection)) {
         hasBegun = true;
         yield piece;
       }
@@ -59,17 +63,21 @@ export async function* backupPieces(
   }
 }
 
-async function* attempt(session: Session, what: What, asking: Asking): AsyncGenerator<Uint8Array, void, undefined> {
-  const sources = await findSources(session, asking);
+async function* attempt(
+  session: Session,
+  what: BackupScope,
+  connection: AdminConnection,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const sources = await findSources(session, connection);
   const count = sources.reduce((sum, { partitions }) => sum + partitions.length, 0);
   // Errors are ignored: a lost snapshot fails its read later, and an unreleased snapshot expires.
   const tellAll = (step: string, signal: AbortSignal): Promise<unknown> =>
     Promise.allSettled(
-      sources.flatMap((one) => (one.id === null ? [] : takeStep(one, { step }, { ...asking, signal }))),
+      sources.flatMap((one) => (one.id === null ? [] : takeStep(one, { step }, { ...connection, signal }))),
     );
-  const renewal = setInterval(() => void tellAll('renew', asking.signal), renewEveryMs);
+  const renewal = setInterval(() => void tellAll('renew', connection.signal), renewEveryMs);
   try {
-    const cut = what.local === true ? null : await agreeOnCut(sources, count, asking);
+    const cut = what.local === true ? null : await agreeOnCut(sources, count, connection);
     if (cut === null && what.local !== true && count > 1)
       session.terminal.err('Warning: a node runs version 0.2, so this backup may contain half of a transaction\n');
     for (const source of sources) {
@@ -77,8 +85,8 @@ async function* attempt(session: Session, what: What, asking: Asking): AsyncGene
       const query = new URLSearchParams({ prefix, consistent: String(!local), ...(access && { access: 'true' }) });
       if (sources.length > 1) query.set('partitions', source.partitions.join());
       const response = await (cut === null
-        ? requestAdmin({ node: source.node, url: `${source.url}/admin/backup?${query.toString()}` }, asking)
-        : sendStep(source, { step: 'read', prefix, access, cut }, asking));
+        ? requestAdmin({ node: source.node, url: `${source.url}/admin/backup?${query.toString()}` }, connection)
+        : sendStep(source, { step: 'read', prefix, access, cut }, connection));
       if (cut !== null) source.id = null;
       yield* response.body ?? [];
     }
@@ -88,14 +96,14 @@ async function* attempt(session: Session, what: What, asking: Asking): AsyncGene
   }
 }
 
-async function findSources({ db }: Session, asking: Asking): Promise<Source[]> {
-  const status = await db.status({ signal: asking.signal });
+async function findSources({ db }: Session, connection: AdminConnection): Promise<Source[]> {
+  const status = await db.status({ signal: connection.signal });
   const members = await db.members();
   const sources: Source[] = [];
   for (const saved = new Set<number>(); saved.size < status.partitions.length;) {
     const part = nextPart(status, saved);
     const member = members.find(({ node }) => node === part.node) ?? { node: part.node, clientUrl: '', adminUrl: '' };
-    const located = await locate({ ...member, region: db.region() ?? '' }, asking);
+    const located = await locate({ ...member, region: db.region() ?? '' }, connection);
     if ('problem' in located) throw new CliError(`cannot back up from ${part.node}: ${located.problem}`);
     sources.push({ ...part, url: located.url, id: null });
     for (const partition of part.partitions) saved.add(partition);
@@ -108,10 +116,14 @@ async function findSources({ db }: Session, asking: Asking): Promise<Source[]> {
  * Agrees on a consistent cut. Every node finishes one step before any begins the next. Returns null if a node runs
  * version 0.2, which lacks these steps.
  */
-async function agreeOnCut(sources: readonly Source[], count: number, asking: Asking): Promise<CutPoint[] | null> {
+async function agreeOnCut(
+  sources: readonly Source[],
+  count: number,
+  connection: AdminConnection,
+): Promise<CutPoint[] | null> {
   for (const source of sources) {
     const order = { step: 'record', partitions: source.partitions };
-    const begun = await takeStep<{ id: string; count: number }>(source, order, asking).catch((error: unknown) => {
+    const begun = await takeStep<{ id: string; count: number }>(source, order, connection).catch((error: unknown) => {
       if (error instanceof AdminRefusal && error.status === 404) return null;
       throw error;
     });
@@ -119,19 +131,22 @@ async function agreeOnCut(sources: readonly Source[], count: number, asking: Ask
     source.id = begun.id;
     if (begun.count !== count) throw new CliError('partitions were split during the backup. Run the backup again');
   }
-  await Promise.all(sources.map((source) => takeStep(source, { step: 'open' }, asking)));
+  await Promise.all(sources.map((source) => takeStep(source, { step: 'open' }, connection)));
   const closed = await Promise.all(
-    sources.map((source) => takeStep<{ histories: PartitionHistory[] }>(source, { step: 'close' }, asking)),
+    sources.map((source) => takeStep<{ histories: PartitionHistory[] }>(source, { step: 'close' }, connection)),
   );
   return consistentCut(closed.flatMap(({ histories }) => histories));
 }
 
-function sendStep({ node, url, id }: Source, order: object, asking: Asking): Promise<Response> {
-  return requestAdmin({ node, url: `${url}/admin/backup/cut`, body: id === null ? order : { ...order, id } }, asking);
+function sendStep({ node, url, id }: Source, order: object, connection: AdminConnection): Promise<Response> {
+  return requestAdmin(
+    { node, url: `${url}/admin/backup/cut`, body: id === null ? order : { ...order, id } },
+    connection,
+  );
 }
 
-async function takeStep<Body>(source: Source, order: object, asking: Asking): Promise<Body> {
-  return (await (await sendStep(source, order, asking)).json()) as Body;
+async function takeStep<Body>(source: Source, order: object, connection: AdminConnection): Promise<Body> {
+  return (await (await sendStep(source, order, connection)).json()) as Body;
 }
 
 /**

@@ -5,12 +5,12 @@ import type { JsonGeneralName, X509CertificateGenerator } from '@peculiar/x509';
 import { CliError } from '../exit-code.ts';
 
 /** A certificate and its key, in PEM. */
-export interface Issued {
+export interface CertificateAndKey {
   readonly cert: string;
   readonly key: string;
 }
 
-export interface Order {
+export interface CertificateRequest {
   /** The subject's common name. */
   readonly name: string;
   /** The host names and IP addresses of a server. Empty for a client. */
@@ -24,10 +24,10 @@ export interface Order {
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const dayMs = 24 * 3_600_000;
 /** Certificates are backdated by this much, to tolerate clock skew. */
-const earlierMs = 3_600_000;
+const backdateMs = 3_600_000;
 
 /** Creates a self-signed certificate authority (CA). */
-export async function makeAuthority(name: string, days: number): Promise<Issued> {
+export async function makeAuthority(name: string, days: number): Promise<CertificateAndKey> {
   const { BasicConstraintsExtension, KeyUsageFlags, KeyUsagesExtension, SubjectKeyIdentifierExtension, create } =
     await library();
   const keys = await newKeys();
@@ -50,7 +50,10 @@ export async function makeAuthority(name: string, days: number): Promise<Issued>
  * Issues a certificate signed by the CA `authority`: for server and client use if it has hosts or a URI, and otherwise
  * for client use only.
  */
-export async function issue(authority: Issued, { name, hosts, uri, days }: Order): Promise<Issued> {
+export async function issue(
+  authority: CertificateAndKey,
+  { name, hosts, uri, days }: CertificateRequest,
+): Promise<CertificateAndKey> {
   const x509 = await library();
   const signer = new x509.X509Certificate(authority.cert);
   const signingKey = await importKey(authority.key);
@@ -79,7 +82,7 @@ export async function issue(authority: Issued, { name, hosts, uri, days }: Order
 }
 
 /** The certificate's expiry time. Once a CA expires, all certificates that it signed are invalid too. */
-export function endOf({ cert }: Issued): number {
+export function expiryMsOf({ cert }: CertificateAndKey): number {
   return Date.parse(new X509Certificate(cert).validTo);
 }
 
@@ -102,7 +105,7 @@ function common(days: number): {
   const serialNumber = `01${randomBytes(15).toString('hex')}`;
   return {
     serialNumber,
-    notBefore: new Date(nowMs - earlierMs),
+    notBefore: new Date(nowMs - backdateMs),
     notAfter: new Date(nowMs + days * dayMs),
     signingAlgorithm: algorithm,
   };

@@ -9,16 +9,16 @@ import {
   type NodeName,
 } from '@skerry/sockets';
 import { CliError } from '../exit-code.ts';
-import { endOf, issue, makeAuthority, type Issued, type Order } from './authority.ts';
+import { expiryMsOf, issue, makeAuthority, type CertificateAndKey, type CertificateRequest } from './authority.ts';
 import { authorityFiles, filesOf } from './files.ts';
 
-export interface NodeOrder extends NodeName {
+export interface NodeCertificateRequest extends NodeName {
   readonly hosts: readonly string[];
 }
 
-export interface CertificateOrder {
+export interface CertificateSetRequest {
   readonly folder: string;
-  readonly nodes: readonly NodeOrder[];
+  readonly nodes: readonly NodeCertificateRequest[];
   /** The names of the applications and users that need client certificates. */
   readonly clients: readonly string[];
   readonly days: number;
@@ -39,7 +39,7 @@ export async function makeCertificates({
   nodes,
   clients,
   days,
-}: CertificateOrder): Promise<CertificateFiles[]> {
+}: CertificateSetRequest): Promise<CertificateFiles[]> {
   const names = [...nodes.map(({ node }) => node), ...clients];
   const twice = names.find((name, i) => names.indexOf(name) !== i || name === 'ca');
   if (twice !== undefined)
@@ -48,12 +48,12 @@ export async function makeCertificates({
     );
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const authority = await authorityIn(folder);
-  const restDays = Math.floor((endOf(authority) - Date.now()) / 86_400_000);
+  const restDays = Math.floor((expiryMsOf(authority) - Date.now()) / 86_400_000);
   if (days > restDays)
     throw new CliError(
       `the CA in ${folder} expires in ${restDays} days. Use a smaller --days, or create a new CA in another directory`,
     );
-  const orders: Order[] = [
+  const orders: CertificateRequest[] = [
     ...nodes.map(({ hosts, ...name }) => ({ name: name.node, hosts, uri: nodeUri(name), days })),
     ...clients.map((name) => ({ name, hosts: [], uri: null, days })),
   ];
@@ -67,7 +67,7 @@ export async function makeCertificates({
   return made;
 }
 
-async function authorityIn(folder: string): Promise<Issued> {
+async function authorityIn(folder: string): Promise<CertificateAndKey> {
   const files = authorityFiles(folder);
   if (existsSync(files.cert) !== existsSync(files.key))
     throw new CliError(`${folder} contains only one of ca.pem and ca-key.pem. Both are needed to sign certificates`);
@@ -78,7 +78,7 @@ async function authorityIn(folder: string): Promise<Issued> {
 }
 
 /** While a CA is rotated, its file holds several certificates. The one that matches the key signs. */
-function readAuthority(files: Omit<CertificateFiles, 'ca'>): Issued {
+function readAuthority(files: Omit<CertificateFiles, 'ca'>): CertificateAndKey {
   const key = readPem(files.key);
   const privateKey = parseKey(files.key, key);
   const signer = parseAll(files.cert, readPem(files.cert)).find((each) => each.checkPrivateKey(privateKey));
@@ -88,12 +88,12 @@ function readAuthority(files: Omit<CertificateFiles, 'ca'>): Issued {
 }
 
 /** Replaces each file atomically, so that a node reads either the old or the new version. */
-function write(files: Omit<CertificateFiles, 'ca'>, { cert, key }: Issued): void {
-  writeWhole(files.key, key, 0o600);
-  writeWhole(files.cert, cert, 0o644);
+function write(files: Omit<CertificateFiles, 'ca'>, { cert, key }: CertificateAndKey): void {
+  writeAtomically(files.key, key, 0o600);
+  writeAtomically(files.cert, cert, 0o644);
 }
 
-function writeWhole(file: string, text: string, mode: number): void {
+function writeAtomically(file: string, text: string, mode: number): void {
   writeFileSync(`${file}.tmp`, text, { mode });
   renameSync(`${file}.tmp`, file);
 }

@@ -69,7 +69,7 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
   if (flags.timeout !== undefined && flags.once !== true)
     throw new CliError('--timeout needs --once; to limit --check and --reload, use --command-timeout');
   const { output } = resolveSettings(flags, terminal.env);
-  terminal.heedAllSignals();
+  terminal.trapAllSignals();
   const { runAgent } = await import('../agent/run-agent.ts');
   const ended = new AbortController();
   const connectClient = async (): Promise<Client> => {

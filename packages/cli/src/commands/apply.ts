@@ -1,6 +1,6 @@
 import { apply, forget, prepare, type ApplyOptions, type ApplyResult, type Plan } from '@skerry/delivery';
 import { Command, Option } from 'commander';
-import { complaint } from '../answers.ts';
+import { describeFailure } from '../answers.ts';
 import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { planJson, planText } from '../delivery/plan-output.ts';
@@ -125,7 +125,7 @@ function printResult({ terminal, output }: Session, result: ApplyResult): ExitCo
   const failed =
     outcome === 'refused'
       ? { text: 'refused: another apply or a write changed the prefix after the plan was made', code: exitCode.refused }
-      : complaint({ ...result, outcome: outcome === 'unchanged' ? 'applied' : outcome, version: null });
+      : describeFailure({ ...result, outcome: outcome === 'unchanged' ? 'applied' : outcome, version: null });
   if (failed === null) {
     const text = total > 0 ? `changed ${countOf(total, 'key')}` : 'no key changed';
     if (output !== 'json') terminal.out(outcome === 'unchanged' ? 'Nothing to apply\n' : `Applied: ${text}\n`);
@@ -145,7 +145,7 @@ async function forgetPrefix(session: Session, flags: ApplyFlags): Promise<ExitCo
   if (flags.yes !== true) await confirm(terminal, `Drop the apply record of ${prefix}? Its keys stay.`);
   const response = await forget(clientOf(session), flags.prefix, callOptions(flags, terminal)).catch(throwAsCliError);
   if (response === null) throw new CliError(`${prefix} has no apply record`, exitCode.refused);
-  const failed = complaint(response);
+  const failed = describeFailure(response);
   if (output === 'json') terminal.out(formatJson(response));
   else if (failed === null) terminal.out('Dropped the apply record. The keys are unchanged\n');
   else terminal.err(`${failed.text}\n`);

@@ -7,12 +7,12 @@ import {
   readBackup,
   type BackupAccess,
   type BackupApplyRecord,
-  type BackupHead,
+  type BackupHeader,
   type BackupInput,
   type BackupSchema,
 } from '../backup/read.ts';
-import { backupPieces } from '../backup/save.ts';
-import { restore, type RestoreMode, type Restored } from '../backup/restore.ts';
+import { backupChunks } from '../backup/save.ts';
+import { restore, type RestoreMode, type RestoreCounts } from '../backup/restore.ts';
 import { skipEarlierRevisions } from '../backup/revisions.ts';
 import {
   callOptions,
@@ -81,24 +81,28 @@ Pending quorum-less writes are not included; use skerry kv export --local to sav
     const isPiped = file === '-';
     const target = isPiped ? terminalOutput(terminal) : await fileOutput(file, flags.overwrite === true);
     const bytes = (): AsyncIterable<Uint8Array> =>
-      written(backupPieces(session, flags, context.credentials), target, terminal);
+      teeToOutput(backupChunks(session, flags, context.credentials), target, terminal);
     // Verify the backup while writing it, because the output may be a pipe that cannot be read back.
-    const { head, ...counts } = await look({ name: 'the backup', bytes }, terminal)
+    const { head, ...counts } = await scanBackup({ name: 'the backup', bytes }, terminal)
       .then(async (contents) => {
         await target.end();
         return contents;
       })
       .catch(async (error: unknown) => {
-        await target.giveUp();
+        await target.abort();
         throw error;
       });
     if (isPiped || file === '/dev/stdout') return exitCode.valid;
-    return printSum(terminal, output, { head, counts, text: `saved ${countsText(counts)} of ${visible(head.region)}` });
+    return printSummary(terminal, output, {
+      head,
+      counts,
+      text: `saved ${countsText(counts)} of ${visible(head.region)}`,
+    });
   });
 }
 
 /** Writes each chunk to `target` and then yields it. */
-async function* written(
+async function* teeToOutput(
   pieces: AsyncIterable<Uint8Array>,
   target: Output,
   { interrupted }: Terminal,
@@ -124,13 +128,13 @@ interface Counts extends SavedDelivery {
 }
 
 /** Reads the entire backup and summarizes its contents. Throws if a checksum does not match. */
-async function look(
+async function scanBackup(
   input: BackupInput,
   terminal: Terminal,
   onKey: (key: string, version: string) => void = () => {},
-): Promise<Counts & { readonly head: BackupHead }> {
+): Promise<Counts & { readonly head: BackupHeader }> {
   const spinner = new Spinner(terminal);
-  let head: BackupHead | null = null;
+  let head: BackupHeader | null = null;
   const counts = {
     keys: 0,
     conflicts: 0,
@@ -172,9 +176,9 @@ function verifyCommand(context: CliContext): Command {
   return onRun<ConnectionFlags>(context, command, async (flags, [file = '']) => {
     const { terminal } = context;
     const output = resolveOutput(flags, terminal.env);
-    const { head, ...counts } = await look(backupInput(file, terminal), terminal);
+    const { head, ...counts } = await scanBackup(backupInput(file, terminal), terminal);
     const text = `whole: ${countsText(counts)} of ${visible(head.region)} in ${visible(head.cluster)}, ${timeOf(head)}`;
-    return printSum(terminal, output, { head, counts, text });
+    return printSummary(terminal, output, { head, counts, text });
   });
 }
 
@@ -185,7 +189,7 @@ function listCommand(context: CliContext): Command {
     .option('--prefix <prefix>', 'list only keys with this prefix', '');
   return onRun<{ prefix: string }>(context, command, async ({ prefix }, [file = '']) => {
     const { terminal } = context;
-    await look(backupInput(file, terminal), terminal, (key, version) => {
+    await scanBackup(backupInput(file, terminal), terminal, (key, version) => {
       if (key.startsWith(prefix)) terminal.out(`${version}  ${visible(key)}\n`);
     });
     return exitCode.valid;
@@ -255,7 +259,7 @@ async function restoreFrom(
   const { terminal, output } = session;
   const { mode, prefix, withAccess = false } = flags;
   let keys = 0;
-  const { head, access, lockRules, ...saved } = await look(input, terminal, (key) => {
+  const { head, access, lockRules, ...saved } = await scanBackup(input, terminal, (key) => {
     if (key.startsWith(prefix)) keys++;
   });
   if (flags.as === 'new') await requireNew(session);
@@ -333,7 +337,7 @@ async function isEmpty({ db, terminal }: Session, call: Pick<ApplyOptions, 'bloc
 }
 
 /** Refuses a backup of another cluster, whose keys may have the same names. */
-function requireSameCluster({ db }: Session, file: string, { cluster }: BackupHead): void {
+function requireSameCluster({ db }: Session, file: string, { cluster }: BackupHeader): void {
   const here = db.cluster();
   if (here !== null && here !== cluster)
     throw new CliError(
@@ -346,7 +350,7 @@ function requireSameCluster({ db }: Session, file: string, { cluster }: BackupHe
 async function confirm(
   terminal: Terminal,
   prefix: string,
-  { head, keys }: { readonly head: BackupHead; readonly keys: number },
+  { head, keys }: { readonly head: BackupHeader; readonly keys: number },
 ): Promise<void> {
   const what = prefix === '' ? 'every key' : `every key that starts with ${visible(prefix)}`;
   const question = `Rewind ${what} to its state at ${timeOf(head)} (${countOf(keys, 'key')}), in all regions?`;
@@ -359,10 +363,10 @@ async function confirm(
   if (!/^\s*y(es)?\s*$/i.test(reply)) throw new CliError('refused: nothing was changed', exitCode.refused);
 }
 
-function printSum(
+function printSummary(
   terminal: Terminal,
   output: OutputFormat,
-  { head, counts, text }: { readonly head: BackupHead; readonly counts: Counts; readonly text: string },
+  { head, counts, text }: { readonly head: BackupHeader; readonly counts: Counts; readonly text: string },
 ): ExitCode {
   const { cluster, region, node, prefix, timeMs } = head;
   const { keys, conflicts, access, lockRules, schemas, applyRecords } = counts;
@@ -392,7 +396,7 @@ function accessText(access: readonly BackupAccess[]): string {
     .join(', ');
 }
 
-function restoredText({ written, kept, deleted, held }: Restored, mode: RestoreMode): string {
+function restoredText({ written, kept, deleted, held }: RestoreCounts, mode: RestoreMode): string {
   const others = [
     ...(kept === 0 ? [] : [`${kept} ${mode === 'merge' ? 'already existed' : 'unchanged'}`]),
     ...(deleted === 0 ? [] : [`${deleted} deleted (not in the backup)`]),
@@ -401,7 +405,7 @@ function restoredText({ written, kept, deleted, held }: Restored, mode: RestoreM
   return `restored ${[countOf(written, 'key'), ...others].join('; ')}\n`;
 }
 
-function timeOf({ timeMs }: BackupHead): string {
+function timeOf({ timeMs }: BackupHeader): string {
   return new Date(timeMs)
     .toISOString()
     .replace('T', ' ')

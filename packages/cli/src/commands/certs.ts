@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isName } from '@skerry/base';
 import { dateOf, parseAll, splitNames } from '@skerry/sockets';
 import { Command } from 'commander';
-import { loopback, makeCertificates, type NodeOrder } from '../certs/folder.ts';
+import { loopback, makeCertificates, type NodeCertificateRequest } from '../certs/folder.ts';
 import { collect, onRun, parseCount, withOutput, type CliContext } from '../command.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson, formatTable, type OutputFormat } from '../output.ts';
@@ -63,7 +63,7 @@ Examples:
   });
 }
 
-function nodeOf(text: string, cluster: string): NodeOrder {
+function nodeOf(text: string, cluster: string): NodeCertificateRequest {
   const [, region = '', node = '', hosts = ''] = /^([^/=]+)\/([^/=]+)(?:=(.+))?$/.exec(text) ?? [];
   if (!isName(region) || !isName(node))
     throw new CliError(`invalid --node ${text}: expected REGION/NODE=HOSTS, such as north/a=a.example.com,10.0.0.1`);

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { onRun, withOutput, type CliContext } from '../command.ts';
 import { readCredentials, type Credentials } from '../credentials.ts';
 import type { CallOptions, Database } from '../database.ts';
-import { sendOrder } from '../dev/control.ts';
+import { sendControlRequest } from '../dev/control.ts';
 import { isRunning, untilSettled } from '../dev/settled.ts';
 import { readRunningDevState, requireRunningDevState, type DevNodeState, type DevState } from '../dev/state-file.ts';
 import { nodeActions, type NodeAction } from '../dev/supervisor.ts';
@@ -22,7 +22,7 @@ interface ChaosFlags {
 }
 
 /** The past tense of each action, for the output. */
-const done: Readonly<Record<NodeAction, string>> = {
+const pastTense: Readonly<Record<NodeAction, string>> = {
   kill: 'killed',
   restart: 'restarted',
   rebuild: 'rebuilt',
@@ -64,14 +64,14 @@ Examples:
       .argument('<node...>', 'node names, such as region-1-2');
     chaos.addCommand(
       onRun<ChaosFlags>(context, command, async (flags, names) => {
-        const report = reportOf(flags, context);
+        const report = reporterFor(flags, context);
         const state = requireRunning(flags, context);
         for (const node of names) {
-          await sendOrder(state, { action, node });
-          if (!reviving.has(action)) report(done[action], [node]);
+          await sendControlRequest(state, { action, node });
+          if (!reviving.has(action)) report(pastTense[action], [node]);
         }
         if (!reviving.has(action)) return exitCode.valid;
-        return waitFor(names, { flags, context, then: () => report(done[action], names) });
+        return waitFor(names, { flags, context, then: () => report(pastTense[action], names) });
       }),
     );
   }
@@ -81,7 +81,7 @@ Examples:
     .argument('<other>');
   chaos.addCommand(
     onRun<ChaosFlags>(context, cut, async (flags, [a = '', b = '']) => {
-      const report = reportOf(flags, context);
+      const report = reporterFor(flags, context);
       const state = requireRunning(flags, context);
       await setCut(state, { pair: [a, b], cut: true, credentials: context.credentials });
       report('cut', [a, b]);
@@ -97,7 +97,7 @@ Examples:
       const state = requireRunning(flags, context);
       if (a !== undefined && b === undefined)
         throw new CliError('specify two nodes or two regions, or no arguments to heal all links');
-      const report = reportOf(flags, context);
+      const report = reporterFor(flags, context);
       const pair = a !== undefined && b !== undefined ? ([a, b] as const) : null;
       const { credentials } = context;
       if (pair === null) await healAll(state, credentials);
@@ -113,11 +113,11 @@ Examples:
     chaos.addCommand(
       onRun<ChaosFlags>(context, command, async (flags, [region = '']) => {
         const state = requireRunning(flags, context);
-        const report = reportOf(flags, context);
+        const report = reporterFor(flags, context);
         const names = findRegion(state, region)
           .filter(affects)
           .map((node) => node.name);
-        await Promise.all(names.map((node) => sendOrder(state, { action, node })));
+        await Promise.all(names.map((node) => sendControlRequest(state, { action, node })));
         const then = (): void => report(action === 'kill' ? 'killed' : 'started', names);
         return waitFor(reviving.has(action) ? names : [], { flags, context, then });
       }),
@@ -133,9 +133,9 @@ function addNodeCommand(context: CliContext): Command {
     .description('start a new node in a region and add it as a member (like skerry member add)')
     .argument('<region>', 'region name, such as region-1');
   return onRun<ChaosFlags>(context, command, async (flags, [region = '']) => {
-    const report = reportOf(flags, context);
+    const report = reporterFor(flags, context);
     const state = requireRunning(flags, context);
-    const { started } = await sendOrder(state, { action: 'add', region });
+    const { started } = await sendControlRequest(state, { action: 'add', region });
     if (started === undefined) throw new CliError('the dev cluster did not report which node it started');
     const { node, ...urls } = started;
     const add = [{ ...urls, node: nodeId(node), learner: false, replica: null }];
@@ -151,7 +151,7 @@ function removeNodeCommand(context: CliContext): Command {
     .description('drain and stop a node that add-node started (like skerry member drain)')
     .argument('<node>', 'node name, such as region-1-4');
   return onRun<ChaosFlags>(context, command, async (flags, [name = '']) => {
-    const report = reportOf(flags, context);
+    const report = reporterFor(flags, context);
     const state = requireRunning(flags, context);
     if (findNode(state, name).added !== true)
       throw new CliError(
@@ -165,7 +165,7 @@ function removeNodeCommand(context: CliContext): Command {
       if (!members.some(({ node }) => node === name)) return;
       await db.changeMembers({ add: [], remove: [nodeId(name)], ...untilDone(context) });
     });
-    await sendOrder(state, { action: 'remove', node: name });
+    await sendControlRequest(state, { action: 'remove', node: name });
     report('removed', [name]);
     return exitCode.valid;
   });
@@ -190,7 +190,7 @@ async function withRegion(
 }
 
 /** Returns a function that prints an action and its targets. With JSON output, each call prints one document. */
-function reportOf(flags: ChaosFlags, { terminal }: CliContext): (what: string, names: readonly string[]) => void {
+function reporterFor(flags: ChaosFlags, { terminal }: CliContext): (what: string, names: readonly string[]) => void {
   const output = resolveOutput(flags, terminal.env);
   return (what, names) => {
     if (output === 'json') terminal.out(formatJson({ done: what, names }));

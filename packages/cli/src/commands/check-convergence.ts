@@ -14,7 +14,7 @@ import { CliError, exitCode } from '../exit-code.ts';
 import { countOf, Spinner } from '../files/report.ts';
 import { formatJson, formatTable, shorten, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
-import { jsonOrWhyNot, shownOf, textOrWhyNot } from '../shown.ts';
+import { shownJsonOrError, shownOf, shownTextOrError } from '../shown.ts';
 
 interface ConvergenceFlags extends ConnectionFlags {
   readonly region?: readonly string[];
@@ -122,7 +122,7 @@ const previewLengthMax = 60;
 
 async function valueText({ entry }: NodeView): Promise<string> {
   const shown = entry === null ? null : shownOf(entry);
-  return shown === null ? '(no key)' : shorten(await textOrWhyNot(shown), previewLengthMax);
+  return shown === null ? '(no key)' : shorten(await shownTextOrError(shown), previewLengthMax);
 }
 
 async function verdictJson(verdict: Verdict): Promise<object> {
@@ -136,7 +136,7 @@ async function verdictJson(verdict: Verdict): Promise<object> {
         region,
         node,
         version: entry?.version ?? null,
-        value: shown === null ? null : await jsonOrWhyNot(shown),
+        value: shown === null ? null : await shownJsonOrError(shown),
       });
     }
     told.push({ key, values });

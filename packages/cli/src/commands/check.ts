@@ -42,7 +42,7 @@ Example:
     onRun<CheckFlags>(context, history, (flags, files) => {
       const output = resolveOutput(flags, context.terminal.env);
       const verdicts = files.map((file) => {
-        const verdict = judge(file, flags);
+        const verdict = checkFile(file, flags);
         if (verdict.verdict === 'unreadable') {
           context.terminal.err(`skerry: ${visible(verdict.problem)}\n`);
           const asJson = { file, verdict: 'unknown', problem: verdict.problem };
@@ -73,7 +73,7 @@ interface Unreadable {
  * Checks one history file. An unreadable file yields a verdict instead of an exception, so that the other files are
  * still checked.
  */
-function judge(file: string, flags: CheckFlags): HistoryVerdict | Unreadable {
+function checkFile(file: string, flags: CheckFlags): HistoryVerdict | Unreadable {
   let text: string;
   try {
     text = readTextFile(file);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { complaint } from '../answers.ts';
+import { describeFailure } from '../answers.ts';
 import {
   callOptions,
   onLongSession,
@@ -13,14 +13,14 @@ import {
 } from '../command.ts';
 import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';
 import { restorationOf, restore } from '../conflicts/restore.ts';
-import { holdReason } from '../files/holds.ts';
-import { changeText, storyOf } from '../conflicts/story.ts';
+import { lockKeySkipReason } from '../files/holds.ts';
+import { changeText, explainConflict } from '../conflicts/story.ts';
 import type { ConflictRecord } from '../database.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
 import { formatJson, shorten, visible, type Column } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
-import { jsonOrWhyNot, shownOf, textOrWhyNot, type Shown } from '../shown.ts';
+import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../shown.ts';
 import { withSkipSchema, withWriteFlags, writeOptions, type CallFlags, type WriteFlags } from './call-flags.ts';
 
 export function conflictsCommand(context: CliContext): Command {
@@ -93,19 +93,20 @@ function explainCommand(context: CliContext): Command {
     const now = await presentValue(session, key, options);
     if (output === 'json') {
       const losers = [];
-      for (const record of records) losers.push({ ...(await conflictJson(record)), story: await storyOf(record) });
-      terminal.out(formatJson({ key, losers, now: now === null ? null : await jsonOrWhyNot(now) }));
+      for (const record of records)
+        losers.push({ ...(await conflictJson(record)), story: await explainConflict(record) });
+      terminal.out(formatJson({ key, losers, now: now === null ? null : await shownJsonOrError(now) }));
     } else if (records.length === 0) terminal.err(`the conflict ledger has no discarded write for ${visible(key)}\n`);
     else {
       for (const record of records) terminal.out(await storyText(record));
-      terminal.out(`Now: ${now === null ? 'the key does not exist' : await textOrWhyNot(now)}\n`);
+      terminal.out(`Now: ${now === null ? 'the key does not exist' : await shownTextOrError(now)}\n`);
     }
     return records.length === 0 ? exitCode.refused : exitCode.valid;
   });
 }
 
 async function storyText(record: ConflictRecord): Promise<string> {
-  const { lost, to, why } = await storyOf(record);
+  const { lost, to, why } = await explainConflict(record);
   return `${record.id}, recorded ${new Date(record.timeMs).toISOString()}:\n  lost: ${lost}\n  to:   ${to}\n  why:  ${why}\n`;
 }
 
@@ -147,18 +148,18 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
       throw new CliError(`${id} cannot be restored: ${restoration.why}`, exitCode.refused);
     if (restoration.kind === 'delete' && flags.as !== undefined)
       throw new CliError(`${id} is a delete and cannot be restored to another key`, exitCode.refused);
-    const hold = restoration.kind === 'delete' ? null : holdReason(key);
+    const hold = restoration.kind === 'delete' ? null : lockKeySkipReason(key);
     if (hold !== null) throw new CliError(`${id} cannot be restored: it is ${hold}`, exitCode.refused);
     const result = await restore(db, { key, restoration }, writeOptions(flags, session)).catch((error: unknown) => {
-      throw inWords(error, { id, key, record });
+      throw explainRestoreError(error, { id, key, record });
     });
-    const failed = complaint(result);
+    const failed = describeFailure(result);
     if (output === 'json') {
       const { view: _, ...rest } = result;
       terminal.out(formatJson({ id, key, ...rest }));
     } else if (failed !== null) terminal.err(`${failed.text}\n`);
     else {
-      const what = record.loser === null ? '(deleted)' : (changeText(record) ?? (await textOrWhyNot(record.loser)));
+      const what = record.loser === null ? '(deleted)' : (changeText(record) ?? (await shownTextOrError(record.loser)));
       terminal.out(`restored\t${visible(key)}\t${what}\n`);
     }
     return failed?.code ?? exitCode.valid;
@@ -166,7 +167,7 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
 }
 
 /** Explains the errors that occur when the key has changed its type or was deleted since the conflict. */
-function inWords(
+function explainRestoreError(
   error: unknown,
   { id, key, record }: { readonly id: string; readonly key: string; readonly record: ConflictRecord },
 ): unknown {
@@ -233,10 +234,10 @@ async function loserPreview(record: ConflictRecord): Promise<string> {
 }
 
 async function preview(shown: Shown | null): Promise<string> {
-  return shown === null ? '(no key)' : shorten(await textOrWhyNot(shown), previewLengthMax);
+  return shown === null ? '(no key)' : shorten(await shownTextOrError(shown), previewLengthMax);
 }
 
 async function conflictJson(entry: ConflictRecord): Promise<object> {
   const { loser, winner, ...rest } = entry;
-  return { ...rest, loser: await jsonOrWhyNot(loser), winner: await jsonOrWhyNot(winner) };
+  return { ...rest, loser: await shownJsonOrError(loser), winner: await shownJsonOrError(winner) };
 }

@@ -13,7 +13,7 @@ import { ExportFolder } from '../files/export-folder.ts';
 import { fileOutput, terminalOutput } from '../files/output-file.ts';
 import { joinChecker } from '../files/prefix-join.ts';
 import { formatLine, storedBytes, storedOf } from '../files/records.ts';
-import { Copy, countOf, Spinner } from '../files/report.ts';
+import { TransferReport, countOf, Spinner } from '../files/report.ts';
 import { visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { isLocal, withLocal, type LocalFlags } from './call-flags.ts';
@@ -85,7 +85,7 @@ Examples:
 
 async function exportToFolder(session: Session, flags: ExportFlags, target: string): Promise<ExitCode> {
   const { terminal, output } = session;
-  const copy = new Copy('exported');
+  const copy = new TransferReport('exported');
   const syncPrefix = flags.sync === true ? flags.prefix : null;
   const folder = new ExportFolder(target, { overwrite: flags.overwrite === true, syncPrefix, copy });
   if (syncPrefix !== null) {
@@ -129,7 +129,7 @@ async function allPaths({ db, terminal }: Session, flags: ExportFlags): Promise<
 async function exportLines(session: Session, flags: ExportFlags, target: string): Promise<ExitCode> {
   const { terminal, output } = session;
   const isPiped = target === '-';
-  const copy = new Copy('exported');
+  const copy = new TransferReport('exported');
   const file = isPiped ? terminalOutput(terminal) : await fileOutput(target, flags.overwrite === true);
   try {
     let text = formatLine({ kind: 'begin' });
@@ -145,7 +145,7 @@ async function exportLines(session: Session, flags: ExportFlags, target: string)
     await file.write(text + formatLine({ kind: 'end' }));
     await file.end();
   } catch (error) {
-    await file.giveUp();
+    await file.abort();
     // The reader closed the pipe (`| head`).
     if (isPiped && terminal.outClosed) return exitCode.valid;
     throw error;
@@ -162,7 +162,7 @@ type Entry = Parameters<typeof storedOf>[0];
 async function eachKey(
   { db, terminal }: Session,
   flags: ExportFlags,
-  copy: Copy,
+  copy: TransferReport,
   take: (entry: Entry) => Promise<void>,
 ): Promise<void> {
   const spinner = new Spinner(terminal);

@@ -18,7 +18,7 @@ import type { EntryEncoding } from '../files/entry-encoding.ts';
 import { excludeOption, excluding } from '../files/exclude.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
 import { importFile } from '../files/import-file.ts';
-import { Copy } from '../files/report.ts';
+import { TransferReport } from '../files/report.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { isLocal, schemaOption, withSkipSchema, type SchemaFlags } from './call-flags.ts';
 
@@ -91,7 +91,7 @@ Examples:
   return onLongSession<ImportFlags>(context, command, async (session, flags, [source = '']) => {
     const { db, terminal, output } = session;
     const verbose = flags.verbose === true;
-    const copy = new Copy('imported', { keepsAllNames: verbose });
+    const copy = new TransferReport('imported', { keepsAllNames: verbose });
     try {
       await importFrom(source, { ...session, copy }, flags);
     } catch (error) {
@@ -106,7 +106,11 @@ Examples:
   });
 }
 
-async function importFrom(source: string, parts: Session & { readonly copy: Copy }, flags: ImportFlags): Promise<void> {
+async function importFrom(
+  source: string,
+  parts: Session & { readonly copy: TransferReport },
+  flags: ImportFlags,
+): Promise<void> {
   const { terminal } = parts;
   const call = { ...callOptions(flags, terminal), ...schemaOption(flags), consistent: !isLocal(flags) };
   const { prefix, maxBytes, concurrency } = flags;

@@ -14,7 +14,7 @@ import { keyArgument, keyLine } from '../key-text.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
 import { jsonValue, shorten, type Column } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
-import { jsonOrWhyNot, shownOf, shownText } from '../shown.ts';
+import { shownJsonOrError, shownOf, shownText } from '../shown.ts';
 import { isLocal, withLocal, type LocalFlags } from './call-flags.ts';
 
 /** The number of keys per request. */
@@ -119,7 +119,7 @@ async function preview(entry: ListEntry): Promise<string | null> {
 }
 
 async function jsonOf({ key, value, view, ...rest }: ListEntry): Promise<object> {
-  return { key, ...jsonValue(value), ...(view === undefined ? {} : { view: await jsonOrWhyNot(view) }), ...rest };
+  return { key, ...jsonValue(value), ...(view === undefined ? {} : { view: await shownJsonOrError(view) }), ...rest };
 }
 
 /** Yields all pages in order. Throws if one times out, because the list would be incomplete. */

@@ -1,6 +1,6 @@
 import type { SkippedKey } from '@skerry/client';
 import { Command, Option } from 'commander';
-import { complaint } from '../answers.ts';
+import { describeFailure } from '../answers.ts';
 import {
   callOptions,
   onLongSession,
@@ -178,7 +178,7 @@ async function printRollback(
             text: `refused: ${visible(refusedKey ?? 'a key')} changed during the rollback; check skerry kv history, then try again`,
             code: exitCode.refused,
           }
-        : complaint({ ...result, outcome, version: null });
+        : describeFailure({ ...result, outcome, version: null });
   if (output !== 'json')
     for (const { key, reason } of skipped) terminal.err(`skipped ${visible(key)}: ${skipReasons[reason]}\n`);
   if (output === 'json') terminal.out(formatJson({ ...result, changes: changes.map(differenceJson) }));
@@ -221,7 +221,7 @@ Example:
     const isUnknown = page?.entries.length === 0;
     if (isUnknown) terminal.err(`Warning: ${db.home()} has no history of ${visible(key)}; check the key\n`);
     const result = await db.history.purge(key, callOptions(flags, terminal));
-    const failed = complaint(result);
+    const failed = describeFailure(result);
     if (output === 'json') terminal.out(formatJson(result));
     else if (failed !== null) terminal.err(`${failed.text}\n`);
     else if (isUnknown)

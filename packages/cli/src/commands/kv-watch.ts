@@ -3,7 +3,7 @@ import { onSession, parseCount, withConnection, type CliContext } from '../comma
 import { exitCode } from '../exit-code.ts';
 import { formatJson, jsonValue, shorten, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
-import { jsonOrWhyNot, shownOf, textOrWhyNot, type Shown } from '../shown.ts';
+import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../shown.ts';
 
 interface WatchFlags extends ConnectionFlags {
   readonly prefix?: boolean;
@@ -46,13 +46,13 @@ Examples:
             ...(batch.reset ? { state: true } : {}),
             ...(last ? { cursor: batch.cursor } : {}),
           };
-          const view = event.view === undefined ? {} : { view: await jsonOrWhyNot(event.view) };
+          const view = event.view === undefined ? {} : { view: await shownJsonOrError(event.view) };
           terminal.out(formatJson({ key: event.key, ...jsonValue(event.value), ...view, version, region, ...extra }));
         } else {
           terminal.out(`${visible(event.key)}\t${await describe(shownOf(event))}\n`);
         }
       }
-      await terminal.outTaken();
+      await terminal.outDrained();
       left -= batch.events.length;
       if (left <= 0) break;
     }
@@ -63,6 +63,6 @@ Examples:
 /** Formats a value, preceded by its type unless it is a register. */
 async function describe(shown: Shown | null): Promise<string> {
   if (shown === null) return '(deleted)';
-  const text = shorten(await textOrWhyNot(shown), previewLengthMax);
+  const text = shorten(await shownTextOrError(shown), previewLengthMax);
   return shown.type === 'register' ? text : `${shown.type} ${text}`;
 }

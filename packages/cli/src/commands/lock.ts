@@ -56,7 +56,7 @@ Examples:
     );
   return onSessionUntilTimeout<LockFlags>(context, command, async (session, flags, [name = '', ...words]) => {
     const { terminal } = session;
-    terminal.heedAllSignals();
+    terminal.trapAllSignals();
     if (flags.global !== true && session.home === null) await warnIfSeveralRegions(session, flags);
     if (flags.global === true && session.home !== null) await requireKnownHome(session, flags);
     const hold = await take(session, name, flags);

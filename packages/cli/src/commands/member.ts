@@ -46,7 +46,7 @@ function listCommand(context: CliContext): Command {
   return onSession<ConnectionFlags>(context, command, async ({ db, terminal, output }) => {
     const members = await db.members();
     const status = await db.status({ signal: terminal.interrupted });
-    const partitionsOf = (node: NodeId): number[] => heldBy(status, node);
+    const partitionsOf = (node: NodeId): number[] => partitionsHostedBy(status, node);
     // Show the partitions per node only if some node does not host all of them.
     const isPlaced =
       status.partitions.length > 1 && members.some(({ node }) => partitionsOf(node).length < status.partitions.length);
@@ -131,7 +131,7 @@ async function change(session: Session, flags: CallFlags, members: MemberChange)
   const told = new Set<string>();
   const timer = setInterval(() => {
     // Progress is best effort. The membership change reports its own errors.
-    void tellHeld(session, members.remove, told).catch(() => {});
+    void printDrainProgress(session, members.remove, told).catch(() => {});
   }, progressEveryMs);
   try {
     await db.changeMembers({ ...members, ...options });
@@ -142,12 +142,16 @@ async function change(session: Session, flags: CallFlags, members: MemberChange)
 }
 
 /** Prints how many partitions each departing node still hosts. `told` holds the lines already printed. */
-async function tellHeld({ db, terminal }: Session, nodes: readonly NodeId[], told: Set<string>): Promise<void> {
+async function printDrainProgress(
+  { db, terminal }: Session,
+  nodes: readonly NodeId[],
+  told: Set<string>,
+): Promise<void> {
   if (nodes.length === 0) return;
   const status = await db.status({ signal: terminal.interrupted });
   for (const node of nodes) {
     // Partition 0 stays on every member until the member is removed.
-    const left = heldBy(status, node).filter((partition) => partition !== 0).length;
+    const left = partitionsHostedBy(status, node).filter((partition) => partition !== 0).length;
     const line = `${node} still has ${left} of ${status.partitions.length} partitions to move\n`;
     if (left === 0 || told.has(line)) continue;
     told.add(line);
@@ -155,7 +159,7 @@ async function tellHeld({ db, terminal }: Session, nodes: readonly NodeId[], tol
   }
 }
 
-function heldBy({ partitions }: NodeStatus, node: NodeId): number[] {
+function partitionsHostedBy({ partitions }: NodeStatus, node: NodeId): number[] {
   return partitions.flatMap(({ partition, voters, learners }) =>
     voters.includes(node) || learners.includes(node) ? [partition] : [],
   );

@@ -60,7 +60,7 @@ function splitCommand(context: CliContext): Command {
     const startMs = performance.now();
     const timer = setInterval(() => {
       // Progress is best effort. The split reports its own errors.
-      void tellProgress(session, flags.to, startMs).catch(() => {});
+      void printSplitProgress(session, flags.to, startMs).catch(() => {});
     }, progressEveryMs);
     try {
       await db.splitPartitions(flags.to, callOptions(flags, terminal));
@@ -72,7 +72,7 @@ function splitCommand(context: CliContext): Command {
   });
 }
 
-async function tellProgress({ db, terminal }: Session, count: number, startMs: number): Promise<void> {
+async function printSplitProgress({ db, terminal }: Session, count: number, startMs: number): Promise<void> {
   const { partitions }: NodeStatus = await db.status({ signal: terminal.interrupted });
   const seconds = Math.round((performance.now() - startMs) / 1_000);
   terminal.err(`splitting for ${seconds} s: ${partitions.length} of ${count} partitions exist or are being created\n`);

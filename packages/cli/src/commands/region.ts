@@ -3,11 +3,11 @@ import { isName, regionId, type RegionId } from '@skerry/base';
 import type { Voters } from '@skerry/client';
 import { withLagKnown, type RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { locate, type Asking } from '../admin.ts';
+import { locate, type AdminConnection } from '../admin.ts';
 import {
   callOptions,
   collectList,
-  onPatientSession,
+  onRetryingSession,
   onSession,
   parseDuration,
   withConnection,
@@ -23,8 +23,8 @@ import { evictionPreview } from '../regions/eviction.ts';
 import { behind, seconds, unconfirmedWrites } from '../regions/figures.ts';
 import { lockPrefixesOf, reassignmentText } from '../regions/lock-rules.ts';
 import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
-import { notUp } from '../regions/not-up.ts';
-import { askOwnRegion } from '../regions/own-region.ts';
+import { readinessProblems } from '../regions/not-up.ts';
+import { requestOwnRegion } from '../regions/own-region.ts';
 import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
 import { forceWarning, reportVoterChange, voterCell, votersOf } from '../regions/voters.ts';
 import type { ConnectionFlags } from '../settings.ts';
@@ -79,7 +79,7 @@ A ? means that the figure is unknown.`,
     );
   return onSession<ConnectionFlags & { all?: boolean }>(context, command, async (session, { all }) => {
     const regions = await session.db.regions({ signal: session.terminal.interrupted });
-    const views = all === true ? await askAll(regions, askingOf(context, session)) : [viewOf(regions)];
+    const views = all === true ? await fetchAllViews(regions, adminConnectionOf(context, session)) : [viewOf(regions)];
     const { terminal, output } = session;
     const voters = await votersOf(session);
     if (output === 'table') terminal.out(regionTable(views, { isAll: all === true, voters }));
@@ -107,10 +107,11 @@ function addCommand(context: CliContext): Command {
     context,
     command,
     async (session, flags, [name = '']) => {
-      if (flags.peer === undefined) await requireNats(session, { flags, asking: askingOf(context, session) });
+      if (flags.peer === undefined)
+        await requireNats(session, { flags, connection: adminConnectionOf(context, session) });
       await session.db.addRegion(nameOf(name), flags.peer ?? [], callOptions(flags, session.terminal));
       await warnOfMissingLockRegion(session);
-      await warnOfUnnamedRegions(session, nameOf(name), askingOf(context, session));
+      await warnOfUnnamedRegions(session, nameOf(name), adminConnectionOf(context, session));
       return changeVoters(session, flags, { region: nameOf(name), voting: true });
     },
   );
@@ -118,10 +119,10 @@ function addCommand(context: CliContext): Command {
 
 async function requireNats(
   { db, terminal }: Session,
-  { flags, asking }: { flags: CallFlags; asking: Asking },
+  { flags, connection }: { flags: CallFlags; connection: AdminConnection },
 ): Promise<void> {
   const regions = await db.regions(callOptions(flags, terminal));
-  const { link } = (await askOwnRegion(regions, { path: '/status' }, asking)) as { readonly link?: string };
+  const { link } = (await requestOwnRegion(regions, { path: '/status' }, connection)) as { readonly link?: string };
   if (link !== 'nats')
     throw new CliError(
       "this region uses direct links, so pass the other region's peer addresses: --peer ws://host:port",
@@ -145,7 +146,7 @@ function evictCommand(context: CliContext): Command {
       target === undefined
         ? ['', []]
         : await Promise.all([
-            evictionPreview(target, regions, askingOf(context, session)),
+            evictionPreview(target, regions, adminConnectionOf(context, session)),
             lockPrefixesOf(session, region),
           ]);
     const preview = losses + reassignmentText(lockPrefixes, viewOf(regions).from);
@@ -202,7 +203,7 @@ function waitCommand(context: CliContext): Command {
   const command = withConnection(new Command('wait'))
     .description('wait until all nodes and links of all regions are up, and every region is synchronized')
     .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 2m', parseDuration);
-  return onPatientSession<ConnectionFlags & { timeout?: number }>(context, command, async (session, { timeout }) => {
+  return onRetryingSession<ConnectionFlags & { timeout?: number }>(context, command, async (session, { timeout }) => {
     const { db, terminal } = session;
     const expiry = timeout === undefined ? [] : [AbortSignal.timeout(timeout)];
     const signal = AbortSignal.any([terminal.interrupted, ...expiry]);
@@ -213,7 +214,7 @@ function waitCommand(context: CliContext): Command {
       for (; ; await delay(pollMs, undefined, { signal })) {
         const regions = await db.regions({ signal });
         down = regions.flatMap(({ region, state }) => (state === 'down' ? [`the link to ${region} is down`] : []));
-        const problems = await notUp(regions, { ...askingOf(context, session), signal });
+        const problems = await readinessProblems(regions, { ...adminConnectionOf(context, session), signal });
         if (problems.length === 0) return done(session);
         signal.throwIfAborted();
         const now = visible(problems.join('; '));
@@ -237,12 +238,16 @@ function declareFirstCommand(context: CliContext): Command {
   return onSession<ConnectionFlags>(context, command, async (session) => {
     const regions = await session.db.regions({ signal: session.terminal.interrupted });
     if (regions.some(({ synchronized }) => synchronized === false))
-      await askOwnRegion(regions, { path: '/admin/regions', body: { first: true } }, askingOf(context, session));
+      await requestOwnRegion(
+        regions,
+        { path: '/admin/regions', body: { first: true } },
+        adminConnectionOf(context, session),
+      );
     return done(session);
   });
 }
 
-function askingOf({ credentials }: CliContext, { db, terminal }: Session): Asking {
+function adminConnectionOf({ credentials }: CliContext, { db, terminal }: Session): AdminConnection {
   return { db, signal: terminal.interrupted, credentials };
 }
 
@@ -254,12 +259,12 @@ function viewOf(regions: readonly RegionStatus[]): View {
 /**
  * Returns the view of the connected region, then that of each other region, from the first of its nodes that responds.
  */
-async function askAll(regions: readonly RegionStatus[], asking: Asking): Promise<View[]> {
+async function fetchAllViews(regions: readonly RegionStatus[], connection: AdminConnection): Promise<View[]> {
   const others = regions.filter(({ state }) => state !== 'self' && state !== 'evicted');
   const views = others.map(async ({ region, nodes }): Promise<View> => {
     let problem = 'no known nodes';
     for (const node of nodes) {
-      const located = await locate({ region, ...node }, asking);
+      const located = await locate({ region, ...node }, connection);
       if (!('problem' in located))
         return { from: region, regions: (located.status as Pick<View, 'regions'>).regions, problem: null };
       problem = `${node.node}: ${located.problem}`;
@@ -292,13 +297,13 @@ function regionTable(
     { heading: 'REGION', cell: ({ status }) => status?.region ?? null },
     { heading: 'STATE', cell: ({ status, problem }) => status?.state ?? problem },
     { heading: 'NODES', cell: ({ status }) => status?.nodes.length ?? null, alignRight: true },
-    { heading: 'BEHIND', cell: (row) => ofOther(row, known(behind)), alignRight: true },
+    { heading: 'BEHIND', cell: (row) => ofOther(row, unlessUnknown(behind)), alignRight: true },
     {
       heading: 'LAG',
       cell: (row) =>
         ofOther(
           row,
-          known((status) => seconds(lagMs(status))),
+          unlessUnknown((status) => seconds(lagMs(status))),
         ),
       alignRight: true,
     },
@@ -317,7 +322,7 @@ function regionTable(
  * Wraps a cell so that it shows `?` for a region that is not up and has no known backlog. That region may have written
  * more since the last contact.
  */
-function known(cell: (status: RegionStatus) => string | number): (status: RegionStatus) => string | number {
+function unlessUnknown(cell: (status: RegionStatus) => string | number): (status: RegionStatus) => string | number {
   return (status) => (status.state !== 'up' && behind(status) === 0 ? '?' : cell(status));
 }
 

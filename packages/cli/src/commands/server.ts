@@ -33,10 +33,10 @@ interface ServerFlags {
   readonly [field: string]: unknown;
 }
 
-const orders = ['newRegion', 'soleSurvivor', 'restored'] as const;
+const startModes = ['newRegion', 'soleSurvivor', 'restored'] as const;
 const startFlags = '--rebuild, --new-region, --sole-survivor and --restored';
 /** Flags that select an action and are not settings. */
-const actions: readonly string[] = ['rebuild', 'downgrade', 'compact', ...orders];
+const actions: readonly string[] = ['rebuild', 'downgrade', 'compact', ...startModes];
 
 export function serverCommand(context: CliContext): Command {
   const command = new Command('server')
@@ -85,7 +85,7 @@ Examples:
     const config = await configOf(flags, context);
     if (config === null) return exitCodes.config;
     if (flags.printConfig === true) return printConfig(config, flags, context);
-    const given = (['rebuild', ...orders] as const).filter((flag) => flags[flag] === true);
+    const given = (['rebuild', ...startModes] as const).filter((flag) => flags[flag] === true);
     if (given.length > 1) throw new CliError(`use only one of ${startFlags}`);
     const [task, other] = (['downgrade', 'compact'] as const).filter((flag) => flags[flag] === true);
     if (other !== undefined) throw new CliError('use only one of --downgrade and --compact');
@@ -93,7 +93,7 @@ Examples:
       throw new CliError(`--${task} does not start the node, so it cannot be combined with ${startFlags}`);
     return (task === undefined ? runServer : { downgrade, compact }[task])(config, {
       terminal: context.terminal,
-      order: orders.find((order) => flags[order] === true) ?? null,
+      order: startModes.find((order) => flags[order] === true) ?? null,
       rebuild: flags.rebuild === true ? peersOf(config, flags, context) : null,
       readConfig: () => rereadConfig(flags, context),
       rebuildHint: ['skerry server --rebuild', ...hintFlags(flags)].join(' '),

@@ -6,14 +6,14 @@ import { exitCode } from '../exit-code.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
-interface Described extends NodeStatus {
+interface DetailedNodeStatus extends NodeStatus {
   readonly exposed?: string | null;
   readonly notReady?: string | null;
   readonly notSynchronized?: string | null;
   /** Warnings about the region: the problem (`what`) and its remedy (`todo`). */
   readonly warnings?: readonly { readonly what: string; readonly todo: string }[];
 }
-type Reply = Described | { readonly problem: string };
+type Reply = DetailedNodeStatus | { readonly problem: string };
 type PartitionStatus = NodeStatus['partitions'][number];
 
 interface Row {
@@ -28,11 +28,11 @@ export function statusCommand(context: CliContext): Command {
   return onSession<ConnectionFlags>(context, command, async ({ db, terminal, output }) => {
     const members = await db.members();
     const region = db.region();
-    const asking = { db, signal: terminal.interrupted, credentials: context.credentials };
+    const connection = { db, signal: terminal.interrupted, credentials: context.credentials };
     const replies = await Promise.all(
       members.map(async (member): Promise<{ readonly member: Member; readonly reply: Reply }> => {
-        const located = await locate({ ...member, region: region ?? '' }, asking);
-        return { member, reply: 'problem' in located ? located : (located.status as Described) };
+        const located = await locate({ ...member, region: region ?? '' }, connection);
+        return { member, reply: 'problem' in located ? located : (located.status as DetailedNodeStatus) };
       }),
     );
     if (output === 'json') {

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { regionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { AdminRefusal, locate, requestAdmin, type Asking } from '../admin.ts';
+import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../admin.ts';
 import {
   callOptions,
   onSession,
@@ -60,8 +60,8 @@ function statusCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('status'))).description(
     'show the cluster version, and the release of every node and region',
   );
-  return onAsking(context, command, async (session, asking) => {
-    const { status, source } = await survey(session, asking);
+  return onAdminSession(context, command, async (session, connection) => {
+    const { status, source } = await survey(session, connection);
     if (session.output === 'json') session.terminal.out(formatJson(status));
     else session.terminal.out(`${nodeTable(status)}\n${summaryOf(status)}`);
     if (source === null)
@@ -74,17 +74,17 @@ function finalizeCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('finalize'))).description(
     'raise the cluster version in all regions, once all nodes run the new release; this cannot be undone',
   );
-  return onAsking(context, command, async (session, asking) => {
-    const { status: before, source, hasOldNode } = await survey(session, asking);
+  return onAdminSession(context, command, async (session, connection) => {
+    const { status: before, source, hasOldNode } = await survey(session, connection);
     if (source === null || (hasOldNode && before.state !== 'finalized')) throw refusal(before.obstacles.join(', '));
     const call = async (body?: object): Promise<UpgradeStatus> =>
-      (await requestAdmin({ ...source, ...(body && { body }) }, asking)).json() as Promise<UpgradeStatus>;
+      (await requestAdmin({ ...source, ...(body && { body }) }, connection)).json() as Promise<UpgradeStatus>;
     let status = await call({ finalize: true }).catch((error: unknown) => {
       if (!(error instanceof AdminRefusal)) throw error;
       throw error.problem.code === 'UPGRADE_FIRST' ? refusal(error.problem.detail ?? '') : error;
     });
     for (let waitedMs = 0; behindIn(status).length > 0 && waitedMs < spreadMsMax; waitedMs += pollEveryMs) {
-      await delay(pollEveryMs, undefined, { signal: asking.signal });
+      await delay(pollEveryMs, undefined, { signal: connection.signal });
       status = await call().catch(() => status);
     }
     const { terminal, output } = session;
@@ -94,10 +94,10 @@ function finalizeCommand(context: CliContext): Command {
 }
 
 /** Admin requests have no deadline of their own, so `--timeout` interrupts them. */
-function onAsking(
+function onAdminSession(
   context: CliContext,
   command: Command,
-  body: (session: Session, asking: Asking) => Promise<number>,
+  body: (session: Session, connection: AdminConnection) => Promise<number>,
 ): Command {
   return onSession<ConnectionFlags & DeadlineFlags>(context, command, async (session, flags) => {
     const { db, terminal } = session;
@@ -116,14 +116,14 @@ function refusal(reason: string): CliError {
 }
 
 /** Queries every node of the connected region, because only the upgraded ones know the other regions' releases. */
-async function survey({ db }: Session, asking: Asking): Promise<Survey> {
+async function survey({ db }: Session, connection: AdminConnection): Promise<Survey> {
   const members = await db.members();
   const region = db.region();
   if (region === null || members.length === 0)
     throw new CliError('the node does not know the members of its region yet. Try again shortly');
   const replies = await Promise.all(
     members.map(async (member) => {
-      const located = await locate({ ...member, region }, asking);
+      const located = await locate({ ...member, region }, connection);
       return 'problem' in located
         ? { node: member.node, release: null, problem: located.problem }
         : { node: member.node, url: `${located.url}/admin/upgrade`, ...versionsIn(located.status as NodeVersions) };

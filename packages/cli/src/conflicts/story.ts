@@ -1,14 +1,14 @@
 import type { ConflictRecord } from '../database.ts';
-import { textOrWhyNot, type Shown } from '../shown.ts';
+import { shownTextOrError, type Shown } from '../shown.ts';
 
 /** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */
-export interface Story {
+export interface ConflictExplanation {
   readonly lost: string;
   readonly to: string;
   readonly why: string;
 }
 
-export async function storyOf(record: ConflictRecord): Promise<Story> {
+export async function explainConflict(record: ConflictRecord): Promise<ConflictExplanation> {
   const { loserRegion, loserStamp, loserVersion, winnerRegion, winnerStamp, winnerVersion } = record;
   return {
     lost: `${await loserText(record)}, ${written(loserStamp?.wallMs, loserRegion)} (version ${loserVersion})`,
@@ -33,12 +33,12 @@ export function changeText({ loser, reason }: ConflictRecord): string | null {
 async function loserText(record: ConflictRecord): Promise<string> {
   const { loser } = record;
   if (loser === null) return 'a delete';
-  return changeText(record) ?? `the ${typeNames[loser.type]} ${quoted(loser, await textOrWhyNot(loser))}`;
+  return changeText(record) ?? `the ${typeNames[loser.type]} ${quoted(loser, await shownTextOrError(loser))}`;
 }
 
 /** The ledger has no winning value if the winner is a document or a delete, or if there is no winner. */
 async function winnerText({ reason, winner, winnerRegion }: ConflictRecord): Promise<string> {
-  if (winner !== null) return `the ${typeNames[winner.type]} ${quoted(winner, await textOrWhyNot(winner))}`;
+  if (winner !== null) return `the ${typeNames[winner.type]} ${quoted(winner, await shownTextOrError(winner))}`;
   if (reason === 'otherType' || winnerRegion === null) return "the key's value at that time";
   return 'a delete';
 }

@@ -4,7 +4,7 @@ import type { CliContext } from '../command.ts';
 import type { Database } from '../database.ts';
 import { forEachLimited } from '../files/pool.ts';
 import { callTimeoutMs, compareReaders, EntryReader, readEntry, sameEntry, type Entry } from './entries.ts';
-import { findNodes, missingNode, NodeConnections, type Missing } from './nodes.ts';
+import { findNodes, missingNode, NodeConnections, type MissingNode } from './nodes.ts';
 
 /** Up to this many differing keys are rechecked one by one. With more, all keys are read again. */
 const recheckMax = 100_000;
@@ -31,7 +31,7 @@ export interface Verdict {
   readonly differingCount: number;
   /** Up to `limit` of the differing keys, with each node's entry. */
   readonly differing: readonly DifferingKey[];
-  readonly missing: readonly Missing[];
+  readonly missing: readonly MissingNode[];
   /** Nodes with quorum-less writes that are not promoted yet. */
   readonly pending: readonly (Pick<NodeAddresses, 'region' | 'node'> & { readonly count: number })[];
   readonly evicted: readonly string[];
@@ -58,7 +58,7 @@ export async function checkConvergence(db: Database, options: CheckOptions): Pro
     for (;;) {
       const found = await findNodes(db, options.regions, signal);
       const { dbs, missing } = await connections.all(found.nodes);
-      const round = new Round(dbs, connections, { ...options, endMs });
+      const round = new ComparisonRound(dbs, connections, { ...options, endMs });
       round.missing.push(...found.missing, ...missing);
       // Missing nodes may still come up. Without them the check cannot pass, so compare only at the deadline.
       if (round.missing.length === 0 || performance.now() >= endMs) {
@@ -74,7 +74,7 @@ export async function checkConvergence(db: Database, options: CheckOptions): Pro
 
 type RoundOptions = CheckOptions & { readonly endMs: number };
 
-async function checkOnce(round: Round, options: RoundOptions): Promise<Omit<Verdict, 'evicted'>> {
+async function checkOnce(round: ComparisonRound, options: RoundOptions): Promise<Omit<Verdict, 'evicted'>> {
   const { signal, endMs, limit } = options;
   const isSettled = await round.waitUntilSettled();
   const { keyCount, differing } = await round.compare();
@@ -110,8 +110,8 @@ async function checkOnce(round: Round, options: RoundOptions): Promise<Omit<Verd
  * One comparison of the nodes that were reachable when it began. A node that fails later counts as missing from then
  * on.
  */
-class Round {
-  readonly missing: Missing[] = [];
+class ComparisonRound {
+  readonly missing: MissingNode[] = [];
   readonly #dbs: Map<NodeAddresses, Database>;
   readonly #connections: NodeConnections;
   readonly #options: RoundOptions;
@@ -139,7 +139,7 @@ class Round {
 
   async pending(): Promise<Verdict['pending']> {
     const call = { timeoutMs: callTimeoutMs, signal: this.#options.signal };
-    const counts = await this.#ofEach(async (db) => {
+    const counts = await this.#queryEachNode(async (db) => {
       const { partitions } = await db.status(call);
       return partitions.reduce((sum, { pending }) => sum + pending, 0);
     });
@@ -154,7 +154,7 @@ class Round {
         [...this.#dbs].map(([node, db]) => [node, new EntryReader(db, this.#options.signal, this.#options.prefix)]),
       );
       // A node whose first page fails is simply dropped. A later failure restarts the comparison without that node.
-      await this.#ofEach((_db, node) => readers.get(node)?.fill() ?? Promise.resolve());
+      await this.#queryEachNode((_db, node) => readers.get(node)?.fill() ?? Promise.resolve());
       const alive = [...readers].filter(([node]) => this.#dbs.has(node));
       try {
         const keyCount = await compareReaders(
@@ -168,7 +168,7 @@ class Round {
       } catch (error) {
         const failed = alive.find(([, reader]) => reader.failure !== null);
         if (failed === undefined) throw error;
-        await this.#lose(failed[0], error);
+        await this.#markMissing(failed[0], error);
       }
     }
   }
@@ -183,17 +183,17 @@ class Round {
 
   /** Reads the key from each node. */
   async views(key: string): Promise<DifferingKey['views']> {
-    const entries = await this.#ofEach((db) => readEntry(db, key, this.#options.signal));
+    const entries = await this.#queryEachNode((db) => readEntry(db, key, this.#options.signal));
     return entries.map(([{ region, node }, entry]) => ({ region, node, entry }));
   }
 
-  async #ofEach<R>(ask: (db: Database, node: NodeAddresses) => Promise<R>): Promise<[NodeAddresses, R][]> {
+  async #queryEachNode<R>(ask: (db: Database, node: NodeAddresses) => Promise<R>): Promise<[NodeAddresses, R][]> {
     const answers = await Promise.all(
       [...this.#dbs].map(async ([node, db]): Promise<[NodeAddresses, R] | null> => {
         try {
           return [node, await ask(db, node)];
         } catch (error) {
-          await this.#lose(node, error);
+          await this.#markMissing(node, error);
           return null;
         }
       }),
@@ -201,7 +201,7 @@ class Round {
     return answers.filter((answer) => answer !== null);
   }
 
-  async #lose(node: NodeAddresses, error: unknown): Promise<void> {
+  async #markMissing(node: NodeAddresses, error: unknown): Promise<void> {
     if (!this.#dbs.delete(node)) return;
     this.missing.push(missingNode(node, error, this.#options.signal));
     await this.#connections.drop(node);

@@ -26,7 +26,7 @@ export class EntryReader {
     this.#prefix = prefix;
     this.#db = db;
     this.#signal = signal;
-    this.#askAhead();
+    this.#prefetch();
   }
 
   /** The current entry. Undefined if the page is exhausted: call {@link fill}, unless the reader is at its end. */
@@ -60,11 +60,11 @@ export class EntryReader {
       this.#page = entries;
       this.#at = 0;
       this.#after = next;
-      this.#askAhead();
+      this.#prefetch();
     }
   }
 
-  #askAhead(): void {
+  #prefetch(): void {
     if (this.#after === null) return;
     const call = {
       blocking: false,

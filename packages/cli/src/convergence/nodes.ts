@@ -5,24 +5,28 @@ import { isTypedError } from '../exit-code.ts';
 import { callTimeoutMs } from './entries.ts';
 
 /** A node or an entire region that could not be compared, and the reason. */
-export interface Missing {
+export interface MissingNode {
   readonly region: string;
   readonly node: string | null;
   readonly problem: string;
 }
 
-export interface Found {
+export interface DiscoveredNodes {
   readonly nodes: readonly NodeAddresses[];
-  readonly missing: readonly Missing[];
+  readonly missing: readonly MissingNode[];
   /** Evicted regions, which are not guaranteed to converge. */
   readonly evicted: readonly string[];
 }
 
 /** Lists the nodes of all regions, or of the given `regions`, as the connected node knows them. */
-export async function findNodes(db: Database, regions: readonly string[] | null, signal: AbortSignal): Promise<Found> {
+export async function findNodes(
+  db: Database,
+  regions: readonly string[] | null,
+  signal: AbortSignal,
+): Promise<DiscoveredNodes> {
   const known = await db.regions({ timeoutMs: callTimeoutMs, signal });
   const nodes: NodeAddresses[] = [];
-  const missing: Missing[] = [];
+  const missing: MissingNode[] = [];
   const evicted: string[] = [];
   for (const region of regions ?? []) {
     if (!known.some((each) => each.region === region)) missing.push({ region, node: null, problem: 'unknown region' });
@@ -52,10 +56,10 @@ export class NodeConnections {
   /** Connects to all nodes. Nodes that do not accept a connection are returned as missing. */
   async all(
     nodes: readonly NodeAddresses[],
-  ): Promise<{ readonly dbs: ReadonlyMap<NodeAddresses, Database>; readonly missing: readonly Missing[] }> {
+  ): Promise<{ readonly dbs: ReadonlyMap<NodeAddresses, Database>; readonly missing: readonly MissingNode[] }> {
     const dbs = new Map<NodeAddresses, Database>();
-    const missing: Missing[] = [];
-    const unlisted = new Map<string, Missing>();
+    const missing: MissingNode[] = [];
+    const unlisted = new Map<string, MissingNode>();
     const listed = new Set(nodes.map(nameOf));
     await Promise.all(
       nodes.map(async (node) => {
@@ -103,7 +107,7 @@ function nameOf({ region, node }: Pick<NodeAddresses, 'region' | 'node'>): strin
 }
 
 /** Describes a failed node. Rethrows errors that are not the node's fault: an interrupt by the user, or a bug. */
-export function missingNode({ region, node }: NodeAddresses, error: unknown, signal: AbortSignal): Missing {
+export function missingNode({ region, node }: NodeAddresses, error: unknown, signal: AbortSignal): MissingNode {
   if (signal.aborted) throw error;
   const isExpected = isTypedError(error) || (error instanceof Error && error.name === 'CliError');
   if (!isExpected) throw error;

@@ -13,7 +13,7 @@ import {
 import { CliError, exitCode } from '../exit-code.ts';
 import { excludeOption, excluding } from '../files/exclude.ts';
 import { countOf, Spinner } from '../files/report.ts';
-import { keyOf } from '../key-text.ts';
+import { keyFromArgument } from '../key-text.ts';
 import { visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
@@ -41,7 +41,7 @@ export function withPlanFlags(command: Command): Command {
 }
 
 export function parsePrefix(text: string): string {
-  const prefix = keyOf(text);
+  const prefix = keyFromArgument(text);
   const problem = prefixProblem(prefix);
   if (problem !== null) throw new InvalidArgumentError(`It ${problem}.`);
   return prefix;

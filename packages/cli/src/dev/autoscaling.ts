@@ -8,13 +8,13 @@ import { adminUrl, type DevNode } from './layout.ts';
 import { Scaler, type Bounds } from './scaler.ts';
 
 /** Returns the load that a node reports, from 0 to 1, or null if it does not respond. */
-export type AskLoad = (node: DevNode, credentials: Credentials) => Promise<number | null>;
+export type LoadQuery = (node: DevNode, credentials: Credentials) => Promise<number | null>;
 
 export interface AutoscalingOptions {
   readonly fleet: Fleet;
   readonly bounds: Bounds;
   readonly credentials: Credentials;
-  readonly askLoad: AskLoad;
+  readonly askLoad: LoadQuery;
   /** Runs `skerry chaos` with these arguments. Autoscaling uses only the commands that a user has. */
   readonly chaos: (args: readonly string[]) => Promise<unknown>;
   readonly say: (line: string) => void;
@@ -55,7 +55,7 @@ async function change(
   }
 }
 
-export const askLoadByMetrics: AskLoad = async (node, credentials) => {
+export const fetchLoadFromMetrics: LoadQuery = async (node, credentials) => {
   try {
     const response = await request(`${adminUrl(node)}/metrics`, { ...credentials, signal: AbortSignal.timeout(2_000) });
     const [, load] = /^skerry_load(?:\{[^\n]*\})? (\S+)$/m.exec(await response.text()) ?? [];

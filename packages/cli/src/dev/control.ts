@@ -9,7 +9,7 @@ import { nodeActions, type NodeAction } from './supervisor.ts';
  * A request to the supervisor of a dev cluster. `add` starts a new process, which waits to be added as a member.
  * `remove` stops a process that is no longer a member.
  */
-export type ControlOrder =
+export type ControlRequest =
   | { readonly action: NodeAction | 'remove'; readonly node: string }
   | { readonly action: 'add'; readonly region: string };
 
@@ -33,11 +33,11 @@ const orderBytesMax = 4_096;
  * so a web page in a local browser cannot send one.
  */
 export async function startControl(
-  obey: (order: ControlOrder) => Promise<ControlAnswer>,
+  handle: (order: ControlRequest) => Promise<ControlAnswer>,
 ): Promise<{ server: Server; control: DevState['control'] }> {
   const token = randomBytes(24).toString('hex');
   const server = makeServer((request, response) => {
-    answer(request, token, obey).then(
+    answer(request, token, handle).then(
       (body) => response.writeHead(200, { 'content-type': 'application/json' }).end(body),
       (error: unknown) => {
         const refused = error instanceof CliError && error.code === exitCode.refused;
@@ -52,7 +52,7 @@ export async function startControl(
 async function answer(
   request: IncomingMessage,
   token: string,
-  obey: (order: ControlOrder) => Promise<ControlAnswer>,
+  handle: (order: ControlRequest) => Promise<ControlAnswer>,
 ): Promise<string> {
   if (request.method !== 'POST' || !sameToken(request.headers.authorization ?? '', `Bearer ${token}`))
     throw new CliError('not allowed');
@@ -63,10 +63,10 @@ async function answer(
     if (bytes > orderBytesMax) throw new CliError('the request is too large');
     chunks.push(chunk as Buffer);
   }
-  return JSON.stringify(await obey(parseOrder(Buffer.concat(chunks).toString('utf8'))));
+  return JSON.stringify(await handle(parseOrder(Buffer.concat(chunks).toString('utf8'))));
 }
 
-function parseOrder(text: string): ControlOrder {
+function parseOrder(text: string): ControlRequest {
   const raw = JSON.parse(text) as Record<string, unknown>;
   const { action: given, node, region } = raw;
   if (given === 'add' && typeof region === 'string') return { action: given, region };
@@ -82,7 +82,7 @@ function sameToken(given: string, wanted: string): boolean {
 }
 
 /** Sends a request to the supervisor that wrote `state`, and resolves once it has been carried out. */
-export async function sendOrder(state: DevState, order: ControlOrder): Promise<ControlAnswer> {
+export async function sendControlRequest(state: DevState, order: ControlRequest): Promise<ControlAnswer> {
   let response: Response;
   try {
     response = await request(state.control.url, {

@@ -8,10 +8,10 @@ import { freeBasePort } from '../../../../test/lib/ports.ts';
 import { fakeCommand, fakePrograms, temporaryFolder, until } from '../testing/fake-node.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { runCli } from '../program.ts';
-import { sendOrder, type ControlAnswer, type ControlOrder } from './control.ts';
+import { sendControlRequest, type ControlAnswer, type ControlRequest } from './control.ts';
 import { runDev, serverArguments, type DevParts } from './dev.ts';
 import { findNatsServer } from './nats.ts';
-import { birthOf, isAlive, readDevState, writeDevState, type DevState } from './state-file.ts';
+import { processStartTime, isAlive, readDevState, writeDevState, type DevState } from './state-file.ts';
 
 const basePort = await freeBasePort();
 
@@ -101,7 +101,7 @@ describe('skerry dev', () => {
     await until(() => first.printed() !== '');
     // Simulate another supervisor process by writing the parent's process id.
     const state = readDevState(folder.path)!;
-    writeDevState(folder.path, { ...state, pid: process.ppid, born: birthOf(process.ppid)! });
+    writeDevState(folder.path, { ...state, pid: process.ppid, born: processStartTime(process.ppid)! });
     await expect(runDev(options(folder.path), testTerminal(), parts(fakePrograms.obedient))).rejects.toThrow(
       'is already running in',
     );
@@ -223,7 +223,8 @@ describe('skerry dev', () => {
         return run;
       };
     };
-    const order = (words: ControlOrder): Promise<ControlAnswer> => sendOrder(readDevState(folder.path)!, words);
+    const order = (words: ControlRequest): Promise<ControlAnswer> =>
+      sendControlRequest(readDevState(folder.path)!, words);
     const end = await start();
     // Two concurrent requests each get their own node.
     const both = await Promise.all([1, 2].map(() => order({ action: 'add', region: 'region-1' })));

@@ -8,7 +8,7 @@ import { readSecret } from '../secret-variables.ts';
 import { Spinner } from '../files/report.ts';
 import { formatJson, formatTable } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
-import { askLoadByMetrics, autoscale, chaosOf } from './autoscaling.ts';
+import { fetchLoadFromMetrics, autoscale, chaosOf } from './autoscaling.ts';
 import { startControl } from './control.ts';
 import { Fleet } from './fleet.ts';
 import {
@@ -28,15 +28,22 @@ import { killLeftovers } from './leftovers.ts';
 import { assignDefaultLockRegion } from './lock-region.ts';
 import type { Bounds } from './scaler.ts';
 import { firstCommands } from './first-commands.ts';
-import { Growth } from './growth.ts';
-import { notePorts, requireSamePorts } from './made-with.ts';
-import { askMembersByStatus, type AskMembers } from './membership.ts';
+import { FleetResizer } from './growth.ts';
+import { saveBasePort, requireSamePorts } from './made-with.ts';
+import { fetchMembersFromStatus, type MembersQuery } from './membership.ts';
 import { consoleUrl, openInBrowser } from './open.ts';
 import { DevNats, findNatsServer } from './nats.ts';
 import type { NodeExit } from './node-process.ts';
 import { requireFreePorts } from './ports.ts';
 import { isReadyByStatus, waitUntilReady } from './readiness.ts';
-import { birthOf, isRunning, readDevState, removeDevState, writeDevState, type DevState } from './state-file.ts';
+import {
+  processStartTime,
+  isRunning,
+  readDevState,
+  removeDevState,
+  writeDevState,
+  type DevState,
+} from './state-file.ts';
 import { Supervisor, type SupervisorOptions } from './supervisor.ts';
 
 /** The parts that tests replace: the node program, and the readiness and membership queries. */
@@ -44,7 +51,7 @@ export interface DevParts {
   readonly launch: (plan: readonly DevRegion[], options: DevOptions) => SupervisorOptions['launch'];
   /** Checks whether a node is serving and is linked to `linkCount` other regions. */
   readonly isReady: (node: DevNode, linkCount: number, credentials: Credentials) => Promise<boolean>;
-  readonly askMembers: AskMembers;
+  readonly askMembers: MembersQuery;
 }
 
 /**
@@ -72,7 +79,7 @@ export async function runDev(
     options.link === 'nats' ? new DevNats(options, findNatsServer(terminal.env), (text) => terminal.err(text)) : null;
   await requireFreePorts(nodes, nats === null ? [] : [nats.port]);
   mkdirSync(options.dataDir, { recursive: true, mode: 0o700 });
-  notePorts(options.dataDir, options.basePort);
+  saveBasePort(options.dataDir, options.basePort);
   const warning = keepPrivate(options.dataDir, (name) => ownNames.test(name));
   if (warning !== null) terminal.err(`Warning: ${warning}\n`);
 
@@ -100,7 +107,7 @@ export async function runDev(
     onChange: saveState,
     stopGraceMs,
   });
-  const growth = new Growth({
+  const growth = new FleetResizer({
     fleet,
     supervisor,
     askMembers: parts.askMembers,
@@ -145,7 +152,7 @@ export async function runDev(
         fleet,
         bounds: options.scale,
         credentials,
-        askLoad: askLoadByMetrics,
+        askLoad: fetchLoadFromMetrics,
         chaos: chaosOf(entry, options.dataDir, terminal.interrupted),
         say: (line) => terminal.err(line),
         signal: terminal.interrupted,
@@ -209,7 +216,7 @@ function devState(
   supervisor: Supervisor,
   { options, control }: { readonly options: DevOptions; readonly control: DevState['control'] },
 ): DevState {
-  const born = birthOf(process.pid);
+  const born = processStartTime(process.pid);
   return {
     format: 1,
     pid: process.pid,
@@ -267,7 +274,7 @@ function untilAborted(signal: AbortSignal): Promise<void> {
   });
 }
 
-const realParts: DevParts = { launch: launchServer, isReady: isReadyByStatus, askMembers: askMembersByStatus };
+const realParts: DevParts = { launch: launchServer, isReady: isReadyByStatus, askMembers: fetchMembersFromStatus };
 
 /** The entry script of this program. */
 const entry = fileURLToPath(new URL('../../bin/skerry.mjs', import.meta.url));

@@ -1,6 +1,6 @@
 import { CliError, exitCode } from '../exit-code.ts';
 import { readAdded, writeAdded } from './added-nodes.ts';
-import { planDevCluster, roomIn, type DevNode, type DevOptions, type DevRegion } from './layout.ts';
+import { planDevCluster, addableNodes, type DevNode, type DevOptions, type DevRegion } from './layout.ts';
 
 /** The nodes of a dev cluster: its initial nodes, and the nodes added in this run or an earlier one. */
 export class Fleet {
@@ -25,7 +25,7 @@ export class Fleet {
       const names = this.#regions.map(({ name }) => name).join(', ');
       throw new CliError(`unknown region ${region}; the regions are ${names}`, exitCode.refused);
     }
-    const [node] = roomIn(found, this.#options);
+    const [node] = addableNodes(found, this.#options);
     if (node === undefined)
       throw new CliError(`${region} already has ${found.nodes.length} nodes, which is the maximum`, exitCode.refused);
     return node;

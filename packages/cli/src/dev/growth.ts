@@ -2,14 +2,14 @@ import type { Credentials } from '../credentials.ts';
 import type { ControlAnswer } from './control.ts';
 import type { Fleet } from './fleet.ts';
 import { adminUrl, clientUrl, peerUrl, type DevNode } from './layout.ts';
-import { requireNoMember, type AskMembers } from './membership.ts';
+import { requireNoMember, type MembersQuery } from './membership.ts';
 import { requireFreePorts } from './ports.ts';
 import type { Supervisor } from './supervisor.ts';
 
-export interface GrowthOptions {
+export interface FleetResizerOptions {
   readonly fleet: Fleet;
   readonly supervisor: Supervisor;
-  readonly askMembers: AskMembers;
+  readonly askMembers: MembersQuery;
   readonly credentials: Credentials;
   /** Creates whatever a node needs before it starts, such as its certificate. */
   readonly prepare: (node: DevNode) => Promise<unknown>;
@@ -17,17 +17,17 @@ export interface GrowthOptions {
 }
 
 /** Starts nodes that can then join a region, and stops nodes that have left it. Requests run one at a time. */
-export class Growth {
-  readonly #options: GrowthOptions;
+export class FleetResizer {
+  readonly #options: FleetResizerOptions;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(options: GrowthOptions) {
+  constructor(options: FleetResizerOptions) {
     this.#options = options;
   }
 
   add(region: string): Promise<ControlAnswer> {
     const { fleet, supervisor, prepare, onChange } = this.#options;
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const node = fleet.next(region);
       await requireFreePorts([node]);
       await prepare(node);
@@ -42,7 +42,7 @@ export class Growth {
 
   remove(name: string): Promise<ControlAnswer> {
     const { fleet, supervisor, askMembers, credentials, onChange } = this.#options;
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       const node = fleet.requireAdded(name);
       const { nodes = [] } = fleet.regions.find((region) => region.name === node.region) ?? {};
       const others = nodes.filter((other) => other.name !== name && supervisor.state(other.name).state === 'running');
@@ -55,7 +55,7 @@ export class Growth {
   }
 
   /** Serializes changes, because two concurrent additions would pick the same node name and ports. */
-  #inTurn(change: () => Promise<ControlAnswer>): Promise<ControlAnswer> {
+  #serialize(change: () => Promise<ControlAnswer>): Promise<ControlAnswer> {
     const done = this.#last.then(change);
     this.#last = done.catch(() => {});
     return done;

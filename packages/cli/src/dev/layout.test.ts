@@ -1,7 +1,7 @@
 import { describeConfig, loadConfig } from '@skerry/server';
 import { describe, expect, test } from 'vitest';
 import { serverArguments } from './dev.ts';
-import { planDevCluster, readyReport, roomIn, type DevOptions } from './layout.ts';
+import { planDevCluster, readyReport, addableNodes, type DevOptions } from './layout.ts';
 
 const options: DevOptions = { sizes: [3, 3, 3], link: 'direct', partitions: 1, dataDir: '/data', basePort: 7_000 };
 
@@ -92,7 +92,7 @@ describe('the layout of a dev cluster', () => {
       ['region-1-2', true],
       ['region-1-4', true],
     ]);
-    expect(roomIn(region!, placed).map(({ clientPort }) => clientPort)).toEqual([
+    expect(addableNodes(region!, placed).map(({ clientPort }) => clientPort)).toEqual([
       7_130, 7_150, 7_160, 7_170, 7_180, 7_190,
     ]);
     const joins = serverArguments(region!.nodes[2]!, [region!], placed);

@@ -80,7 +80,7 @@ export function planDevCluster(options: DevOptions, added: readonly string[] = [
 }
 
 /** The nodes that can still be added to a region. */
-export function roomIn({ name, nodes }: DevRegion, options: DevOptions): DevNode[] {
+export function addableNodes({ name, nodes }: DevRegion, options: DevOptions): DevNode[] {
   const r = Number(name.replace('region-', ''));
   return range(nodesMax)
     .map((n) => planNode(options, { r, n }))
@@ -115,16 +115,16 @@ export function certificateFolder(dataDir: string): string {
 }
 
 /** The URL scheme's suffix: `s` with TLS. */
-function s({ tls }: DevNode): string {
+function tlsSuffix({ tls }: DevNode): string {
   return tls === undefined ? '' : 's';
 }
 
 export function clientUrl(node: DevNode): string {
-  return `ws${s(node)}://${host}:${node.clientPort}`;
+  return `ws${tlsSuffix(node)}://${host}:${node.clientPort}`;
 }
 
 export function peerUrl(node: DevNode): string {
-  return `ws${s(node)}://${host}:${node.peerPort}`;
+  return `ws${tlsSuffix(node)}://${host}:${node.peerPort}`;
 }
 
 /** The port of the NATS server with `--link nats`. It is below the ports of all regions. */
@@ -133,15 +133,15 @@ export function natsPort(options: Pick<DevOptions, 'basePort'>): number {
 }
 
 export function adminUrl(node: DevNode): string {
-  return `http${s(node)}://${host}:${node.adminPort}`;
+  return `http${tlsSuffix(node)}://${host}:${node.adminPort}`;
 }
 
 /** The addresses of the front ends that the node serves. */
 export function frontEndUrls(node: DevNode): { readonly etcd?: string; readonly consul?: string } {
   const { etcdPort, consulPort } = node;
   return {
-    ...(etcdPort === undefined ? {} : { etcd: `http${s(node)}://${host}:${etcdPort}` }),
-    ...(consulPort === undefined ? {} : { consul: `http${s(node)}://${host}:${consulPort}` }),
+    ...(etcdPort === undefined ? {} : { etcd: `http${tlsSuffix(node)}://${host}:${etcdPort}` }),
+    ...(consulPort === undefined ? {} : { consul: `http${tlsSuffix(node)}://${host}:${consulPort}` }),
   };
 }
 

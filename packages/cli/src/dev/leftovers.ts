@@ -19,20 +19,20 @@ export function killLeftovers(state: DevState): string[] {
 /** `nats-server` does not watch the supervisor, so it keeps running when the supervisor is killed. */
 function killLeftNats({ nats }: DevState): string[] {
   if (nats === undefined || nats.pid === null || !isAlive(nats.pid)) return [];
-  const words = wordsOf(nats.pid);
+  const words = commandLineOf(nats.pid);
   if (!(words[0] ?? '').endsWith('nats-server') || !words.includes(nats.storeDir)) return [];
   process.kill(nats.pid, 'SIGKILL');
   return ['nats-server'];
 }
 
 function isNode(pid: number, node: DevNodeState): boolean {
-  const words = wordsOf(pid);
+  const words = commandLineOf(pid);
   const dataDir = join(dirname(node.log), node.name);
   return words.includes('server') && words.includes(node.name) && words.includes(dataDir);
 }
 
 /** The command line of a process. Empty if there is no /proc, or if the process has exited. */
-function wordsOf(pid: number): string[] {
+function commandLineOf(pid: number): string[] {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
   } catch {

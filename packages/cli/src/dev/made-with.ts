@@ -20,7 +20,7 @@ export function requireSamePorts(dataDir: string, basePort: number): void {
   );
 }
 
-export function notePorts(dataDir: string, basePort: number): void {
+export function saveBasePort(dataDir: string, basePort: number): void {
   writeFileSync(join(dataDir, fileName), `${basePort}\n`, { mode: 0o600 });
 }
 

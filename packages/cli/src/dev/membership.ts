@@ -5,10 +5,10 @@ import { CliError, exitCode } from '../exit-code.ts';
 import { adminUrl, type DevNode } from './layout.ts';
 
 /** Returns the members of a node's region as that node knows them, or null if it does not respond. */
-export type AskMembers = (node: DevNode, credentials: Credentials) => Promise<readonly string[] | null>;
+export type MembersQuery = (node: DevNode, credentials: Credentials) => Promise<readonly string[] | null>;
 
 /** How long to wait for all nodes to learn of a membership change. */
-const patienceMs = 3_000;
+const waitMsMax = 3_000;
 const pollIntervalMs = 50;
 
 /**
@@ -18,9 +18,9 @@ const pollIntervalMs = 50;
 export async function requireNoMember(
   node: DevNode,
   others: readonly DevNode[],
-  { askMembers, credentials }: { readonly askMembers: AskMembers; readonly credentials: Credentials },
+  { askMembers, credentials }: { readonly askMembers: MembersQuery; readonly credentials: Credentials },
 ): Promise<void> {
-  const untilMs = performance.now() + patienceMs;
+  const untilMs = performance.now() + waitMsMax;
   for (;;) {
     const told = (await Promise.all(others.map((other) => askMembers(other, credentials)))).filter(
       (members) => members !== null,
@@ -37,7 +37,7 @@ export async function requireNoMember(
   }
 }
 
-export const askMembersByStatus: AskMembers = async (node, credentials) => {
+export const fetchMembersFromStatus: MembersQuery = async (node, credentials) => {
   try {
     const response = await request(`${adminUrl(node)}/status`, { ...credentials, signal: AbortSignal.timeout(1_000) });
     const { regions } = (await response.json()) as NodeAnswer;

@@ -13,14 +13,14 @@ const busy = 0.7;
  */
 const idle = 0.4;
 /** The number of consecutive samples needed for a decision, because load comes in bursts. */
-const busyLooks = 3;
-const idleLooks = 12;
+const busySamplesMin = 3;
+const idleSamplesMin = 12;
 
 /** Decides when to add or remove a node, from the nodes' loads (0 to 1). Call it at regular intervals. */
 export class Scaler {
   readonly #bounds: Bounds;
-  #busyLooks = 0;
-  #idleLooks = 0;
+  #busySamples = 0;
+  #idleSamples = 0;
 
   constructor(bounds: Bounds) {
     this.#bounds = bounds;
@@ -36,11 +36,11 @@ export class Scaler {
     const isKnown = known.length === loads.length && loads.length > 0;
     const isBusy = isKnown && loads.length < this.#bounds.max && sum / loads.length > busy;
     const isIdle = isKnown && loads.length > this.#bounds.min && sum / (loads.length - 1) < idle;
-    this.#busyLooks = isBusy ? this.#busyLooks + 1 : 0;
-    this.#idleLooks = isIdle ? this.#idleLooks + 1 : 0;
-    if (this.#busyLooks < busyLooks && this.#idleLooks < idleLooks) return null;
+    this.#busySamples = isBusy ? this.#busySamples + 1 : 0;
+    this.#idleSamples = isIdle ? this.#idleSamples + 1 : 0;
+    if (this.#busySamples < busySamplesMin && this.#idleSamples < idleSamplesMin) return null;
     // Add a cooldown, because a change takes a while to affect the load.
-    this.#busyLooks = this.#idleLooks = -busyLooks;
+    this.#busySamples = this.#idleSamples = -busySamplesMin;
     return isBusy ? 'add' : 'remove';
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeState } from './node-process.ts';
-import { whatIsMissing, type NodeAnswer } from './settled.ts';
+import { recoveryProblem, type NodeAnswer } from './settled.ts';
 import type { DevState } from './state-file.ts';
 
 type States = Readonly<Record<string, NodeState>>;
@@ -67,10 +67,10 @@ describe('a node of a dev cluster works again', () => {
     const state = cluster(states);
     const names = state.regions.flatMap(({ nodes }) => nodes.filter((node) => node.state === 'running'));
     const answers = new Map(names.map(({ name }) => [name, { ...healthy, ...(name === 'r1-1' ? own : others[name]) }]));
-    expect(whatIsMissing(state, 'r1-1', answers)).toBe(missing);
+    expect(recoveryProblem(state, 'r1-1', answers)).toBe(missing);
   });
 
   test('not before it answers', () => {
-    expect(whatIsMissing(cluster(), 'r1-1', new Map([['r1-1', null]]))).toBe('r1-1 is not responding');
+    expect(recoveryProblem(cluster(), 'r1-1', new Map([['r1-1', null]]))).toBe('r1-1 is not responding');
   });
 });

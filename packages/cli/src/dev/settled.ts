@@ -26,7 +26,7 @@ export type Answers = ReadonlyMap<string, NodeAnswer | null>;
  * Returns why the node `name` has not recovered yet, or null if it has. Nodes and links that were deliberately killed,
  * paused or partitioned are not waited for. `answers` has the status of every running node.
  */
-export function whatIsMissing(state: DevState, name: string, answers: Answers): string | null {
+export function recoveryProblem(state: DevState, name: string, answers: Answers): string | null {
   const region = state.regions.find(({ nodes }) => nodes.some((node) => node.name === name));
   const own = answers.get(name);
   if (region === undefined || own === undefined) return null;
@@ -96,15 +96,15 @@ export async function untilSettled(
       .flatMap(({ nodes }) => nodes)
       .find((node) => isCrashed(node) && names.includes(node.name));
     if (crashed !== undefined) throw new CliError(`${crashed.name} exited unexpectedly; its log is ${crashed.log}`);
-    const answers = await askAll(state, credentials);
-    const missing = names.map((name) => whatIsMissing(state, name, answers)).find((each) => each !== null) ?? null;
+    const answers = await fetchAllStatuses(state, credentials);
+    const missing = names.map((name) => recoveryProblem(state, name, answers)).find((each) => each !== null) ?? null;
     if (missing === null || performance.now() > untilMs) return missing;
     onMissing(missing);
     await delay(pollIntervalMs, undefined, { signal });
   }
 }
 
-async function askAll(state: DevState, credentials: Credentials | undefined): Promise<Answers> {
+async function fetchAllStatuses(state: DevState, credentials: Credentials | undefined): Promise<Answers> {
   const running = state.regions.flatMap(({ nodes }) => nodes.filter(isRunning));
   return new Map(await Promise.all(running.map(async (node) => [node.name, await ask(node, credentials)] as const)));
 }

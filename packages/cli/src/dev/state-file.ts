@@ -12,7 +12,7 @@ export interface DevState {
   readonly format: 1;
   /** The supervisor's process ID. */
   readonly pid: number;
-  /** The supervisor's start time, if known. See {@link birthOf}. */
+  /** The supervisor's start time, if known. See {@link processStartTime}. */
   readonly born?: string;
   /** The supervisor's control URL, and the bearer token that it requires. */
   readonly control: { readonly url: string; readonly token: string };
@@ -93,13 +93,13 @@ export function requireRunningDevState(dataDir: string, more = ''): DevState {
  * such as after a reboot.
  */
 export function isRunning({ pid, born }: DevState): boolean {
-  return isAlive(pid) && (born === undefined || born === (birthOf(pid) ?? born));
+  return isAlive(pid) && (born === undefined || born === (processStartTime(pid) ?? born));
 }
 
 /**
  * Returns the start time of a process from Linux's `/proc`, in clock ticks since boot, or null if it is unavailable.
  */
-export function birthOf(pid: number): string | null {
+export function processStartTime(pid: number): string | null {
   try {
     // The command name is in parentheses and may contain any character, including spaces.
     const [, rest = ''] = /\) (.*)$/s.exec(readFileSync(`/proc/${pid}/stat`, 'utf8')) ?? [];

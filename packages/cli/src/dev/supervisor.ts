@@ -27,12 +27,12 @@ export class Supervisor {
 
   constructor(nodes: readonly DevNode[], options: SupervisorOptions) {
     this.#options = options;
-    for (const node of nodes) this.#take(node);
+    for (const node of nodes) this.#register(node);
   }
 
   /** Starts an additional node. */
   add(node: DevNode): void {
-    this.#take(node).start();
+    this.#register(node).start();
     this.#options.onChange();
   }
 
@@ -86,7 +86,7 @@ export class Supervisor {
     this.#options.onChange();
   }
 
-  #take(node: DevNode): NodeProcess {
+  #register(node: DevNode): NodeProcess {
     const { launch, onCrash, onChange } = this.#options;
     const onExit = (exit: NodeExit): void => {
       if (!exit.expected) onCrash(node, exit);

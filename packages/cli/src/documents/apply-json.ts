@@ -11,12 +11,12 @@ type Container = Record<string | number, unknown>;
 export function applyJson(draft: JsonObject, wanted: JsonObject, text: TextEdits, path: Path = []): void {
   for (const key of Object.keys(draft)) if (!Object.hasOwn(wanted, key)) delete draft[key];
   for (const [key, value] of Object.entries(wanted)) {
-    if (Object.hasOwn(draft, key)) settle(draft, { key, wanted: value, path }, text);
+    if (Object.hasOwn(draft, key)) applyValue(draft, { key, wanted: value, path }, text);
     else draft[key] = value;
   }
 }
 
-function settle(
+function applyValue(
   container: Container,
   { key, wanted, path }: { readonly key: string | number; readonly wanted: unknown; readonly path: Path },
   text: TextEdits,
@@ -44,7 +44,7 @@ function applyList(
   const replacing = wanted.length - end - start;
   const paired = Math.min(replaced, replacing);
   for (let i = start; i < start + paired; i++) {
-    settle(draft as unknown as Container, { key: i, wanted: wanted[i], path }, text);
+    applyValue(draft as unknown as Container, { key: i, wanted: wanted[i], path }, text);
   }
   if (replaced > paired) draft.splice(start + paired, replaced - paired);
   else if (replacing > paired) draft.splice(start + paired, 0, ...wanted.slice(start + paired, start + replacing));
@@ -62,10 +62,12 @@ function isSame(a: unknown, b: unknown): boolean {
 
 /** An integer equals the same value as a bigint. 0 and -0 differ. */
 function isSameScalar(a: unknown, b: unknown): boolean {
-  return Object.is(a, b) || (typeof a === 'bigint' && a === wholeOf(b)) || (typeof b === 'bigint' && b === wholeOf(a));
+  return (
+    Object.is(a, b) || (typeof a === 'bigint' && a === integerOf(b)) || (typeof b === 'bigint' && b === integerOf(a))
+  );
 }
 
-function wholeOf(value: unknown): bigint | null {
+function integerOf(value: unknown): bigint | null {
   return typeof value === 'number' && Number.isInteger(value) ? BigInt(value) : null;
 }
 

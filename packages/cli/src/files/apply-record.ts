@@ -1,8 +1,8 @@
 import type { Database, ReadOptions, WriteOptions } from '../database.ts';
 import { cliType } from '../types/registry.ts';
-import { ByteGate } from './byte-gate.ts';
+import { ByteSemaphore } from './byte-gate.ts';
 import { forEachLimited } from './pool.ts';
-import type { StoredKey } from './records.ts';
+import type { ExportedKey } from './records.ts';
 
 /** The options shared by all calls of one import. */
 export type ApplyOptions = ReadOptions & WriteOptions;
@@ -14,8 +14,8 @@ export type ApplyOptions = ReadOptions & WriteOptions;
 const elementsMax = 512;
 
 /** Creates the limiter that all keys of one import share. */
-export function elementGate(): ByteGate {
-  return new ByteGate(elementsMax);
+export function elementGate(): ByteSemaphore {
+  return new ByteSemaphore(elementsMax);
 }
 
 /**
@@ -25,8 +25,8 @@ export function elementGate(): ByteGate {
  */
 export async function applyStored(
   db: Database,
-  { key, stored }: StoredKey,
-  { call: options, elements, signal }: { call: ApplyOptions; elements: ByteGate; signal: AbortSignal },
+  { key, stored }: ExportedKey,
+  { call: options, elements, signal }: { call: ApplyOptions; elements: ByteSemaphore; signal: AbortSignal },
 ): Promise<boolean> {
   if (stored.type === 'register') {
     const { value, flags } = stored;
@@ -45,7 +45,7 @@ export async function applyStored(
   }
   let isDone = true;
   await forEachLimited(changes, { limit: elementsMax, signal }, async (change) => {
-    if (isDone) isDone = (await elements.through(1, () => db.update(key, change, options))).valid && isDone;
+    if (isDone) isDone = (await elements.run(1, () => db.update(key, change, options))).valid && isDone;
   });
   return isDone;
 }

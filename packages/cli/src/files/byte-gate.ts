@@ -1,5 +1,5 @@
 /** A weighted FIFO semaphore that limits the bytes in flight. A request larger than the limit runs alone. */
-export class ByteGate {
+export class ByteSemaphore {
   readonly #bytesMax: number;
   #bytes = 0;
   readonly #waiting: { readonly bytes: number; readonly go: () => void }[] = [];
@@ -9,7 +9,7 @@ export class ByteGate {
   }
 
   /** Runs `work` once there is room for `bytes`, and holds that room until it finishes. */
-  async through<T>(bytes: number, work: () => Promise<T>): Promise<T> {
+  async run<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     if (this.#waiting.length > 0 || !this.#fits(bytes))
       await new Promise<void>((resolve) => this.#waiting.push({ bytes, go: resolve }));
     else this.#bytes += bytes;

@@ -7,7 +7,7 @@ import { CliError } from '../exit-code.ts';
 import { jsonText } from '../json.ts';
 import { shownJson, shownText, type Shown } from '../shown.ts';
 import { cannotWrite } from './output-file.ts';
-import type { Copy, Skipped } from './report.ts';
+import type { TransferReport, Skipped } from './report.ts';
 import { SyncManifest } from './sync-manifest.ts';
 
 /** Only the owner has access, because stored values often include passwords. */
@@ -18,7 +18,7 @@ interface ExportOptions {
   readonly overwrite: boolean;
   /** With `--sync`, the exported prefix. Otherwise null. */
   readonly syncPrefix: string | null;
-  readonly copy: Copy;
+  readonly copy: TransferReport;
 }
 
 type Problem = Omit<Skipped, 'name'>;
@@ -27,7 +27,7 @@ type Problem = Omit<Skipped, 'name'>;
 export class ExportFolder {
   readonly #folder: string;
   readonly #overwrite: boolean;
-  readonly #copy: Copy;
+  readonly #copy: TransferReport;
   /** Directories that exist and are verified to be inside the export directory. */
   readonly #known = new Set<string>();
   readonly #root: string;

@@ -4,14 +4,14 @@ import type { Terminal } from '../terminal.ts';
 import { applyStored, elementGate, type ApplyOptions } from './apply-record.ts';
 import { CorruptDataError } from './decompress.ts';
 import type { EntryEncoding } from './entry-encoding.ts';
-import { holdReason } from './holds.ts';
+import { lockKeySkipReason } from './holds.ts';
 import { keysIn } from './import-source.ts';
 import { LineError } from './lines.ts';
 import { forEachLimited } from './pool.ts';
 import { joinChecker } from './prefix-join.ts';
-import { storedBytes, type StoredKey } from './records.ts';
+import { storedBytes, type ExportedKey } from './records.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
-import { countOf, Spinner, type Copy } from './report.ts';
+import { countOf, Spinner, type TransferReport } from './report.ts';
 
 export interface FileImport {
   readonly call: ApplyOptions;
@@ -26,14 +26,14 @@ export interface FileImport {
 /** The limit on value bytes in flight. It is below the client's own limit. */
 const bytesMax = 16 * 1_024 * 1_024;
 
-interface Sized extends StoredKey {
+interface Sized extends ExportedKey {
   readonly bytes: number;
 }
 
 /** Writes every key of an export by Skerry, Consul or etcd. An export in JSON Lines may be larger than memory. */
 export async function importFile(
   input: (signal: AbortSignal) => AsyncIterable<Uint8Array>,
-  { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: Copy },
+  { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: TransferReport },
   { call, prefix, concurrency, totalBytes, withLeased, encoding }: FileImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
@@ -43,7 +43,7 @@ export async function importFile(
   const underWay = new Map<string, Promise<void>>();
   const elements = elementGate();
   const apply = async ({ key, stored, bytes }: Sized): Promise<void> => {
-    const reason = holdReason(key);
+    const reason = lockKeySkipReason(key);
     if (reason !== null) return copy.leaveOut({ name: key, reason });
     try {
       if (!(await applyStored(db, { key, stored }, { call, elements, signal: terminal.interrupted })))

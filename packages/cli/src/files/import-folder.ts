@@ -4,12 +4,12 @@ import { walkFolder, type FoundFile, type WalkOptions } from '@skerry/delivery';
 import type { Database, WriteOptions } from '../database.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { Terminal } from '../terminal.ts';
-import { ByteGate } from './byte-gate.ts';
-import { holdReason } from './holds.ts';
+import { ByteSemaphore } from './byte-gate.ts';
+import { lockKeySkipReason } from './holds.ts';
 import { forEachLimited } from './pool.ts';
 import { joinChecker } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
-import { countOf, Spinner, type Copy, type Skipped } from './report.ts';
+import { countOf, Spinner, type TransferReport, type Skipped } from './report.ts';
 
 export interface FolderImport extends WalkOptions {
   readonly call: WriteOptions;
@@ -31,17 +31,17 @@ const bytesMax = 32 * 1_024 * 1_024;
 /** Sets a key for each file under a directory. */
 export async function importFolder(
   folder: string,
-  { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: Copy },
+  { db, terminal, copy }: { readonly db: Database; readonly terminal: Terminal; readonly copy: TransferReport },
   options: FolderImport,
 ): Promise<void> {
   const spinner = new Spinner(terminal);
-  const gate = new ByteGate(bytesMax);
+  const gate = new ByteSemaphore(bytesMax);
   const setFile = async (file: FoundFile): Promise<void> => {
     const content = await readContent(file, options);
     if ('reason' in content) return copy.skip(content);
     try {
       const { value } = content;
-      const result = await gate.through(value.length, () => db.set(file.key, value, options.call));
+      const result = await gate.run(value.length, () => db.set(file.key, value, options.call));
       if (!result.valid)
         throw new CliError(
           `timeout at ${file.key} after ${copy.keys} keys; it is safe to run the import again`,
@@ -70,11 +70,11 @@ export async function importFolder(
   }
 }
 
-function* filesOf(folder: string, options: WalkOptions, copy: Copy): Generator<FoundFile> {
+function* filesOf(folder: string, options: WalkOptions, copy: TransferReport): Generator<FoundFile> {
   for (const found of walkFolder(folder, options)) {
     if ('file' in found) {
       const { file } = found;
-      const reason = holdReason(file.key);
+      const reason = lockKeySkipReason(file.key);
       if (reason === null) yield file;
       else copy.leaveOut({ name: file.name, reason });
     } else if ('skipped' in found) copy.skip(found.skipped);

@@ -6,7 +6,7 @@ import { runCli } from '../program.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { keysIn } from './import-source.ts';
-import { Copy } from './report.ts';
+import { TransferReport } from './report.ts';
 
 type Pairs = readonly (readonly [key: string, value: Uint8Array])[];
 
@@ -55,7 +55,7 @@ async function read(file: Uint8Array, chunkBytes: number): Promise<Map<string, s
     for (let at = 0; at < file.length; at += chunkBytes) yield file.subarray(at, at + chunkBytes);
   }
   const found = new Map<string, string>();
-  for await (const { key, stored } of keysIn(chunks(), { copy: new Copy('imported'), withLeased: false }))
+  for await (const { key, stored } of keysIn(chunks(), { copy: new TransferReport('imported'), withLeased: false }))
     found.set(key, stored.type === 'register' ? base64(stored.value) : stored.type);
   return found;
 }
@@ -109,7 +109,7 @@ test('a line is read before the next one arrives', async () => {
     yield Buffer.from('{"key":"a","value":"1"}\n');
     await new Promise(() => {});
   }
-  const keys = keysIn(slowPipe(), { copy: new Copy('imported'), withLeased: false });
+  const keys = keysIn(slowPipe(), { copy: new TransferReport('imported'), withLeased: false });
   expect((await keys.next()).value).toMatchObject({ key: 'a' });
 });
 

@@ -5,14 +5,14 @@ import { decompressed, peek } from './decompress.ts';
 import { decodeEntry, EncodingEvidence, type Entry, type EntryEncoding } from './entry-encoding.ts';
 import { isForeignExport, parseForeignExport, type ForeignExport, type ForeignKey } from './foreign-export.ts';
 import { asUtf8, LineError, linesOf, type Line } from './lines.ts';
-import { lineOf, storedRegister, type StoredKey } from './records.ts';
-import type { Copy } from './report.ts';
+import { lineOf, storedRegister, type ExportedKey } from './records.ts';
+import type { TransferReport } from './report.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
 export interface SourceOptions {
   /** Receives the keys that are not imported, and warnings. */
-  readonly copy: Copy;
+  readonly copy: TransferReport;
   /** Includes keys that are attached to an etcd lease or a Consul session. */
   readonly withLeased: boolean;
   /** Applies to every entry that is not in Skerry's own format. Absent: the content decides. */
@@ -25,7 +25,7 @@ const headBytes = 8_192;
 const foreignBytesMax = 256 * 1_024 * 1_024;
 
 /** Yields the keys of an export by Skerry, Consul or etcd. The content determines the format, compression and encoding. */
-export async function* keysIn(input: Chunks, options: SourceOptions): AsyncGenerator<StoredKey> {
+export async function* keysIn(input: Chunks, options: SourceOptions): AsyncGenerator<ExportedKey> {
   // One complete line is enough, so that the lines of a slow pipe are imported as they arrive.
   const isEnough = (head: Buffer): boolean => head.length >= headBytes || head.includes('}\n') || head.includes('}\r');
   const { head, all } = await peek(asUtf8(decompressed(input)), isEnough);
@@ -67,7 +67,7 @@ async function readForeign(input: Chunks, encoding: EntryEncoding | undefined): 
   }
 }
 
-function* foreignKeys({ keys, isPartial, lacksValues }: ForeignExport, options: SourceOptions): Generator<StoredKey> {
+function* foreignKeys({ keys, isPartial, lacksValues }: ForeignExport, options: SourceOptions): Generator<ExportedKey> {
   const { copy } = options;
   if (keys.length === 0) copy.warn('the export has no keys; check its prefix and the permissions of its token');
   if (lacksValues) copy.warn('every value is empty; if that is wrong, run etcdctl get again without --keys-only');
@@ -76,7 +76,7 @@ function* foreignKeys({ keys, isPartial, lacksValues }: ForeignExport, options: 
     copy.skip({ name: '(remaining keys)', reason: 'etcd has more keys than the export; run etcdctl without --limit' });
 }
 
-function* ifWanted(foreign: ForeignKey, { copy, withLeased }: SourceOptions): Generator<StoredKey> {
+function* ifWanted(foreign: ForeignKey, { copy, withLeased }: SourceOptions): Generator<ExportedKey> {
   const { key: bytes, value, isLeased, flags } = foreign;
   const key = utf8Decode(bytes);
   if (key === null) copy.skip({ name: Buffer.from(bytes).toString('latin1'), reason: 'its key is not UTF-8' });
@@ -87,7 +87,7 @@ function* ifWanted(foreign: ForeignKey, { copy, withLeased }: SourceOptions): Ge
 }
 
 /** Lines are imported as they arrive, so an ambiguous encoding can only produce a warning. */
-async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerator<StoredKey> {
+async function* keysInLines(input: Chunks, options: SourceOptions): AsyncGenerator<ExportedKey> {
   const { copy, encoding } = options;
   const evidence = new EncodingEvidence();
   /** True between an export's begin and end markers. */

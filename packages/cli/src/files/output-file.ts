@@ -9,17 +9,17 @@ export interface Output {
   /** Completes the output after the last write. */
   readonly end: () => Promise<void>;
   /** Abandons an incomplete output, and deletes it if possible. */
-  readonly giveUp: () => Promise<void>;
+  readonly abort: () => Promise<void>;
 }
 
 export function terminalOutput(terminal: Terminal): Output {
   return {
     write: async (text) => {
       terminal.out(text);
-      await terminal.outTaken();
+      await terminal.outDrained();
     },
     end: () => Promise.resolve(),
-    giveUp: () => Promise.resolve(),
+    abort: () => Promise.resolve(),
   };
 }
 
@@ -37,21 +37,21 @@ export async function fileOutput(path: string, overwrite: boolean): Promise<Outp
     throw cannotWrite(path, error);
   });
   return {
-    write: (text) => orSay(path, () => file.writeFile(text)),
+    write: (text) => wrapWriteError(path, () => file.writeFile(text)),
     end: () =>
-      orSay(path, async () => {
+      wrapWriteError(path, async () => {
         if (isFile) await file.sync();
         await file.close();
         if (isFile) await rename(unfinished, path);
       }),
-    giveUp: async () => {
+    abort: async () => {
       await file.close().catch(() => {});
       if (isFile) await rm(unfinished, { force: true });
     },
   };
 }
 
-async function orSay(path: string, write: () => Promise<void>): Promise<void> {
+async function wrapWriteError(path: string, write: () => Promise<void>): Promise<void> {
   try {
     await write();
   } catch (error) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ByteGate } from './byte-gate.ts';
+import { ByteSemaphore } from './byte-gate.ts';
 import { forEachLimited } from './pool.ts';
 
 test('no more is under way than its bytes allow, but for one item that is larger', async () => {
@@ -18,13 +18,13 @@ test('no more is under way than its bytes allow, but for one item that is larger
 });
 
 test('a gate lets no more bytes through at a time, in order, and what is larger alone', async () => {
-  const gate = new ByteGate(8);
+  const gate = new ByteSemaphore(8);
   let bytes = 0;
   const seen: [number, number][] = [];
   const sizes = [4, 4, 20, 1, 8, 2, 2];
   await Promise.all(
     sizes.map((size) =>
-      gate.through(size, async () => {
+      gate.run(size, async () => {
         bytes += size;
         seen.push([size, bytes]);
         await new Promise((resolve) => setImmediate(resolve));

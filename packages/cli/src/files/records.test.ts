@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseJson } from '../json.ts';
 import { asUtf8, linesOf } from './lines.ts';
-import { formatLine, lineOf, type ExportLine, type Stored } from './records.ts';
+import { formatLine, lineOf, type ExportLine, type ExportedValue } from './records.ts';
 
 const parseLine = (text: string): ReturnType<typeof lineOf> => lineOf(parseJson(text));
 
@@ -10,7 +10,7 @@ const bytes = fc.oneof(
   fc.string().map((text) => Buffer.from(text)),
   fc.uint8Array().map((raw) => Buffer.from(raw)),
 );
-const stored: fc.Arbitrary<Stored> = fc.oneof(
+const stored: fc.Arbitrary<ExportedValue> = fc.oneof(
   fc.record({ type: fc.constant('register' as const), value: bytes }),
   fc.record({ type: fc.constant('multiRegister' as const), values: fc.array(bytes, { minLength: 1 }) }),
   fc.record({ type: fc.constant('counter' as const), total: fc.bigInt() }),

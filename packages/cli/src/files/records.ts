@@ -4,7 +4,7 @@ import type { ListPage } from '../database.ts';
 import { shownType } from '../shown.ts';
 
 /** The field kinds of a view that an export keeps. The other kinds only describe how the value came about. */
-interface Kept {
+interface ExportedFieldKinds {
   readonly bytes: Uint8Array;
   readonly byteStrings: readonly Uint8Array[];
   readonly decimal: bigint;
@@ -13,12 +13,12 @@ interface Kept {
 type Views = { readonly [Type in Exclude<ValueType, 'document' | 'register'>]: (typeof valueTypes)[Type]['view'] };
 
 /** The complete value of a key, as an export or a backup stores it. */
-export type Stored =
+export type ExportedValue =
   | {
       [Type in keyof Views]: { readonly type: Type } & {
         readonly [
-          Name in keyof Views[Type] as Views[Type][Name] extends keyof Kept ? Name : never
-        ]: Kept[Views[Type][Name] & keyof Kept];
+          Name in keyof Views[Type] as Views[Type][Name] extends keyof ExportedFieldKinds ? Name : never
+        ]: ExportedFieldKinds[Views[Type][Name] & keyof ExportedFieldKinds];
       };
     }[keyof Views]
   /** `flags` are Consul's flags, in decimal. They are absent if they are 0. */
@@ -26,15 +26,15 @@ export type Stored =
   /** Automerge changes, with the history that lets them merge. */
   | { readonly type: 'document'; readonly changes: Uint8Array };
 
-export interface StoredKey {
+export interface ExportedKey {
   readonly key: string;
-  readonly stored: Stored;
+  readonly stored: ExportedValue;
 }
 
 /** A line of an export. */
 export type ExportLine =
   | { readonly kind: 'begin' }
-  | ({ readonly kind: 'key' } & StoredKey)
+  | ({ readonly kind: 'key' } & ExportedKey)
   /** An export without this line is truncated. */
   | { readonly kind: 'end' };
 
@@ -44,7 +44,7 @@ const format = 1;
 /** A line with a field named "flags" would be taken for Consul's format, whose values are base64. */
 const flagsField = 'consulFlags';
 
-export function storedRegister(value: Uint8Array, flags: string | undefined): Stored {
+export function storedRegister(value: Uint8Array, flags: string | undefined): ExportedValue {
   return flags === undefined || flags === '0' ? { type: 'register', value } : { type: 'register', value, flags };
 }
 
@@ -56,15 +56,15 @@ export function toFlags(value: unknown, name: string): string {
 }
 
 /** Converts an entry of a listing with values. Returns null if the key was deleted meanwhile. */
-export function storedOf({ value, view, flags }: ListPage['entries'][number]): Stored | null {
+export function storedOf({ value, view, flags }: ListPage['entries'][number]): ExportedValue | null {
   if (value !== null) return storedRegister(value, flags);
   if (view === undefined) return null;
-  if (view.type !== 'document') return { ...view, type: shownType(view) } as Stored;
+  if (view.type !== 'document') return { ...view, type: shownType(view) } as ExportedValue;
   return { type: 'document', changes: Buffer.concat(view.chunks) };
 }
 
 /** The total size of the value's byte strings. */
-export function storedBytes(stored: Stored): number {
+export function storedBytes(stored: ExportedValue): number {
   const parts = Object.values(stored).flat() as readonly unknown[];
   return parts.reduce<number>((bytes, part) => bytes + (part instanceof Uint8Array ? part.length : 0), 0);
 }
@@ -84,7 +84,7 @@ export function formatLine(line: ExportLine): string {
   }
 }
 
-function fieldsOf(stored: Stored): object {
+function fieldsOf(stored: ExportedValue): object {
   if (stored.type === 'document') return { changesBase64: base64(stored.changes) };
   if (stored.type === 'register') return { ...fieldOf('value', stored.value), [flagsField]: stored.flags };
   const fields = Object.entries<unknown>(stored).filter(([name]) => isKept(kindsOf(stored.type)[name]));
@@ -95,7 +95,7 @@ function kindsOf(type: ValueType): Readonly<Record<string, keyof FieldKinds>> {
   return valueTypes[type].view;
 }
 
-function isKept(kind: keyof FieldKinds | undefined): kind is keyof Kept {
+function isKept(kind: keyof FieldKinds | undefined): kind is keyof ExportedFieldKinds {
   return kind === 'bytes' || kind === 'byteStrings' || kind === 'decimal' || kind === 'boolean';
 }
 
@@ -149,7 +149,7 @@ function markOf(fields: ReadonlyMap<string, unknown>): ExportLine {
 type Fields = Map<string, unknown>;
 
 /** Removes the fields that it reads from `fields`. */
-function storedFrom(type: unknown, fields: Fields): Stored {
+function storedFrom(type: unknown, fields: Fields): ExportedValue {
   if (!isType(type))
     throw new Error(`unknown type ${JSON.stringify(type)}; the types are ${Object.keys(valueTypes).join(', ')}`);
   if (type === 'document') return { type, changes: decodeBase64(take(fields, 'changesBase64'), 'changesBase64') };
@@ -158,7 +158,7 @@ function storedFrom(type: unknown, fields: Fields): Stored {
       takeBytes(fields, 'value'),
       fields.has(flagsField) ? toFlags(take(fields, flagsField), flagsField) : undefined,
     );
-  const stored = { type, ...Object.fromEntries(Object.entries(kindsOf(type)).flatMap(readField)) } as Stored;
+  const stored = { type, ...Object.fromEntries(Object.entries(kindsOf(type)).flatMap(readField)) } as ExportedValue;
   if (stored.type === 'multiRegister' && stored.values.length === 0)
     throw new Error('a multiRegister needs at least one value');
   return stored;

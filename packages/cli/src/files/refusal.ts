@@ -2,7 +2,7 @@ import type { SkerryError } from '@skerry/client';
 import { isTypedError } from '../exit-code.ts';
 
 /** Errors that concern only one key, so the import can continue with the others. */
-const ofOneKey: ReadonlySet<SkerryError['code']> = new Set<SkerryError['code']>([
+const perKeyErrorCodes: ReadonlySet<SkerryError['code']> = new Set<SkerryError['code']>([
   'BAD_REQUEST',
   'KEY_EMPTY',
   'KEY_TOO_LONG',
@@ -21,7 +21,7 @@ export function refusalOf(error: unknown): { readonly reason: string; readonly k
     const reason = `${error.code}: ${error.detail}`;
     return { reason, kind: reason };
   }
-  if (!isTypedError(error) || !ofOneKey.has(error.code)) return null;
+  if (!isTypedError(error) || !perKeyErrorCodes.has(error.code)) return null;
   const { message } = error;
   // Drop the size, so that all oversized values are counted under one reason, which names the limit and its setting.
   return { reason: message, kind: message.replace(/ \d+ bytes, the limit/, ' more bytes, the limit') };

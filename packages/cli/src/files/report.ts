@@ -10,7 +10,7 @@ export type { Skipped };
 const namesShownMax = 5;
 
 /** Tracks and reports the progress of an import or an export. */
-export class Copy {
+export class TransferReport {
   readonly #done: 'imported' | 'exported';
   readonly #skipped: Skipped[] = [];
   readonly #leftOut: Skipped[] = [];
@@ -73,12 +73,12 @@ export class Copy {
     const { keys, bytes, removed } = this;
     this.#printWarnings(terminal);
     if (output === 'json') {
-      const leftOut = this.#leftOut.length === 0 ? {} : { leftOut: this.#leftOut.map(told) };
+      const leftOut = this.#leftOut.length === 0 ? {} : { leftOut: this.#leftOut.map(skippedJson) };
       terminal.out(
         formatJson({
           [this.#done]: keys,
           bytes,
-          skipped: skipped.map(told),
+          skipped: skipped.map(skippedJson),
           ...leftOut,
           ...(removed === null ? {} : { removed }),
         }),
@@ -117,7 +117,7 @@ export class Copy {
   }
 }
 
-function told({ name, reason }: Skipped): object {
+function skippedJson({ name, reason }: Skipped): object {
   return { name, reason };
 }
 

@@ -42,17 +42,19 @@ export function readSettingsFile(path: string): Record<string, unknown> {
  */
 export function settingsIn(value: unknown, what: string): Record<string, unknown> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error(`must contain ${what}`);
-  const half = halfPairIn(value, []);
+  const half = findUnpairedSurrogate(value, []);
   // In a path, an unpaired surrogate would name a different file than intended.
   if (half !== null) throw new Error(`${half} contains an unpaired surrogate, such as half of an emoji`);
   return value as Record<string, unknown>;
 }
 
-function halfPairIn(value: unknown, path: readonly string[]): string | null {
+function findUnpairedSurrogate(value: unknown, path: readonly string[]): string | null {
   if (typeof value === 'string') return isWellFormed(value) ? null : path.join('.');
   if (typeof value !== 'object' || value === null) return null;
   for (const [name, child] of Object.entries(value)) {
-    const half = isWellFormed(name) ? halfPairIn(child, [...path, name]) : [...path, JSON.stringify(name)].join('.');
+    const half = isWellFormed(name)
+      ? findUnpairedSurrogate(child, [...path, name])
+      : [...path, JSON.stringify(name)].join('.');
     if (half !== null) return half;
   }
   return null;

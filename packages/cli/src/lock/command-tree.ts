@@ -27,7 +27,7 @@ export class CommandTree {
   }
 
   /** Returns the ids of the command's running processes. */
-  look(): number[] {
+  scan(): number[] {
     const { root, group, mark, list = listProcesses } = this.#options;
     const all = list().filter(({ pid }) => pid !== process.pid);
     const found = new Set<number>();
@@ -51,15 +51,15 @@ export interface EndOptions {
   readonly force?: AbortSignal;
 }
 
-const lookEveryMs = 25;
+const scanEveryMs = 25;
 
 /**
  * Sends SIGTERM to all processes of a command, including those that it starts meanwhile. Resolves when all have exited.
  */
-export async function endTree(tree: CommandTree, { graceMs, force }: EndOptions): Promise<void> {
+export async function terminateTree(tree: CommandTree, { graceMs, force }: EndOptions): Promise<void> {
   const told = new Set<number>();
   const forceAtMs = performance.now() + graceMs;
-  for (let pids = tree.look(); pids.length > 0; pids = tree.look()) {
+  for (let pids = tree.scan(); pids.length > 0; pids = tree.scan()) {
     const isForced = force?.aborted === true || performance.now() >= forceAtMs;
     for (const pid of pids) {
       if (isForced) send(pid, 'SIGKILL');
@@ -70,7 +70,7 @@ export async function endTree(tree: CommandTree, { graceMs, force }: EndOptions)
       }
       told.add(pid);
     }
-    await new Promise((resolve) => setTimeout(resolve, lookEveryMs));
+    await new Promise((resolve) => setTimeout(resolve, scanEveryMs));
   }
 }
 

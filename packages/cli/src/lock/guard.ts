@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { CommandTree, endTree, type TreeOptions } from './command-tree.ts';
+import { CommandTree, terminateTree, type TreeOptions } from './command-tree.ts';
 
 export interface Guarded extends Pick<TreeOptions, 'group' | 'mark'> {
   readonly graceMs: number;
@@ -49,8 +49,8 @@ export async function guard(input: NodeJS.ReadableStream): Promise<void> {
     else {
       tree = new CommandTree({ ...guarded, root: Number(line) });
       // Record the process's start time immediately, because its id may be reused later.
-      tree.look();
+      tree.scan();
     }
   }
-  if (guarded !== null) await endTree(tree ?? new CommandTree({ ...guarded, root: null }), guarded);
+  if (guarded !== null) await terminateTree(tree ?? new CommandTree({ ...guarded, root: null }), guarded);
 }

@@ -1,5 +1,5 @@
 import { startChildCommand, type StartOptions } from '../child-command.ts';
-import { CommandTree, endTree } from './command-tree.ts';
+import { CommandTree, terminateTree } from './command-tree.ts';
 import { startGuard } from './guard.ts';
 import { listProcesses } from './processes.ts';
 
@@ -34,12 +34,12 @@ export async function runLockedCommand(
   guard.started(child.pid);
   const tree = new CommandTree({ ...what, root: child.pid });
   // Scan immediately, while this id certainly belongs to the command's first process.
-  tree.look();
+  tree.scan();
   let ended = Promise.resolve();
   const end = (): void => {
     // If the system cannot list processes, kill at least the first one.
-    if (tree.look().length === 0) child.kill('SIGKILL');
-    ended = endTree(tree, { graceMs, force: kill });
+    if (tree.scan().length === 0) child.kill('SIGKILL');
+    ended = terminateTree(tree, { graceMs, force: kill });
   };
   const either = AbortSignal.any([stop, kill]);
   either.addEventListener('abort', end, { once: true });

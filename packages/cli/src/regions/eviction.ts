@@ -1,8 +1,8 @@
 import type { RegionStatus } from '@skerry/protocol';
-import type { Asking } from '../admin.ts';
+import type { AdminConnection } from '../admin.ts';
 import { visible } from '../output.ts';
 import { behind } from './figures.ts';
-import { askOwnRegion } from './own-region.ts';
+import { requestOwnRegion } from './own-region.ts';
 
 /** The response of `GET /admin/regions/NAME/leased-keys`. */
 interface LeasedKeys {
@@ -18,14 +18,14 @@ const previewMsMax = 4_000;
 export async function evictionPreview(
   target: RegionStatus,
   regions: readonly RegionStatus[],
-  asking: Asking,
+  connection: AdminConnection,
 ): Promise<string> {
   const { region, state } = target;
-  const signal = AbortSignal.any([asking.signal, AbortSignal.timeout(previewMsMax)]);
-  const leased = await askOwnRegion(
+  const signal = AbortSignal.any([connection.signal, AbortSignal.timeout(previewMsMax)]);
+  const leased = await requestOwnRegion(
     regions,
     { path: `/admin/regions/${region}/leased-keys` },
-    { ...asking, signal },
+    { ...connection, signal },
   ).then(
     (body) => describeLeased(body as LeasedKeys),
     (error: Error) => `unknown (${visible(error.message)})`,

@@ -1,8 +1,8 @@
 import type { NodeStatus, RegionStatus } from '@skerry/protocol';
-import { locate, type Asking } from '../admin.ts';
+import { locate, type AdminConnection } from '../admin.ts';
 
 /** The part of a node's `/status` that is read here. */
-interface Described extends Partial<NodeStatus> {
+interface DetailedNodeStatus extends Partial<NodeStatus> {
   readonly notReady?: string | null;
   readonly regions: readonly RegionStatus[];
   /** Includes configured regions that `regions` does not list yet. */
@@ -11,21 +11,25 @@ interface Described extends Partial<NodeStatus> {
 }
 
 /** Queries every node of every region that is not evicted, and lists everything that is not up yet. */
-export async function notUp(regions: readonly RegionStatus[], asking: Asking): Promise<string[]> {
+export async function readinessProblems(
+  regions: readonly RegionStatus[],
+  connection: AdminConnection,
+): Promise<string[]> {
   const problems = regions.flatMap(({ region, state, nodes }) => {
     if (state === 'evicted') return [];
     if (nodes.length === 0) return [Promise.resolve([`${region}: no node is known yet`])];
     const members = nodes.map(({ node }) => node);
     return nodes.map(async (node) => {
-      const located = await locate({ region, ...node }, asking);
-      const found = 'problem' in located ? [located.problem] : problemsOf(located.status as Described, members);
+      const located = await locate({ region, ...node }, connection);
+      const found =
+        'problem' in located ? [located.problem] : problemsOf(located.status as DetailedNodeStatus, members);
       return found.map((problem) => `${region}/${node.node}: ${problem}`);
     });
   });
   return (await Promise.all(problems)).flat();
 }
 
-function problemsOf(status: Described, members: readonly NodeStatus['node'][]): string[] {
+function problemsOf(status: DetailedNodeStatus, members: readonly NodeStatus['node'][]): string[] {
   const { node, notReady, partitions = [], peers = [], regions, links = [], linkError = null } = status;
   if (typeof notReady === 'string') return [notReady];
   const evicted = new Set<string>(regions.flatMap(({ region, state }) => (state === 'evicted' ? [region] : [])));

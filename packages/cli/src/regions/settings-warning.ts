@@ -1,9 +1,13 @@
-import { locate, type Asking } from '../admin.ts';
+import { locate, type AdminConnection } from '../admin.ts';
 import type { Session } from '../command.ts';
 import { isTypedError } from '../exit-code.ts';
 
 /** After `region add`: warns about the nodes of the connected region whose settings list no other region. */
-export async function warnOfUnnamedRegions({ db, terminal }: Session, added: string, asking: Asking): Promise<void> {
+export async function warnOfUnnamedRegions(
+  { db, terminal }: Session,
+  added: string,
+  connection: AdminConnection,
+): Promise<void> {
   const regions = await db.regions({ signal: terminal.interrupted }).catch((error: unknown) => {
     // The region has been added whatever else went wrong.
     if (isTypedError(error)) return [];
@@ -13,7 +17,7 @@ export async function warnOfUnnamedRegions({ db, terminal }: Session, added: str
   if (own === undefined) return;
   const lacking = await Promise.all(
     own.nodes.map(async (node) => {
-      const located = await locate({ region: own.region, ...node }, asking);
+      const located = await locate({ region: own.region, ...node }, connection);
       const status = 'problem' in located ? {} : (located.status as { readonly configuredRegions?: readonly string[] });
       return status.configuredRegions?.length === 0 ? [node.node] : [];
     }),

@@ -30,7 +30,7 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
     if (leftOut.length > 0) print(`  left out as unreachable: ${namesText(leftOut)}`);
     spinner.show(tally);
   };
-  terminal.heedAllSignals();
+  terminal.trapAllSignals();
   try {
     const gating = gate === undefined ? {} : { gate: shellGate(gate, prefix, terminal) };
     return await runRollout(clientOf(session), prefix, { ...options, ...gating, onProgress });

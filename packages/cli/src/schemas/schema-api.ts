@@ -7,7 +7,7 @@ import type {
   HttpViolationsResponse,
 } from '@skerry/protocol';
 import { CliError } from '../exit-code.ts';
-import { ApiError, callApi, type Api, type Order } from '../http-api.ts';
+import { ApiError, callApi, type Api, type ApiRequest } from '../http-api.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The node responds only after it has validated stored values, each of which can take up to its time limit. */
@@ -51,7 +51,7 @@ export class SchemaApi {
     }
   }
 
-  async #call<Body>(order: Order): Promise<Body> {
+  async #call<Body>(order: ApiRequest): Promise<Body> {
     try {
       return await callApi<Body>(this.#api, { terminal: this.#terminal }, order);
     } catch (error) {

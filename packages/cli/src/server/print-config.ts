@@ -38,7 +38,7 @@ export function configTable(config: ServerConfig, { flags, environment, file, fi
     return parts.map(({ name, ...part }) => ({
       name: `${field}.${name}`,
       value: Reflect.get(value as object, name) as unknown,
-      from: given.find((source) => names(source.value, name))?.from ?? 'default',
+      from: given.find((source) => setsPart(source.value, name))?.from ?? 'default',
       reloads: part.reloads,
     }));
   });
@@ -51,7 +51,7 @@ export function configTable(config: ServerConfig, { flags, environment, file, fi
 }
 
 /** Whether a source sets the part `name`. As text, parts are written `name=value,name=value`. */
-function names(source: unknown, name: string): boolean {
+function setsPart(source: unknown, name: string): boolean {
   if (typeof source === 'string') return source.split(',').some((part) => part.split('=')[0]?.trim() === name);
   return typeof source === 'object' && source !== null && Object.hasOwn(source, name);
 }

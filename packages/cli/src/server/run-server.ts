@@ -1,4 +1,4 @@
-import { exitCodes, startServer, type RunningServer, type ServerConfig, type StartOrder } from '@skerry/server';
+import { exitCodes, startServer, type RunningServer, type ServerConfig, type RecoveryMode } from '@skerry/server';
 import { compactFolder, downgradeFolder, formatWithoutJournal, type Downgrade } from '@skerry/storage-lmdb';
 import { visible } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
@@ -14,7 +14,7 @@ export interface RunServerOptions {
    */
   readonly rebuild: RebuildPeers | null;
   /** The recovery mode for this start only, such as `--sole-survivor`. */
-  readonly order: StartOrder | null;
+  readonly order: RecoveryMode | null;
   /** Reloads the settings. */
   readonly readConfig: () => Promise<ServerConfig>;
   /** The command line that would rebuild this node, for the operator to copy. */
@@ -25,7 +25,7 @@ export interface RunServerOptions {
 const stopGraceMs = 2_000;
 
 /** The warning that is printed before a start in each recovery mode. */
-const givenUp: Record<StartOrder, string> = {
+const startModeWarnings: Record<RecoveryMode, string> = {
   newRegion:
     'is creating the region without checking whether it exists on other voters; data that only unreachable ' +
     'voters have is lost',
@@ -40,7 +40,7 @@ export async function runServer(config: ServerConfig, options: RunServerOptions)
   const { terminal } = options;
   const stop = stopSignal(terminal.interrupted);
   if (stop.aborted) return 0;
-  if (options.order !== null) terminal.err(`${config.node} ${givenUp[options.order]}\n`);
+  if (options.order !== null) terminal.err(`${config.node} ${startModeWarnings[options.order]}\n`);
   try {
     const effective = options.rebuild === null ? config : await prepareRebuild(config, options.rebuild, terminal);
     return await runUntilStopped(effective, {
@@ -115,7 +115,7 @@ interface Run {
   readonly terminal: Terminal;
   readonly stop: AbortSignal;
   readonly rebuilding: boolean;
-  readonly order: StartOrder | null;
+  readonly order: RecoveryMode | null;
   readonly readConfig: () => Promise<ServerConfig>;
 }
 

@@ -1,7 +1,7 @@
 import { KeyObject, randomBytes, webcrypto } from 'node:crypto';
-import type { Issued } from '../certs/authority.ts';
+import type { CertificateAndKey } from '../certs/authority.ts';
 
-export interface ForeignOrder {
+export interface ForeignCertificateRequest {
   /** A distinguished name such as `CN=a`; may be empty. */
   readonly subject: string;
   /** Self-signed by default. */
@@ -14,7 +14,7 @@ export interface ForeignOrder {
   readonly untilMs?: number;
 }
 
-export interface ForeignCertificate extends Issued {
+export interface ForeignCertificate extends CertificateAndKey {
   readonly subject: string;
   readonly signingKey: webcrypto.CryptoKey;
 }
@@ -28,7 +28,7 @@ const algorithms = {
 } as const;
 
 /** A certificate as other tools issue them. Its PEM text has no final newline. */
-export async function foreignCertificate(order: ForeignOrder): Promise<ForeignCertificate> {
+export async function foreignCertificate(order: ForeignCertificateRequest): Promise<ForeignCertificate> {
   const { subject, by, uri, usages = ['serverAuth', 'clientAuth'], algorithm = 'P-256' } = order;
   await import('reflect-metadata');
   const x509 = await import('@peculiar/x509');

@@ -29,7 +29,7 @@ export function testTerminal(options: TestTerminalOptions = {}): TestTerminal {
       out.push(Buffer.from(data));
       options.onOut?.(printed());
     },
-    outTaken: () => Promise.resolve(),
+    outDrained: () => Promise.resolve(),
     get outClosed() {
       return outClosed;
     },
@@ -48,7 +48,7 @@ export function testTerminal(options: TestTerminalOptions = {}): TestTerminal {
     // Keep tests from finding a dev cluster that happens to run in this directory.
     env: { SKERRY_DATA: '/nonexistent', SKERRY_ENDPOINTS: 'ws://127.0.0.1:7110', ...options.env },
     interrupted: abort.signal,
-    heedAllSignals: () => {},
+    trapAllSignals: () => {},
     printed,
     errors: () => err,
     interrupt: () => {

@@ -1,10 +1,10 @@
 import type { Change, TypedValueType } from '../database.ts';
-import type { Stored } from '../files/records.ts';
+import type { ExportedValue } from '../files/records.ts';
 import type { CliType } from './type.ts';
 
-type AnyType = CliType<Change, Stored>;
+type AnyType = CliType<Change, ExportedValue>;
 
-interface Listed {
+interface CliTypeEntry {
   readonly type: TypedValueType;
   /** The name in `skerry <command>`. */
   readonly command: string;
@@ -13,7 +13,7 @@ interface Listed {
   readonly load: () => Promise<AnyType>;
 }
 
-export const cliTypes: readonly Listed[] = [
+export const cliTypes: readonly CliTypeEntry[] = [
   {
     type: 'counter',
     command: 'counter',

@@ -2,11 +2,11 @@ import type { Client } from '@skerry/client';
 import type { Command } from 'commander';
 import type { CliContext } from '../command.ts';
 import type { Change, ReadOptions, TypedValueType, ViewResult, WriteOptions } from '../database.ts';
-import type { Stored } from '../files/records.ts';
+import type { ExportedValue } from '../files/records.ts';
 import type { Shown } from '../shown.ts';
 
 export type ChangeOf<Type extends TypedValueType> = Extract<Change, { readonly type: Type }>;
-type StoredOf<Type extends TypedValueType> = Extract<Stored, { readonly type: Type }>;
+type StoredOf<Type extends TypedValueType> = Extract<ExportedValue, { readonly type: Type }>;
 
 /** The CLI's support for one value type. Each type has its own file, and an entry in `registry.ts`. */
 export interface CliType<OneChange, OneStored> {

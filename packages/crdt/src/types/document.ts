@@ -110,10 +110,11 @@ export const document: TypeDescription<
   compact: (state, seen) => ({ ...state, writes: compactStore(state.writes, seen) }),
   digest: mixStore,
   dots: storeDots,
-  withoutSeen: (state, own, seen) => arriving(withoutSeenChunks(state, own, seen), { state: own, applied: seen }, []),
-  withoutForgotten: (state, other, losses) =>
-    withoutEnded(withoutSeenChunks(state, other.state, other.applied), forgottenIn(other), losses),
-  isOrphan: ({ chunk }, receiver) => chunk.generations.some(forgottenIn(receiver)),
+  withoutSeen: (state, own, seen) =>
+    withoutDeleted(withoutSeenChunks(state, own, seen), { state: own, applied: seen }, []),
+  withoutCollected: (state, other, losses) =>
+    withoutEnded(withoutSeenChunks(state, other.state, other.applied), collectedGenerations(other), losses),
+  isOrphan: ({ chunk }, receiver) => chunk.generations.some(collectedGenerations(receiver)),
   knows: storeKnows,
   isSeen: isStoreSeen,
   encode(w, state) {
@@ -129,16 +130,17 @@ export const document: TypeDescription<
 
   prepare,
   delta,
-  takes: ({ replaces }) => ({ dots: replaces }),
+  removes: ({ replaces }) => ({ dots: replaces }),
   // End no generation: a compaction ends none, and the write that removed it may be another compaction.
-  left: ({ replaces }) => (replaces.length === 0 ? null : { type: 'document', observed: replaces, generations: [] }),
+  residual: ({ replaces }) =>
+    replaces.length === 0 ? null : { type: 'document', observed: replaces, generations: [] },
   rename: (write, names) => ({
     ...write,
     chunk: { ...write.chunk, generations: names.dots(write.chunk.generations) },
     replaces: names.dots(write.replaces),
   }),
   withOwnBytes: (write) => ({ ...write, chunk: { ...write.chunk, bytes: write.chunk.bytes.slice() } }),
-  arriving,
+  withoutDeleted,
   encodeWrite(w, { chunk, replaces }) {
     chunkCodec.encode(w, chunk);
     encodeDots(w, replaces);
@@ -158,7 +160,7 @@ export const document: TypeDescription<
     writes: removeDelta(dot, observed),
     endedGenerations: CausalContext.of(generations),
   }),
-  takenBy: ({ observed }) => ({ dots: observed }),
+  removedByDelete: ({ observed }) => ({ dots: observed }),
   renameDeleted: (one, names) => ({
     ...one,
     observed: names.dots(one.observed),
@@ -306,11 +308,11 @@ function withoutSeenChunks(part: DocumentState, own: DocumentState | null, seen:
 }
 
 /**
- * Detects generations whose tombstone the receiver has collected, as {@link arriving} does. However, the context of a
+ * Detects generations whose tombstone the receiver has collected, as {@link withoutDeleted} does. However, the context of a
  * recreated document may cover the previous generation through compaction, so it counts only if the state has ended
  * generations.
  */
-function forgottenIn({ state, applied }: Receiver<DocumentState>): (generation: Dot) => boolean {
+function collectedGenerations({ state, applied }: Receiver<DocumentState>): (generation: Dot) => boolean {
   const living = CausalContext.of(state === null ? [] : generationsOf(state));
   const isKnown = (dot: Dot): boolean =>
     state !== null && !state.endedGenerations.isEmpty && state.writes.context.has(dot);
@@ -325,7 +327,7 @@ function forgottenIn({ state, applied }: Receiver<DocumentState>): (generation: 
  * If the context of `state` has a generation without any of its chunks, changes to it survive. Its chunks may have been
  * dropped in a compaction that also contained another, ended generation.
  */
-function arriving(
+function withoutDeleted(
   part: DocumentState,
   { state, applied }: Receiver<DocumentState>,
   losses: Loss<DocumentState>[],

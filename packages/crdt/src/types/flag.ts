@@ -2,7 +2,7 @@ import { decodeDots, encodeDots, removeDelta, sortedDots, writeDelta } from '../
 import type { Dot } from '../dot.ts';
 import { outlivesDelete, written } from '../lifetime.ts';
 import { checkLimit } from '../limits.ts';
-import { observedRemove, observing, type DeletedStore, type StoreState } from '../observed-remove.ts';
+import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../observed-remove.ts';
 import type { TypeDescription } from '../type.ts';
 
 /**
@@ -34,7 +34,7 @@ export const flag: TypeDescription<FlagState, FlagOperation, FlagRequest, Delete
   ...observedRemove('flag', { encode: () => undefined, decode: () => true as const }, (state) => {
     return state.writes.entries.size > 0 || outlivesDelete(state);
   }),
-  ...observing('flag'),
+  ...observedDotsMethods('flag'),
 
   /** A disable produces an operation even if the flag is not enabled, because it creates the key. */
   prepare(state, { action }, { limits }) {

@@ -4,7 +4,7 @@ import { decodeDots, encodeDots, sortedDots, sortedEntries, writeDelta, type Pay
 import { compareDots, dotToText, type Dot } from '../dot.ts';
 import { latestStamp, written } from '../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../limits.ts';
-import { including, observedRemove, wasReplaced, type DeletedStore, type StoreState } from '../observed-remove.ts';
+import { withDot, observedRemove, wasReplaced, type DeletedStore, type StoreState } from '../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
 import type { Loss, TypeDescription } from '../type.ts';
 
@@ -68,8 +68,8 @@ export const multiRegister: TypeDescription<
 
   prepare: (state, request, { limits }) => prepare(state, request, limits),
   delta,
-  takes: ({ replaces, evicts }) => ({ dots: [...replaces, ...evicts] }),
-  left({ replaces, evicts }) {
+  removes: ({ replaces, evicts }) => ({ dots: [...replaces, ...evicts] }),
+  residual({ replaces, evicts }) {
     // The context sorts the replaced and the evicted dots into one list.
     const observed = CausalContext.of([...replaces, ...evicts]).dots(Number.POSITIVE_INFINITY) ?? [];
     return observed.length === 0 ? null : { type: 'multiRegister', observed };
@@ -79,7 +79,7 @@ export const multiRegister: TypeDescription<
   losses,
   copies: {
     wasReplaced,
-    observing: (write, first) => ({ ...write, replaces: including(write.replaces, first) }),
+    observing: (write, first) => ({ ...write, replaces: withDot(write.replaces, first) }),
   },
   encodeWrite(w, { value, replaces, evicts }) {
     w.bytes(value);

@@ -3,7 +3,7 @@ import { compareDots, decodeDot, encodeDot, equalDots, type Dot } from '../dot.t
 import { checkLimit } from '../limits.ts';
 import { mixDot, mixStamp } from '../mixing.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
-import type { Renaming, Taken, TypeDescription } from '../type.ts';
+import type { DotRenamer, RemovedWrites, TypeDescription } from '../type.ts';
 import { readUnsigned, writeUnsigned } from '../wide-integers.ts';
 
 /**
@@ -91,15 +91,15 @@ export const register: TypeDescription<
     return { type: 'register', value, replaces, flags };
   },
   delta,
-  takes: replaced,
-  left: ({ replaces }) => (replaces === null ? null : { type: 'register', replaces }),
+  removes: replaced,
+  residual: ({ replaces }) => (replaces === null ? null : { type: 'register', replaces }),
   rename: renamed,
   encodeWrite,
   decodeWrite,
 
   observe: ({ dot }) => ({ type: 'register', replaces: dot }),
   deletion: ({ replaces }, dot, stamp) => delta({ type: 'register', value: null, replaces }, dot, stamp),
-  takenBy: replaced,
+  removedByDelete: replaced,
   renameDeleted: renamed,
   encodeDeleted: (w, { replaces }) => encodeOptionalDot(w, replaces),
   decodeDeleted: (r) => ({ type: 'register', replaces: decodeOptionalDot(r) }),
@@ -123,11 +123,11 @@ function isFlags(flags: bigint): boolean {
   return flags > 0n && flags < 1n << 64n;
 }
 
-function replaced({ replaces }: DeletedRegister): Taken {
+function replaced({ replaces }: DeletedRegister): RemovedWrites {
   return { dots: replaces === null ? [] : [replaces] };
 }
 
-function renamed<T extends DeletedRegister>(write: T, names: Renaming): T {
+function renamed<T extends DeletedRegister>(write: T, names: DotRenamer): T {
   return { ...write, replaces: write.replaces === null ? null : names.dot(write.replaces) };
 }
 

@@ -56,13 +56,13 @@ export function describe({ type }: { readonly type: ValueType }): AnyType {
 }
 
 /** The type at this index of `valueTypes`. */
-export function describedAt(place: number): AnyType {
+export function typeAtIndex(place: number): AnyType {
   const found = types[place];
   if (found === undefined) throw new DecodeError(`unknown value type ${place}`);
   return found;
 }
 
-export function describedByCode(code: number): AnyType {
+export function typeByRequestCode(code: number): AnyType {
   const found = byRequestCode[code];
   if (found === undefined) throw new DecodeError(`unknown update ${code}`);
   return found;

@@ -4,7 +4,7 @@ import { decodeDots, encodeDots, removeDelta, writeDelta, type PayloadCodec } fr
 import { compareDots, type Dot } from '../dot.ts';
 import { outlivesDelete, written } from '../lifetime.ts';
 import { checkLimit } from '../limits.ts';
-import { observedRemove, observing, type DeletedStore, type StoreState } from '../observed-remove.ts';
+import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../observed-remove.ts';
 import type { TypeDescription } from '../type.ts';
 
 /**
@@ -42,7 +42,7 @@ const elementCodec: PayloadCodec<Uint8Array> = {
 
 export const set: TypeDescription<SetState, SetOperation, SetRequest, DeletedStore<'set'>, SetView> = {
   ...observedRemove('set', elementCodec, (state) => state.writes.entries.size > 0 || outlivesDelete(state)),
-  ...observing('set'),
+  ...observedDotsMethods('set'),
 
   prepare(state, { action, element }, { limits }) {
     const elements = indexOf(state);
@@ -105,26 +105,26 @@ const elementOverheadBytes = 16;
 class ElementIndex implements EntryIndex<Uint8Array> {
   bytes = 0;
   /** The entries by the CRC-32 of their element. Collisions are rare. */
-  readonly #alike = new Map<number, DotEntry<Uint8Array>[]>();
+  readonly #byHash = new Map<number, DotEntry<Uint8Array>[]>();
 
   add(entry: DotEntry<Uint8Array>): void {
     this.bytes += entry.payload.length + elementOverheadBytes;
     const hash = crc32(entry.payload);
-    const alike = this.#alike.get(hash);
-    if (alike === undefined) this.#alike.set(hash, [entry]);
+    const alike = this.#byHash.get(hash);
+    if (alike === undefined) this.#byHash.set(hash, [entry]);
     else alike.push(entry);
   }
 
   delete(entry: DotEntry<Uint8Array>): void {
     this.bytes -= entry.payload.length + elementOverheadBytes;
     const hash = crc32(entry.payload);
-    const left = (this.#alike.get(hash) ?? []).filter((other) => other !== entry);
-    if (left.length === 0) this.#alike.delete(hash);
-    else this.#alike.set(hash, left);
+    const left = (this.#byHash.get(hash) ?? []).filter((other) => other !== entry);
+    if (left.length === 0) this.#byHash.delete(hash);
+    else this.#byHash.set(hash, left);
   }
 
   addsOf(element: Uint8Array): readonly Dot[] {
-    const alike = this.#alike.get(crc32(element)) ?? [];
+    const alike = this.#byHash.get(crc32(element)) ?? [];
     return alike.filter(({ payload }) => equalBytes(payload, element)).map(({ dot }) => dot);
   }
 }

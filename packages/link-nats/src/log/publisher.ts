@@ -1,7 +1,7 @@
 import { jetstream, jetstreamManager, type JetStreamClient, type PubAck } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { Backoff } from '@skerry/base';
-import { Pace, type Flow, type LogBatch } from '@skerry/replica';
+import { CongestionWindow, type Flow, type LogBatch } from '@skerry/replica';
 import { Pause, retryBackoff } from '../retry.ts';
 import { reasonOf, type LinkContext } from '../context.ts';
 import { partBytesOf } from '../limits.ts';
@@ -90,7 +90,7 @@ export class LogPublisher {
     this.#attached = {
       connection,
       client: jetstream(connection, { timeout: this.#context.timing.requestTimeoutMs }),
-      flow: new Pace().flow(),
+      flow: new CongestionWindow().flow(),
     };
     this.#pause.end();
     this.#pump();
@@ -159,7 +159,7 @@ export class LogPublisher {
       this.#failed(attached, item, error);
     }
     // What is refused is not on its way either.
-    if (item.state !== 'sent') attached.flow.arrived(number, performance.now());
+    if (item.state !== 'sent') attached.flow.acknowledged(number, performance.now());
     this.#inFlight--;
     this.#shift();
     this.#pump();

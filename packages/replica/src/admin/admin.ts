@@ -1,10 +1,10 @@
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { membersOf } from '@skerry/raft';
 import { isJoining, joiningConfig } from '../group/membership.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import { traitsToTell } from '../placement/traits.ts';
+import { changedTraits } from '../placement/traits.ts';
 import type { DirectoryEntry } from '../turn/replica-api.ts';
 import type { ControlOperation, NodeStatus, MemberSpec } from '@skerry/api';
 import { commandBytes, type Command } from '../state/command.ts';
@@ -12,7 +12,7 @@ import { blankMember, type MemberRecord } from '../state/cluster/member-record.t
 import { usableAddresses, addressFields } from '../turn/addresses.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
-import { Removal } from './removal.ts';
+import { RemovalDetector } from './removal.ts';
 import { Replacements } from './replacements.ts';
 import { parentOf } from '../state/slice.ts';
 
@@ -22,7 +22,7 @@ interface Goal {
   readonly isDone: () => boolean;
   readonly act: () => void;
   readonly timeoutMs: number | null;
-  readonly asking: Asking;
+  readonly responder: Responder;
   readonly pollMs?: number;
 }
 
@@ -35,23 +35,23 @@ export class Admin {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
-  readonly #removal: Removal;
+  readonly #removal: RemovalDetector;
   #directoryDue = false;
   #directory: readonly MemberRecord[] = [];
   /** The last known record of each member, kept for nodes that have since left the directory. */
-  readonly #before: Map<NodeId, MemberRecord> = new Map();
+  readonly #lastKnownMembers: Map<NodeId, MemberRecord> = new Map();
   #lastAnnounceMs = 0;
 
   constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
     this.#turn = turn;
     this.#partitions = partitions;
     this.#places = places;
-    this.#removal = new Removal(turn, partitions);
+    this.#removal = new RemovalDetector(turn, partitions);
     this.replacements = new Replacements(turn, partitions, places);
   }
 
   membersChanged(): void {
-    for (const member of this.#directory) this.#before.set(member.node, member);
+    for (const member of this.#directory) this.#lastKnownMembers.set(member.node, member);
     this.#directory = this.#partitions[0]?.state.members.all() ?? [];
     this.replacements.membersChanged(this.#directory);
     const table = this.#partitions[0]?.state.placement.table() ?? null;
@@ -75,8 +75,8 @@ export class Admin {
     return this.#removal.isRemoved(this.#directory);
   }
 
-  toldRemoved(index: number): void {
-    if (this.#removal.told(index)) this.#directoryDue = true;
+  receiveRemoved(index: number): void {
+    if (this.#removal.receiveReport(index)) this.#directoryDue = true;
   }
 
   topologyChanged(): void {
@@ -123,7 +123,7 @@ export class Admin {
     if (this.#directory.length === 0) return [];
     const gone = new Set(this.#places.hosted.flatMap(({ config }) => membersOf(config)));
     for (const node of [...joiningConfig.voters, ...this.#directory.map((member) => member.node)]) gone.delete(node);
-    return Array.from(gone, (node) => this.#before.get(node) ?? blankMember(node, false));
+    return Array.from(gone, (node) => this.#lastKnownMembers.get(node) ?? blankMember(node, false));
   }
 
   /** Proposes this node's identity, addresses and traits until the directory has them. */
@@ -136,16 +136,16 @@ export class Admin {
     const known = this.#directory.find(({ node }) => node === options.node);
     if (known === undefined || (known.replica !== null && known.replica !== options.replica)) return;
     const { table } = this.#places;
-    const traits = table === null ? null : traitsToTell(table, options);
+    const traits = table === null ? null : changedTraits(table, options);
     if (traits !== null) this.propose({ kind: 'memberTraits', traits });
     const { node, replica, urls } = options;
     if (known.replica !== null && addressFields.every((field) => known[field] === urls[field])) return;
     this.propose({ kind: 'announce', member: { ...known, ...urls, node, replica, announced: true } });
   }
 
-  request(operation: AdminOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
-    if (operation.kind === 'transferLeadership') return this.#transfer(operation, timeoutMs, asking);
-    const refusal = this.#changeMembers(operation, timeoutMs, asking);
+  request(operation: AdminOperation, timeoutMs: number | null, responder: Responder): Refusal | null {
+    if (operation.kind === 'transferLeadership') return this.#transfer(operation, timeoutMs, responder);
+    const refusal = this.#changeMembers(operation, timeoutMs, responder);
     if (refusal === null) return null;
     // Confirm the refusal after a linearizable read. This node may be stale, and a client that retries a removal treats
     // `MEMBER_UNKNOWN` as success.
@@ -154,14 +154,14 @@ export class Admin {
     const serve = (): void => {
       isJudged = true;
       const leftMs = timeoutMs === null ? null : timeoutMs - (this.#turn.now.monoMs - startMs);
-      const confirmed = asking.isOpen() ? this.#changeMembers(operation, leftMs, asking) : null;
-      if (confirmed !== null) asking.answer({ kind: 'error', ...confirmed });
+      const confirmed = responder.isOpen() ? this.#changeMembers(operation, leftMs, responder) : null;
+      if (confirmed !== null) responder.answer({ kind: 'error', ...confirmed });
     };
-    this.#partitions[0]?.linearize({ serve, isOpen: asking.isOpen });
+    this.#partitions[0]?.linearize({ serve, isOpen: responder.isOpen });
     if (timeoutMs !== null)
       this.#turn.at(startMs + timeoutMs, () => {
         if (!isJudged)
-          asking.answer({
+          responder.answer({
             kind: 'error',
             code: 'NO_LEADER',
             detail: 'timed out while reading the current members from the leader',
@@ -187,7 +187,7 @@ export class Admin {
       return { ...whole, ...nothingHere, partition: partition.id, pending: 0 };
     }
     const { role, term, commit, firstIndex, lastIndex, config } = partition.raft.status();
-    if (this.#places.isAway(partition.id)) return this.#awayStatus(partition);
+    if (this.#places.isRemote(partition.id)) return this.#remoteStatus(partition);
     return {
       partition: partition.id,
       role,
@@ -205,7 +205,7 @@ export class Admin {
   }
 
   /** The status of a partition that this node does not host, as its leader last reported it. */
-  #awayStatus({ id, pending }: Partition): NodeStatus['partitions'][number] {
+  #remoteStatus({ id, pending }: Partition): NodeStatus['partitions'][number] {
     const group = this.#places.groupOf(id);
     const leader = group === null || this.#turn.dead?.has(group.leader) === true ? null : group.leader;
     return {
@@ -224,7 +224,7 @@ export class Admin {
   #changeMembers(
     { add, remove }: Extract<AdminOperation, { kind: 'changeMembers' }>,
     timeoutMs: number | null,
-    asking: Asking,
+    responder: Responder,
   ): Refusal | null {
     const unknown = remove.find((node) => !this.#directory.some((member) => member.node === node));
     if (unknown !== undefined) return { code: 'MEMBER_UNKNOWN', detail: `${unknown} is not a member` };
@@ -242,19 +242,19 @@ export class Admin {
       add.every((spec) => recordOf(spec) !== undefined) && remove.every((node) => this.#hasLeft(node));
     const propose = (): void => {
       for (const member of add) this.propose({ kind: 'memberSet', member: { ...member, announced: false } });
-      for (const node of remove) this.propose(this.#stepOut(node));
+      for (const node of remove) this.propose(this.#nextRemovalCommand(node));
     };
-    this.until({ isDone, act: propose, timeoutMs, asking });
+    this.retryUntil({ isDone, act: propose, timeoutMs, responder });
     return null;
   }
 
   /**
    * Returns the next command for removing `node`. With partition placement, the node is first drained of its replicas.
    */
-  #stepOut(node: NodeId): Command {
+  #nextRemovalCommand(node: NodeId): Command {
     const { table } = this.#places;
     const isMember = this.#directory.some((member) => member.node === node);
-    if (table === null || !isMember || this.#partitions.every(({ id }) => id === 0 || this.#places.isEmptied(id, node)))
+    if (table === null || !isMember || this.#partitions.every(({ id }) => id === 0 || this.#places.isDrained(id, node)))
       return { kind: 'memberRemove', node };
     return { kind: 'placementRules', rules: { copies: table.copies, drained: [...new Set([...table.drained, node])] } };
   }
@@ -270,19 +270,19 @@ export class Admin {
       (this.#places.hosted.every(
         ({ config, isConfigDurable }) => isConfigDurable && !membersOf(config).includes(node),
       ) &&
-        this.#partitions.every(({ id }) => !this.#places.isAway(id) || this.#places.isWithout(id, node)))
+        this.#partitions.every(({ id }) => !this.#places.isRemote(id) || this.#places.isRemovedFrom(id, node)))
     );
   }
 
   #transfer(
     { partition, to }: Extract<AdminOperation, { kind: 'transferLeadership' }>,
     timeoutMs: number | null,
-    asking: Asking,
+    responder: Responder,
   ): Refusal | null {
     const chosen = this.#partitions.filter(({ id, leader, config }) => {
       if (partition !== null) return id === partition;
       if (to === null) return leader === this.#turn.options.node;
-      return this.#turn.slices.has(id) && !this.#places.isAway(id) && config.voters.includes(to);
+      return this.#turn.slices.has(id) && !this.#places.isRemote(id) && config.voters.includes(to);
     });
     if (partition !== null && chosen.length === 0)
       return { code: 'BAD_REQUEST', detail: `partition ${partition} does not exist` };
@@ -298,20 +298,20 @@ export class Admin {
         else if (one.leader !== null) this.#turn.send(one.leader, { kind: 'transfer', partition: one.id, to });
       }
     };
-    this.until({ isDone: () => chosen.every(isMoved), act, timeoutMs, asking });
+    this.retryUntil({ isDone: () => chosen.every(isMoved), act, timeoutMs, responder });
     return null;
   }
 
   /** Repeats `act` until `isDone`, which is checked every `pollMs` (by default, in every tick). Responds then, or at the deadline. */
-  until({ isDone, act, timeoutMs, asking, pollMs = 0 }: Goal): void {
+  retryUntil({ isDone, act, timeoutMs, responder, pollMs = 0 }: Goal): void {
     const startMs = this.#turn.now.monoMs;
     let actedMs = Number.NEGATIVE_INFINITY;
     const step = (): void => {
       const { monoMs } = this.#turn.now;
-      if (!asking.isOpen()) return;
-      if (isDone()) return asking.answer({ kind: 'done' });
+      if (!responder.isOpen()) return;
+      if (isDone()) return responder.answer({ kind: 'done' });
       if (timeoutMs !== null && monoMs - startMs >= timeoutMs)
-        return asking.answer({
+        return responder.answer({
           kind: 'error',
           code: 'NO_LEADER',
           detail: 'the operation timed out, but may still take effect',

@@ -24,7 +24,7 @@ interface Round {
  * Repeatedly measures the partitions that this node leads against `limits.splitAboveBytes` and
  * `limits.splitAboveWritesPerSecond`.
  */
-export class Gauge {
+export class PartitionLoadMeter {
   readonly #turn: Turn;
   /** Keyed by state machine, so that a split or snapshot, which replaces it, starts a new measurement. */
   readonly #rounds: WeakMap<Partition['state'], Round> = new WeakMap();

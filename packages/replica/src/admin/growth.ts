@@ -4,18 +4,18 @@ import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame } from '../regions/link-message.ts';
 import { peersOf } from '../state/lock-regions/stored.ts';
 import { numberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Admin } from './admin.ts';
-import { Gauge } from './gauge.ts';
+import { PartitionLoadMeter } from './gauge.ts';
 import { frontEndIn } from './lock-regions.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 import { featuresPull } from '../state/legacy/features-log.ts';
 
 const againMs = 500;
 
-interface GrowthParts {
+interface SplitPolicyParts {
   readonly partitions: readonly Partition[];
   readonly places: Places;
   readonly admin: Admin;
@@ -25,41 +25,43 @@ interface GrowthParts {
  * Decides the region's desired partition count. The count rises on an operator's request, when a partition is too large
  * or too busy, or to match another region.
  */
-export class Growth {
+export class SplitPolicy {
   readonly #turn: Turn;
-  readonly #parts: GrowthParts;
-  readonly #gauge: Gauge;
+  readonly #parts: SplitPolicyParts;
+  readonly #gauge: PartitionLoadMeter;
   #proposedMs = Number.NEGATIVE_INFINITY;
   #toldMs = Number.NEGATIVE_INFINITY;
 
-  constructor(turn: Turn, parts: GrowthParts) {
+  constructor(turn: Turn, parts: SplitPolicyParts) {
     this.#turn = turn;
     this.#parts = parts;
-    this.#gauge = new Gauge(turn);
+    this.#gauge = new PartitionLoadMeter(turn);
   }
 
   /** Responds once the region has `count` partitions, each with a leader. */
-  request(count: number, timeoutMs: number | null, asking: Asking): Refusal | null {
+  request(count: number, timeoutMs: number | null, responder: Responder): Refusal | null {
     const refusal = this.#refusalOf(count);
     if (refusal !== null) return refusal;
     const { partitions, places, admin } = this.#parts;
     const { slices } = this.#turn;
     const isDone = (): boolean =>
       slices.all().length >= count &&
-      partitions.every(({ id, leader }) => (places.isAway(id) ? (places.groupOf(id)?.term ?? 0) > 0 : leader !== null));
-    admin.until({ isDone, act: () => this.#want(count), timeoutMs, asking });
+      partitions.every(({ id, leader }) =>
+        places.isRemote(id) ? (places.groupOf(id)?.term ?? 0) > 0 : leader !== null,
+      );
+    admin.retryUntil({ isDone, act: () => this.#proposeCount(count), timeoutMs, responder });
     return null;
   }
 
   /**
    * Follows a region that has `count` partitions, because regions cannot replicate while their partition counts differ.
    */
-  heardOf(from: RegionId, count: number): void {
+  followRegion(from: RegionId, count: number): void {
     const { slices } = this.#turn;
     // Follow an evicted region too, or it could never rejoin. Do not wait for members that are down: all have already
     // reported support for splits.
     const isKnown = this.#first.state.header.regions.has(from);
-    if (isKnown && count <= slices.roots * splitFactorMax) this.#want(count);
+    if (isKnown && count <= slices.roots * splitFactorMax) this.#proposeCount(count);
   }
 
   tick(): void {
@@ -67,7 +69,7 @@ export class Growth {
     const first = this.#first;
     const wanted = this.#wanted;
     if (this.#gauge.isAnyTooLarge(this.#parts.partitions, wanted) && this.#refusalOf(2 * wanted) === null)
-      this.#want(2 * wanted);
+      this.#proposeCount(2 * wanted);
     if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#toldMs < againMs) return;
     // Notify the other regions, so that all split at the same time. Any frame for one of the new hash ranges has that
     // effect.
@@ -88,7 +90,7 @@ export class Growth {
     return Math.max(this.#turn.slices.count, this.#first.state.header.split.wanted);
   }
 
-  #want(count: number): void {
+  #proposeCount(count: number): void {
     const { monoMs } = this.#turn.now;
     if (count <= this.#wanted || monoMs - this.#proposedMs < againMs) return;
     this.#proposedMs = monoMs;

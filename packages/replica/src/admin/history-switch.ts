@@ -1,6 +1,6 @@
 import type { Answer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Admin } from './admin.ts';
 import { frontEndIn } from './lock-regions.ts';
@@ -12,7 +12,7 @@ export interface HistorySwitchParts {
   readonly first: Partition;
   readonly admin: Admin;
   /** Makes a consistent read of every partition's history status. */
-  readonly status: (asking: Asking) => void;
+  readonly status: (responder: Responder) => void;
 }
 
 /**
@@ -22,7 +22,7 @@ export interface HistorySwitchParts {
 export function switchHistory(
   { first, admin, status }: HistorySwitchParts,
   isEnabled: boolean,
-  { timeoutMs, asking }: { readonly timeoutMs: number | null; readonly asking: Asking },
+  { timeoutMs, responder }: { readonly timeoutMs: number | null; readonly responder: Responder },
 ): Refusal | null {
   const { turn } = first;
   const frontEnd = isEnabled ? null : frontEndIn([turn.options.region], first);
@@ -34,11 +34,11 @@ export function switchHistory(
   let reached: Answer | null = null;
   const poll = (): void =>
     status({
-      isOpen: asking.isOpen,
+      isOpen: responder.isOpen,
       answer(answer) {
         if (answer.kind === 'historyStatus' && answer.partitions.every(({ enabled }) => enabled === isEnabled))
           reached = answer;
-        else turn.at(turn.now.monoMs + pollMs, () => asking.isOpen() && poll());
+        else turn.at(turn.now.monoMs + pollMs, () => responder.isOpen() && poll());
       },
     });
   const act = (): void => {
@@ -46,8 +46,8 @@ export function switchHistory(
     const bytesMax = Math.floor(turn.options.limits.historyBytesMax / turn.slices.count);
     if (now !== isEnabled) admin.propose({ kind: 'historySwitch', generation: generation + 1, isEnabled, bytesMax });
   };
-  const answer = (ended: Answer): void => asking.answer(reached ?? ended);
-  admin.until({ isDone: () => reached !== null, act, timeoutMs, asking: { isOpen: asking.isOpen, answer } });
+  const answer = (ended: Answer): void => responder.answer(reached ?? ended);
+  admin.retryUntil({ isDone: () => reached !== null, act, timeoutMs, responder: { isOpen: responder.isOpen, answer } });
   poll();
   return null;
 }

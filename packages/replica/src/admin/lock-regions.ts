@@ -4,13 +4,13 @@ import type { Partition } from '../partition.ts';
 import { needsOnePartition, type LockRegionCommand } from '../state/commands/lock-regions.ts';
 import { lockRegionRules } from '../state/lock-regions/status.ts';
 import { frontEndsOf, isLockStateDue, readLockState } from '../state/lock-regions/stored.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { errorAnswer, writeAnswer } from '../writes/answers.ts';
-import { OnBehalf } from '../writes/on-behalf.ts';
-import { ownClient } from '../writes/own-client.ts';
-import type { WriteEnd } from '../writes/waiting-writes.ts';
+import { ProxyWaiter } from '../writes/on-behalf.ts';
+import { newInternalClientId } from '../writes/own-client.ts';
+import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Admin } from './admin.ts';
 
 const lookEveryMs = 200;
@@ -40,7 +40,7 @@ export class LockRegions {
 
   tick(): void {
     const { now } = this.#turn;
-    if (this.#isWriting || now.monoMs - this.#lookedMs < lookEveryMs || !this.#isWhole) return;
+    if (this.#isWriting || now.monoMs - this.#lookedMs < lookEveryMs || !this.#isSinglePartition) return;
     this.#lookedMs = now.monoMs;
     const { canPropose, writes } = this.#first;
     if (!canPropose) return;
@@ -49,17 +49,17 @@ export class LockRegions {
     else if (this.#isStepDue()) this.#upkeep({ kind: 'lockRegionStep', id: writes.ownIds.next() });
   }
 
-  request(operation: LockRegionOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
+  request(operation: LockRegionOperation, timeoutMs: number | null, responder: Responder): Refusal | null {
     if (operation.kind === 'lockRegions') {
-      this.#list(timeoutMs, asking);
+      this.#list(timeoutMs, responder);
       return null;
     }
-    if (!this.#isWhole) return needsOnePartition;
+    if (!this.#isSinglePartition) return needsOnePartition;
     // The shared IDs keep no results, so a request gets a session of its own.
-    const id = { client: ownClient(this.#first), sequence: 1, answeredBelow: 0 };
+    const id = { client: newInternalClientId(this.#first), sequence: 1, answeredBelow: 0 };
     const command = { kind: 'lockRegionSet', id, prefix: operation.prefix, region: operation.region } as const;
-    const asker = new OnBehalf(asking.isOpen, (end) => asking.answer(answerOf(end)));
-    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs, asker });
+    const waiter = new ProxyWaiter(responder.isOpen, (end) => responder.answer(answerOf(end)));
+    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs, waiter });
     return null;
   }
 
@@ -68,13 +68,16 @@ export class LockRegions {
   }
 
   /** True if the cluster has one partition and no split has begun. */
-  get #isWhole(): boolean {
+  get #isSinglePartition(): boolean {
     return this.#turn.slices.count === 1 && this.#first.state.header.split.modulus === 0;
   }
 
-  #list(timeoutMs: number | null, { isOpen, answer }: Asking): void {
+  #list(timeoutMs: number | null, { isOpen, answer }: Responder): void {
     const serve = (): void =>
-      answer({ kind: 'lockRegions', rules: this.#isWhole ? lockRegionRules(readLockState(this.#first.state)) : [] });
+      answer({
+        kind: 'lockRegions',
+        rules: this.#isSinglePartition ? lockRegionRules(readLockState(this.#first.state)) : [],
+      });
     this.#first.linearize({ isOpen, serve });
     if (timeoutMs !== null)
       this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
@@ -112,8 +115,8 @@ export class LockRegions {
 
   #upkeep(command: LockRegionCommand): void {
     this.#isWriting = true;
-    const asker = { open: true, tell: (): void => void (this.#isWriting = false) };
-    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs: upkeepTimeoutMs, asker });
+    const waiter = { open: true, tell: (): void => void (this.#isWriting = false) };
+    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs: upkeepTimeoutMs, waiter });
   }
 }
 
@@ -128,7 +131,7 @@ export function frontEndIn(regions: readonly RegionId[], { state, turn }: Partit
   return found[0] ?? null;
 }
 
-function answerOf(end: WriteEnd): Answer {
+function answerOf(end: WriteOutcome): Answer {
   switch (end.kind) {
     case 'applied':
       return { kind: 'done' };

@@ -15,7 +15,7 @@ const reportAgeMsMax = 3_000;
  * Replication progress over all partitions. A node reads the partitions that it hosts itself. Leaders report the other partitions,
  * and the leader of partition 0 reports the clock offsets.
  */
-export class Progress {
+export class ReplicationProgress {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
@@ -50,7 +50,7 @@ export class Progress {
   /** True if every partition has reached the positions that some other region once reported. */
   isCaughtUp(): boolean {
     return this.#existing().every(({ id, links }) =>
-      this.#places.isAway(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
+      this.#places.isRemote(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
     );
   }
 
@@ -58,7 +58,7 @@ export class Progress {
     let writes: number | null = 0;
     let oldestMs: number | null = 0;
     for (const partition of this.#existing()) {
-      const part = this.#places.isAway(partition.id) ? this.#reported(partition.id, region) : own(partition, region);
+      const part = this.#places.isRemote(partition.id) ? this.#reported(partition.id, region) : own(partition, region);
       writes = writes === null || part === null || part.writes === null ? null : writes + part.writes;
       oldestMs =
         oldestMs === null || part === null || part.oldestMs === null ? null : Math.max(oldestMs, part.oldestMs);

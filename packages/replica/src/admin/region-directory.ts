@@ -1,5 +1,5 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import { dropCoveredMarks, sessionPositions } from '../offline/session-marks.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
@@ -11,12 +11,12 @@ import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { partitionOfFrame } from '../regions/link-message.ts';
-import { partitionCountMax, rankOf, shown, sliceOf } from '../state/slice.ts';
-import { Progress } from './progress.ts';
+import { partitionCountMax, rankOf, toClientForm, sliceOf } from '../state/slice.ts';
+import { ReplicationProgress } from './progress.ts';
 import { Synchronization } from './synchronization.ts';
 import { compareStamps } from '@skerry/crdt';
 import type { Admin } from './admin.ts';
-import type { Growth } from './growth.ts';
+import type { SplitPolicy } from './growth.ts';
 import { LockRegions } from './lock-regions.ts';
 
 type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;
@@ -27,7 +27,7 @@ interface RegionDirectoryParts {
   readonly partitions: readonly Partition[];
   readonly places: Places;
   readonly admin: Admin;
-  readonly growth: Growth;
+  readonly growth: SplitPolicy;
   /** Returns the same object until the voters change. */
   readonly voters: () => Voters;
 }
@@ -41,13 +41,13 @@ const strandedMs = 1_500;
  * partition leaders.
  */
 export class RegionDirectory {
-  readonly progress: Progress;
+  readonly progress: ReplicationProgress;
   readonly synchronization: Synchronization;
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
   readonly #admin: Admin;
-  readonly #growth: Growth;
+  readonly #growth: SplitPolicy;
   readonly #lockRegions: LockRegions;
   readonly #voters: () => Voters;
   /** The voters in the last result of {@link take}. */
@@ -55,7 +55,7 @@ export class RegionDirectory {
   /**
    * For each partition that this node does not host, the log positions that its replicas reported in their responses.
    */
-  readonly #elsewhere: Map<PartitionId, Map<ReplicaId, number>> = new Map();
+  readonly #remotePositions: Map<PartitionId, Map<ReplicaId, number>> = new Map();
   #isDue = true;
   #seenVersion = 0;
   malformedCount = 0;
@@ -72,7 +72,7 @@ export class RegionDirectory {
     this.#partitions = partitions;
     this.#places = places;
     this.#leaderAtMs = turn.now.monoMs;
-    this.progress = new Progress(turn, { partitions, places });
+    this.progress = new ReplicationProgress(turn, { partitions, places });
     this.synchronization = new Synchronization(turn, { partitions, places, progress: this.progress });
   }
 
@@ -152,19 +152,21 @@ export class RegionDirectory {
       version: this.#seenVersion,
       partitions: this.#partitions.map(({ id, state, slice, readAhead }) => ({
         partition: id,
-        positions: this.#places.isAway(id)
-          ? Array.from(this.#elsewhere.get(id) ?? [], ([origin, sequence]) => ({ origin, sequence }))
-          : sessionPositions({ state, readAhead }).map((one) => shown.position(one, rankOf(slice, slices.roots))),
+        positions: this.#places.isRemote(id)
+          ? Array.from(this.#remotePositions.get(id) ?? [], ([origin, sequence]) => ({ origin, sequence }))
+          : sessionPositions({ state, readAhead }).map((one) =>
+              toClientForm.position(one, rankOf(slice, slices.roots)),
+            ),
         promoted: { replica, sequence: state.header.context.maxOf(replica) },
       })),
     };
   }
 
   /** Records the positions that this node's clients have seen in partitions on other nodes. */
-  seenElsewhere(seen: Seen['partitions']): void {
+  noteRemotePositions(seen: Seen['partitions']): void {
     for (const { partition, positions } of seen) {
-      let known = this.#elsewhere.get(partition);
-      if (known === undefined) this.#elsewhere.set(partition, (known = new Map()));
+      let known = this.#remotePositions.get(partition);
+      if (known === undefined) this.#remotePositions.set(partition, (known = new Map()));
       if (known.size > positions.length) dropCoveredMarks(known, positions);
       for (const { origin, sequence } of positions) {
         if ((known.get(origin) ?? 0) >= sequence) continue;
@@ -180,7 +182,7 @@ export class RegionDirectory {
     const partition = this.#partitionOf(number);
     if (partition === null) {
       if (number === null) this.malformedCount++;
-      else this.#growth.heardOf(from, sliceOf(number, this.#turn.slices.roots).modulus);
+      else this.#growth.followRegion(from, sliceOf(number, this.#turn.slices.roots).modulus);
       return;
     }
     const leader = this.#places.leaderOf(partition.id);
@@ -197,11 +199,15 @@ export class RegionDirectory {
     this.#partitionOf(partition)?.links.published(origin, last);
   }
 
-  request(operation: RegionOperation | LockRegionOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
+  request(
+    operation: RegionOperation | LockRegionOperation,
+    timeoutMs: number | null,
+    responder: Responder,
+  ): Refusal | null {
     if (operation.kind === 'lockRegions' || operation.kind === 'setLockRegion')
-      return this.#lockRegions.request(operation, timeoutMs, asking);
+      return this.#lockRegions.request(operation, timeoutMs, responder);
     if (operation.kind === 'regions') {
-      asking.answer({ kind: 'regions', regions: this.status() });
+      responder.answer({ kind: 'regions', regions: this.status() });
       return null;
     }
     const { region } = operation;
@@ -223,7 +229,7 @@ export class RegionDirectory {
     };
     const act = (): void =>
       this.#admin.propose({ kind: 'regionSet', region, urls, nodes: null, evicted, changedAt: null });
-    this.#admin.until({ isDone, act, timeoutMs, asking, pollMs });
+    this.#admin.retryUntil({ isDone, act, timeoutMs, responder, pollMs });
     return null;
   }
 
@@ -260,7 +266,7 @@ export class RegionDirectory {
 
   #statusOf(record: RegionRecord): RegionStatus {
     const { region, evicted, nodes } = record;
-    const isUp = this.#places.hosted.every(({ links }) => links.heard.isFresh(region));
+    const isUp = this.#places.hosted.every(({ links }) => links.heartbeats.isFresh(region));
     return {
       region,
       state: evicted ? 'evicted' : isUp ? 'up' : 'down',

@@ -8,7 +8,7 @@ const tellEveryMs = 500;
  * Detects whether this node was removed from its region. A removed node receives no more log entries, so its peers also
  * notify it directly.
  */
-export class Removal {
+export class RemovalDetector {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   /** The highest index of partition 0 at which a peer's member list lacked this node. */
@@ -26,7 +26,7 @@ export class Removal {
    */
   isRemoved(members: readonly MemberRecord[]): boolean {
     const [first] = this.#partitions as [Partition];
-    if (!first.isHere) return false;
+    if (!first.hasState) return false;
     if (this.#absentAt > first.state.applied) return true;
     // A bootstrap member has no member list until it has applied the region's first entries.
     return members.length > 0 && !members.some(({ node }) => node === this.#turn.options.node);
@@ -35,7 +35,7 @@ export class Removal {
   /**
    * Records a peer's report that this node was not a member at `index`. Returns true if the report is new information.
    */
-  told(index: number): boolean {
+  receiveReport(index: number): boolean {
     const { applied } = (this.#partitions[0] as Partition).state;
     const isNews = this.#absentAt <= applied && index > applied;
     this.#absentAt = Math.max(this.#absentAt, index);

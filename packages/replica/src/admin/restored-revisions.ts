@@ -1,13 +1,13 @@
 import type { Partition } from '../partition.ts';
 import { awaitsFinalization } from '../regions/earlier-lives.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Admin } from './admin.ts';
 
 export interface BackupRestore {
   /** When the backup was saved. */
   readonly savedAtMs: number;
   readonly timeoutMs: number;
-  readonly answer: Asking['answer'];
+  readonly answer: Responder['answer'];
 }
 
 /**
@@ -29,5 +29,10 @@ export function skipEarlierRevisions(first: Partition, admin: Admin, restore: Ba
     if (history.generation > 0 && !awaitsFinalization(first, startMs))
       admin.propose({ kind: 'historyRestored', origin });
   };
-  admin.until({ isDone, act, timeoutMs: restore.timeoutMs, asking: { isOpen: () => true, answer: restore.answer } });
+  admin.retryUntil({
+    isDone,
+    act,
+    timeoutMs: restore.timeoutMs,
+    responder: { isOpen: () => true, answer: restore.answer },
+  });
 }

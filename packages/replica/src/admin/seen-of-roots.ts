@@ -1,9 +1,17 @@
 import type { PartitionId, ReplicaId } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
-import type { Quorumless } from '../offline/quorumless.ts';
+import type { QuorumlessWrites } from '../offline/quorumless.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import { halvesOf, meant, rankOf, shown, writerIn, type Position, type Slice } from '../state/slice.ts';
+import {
+  halvesOf,
+  fromClientForm,
+  rankOf,
+  toClientForm,
+  writerIdForRank,
+  type Position,
+  type Slice,
+} from '../state/slice.ts';
 import type { Seen } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 
@@ -11,7 +19,7 @@ interface Parts {
   readonly turn: Turn;
   readonly partitions: readonly Partition[];
   readonly places: Places;
-  readonly quorumless: Quorumless;
+  readonly quorumless: QuorumlessWrites;
 }
 
 /** Applied positions, by the rank of a hash range (see `rankOf`) and then by log. */
@@ -21,16 +29,16 @@ type Ranked = Map<number, Map<ReplicaId, number>>;
  * Combines the applied positions of all partitions into one entry per initial partition (root), because clients know
  * only those.
  */
-export function seenOfRoots({ version, partitions }: Seen, parts: Parts): Seen {
+export function seenByInitialPartition({ version, partitions }: Seen, parts: Parts): Seen {
   const { slices } = parts.turn;
   const ofRoot = ({ partition: root }: Seen['partitions'][number]): Seen['partitions'][number] => {
-    const family = slices.familyOf(root);
+    const family = slices.descendantsOf(root);
     const ranked: Ranked = new Map();
     for (const mark of family.flatMap((id) => partitions[id]?.positions ?? []))
-      raise(ranked, meant.rank(mark), meant.position(mark));
-    addWholes(ranked, { id: root, modulus: slices.roots }, parts.turn);
+      raise(ranked, fromClientForm.rank(mark), fromClientForm.position(mark));
+    addSplitRanges(ranked, { id: root, modulus: slices.roots }, parts.turn);
     const positions = [...ranked].flatMap(([rank, logs]) =>
-      Array.from(logs, ([origin, sequence]) => shown.position({ origin, sequence }, rank)),
+      Array.from(logs, ([origin, sequence]) => toClientForm.position({ origin, sequence }, rank)),
     );
     return { partition: root, positions, promoted: promotedIn(family, parts) };
   };
@@ -48,10 +56,10 @@ function raise(ranked: Ranked, rank: number, { origin, sequence }: Position): vo
  * Adds positions for hash ranges that have split, because a session may have seen a range before its split. The
  * position of such a range is the lower of the positions of its halves.
  */
-function addWholes(ranked: Ranked, slice: Slice, turn: Turn): ReadonlyMap<ReplicaId, number> {
+function addSplitRanges(ranked: Ranked, slice: Slice, turn: Turn): ReadonlyMap<ReplicaId, number> {
   const rank = rankOf(slice, turn.slices.roots);
   if (turn.slices.of(slice.id).modulus > slice.modulus) {
-    const [stays, goes] = halvesOf(slice).map((half) => addWholes(ranked, half, turn));
+    const [stays, goes] = halvesOf(slice).map((half) => addSplitRanges(ranked, half, turn));
     for (const [origin, sequence] of stays ?? []) {
       const other = goes?.get(origin);
       if (other !== undefined) raise(ranked, rank, { origin, sequence: Math.min(sequence, other) });
@@ -67,18 +75,18 @@ function addWholes(ranked: Ranked, slice: Slice, turn: Turn): ReadonlyMap<Replic
 function promotedIn(family: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
   const { slices, restored } = turn;
   const replica = restored.writer;
-  if (family.some((id) => places.isAway(id))) return { replica, sequence: 0 };
+  if (family.some((id) => places.isRemote(id))) return { replica, sequence: 0 };
   let open = Number.POSITIVE_INFINITY;
   let last = 0;
   for (const id of family)
     for (let modulus = slices.roots; modulus <= slices.of(id).modulus; modulus *= 2) {
       const slice = { id: (id % modulus) as PartitionId, modulus };
       const rank = rankOf(slice, slices.roots);
-      const writer = writerIn(replica, rank);
+      const writer = writerIdForRank(replica, rank);
       const accepted = quorumless.lastIn(slice);
       const settled = partitions[id]?.context.maxOf(writer) ?? 0;
       if (settled > 0 || accepted > 0) {
-        const { sequence } = shown.dot({ replica: writer, sequence: settled }, rank);
+        const { sequence } = toClientForm.dot({ replica: writer, sequence: settled }, rank);
         if (settled < accepted) open = Math.min(open, sequence);
         last = Math.max(last, sequence);
       }

@@ -4,13 +4,13 @@ import type { Places } from '../placement/places.ts';
 import { synchronizedKey } from '../store/keys.ts';
 import type { Effects } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
-import { behindOf } from '../writes/answers.ts';
-import type { Progress } from './progress.ts';
+import { markBehind } from '../writes/answers.ts';
+import type { ReplicationProgress } from './progress.ts';
 
 interface SynchronizationParts {
   readonly partitions: readonly Partition[];
   readonly places: Places;
-  readonly progress: Progress;
+  readonly progress: ReplicationProgress;
 }
 
 /**
@@ -58,7 +58,7 @@ export class Synchronization {
     if (this.#turn.isSynchronized) return answers;
     return answers.map(({ handle, answer }) => ({
       handle,
-      answer: answer.kind === 'watch' ? answer : behindOf(answer),
+      answer: answer.kind === 'watch' ? answer : markBehind(answer),
     }));
   }
 
@@ -76,7 +76,7 @@ export class Synchronization {
   #isAlone(): boolean {
     const { regions, region: own } = this.#turn.options;
     const [first] = this.#parts.partitions as [Partition];
-    return first.isHere && first.state.header.regions.size === 0 && regions.every(({ region }) => region === own);
+    return first.hasState && first.state.header.regions.size === 0 && regions.every(({ region }) => region === own);
   }
 
   /** The peer's report does not mean that this node has applied the data yet. */

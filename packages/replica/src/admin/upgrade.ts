@@ -4,7 +4,7 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { currentRelease, isFinalized, isLater, releaseText, type ClusterVersion } from '../state/cluster-version.ts';
 import type { Announcement } from '../turn/announcement.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import { rosterMsMax } from '../turn/region-versions.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
@@ -95,7 +95,7 @@ export class Upgrade {
   /**
    * Responds once every partition on this node has committed the version, or with an error that lists the obstacles.
    */
-  finalize(timeoutMs: number | null, { isOpen, answer }: Asking): void {
+  finalize(timeoutMs: number | null, { isOpen, answer }: Responder): void {
     const turn = this.#turn;
     const startMs = turn.now.monoMs;
     const whenCommitted = (): void => {

@@ -1,8 +1,8 @@
 import { DecodeError, type ByteReader, type ByteWriter, type NodeId } from '@skerry/base';
-import { bool, bytes, count, node, optional, record, union, wide, type Field } from '../state/record.ts';
+import { bool, bytes, count, node, optional, record, union, uint48, type Field } from '../state/record.ts';
 
 /** The sender's view of one node's health. A higher incarnation wins. At equal incarnations, `suspected` wins. */
-export interface Claim {
+export interface HealthClaim {
   readonly node: NodeId;
   readonly incarnation: number;
   /** Also true if the sender considers the node dead, because each node reaches that verdict independently. */
@@ -34,7 +34,7 @@ export type Purpose =
 
 export interface GossipMessage {
   readonly purpose: Purpose;
-  readonly claims: readonly Claim[];
+  readonly claims: readonly HealthClaim[];
   /** Facts that the sender learned recently. */
   readonly facts: readonly Fact[];
   /** The fact name at which `rotation` begins. An ack echoes the cursor of its ping. */
@@ -85,7 +85,7 @@ const layout = record<GossipMessage>({
     pingRequest: [3, { sequence: count, target: node }],
     news: [4, {}],
   }),
-  claims: shortList(record<Claim>({ node, incarnation: wide, suspected: bool }), claimsMax),
+  claims: shortList(record<HealthClaim>({ node, incarnation: uint48, suspected: bool }), claimsMax),
   facts,
   cursor: name,
   rotation: facts,

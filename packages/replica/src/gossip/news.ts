@@ -5,7 +5,7 @@ import { factBytesMax, factNamesMax, factsMax, type Fact } from './message.ts';
  * The keys of recent updates that still need dissemination. Each update is pushed once, and is piggybacked on `rides`
  * other messages (SWIM, section 4.1).
  */
-export class News<Key> {
+export class DisseminationQueue<Key> {
   /** Keys that have not been pushed yet, oldest first. */
   readonly #fresh = new Set<Key>();
   /** The number of messages (at least 1) on which each key is still to be piggybacked, in round-robin order. */
@@ -55,9 +55,9 @@ export class News<Key> {
 const rotationMax = 8;
 
 /** Stores the highest known version of each fact. */
-export class Facts {
+export class FactStore {
   readonly #byName: (Fact | undefined)[] = [];
-  readonly #news = new News<number>();
+  readonly #news = new DisseminationQueue<number>();
 
   get hasFresh(): boolean {
     return this.#news.hasFresh;

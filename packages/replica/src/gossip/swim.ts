@@ -16,12 +16,12 @@ import {
   factBytesMax,
   factNamesMax,
   incarnationMax,
-  type Claim,
+  type HealthClaim,
   type Fact,
   type GossipMessage,
   type Purpose,
 } from './message.ts';
-import { Facts, nameAfter, News } from './news.ts';
+import { FactStore, nameAfter, DisseminationQueue } from './news.ts';
 
 export type Health = 'alive' | 'suspect' | 'dead';
 
@@ -74,12 +74,12 @@ interface Probe {
 }
 
 /** The number of nodes that relay an indirect probe: the paper's k. */
-const helperCount = 3;
+const indirectProbeCount = 3;
 const pushCount = 3;
 /** Each message reports up to this many suspect or dead members in rotation, for nodes that missed the update. */
-const doubtsMax = 4;
+const suspectClaimsMax = 4;
 /** Two further claims are reserved for the sender and the receiver. */
-const claimNewsMax = claimsMax - doubtsMax - 2;
+const claimNewsMax = claimsMax - suspectClaimsMax - 2;
 /** A ping whose ack completes no probe, because probe sequence numbers start at 1. */
 const plainPing: Purpose = { kind: 'ping', sequence: 0, origin: null };
 
@@ -106,8 +106,8 @@ export class Swim {
   #periodDueMs = Infinity;
   #pushAllowedMs = 0;
   /** Health updates to disseminate, for current members only. */
-  readonly #news = new News<Member>();
-  readonly #facts = new Facts();
+  readonly #news = new DisseminationQueue<Member>();
+  readonly #facts = new FactStore();
   /** The fact name from which this node requests the next rotation. */
   #cursor = 0;
   /** The number of rotating claims about suspect or dead members sent so far, which selects the next one. */
@@ -167,7 +167,7 @@ export class Swim {
     assert(Number.isInteger(name) && name >= 0 && name < factNamesMax, 'not the name of a fact', { name });
     assert(Number.isSafeInteger(version) && version >= 0, 'not the version of a fact', { name, version });
     assert(bytes.length <= factBytesMax, 'a fact is too large', { name, bytes: bytes.length });
-    this.#facts.learn(fact, this.#rides);
+    this.#facts.learn(fact, this.#piggybackCount);
   }
 
   tick(nowMs: number): void {
@@ -186,7 +186,7 @@ export class Swim {
   /** `from` need not be a member, because this node's member list may be stale. */
   receive(from: NodeId, message: GossipMessage, nowMs: number): void {
     const { purpose, cursor, rotation } = message;
-    for (const claim of message.claims) this.#hear(claim, nowMs);
+    for (const claim of message.claims) this.#mergeClaim(claim, nowMs);
     this.#learn(message.facts);
     const wasBehind = this.#learn(rotation);
     switch (purpose.kind) {
@@ -217,11 +217,11 @@ export class Swim {
   }
 
   /** The number of messages on which an update is piggybacked: the paper's λ log n. */
-  get #rides(): number {
+  get #piggybackCount(): number {
     return Math.ceil(Math.log2(this.#members.size + 2));
   }
 
-  #living(): Member[] {
+  #aliveMembers(): Member[] {
     return [...this.#members.values()].filter(({ health }) => health === 'alive');
   }
 
@@ -233,7 +233,7 @@ export class Swim {
     this.#periodDueMs = nowMs + this.#timing.periodMs;
     const sequence = ++this.#sequence;
     if (this.#round.length === 0) this.#round = randomShuffle(this.#options.random, [...this.#members.values()]);
-    const target = (sequence % 2 === 0 ? this.#living()[0] : undefined) ?? this.#round.pop();
+    const target = (sequence % 2 === 0 ? this.#aliveMembers()[0] : undefined) ?? this.#round.pop();
     if (target === undefined) return;
     if (target.health === 'alive') {
       this.#probe = { target, sequence, dueMs: nowMs + this.#timing.ackTimeoutMs, helped: false };
@@ -246,28 +246,28 @@ export class Swim {
     if (probe.helped) {
       this.#probe = null;
       if (target.health !== 'alive') return;
-      this.#hear({ ...claimOf(target), suspected: true }, nowMs);
+      this.#mergeClaim({ ...claimOf(target), suspected: true }, nowMs);
       return this.#send(target.node, plainPing);
     }
     probe.helped = true;
     probe.dueMs = nowMs + this.#timing.periodMs - this.#timing.ackTimeoutMs;
-    const others = this.#living().filter((member) => member !== target);
-    for (const { node } of randomShuffle(this.#options.random, others).slice(0, helperCount)) {
+    const others = this.#aliveMembers().filter((member) => member !== target);
+    for (const { node } of randomShuffle(this.#options.random, others).slice(0, indirectProbeCount)) {
       this.#send(node, { kind: 'pingRequest', sequence, target: target.node });
     }
   }
 
   /** Merges a claim about a member by the rules of section 4.2. */
-  #hear(claim: Claim, nowMs: number): void {
+  #mergeClaim(claim: HealthClaim, nowMs: number): void {
     if (claim.node === this.#options.self) return this.#refute(claim);
     const member = this.#members.get(claim.node);
     if (member === undefined) return;
     const known = claimOf(member);
     const lead = claim.incarnation - known.incarnation || Number(claim.suspected) - Number(known.suspected);
-    if (lead < 0) this.#news.repeat(member, this.#rides);
+    if (lead < 0) this.#news.repeat(member, this.#piggybackCount);
     if (lead <= 0) return;
     member.incarnation = claim.incarnation;
-    this.#news.add(member, this.#rides);
+    this.#news.add(member, this.#piggybackCount);
     if (!claim.suspected) this.#setHealth(member, 'alive', nowMs);
     else if (member.health !== 'dead') this.#setHealth(member, 'suspect', nowMs);
   }
@@ -276,7 +276,7 @@ export class Swim {
    * Raises this node's incarnation to refute a suspicion. Every message includes the sender's claim about the receiver,
    * so a restarted node also recovers its incarnation here.
    */
-  #refute({ incarnation, suspected }: Claim): void {
+  #refute({ incarnation, suspected }: HealthClaim): void {
     const needed = Math.min(incarnation + Number(suspected), incarnationMax);
     if (needed <= this.#incarnation) return;
     this.#incarnation = needed;
@@ -294,7 +294,7 @@ export class Swim {
 
   /** Stores the facts, and returns true if any was new. */
   #learn(facts: readonly Fact[]): boolean {
-    const learned = facts.flatMap((fact) => this.#facts.learn(fact, this.#rides) ?? []);
+    const learned = facts.flatMap((fact) => this.#facts.learn(fact, this.#piggybackCount) ?? []);
     for (const fact of learned) this.#options.onFact(fact);
     return learned.length > 0;
   }
@@ -303,7 +303,7 @@ export class Swim {
     this.#pushAllowedMs = nowMs + this.#timing.pushGapMs;
     this.#refuted = false;
     const news = this.#takeNews('fresh');
-    const living = this.#living();
+    const living = this.#aliveMembers();
     const targets = [...living.slice(0, 1), ...randomShuffle(this.#options.random, living.slice(1))];
     for (const { node } of targets.slice(0, pushCount)) {
       this.#post(node, { purpose: { kind: 'news' }, cursor: this.#cursor, ...news });
@@ -329,13 +329,13 @@ export class Swim {
     if (receiver !== undefined) claims.push(claimOf(receiver));
     const doubted: Member[] = [];
     for (const member of this.#members.values()) if (member.health !== 'alive') doubted.push(member);
-    for (let left = Math.min(doubtsMax, doubted.length); left > 0; left--) {
+    for (let left = Math.min(suspectClaimsMax, doubted.length); left > 0; left--) {
       claims.push(claimOf(doubted[this.#doubtsSent++ % doubted.length] as Member));
     }
     this.#options.send(to, { purpose, claims, facts, cursor, rotation: this.#facts.rotation(cursor) });
   }
 }
 
-function claimOf({ node, incarnation, health }: Member): Claim {
+function claimOf({ node, incarnation, health }: Member): HealthClaim {
   return { node, incarnation, suspected: health !== 'alive' };
 }

@@ -3,7 +3,7 @@ import type { ConfigState, Entry, Output } from '@skerry/raft';
 import type { Turn } from '../turn/turn.ts';
 
 /** Entries that are committed and not yet applied, in order. */
-export class Committed {
+export class CommittedEntries {
   readonly #turn: Turn;
   /** `config` is the configuration that takes effect with the entry. */
   readonly #entries: Fifo<{ readonly entry: Entry; readonly config: ConfigState | null }> = new Fifo();

@@ -65,5 +65,5 @@ export interface ProposalQueue {
   /** Proposes several of the leader's own commands in one entry. Returns false if Raft rejected the entry. */
   proposeTogether(commands: readonly Command[]): boolean;
   /** True if writes are blocked until the region has started a new region log. */
-  readonly isLogOver: boolean;
+  readonly isLogRestored: boolean;
 }

@@ -26,7 +26,7 @@ const askAgainMs = 100;
  * How long a node stays paused without being removed. It may have become a voter again, which the group may need, so it
  * then resumes following and retries later.
  */
-const standStillMsMax = 1_000;
+const pauseMsMax = 1_000;
 
 /**
  * Removes this node's replica from a group, so that the group never relies on data that the node has discarded.
@@ -38,43 +38,43 @@ const standStillMsMax = 1_000;
  * 3. The node deletes its replica. It keeps its term and vote, so that it still votes only once per term if it
  *    is added again.
  */
-export class Departure {
+export class ReplicaRemoval {
   readonly #part: Part;
   /** The membership generation: the number of times that this node has started to leave. */
-  #life: number;
+  #generation: number;
   /** The time at which the node paused, or null while it follows the leader. */
-  #stillSinceMs: number | null = null;
+  #pausedSinceMs: number | null = null;
   #askedMs = Number.NEGATIVE_INFINITY;
   /**
    * On the leader, the lowest generation accepted from each removed node. It does not apply to a new incarnation, which
    * has an empty disk and starts again at 0.
    */
-  readonly #heardFrom: Map<NodeId, { readonly life: number; readonly replica: ReplicaId | null }> = new Map();
+  readonly #generationFloors: Map<NodeId, { readonly life: number; readonly replica: ReplicaId | null }> = new Map();
 
   constructor(part: Part) {
     this.#part = part;
-    this.#life = decoded(count, part.turn.store.get(raftKeys(part.id).life)) ?? 0;
+    this.#generation = decoded(count, part.turn.store.get(raftKeys(part.id).life)) ?? 0;
   }
 
-  get isStill(): boolean {
-    return this.#stillSinceMs !== null;
+  get isPaused(): boolean {
+    return this.#pausedSinceMs !== null;
   }
 
   /** Wraps an outgoing Raft message with the current membership generation. */
-  signed(message: Message): PeerMessage {
+  wrapOutgoing(message: Message): PeerMessage {
     const { id: partition } = this.#part;
-    const life = this.#life;
+    const life = this.#generation;
     return life === 0 ? { kind: 'raft', partition, message } : { kind: 'raftOf', partition, life, message };
   }
 
   /** Filters an incoming message. Returns the message to pass to Raft, or null to drop it. */
-  heard(from: NodeId, said: Extract<PeerMessage, { kind: 'raft' | 'raftOf' }>): Message | null {
-    if (this.isStill || !this.#isHeard(from, said.kind === 'raft' ? 0 : said.life)) return null;
+  filterIncoming(from: NodeId, said: Extract<PeerMessage, { kind: 'raft' | 'raftOf' }>): Message | null {
+    if (this.isPaused || !this.#isCurrentGeneration(from, said.kind === 'raft' ? 0 : said.life)) return null;
     const { message } = said;
     if (!isJoining(this.#part.config)) return message;
     // A node without state must not vote: it may have lost entries that it acknowledged, and would accept any
     // candidate's log.
-    if (message.kind === 'preVote' || message.kind === 'vote') return this.#isUnharmed ? message : null;
+    if (message.kind === 'preVote' || message.kind === 'vote') return this.#mayVoteWithoutState ? message : null;
     // Ignore the commit index, because the heartbeat may predate the deletion of this node's log.
     return message.kind === 'heartbeat' ? { ...message, commit: logIndex(0) } : message;
   }
@@ -83,13 +83,13 @@ export class Departure {
    * True if the node has been a member since a split created the group, and has never received any of its data. It may
    * vote, because the group may need its vote to elect a leader that sends the data.
    */
-  get #isUnharmed(): boolean {
-    return this.#life === 0 && this.#part.turn.slices.isUnharmed(this.#part.id);
+  get #mayVoteWithoutState(): boolean {
+    return this.#generation === 0 && this.#part.turn.slices.mayVoteWhileEmpty(this.#part.id);
   }
 
   /** False if the sender has discarded its replica since it sent a message in generation `life`. */
-  #isHeard(from: NodeId, life: number): boolean {
-    const first = this.#heardFrom.get(from);
+  #isCurrentGeneration(from: NodeId, life: number): boolean {
+    const first = this.#generationFloors.get(from);
     return first === undefined || life >= first.life || first.replica !== this.#part.state.admittedAs(from);
   }
 
@@ -97,43 +97,44 @@ export class Departure {
   ask(leader: NodeId | null): void {
     const { id, turn } = this.#part;
     const { monoMs } = turn.now;
-    if (this.#stillSinceMs !== null && monoMs - this.#stillSinceMs > turn.roundTrips.patienceMs(standStillMsMax)) {
-      this.#stillSinceMs = null;
-      this.#askedMs = monoMs + standStillMsMax;
+    if (this.#pausedSinceMs !== null && monoMs - this.#pausedSinceMs > turn.roundTrips.attemptTimeoutMs(pauseMsMax)) {
+      this.#pausedSinceMs = null;
+      this.#askedMs = monoMs + pauseMsMax;
       return;
     }
     if (leader === null || leader === turn.options.node || monoMs - this.#askedMs < askAgainMs) return;
     this.#askedMs = monoMs;
-    if (this.#stillSinceMs === null) {
-      this.#stillSinceMs = monoMs;
-      this.#life++;
-      turn.store.put(raftKeys(id).life, encoded(count, this.#life));
+    if (this.#pausedSinceMs === null) {
+      this.#pausedSinceMs = monoMs;
+      this.#generation++;
+      turn.store.put(raftKeys(id).life, encoded(count, this.#generation));
     }
-    this.#part.afterDisk({ kind: 'lifeBegun', leader, life: this.#life });
+    this.#part.afterDisk({ kind: 'lifeBegun', leader, life: this.#generation });
   }
 
-  begun({ leader, life }: LifeBegun): void {
+  generationStored({ leader, life }: LifeBegun): void {
     const { id, turn } = this.#part;
-    if (this.isStill && life === this.#life) turn.send(leader, { kind: 'leave', partition: id, life });
+    if (this.isPaused && life === this.#generation) turn.send(leader, { kind: 'leave', partition: id, life });
   }
 
   /** Cancels the departure, because the replica is needed again. */
   stay(): void {
-    this.#stillSinceMs = null;
+    this.#pausedSinceMs = null;
   }
 
   /** Handles a node's removal request on the leader. */
-  asked(from: NodeId, { life }: Leave, isWanted: boolean): void {
+  receiveLeaveRequest(from: NodeId, { life }: Leave, isWanted: boolean): void {
     const { id, turn, raft, config, isLeader, state } = this.#part;
     if (!isLeader || !raft.quorumActive()) return;
     if (!membersOf(config).includes(from)) {
-      if (this.#isHeard(from, life)) this.#heardFrom.set(from, { life, replica: state.admittedAs(from) });
+      if (this.#isCurrentGeneration(from, life))
+        this.#generationFloors.set(from, { life, replica: state.admittedAs(from) });
       turn.send(from, { kind: 'left', partition: id, life, term: raft.status().term });
     } else if (!isWanted && config.learners.includes(from)) raft.proposeConfig([{ kind: 'remove', id: from }]);
   }
 
   /** True if the message confirms this node's removal, and the node has acknowledged nothing since its request. */
-  isLetGo({ life, term }: Left): boolean {
-    return this.isStill && life === this.#life && term >= this.#part.raft.status().term;
+  isRemovalConfirmed({ life, term }: Left): boolean {
+    return this.isPaused && life === this.#generation && term >= this.#part.raft.status().term;
   }
 }

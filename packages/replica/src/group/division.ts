@@ -1,13 +1,13 @@
 import { logIndex, term, type SnapshotMessage } from '@skerry/raft';
 import type { PartitionCore } from './core.ts';
 import { StoredLog } from './stored-log.ts';
-import { HalfCopy, halfGeneration, Sweep } from '../state/half-copy.ts';
+import { SplitCopy, splitGeneration, MovedKeySweep } from '../state/half-copy.ts';
 import { decodeHeader } from '../state/header.ts';
 import { halvesOf } from '../state/slice.ts';
 import { raftKeys, stateKeys } from '../store/keys.ts';
 
 /** The copy pauses while this many storage batches are in flight. */
-const underWayMax = 2;
+const batchesInFlightMax = 2;
 
 /**
  * Performs a partition split on one node.
@@ -20,21 +20,21 @@ const underWayMax = 2;
  *    group with the same members, whose log begins at that entry.
  * 4. The node deletes the moved keys from this partition, one step per tick.
  */
-export class Division {
+export class PartitionSplit {
   readonly #partition: PartitionCore;
-  #copy: HalfCopy | null = null;
-  #sweep: Sweep;
+  #copy: SplitCopy | null = null;
+  #sweep: MovedKeySweep;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
-    this.#sweep = new Sweep(partition.state);
+    this.#sweep = new MovedKeySweep(partition.state);
   }
 
   get isDue(): boolean {
     return this.#partition.state.header.split.stage === 'due';
   }
 
-  get isAtWork(): boolean {
+  get hasWork(): boolean {
     return this.#partition.state.header.split.stage !== 'none' || !this.#sweep.isDone;
   }
 
@@ -43,18 +43,18 @@ export class Division {
   }
 
   /** True if the disk has space and is keeping up. */
-  get canGoOn(): boolean {
+  get canProceed(): boolean {
     const { storageFull, store } = this.#partition.turn;
-    return !storageFull && store.underWayCount < underWayMax;
+    return !storageFull && store.inFlightCount < batchesInFlightMax;
   }
 
   /** Runs one step of the copy during a split, and otherwise one step of deleting the moved keys. */
   step(): void {
     const { state, turn, slice } = this.#partition;
-    if (!this.isAtWork || !this.canGoOn) return;
+    if (!this.hasWork || !this.canProceed) return;
     if (state.header.split.stage === 'none') return this.#sweep.step();
     const isKept = !turn.slices.has(halvesOf(slice)[1].id);
-    if (isKept || this.isDue) (this.#copy ??= new HalfCopy(state, isKept)).step();
+    if (isKept || this.isDue) (this.#copy ??= new SplitCopy(state, isKept)).step();
   }
 
   /** Performs step 3. The partition must reopen its state afterwards. */
@@ -67,7 +67,7 @@ export class Division {
     const log = new StoredLog(turn.store, id, { initial: { index: 0, term: 0 }, newestSnapshot: () => null });
     log.reset({ ...start, config: state.header.config });
     log.putHardState({ term: start.term, vote: null, commit: start.index });
-    turn.store.put(raftKeys(id).generation, Uint8Array.of(halfGeneration));
+    turn.store.put(raftKeys(id).generation, Uint8Array.of(splitGeneration));
   }
 
   /**
@@ -76,7 +76,7 @@ export class Division {
    * case the message is changed to show only that the split entry is committed, so that the follower continues with its
    * own log.
    */
-  inPlaceOf(
+  adjustSnapshot(
     message: SnapshotMessage,
     { log, generation }: { readonly log: StoredLog; readonly generation: number },
   ): SnapshotMessage {
@@ -94,7 +94,7 @@ export class Division {
   restart(): void {
     this.#copy?.stop();
     this.#copy = null;
-    this.#sweep = new Sweep(this.#partition.state);
+    this.#sweep = new MovedKeySweep(this.#partition.state);
     this.#partition.turn.schedule.wake(this.#partition.id);
   }
 }

@@ -14,7 +14,7 @@ export interface PartitionEvents<Partition> {
    */
   onMissedSplit(partition: Partition, wasHere: boolean): void;
   /** The group has removed this node. The node must replace this object with an empty partition. */
-  onLetGo(partition: Partition): void;
+  onRemoved(partition: Partition): void;
   /** The leader or the members changed. */
   onTopology(partition: Partition): void;
 }
@@ -27,9 +27,9 @@ export interface PartitionHost {
    * applied twice after a crash if they were saved without its applied index.
    */
   saveState(): void;
-  /** See `Places.keepersOf`. */
+  /** See `Places.pushTargetsOf`. */
   keepersOf(partition: PartitionId, least: number): Iterable<NodeId>;
-  /** See `Places.isAway`. */
+  /** See `Places.isRemote`. */
   isAway(partition: PartitionId): boolean;
   /** See `Places.replicasOf`. */
   replicasOf(partition: PartitionId): readonly NodeId[];

@@ -38,7 +38,7 @@ const reconcileEveryMs = 100;
 /**
  * How long members wait before they replace a removed leader. A leader that learns of its removal steps down sooner.
  */
-const strangerMsMax = 2_000;
+const unlistedLeaderMsMax = 2_000;
 /**
  * Each member waits this much longer than the previous one in the directory, so that they do not all campaign together.
  */
@@ -55,10 +55,10 @@ export class Membership {
   /** The directory, owned by partition 0 and known to all partitions of the node. */
   #wanted: readonly MemberRecord[] = [];
   /** The members that should vote in this group, or null for all members except learners. */
-  #holders: readonly NodeId[] | null = null;
+  #desiredVoters: readonly NodeId[] | null = null;
   #lastMs = 0;
   /** The time since which the group's leader has been missing from the directory. */
-  #strangerSinceMs: number | null = null;
+  #leaderUnlistedSinceMs: number | null = null;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
@@ -66,13 +66,13 @@ export class Membership {
 
   setWanted(wanted: readonly MemberRecord[], holders: readonly NodeId[] | null = null): void {
     this.#wanted = wanted;
-    this.#holders = holders;
+    this.#desiredVoters = holders;
     this.#partition.turn.schedule.alert(this.#partition.id);
   }
 
   /** True while {@link takeOver} waits for this member's turn. */
   get isTakingOver(): boolean {
-    return this.#strangerSinceMs !== null;
+    return this.#leaderUnlistedSinceMs !== null;
   }
 
   /** The node's desired role in this group, or null if it should not be a member. */
@@ -83,7 +83,7 @@ export class Membership {
 
   #roleOf({ node, learner }: MemberRecord): 'voter' | 'learner' | null {
     if (learner) return 'learner';
-    return this.#holders === null || this.#holders.includes(node) ? 'voter' : null;
+    return this.#desiredVoters === null || this.#desiredVoters.includes(node) ? 'voter' : null;
   }
 
   /**
@@ -98,13 +98,13 @@ export class Membership {
     const place = this.#wanted.findIndex(({ node }) => node === turn.options.node);
     const isStranger = leader !== null && place >= 0 && this.#wanted.every(({ node }) => node !== leader);
     if (id === 0 || !isStranger || !config.voters.includes(turn.options.node)) {
-      this.#strangerSinceMs = null;
+      this.#leaderUnlistedSinceMs = null;
       return;
     }
     const { monoMs } = turn.now;
-    this.#strangerSinceMs ??= monoMs;
-    if (monoMs - this.#strangerSinceMs < strangerMsMax + place * takeOverStepMs) return;
-    this.#strangerSinceMs = monoMs;
+    this.#leaderUnlistedSinceMs ??= monoMs;
+    if (monoMs - this.#leaderUnlistedSinceMs < unlistedLeaderMsMax + place * takeOverStepMs) return;
+    this.#leaderUnlistedSinceMs = monoMs;
     raft.takeOver();
   }
 
@@ -170,7 +170,7 @@ export class Membership {
         change.push({ kind: 'addVoter', id });
       else if (config.voters.includes(id) && role === 'learner') change.push({ kind: 'addLearner', id });
     }
-    return [...change, ...this.#relieved(config, change)];
+    return [...change, ...this.#demotions(config, change)];
   }
 
   /**
@@ -178,7 +178,7 @@ export class Membership {
    * voters in the same change. They remain learners until they have finished their work in progress, and then request
    * removal (see `departure.ts`).
    */
-  #relieved({ voters }: ConfigState, change: readonly MemberChange[]): MemberChange[] {
+  #demotions({ voters }: ConfigState, change: readonly MemberChange[]): MemberChange[] {
     const votes = (id: NodeId): boolean =>
       voters.includes(id) || change.some((one) => one.kind === 'addVoter' && one.id === id);
     const holders = this.#wanted.filter((member) => this.#roleOf(member) === 'voter');

@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import { simpleConfig, Raft, term, logIndex, type SnapshotMeta } from '@skerry/raft';
 import { joiningConfig } from './membership.ts';
-import { standAlone } from './sole-survivor.ts';
+import { forceSoleVoter } from './sole-survivor.ts';
 import { isForgotten, StoredLog } from './stored-log.ts';
 import { isPlacedElsewhere } from '../state/cluster/placement.ts';
 import { StateMachine } from '../state/state-machine.ts';
@@ -40,7 +40,7 @@ export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => Sna
   const log = new StoredLog(store, id, { initial, newestSnapshot });
   const isMissing = id >= slices.roots && state.applied === 0;
   if (options.isSoleVoter === true && !isMissing && !isPlacedElsewhere(store, id, options.node))
-    standAlone(turn, id, { state, log });
+    forceSoleVoter(turn, id, { state, log });
   // A crash may have come between compacting the log and trimming the feed, so trim the feed to match.
   state.trimFeed(log.firstIndex() - 1);
   const hardState = log.hardState() ?? { term: term(initial.term), vote: null, commit: logIndex(initial.index) };

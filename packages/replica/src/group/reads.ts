@@ -22,7 +22,7 @@ const roundsMax = 1_024;
  * Serves a partition's linearizable reads through ReadIndex (Raft thesis, section 6.4). All reads of a turn share one
  * round.
  */
-export class Reads {
+export class ReadIndexQueue {
   readonly #raft: Raft;
   #queue: WaitingRead[] = [];
   /** The open rounds, usually few, ordered by context. `NumberTable` explains why this is not a Map. */

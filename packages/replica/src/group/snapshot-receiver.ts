@@ -116,7 +116,7 @@ export class SnapshotReceiver {
   }
 
   /** Returns true if the inactive generation is empty. Otherwise starts clearing it. */
-  tidy(): boolean {
+  clearStaging(): boolean {
     if (this.#isStaged && this.#clearing === null) {
       this.#current = null;
       this.#clearing = this.stagedGeneration;

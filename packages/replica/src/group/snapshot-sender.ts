@@ -117,8 +117,8 @@ export class SnapshotSender {
   }
 
   #pump(to: NodeId, transfer: Transfer): void {
-    while (hasRoom(transfer) && (!this.#turn.hasSentState || this.#turn.hasTime())) {
-      this.#turn.hasSentState = true;
+    while (hasRoom(transfer) && (!this.#turn.hasSentSnapshotChunk || this.#turn.hasTime())) {
+      this.#turn.hasSentSnapshotChunk = true;
       const records: { key: string; value: Uint8Array }[] = [];
       let bytes = 0;
       while (bytes < this.#turn.options.limits.snapshotChunkBytes) {

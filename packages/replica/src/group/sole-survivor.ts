@@ -29,7 +29,7 @@ export function recordResignation({ store }: Turn, id: PartitionId, resignation:
  * Makes this node the only voter without a log entry, because the voters that would have to agree are gone. The node then commits
  * its whole log, so this first blanks the entries that must not take effect.
  */
-export function standAlone(
+export function forceSoleVoter(
   { store, options }: Turn,
   id: PartitionId,
   { state, log }: { readonly state: StateMachine; readonly log: StoredLog },

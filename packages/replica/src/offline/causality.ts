@@ -1,7 +1,7 @@
 import type { ReplicaId } from '@skerry/base';
 import { dotToText } from '@skerry/crdt';
 import type { Causality, ClientRequest } from '@skerry/api';
-import { partIn } from '../state/regions/seen-in.ts';
+import { causalityForSlice } from '../state/regions/seen-in.ts';
 import type { OfflineCore } from './core.ts';
 import type { Gates } from './gates.ts';
 import { neededPositions } from './session-marks.ts';
@@ -42,7 +42,7 @@ export class CausalityWaits {
     const isInterval = 'end' in operation || (operation.kind === 'watch' && operation.prefix);
     const key = 'key' in operation && !isInterval ? operation.key : null;
     const { positions, dots } = this.#lacking(own, showsPending(operation));
-    return positions.length + dots.length === 0 && !state.regions.arrivals.keepsBack(key, own.positions);
+    return positions.length + dots.length === 0 && !state.regions.arrivals.holdsBack(key, own.positions);
   }
 
   wait(wanted: Wanted): void {
@@ -88,7 +88,7 @@ export class CausalityWaits {
   }
 
   #own(after: Causality): Causality | null {
-    const own = partIn(after, this.#partition.slice, this.#partition.turn.slices.roots);
+    const own = causalityForSlice(after, this.#partition.slice, this.#partition.turn.slices.roots);
     return own && { dots: own.dots, positions: neededPositions(this.#partition, own.positions) };
   }
 

@@ -1,9 +1,9 @@
 import type { NodeId } from '@skerry/base';
 import { dotToText, type Dot } from '@skerry/crdt';
 import type { OfflineCore } from './core.ts';
-import type { Held } from './pending.ts';
+import type { HeldWrite } from './pending.ts';
 
-export interface CopyWait {
+export interface ReplicationWait {
   /** The option `w`. */
   readonly copies: number;
   readonly run: () => void;
@@ -13,10 +13,10 @@ export interface CopyWait {
 interface AwaitedWrite {
   readonly dot: Dot;
   /** The pending write, or null if it was already committed when its retry arrived. */
-  readonly held: Held | null;
+  readonly held: HeldWrite | null;
   /** The nodes that have confirmed it since the wait began, and this node. */
   readonly confirmed: Set<NodeId>;
-  waits: CopyWait[];
+  waits: ReplicationWait[];
 }
 
 const askEveryMs = 50;
@@ -26,9 +26,9 @@ const dotsAskedMax = 4_096;
  * Quorum-less writes whose callers wait for `w` replicas. A replica counts once its local reads show the write, also after a restart.
  * Hint nodes do not count, and neither does the commit, because a read of the other replicas could then miss the write.
  */
-export class CopyWaits {
+export class ReplicationWaits {
   /** The awaited writes that are still pending. `Promotions` pushes them to the replicas. */
-  readonly pending: Set<Held> = new Set();
+  readonly pending: Set<HeldWrite> = new Set();
   readonly #partition: OfflineCore;
   readonly #byDot: Map<string, AwaitedWrite> = new Map();
   #askedMs = Number.NEGATIVE_INFINITY;
@@ -42,7 +42,7 @@ export class CopyWaits {
   }
 
   /** The write must be durable on this node. */
-  add(dot: Dot, held: Held | null, wait: CopyWait): void {
+  add(dot: Dot, held: HeldWrite | null, wait: ReplicationWait): void {
     const name = dotToText(dot);
     const write = this.#byDot.get(name) ?? { dot, held, confirmed: new Set<NodeId>(), waits: [] };
     this.#byDot.set(name, write);
@@ -79,7 +79,7 @@ export class CopyWaits {
 
   #review(write: AwaitedWrite, replicas: readonly NodeId[]): void {
     const count = replicas.filter((node) => isStoredAt(write, node)).length;
-    const isMet = ({ copies }: CopyWait): boolean => count > 0 && count >= Math.min(copies, replicas.length);
+    const isMet = ({ copies }: ReplicationWait): boolean => count > 0 && count >= Math.min(copies, replicas.length);
     const met = write.waits.filter(isMet);
     write.waits = write.waits.filter((wait) => !isMet(wait) && wait.isOpen());
     if (write.waits.length === 0) {

@@ -17,5 +17,5 @@ export interface OfflineCore extends PartitionCore {
    * The peers that store this node's pending writes. Together with this node they number at least `least`, if the
    * region is large enough.
    */
-  keepers(least: number): Iterable<NodeId>;
+  pushTargets(least: number): Iterable<NodeId>;
 }

@@ -1,11 +1,11 @@
-import type { Held } from './pending.ts';
+import type { HeldWrite } from './pending.ts';
 
 /**
  * Runs callbacks once given pending writes are settled. A consistent call uses this to wait for the pending writes that
  * its node already had.
  */
 export class Gates {
-  readonly #byWrite: Map<Held, Set<Gate>> = new Map();
+  readonly #byWrite: Map<HeldWrite, Set<Gate>> = new Map();
 
   get isEmpty(): boolean {
     return this.#byWrite.size === 0;
@@ -15,7 +15,7 @@ export class Gates {
    * Runs `run` once all of `held` are settled, or immediately if it is empty. `isOpen` returns false once the caller
    * has cancelled.
    */
-  wait(held: readonly Held[], run: () => void, isOpen: () => boolean): void {
+  wait(held: readonly HeldWrite[], run: () => void, isOpen: () => boolean): void {
     if (held.length === 0) {
       run();
       return;
@@ -37,11 +37,11 @@ export class Gates {
   }
 
   /** The writes that a gate waits for. This node promotes them even if another node accepted them. */
-  wanted(): Iterable<Held> {
+  wanted(): Iterable<HeldWrite> {
     return this.#byWrite.keys();
   }
 
-  settled(held: Held): void {
+  settled(held: HeldWrite): void {
     const gates = this.#byWrite.get(held);
     if (gates === undefined) return;
     this.#byWrite.delete(held);
@@ -53,7 +53,7 @@ export class Gates {
 }
 
 interface Gate {
-  readonly left: Set<Held>;
+  readonly left: Set<HeldWrite>;
   readonly run: () => void;
   readonly isOpen: () => boolean;
 }

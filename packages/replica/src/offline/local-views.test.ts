@@ -28,7 +28,7 @@ describe('a node without a quorum that takes many writes of one key', () => {
       ['b', 100],
     ] as const) {
       expect(setValues(views.local(key))).toHaveLength(count);
-      expect(setValues(views.shown(key))).toEqual(setValues(views.local(key)));
+      expect(setValues(views.durable(key))).toEqual(setValues(views.local(key)));
     }
     world.heal();
     world.until(() => setValues(state.read('a')?.value ?? null)?.length === 200);

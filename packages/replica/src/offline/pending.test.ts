@@ -1,7 +1,7 @@
 import { clientId, nodeId, partitionId, replicaId, utf8Encode } from '@skerry/base';
 import type { Dot } from '@skerry/crdt';
 import { expect, it } from 'vitest';
-import { PendingWrites, type Acknowledgement, type Held, type PackWritten } from './pending.ts';
+import { PendingWrites, type Acknowledgement, type HeldWrite, type PackWritten } from './pending.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import { defaultLimits, defaultTiming, type ReplicaOptions } from '../turn/replica-api.ts';
 import { StagedStore } from '../store/staged-store.ts';
@@ -24,7 +24,7 @@ class Node {
     this.durable = [];
   }
 
-  hold(sequence: number): Held {
+  hold(sequence: number): HeldWrite {
     return this.pending.hold({
       client: clientId('0'.repeat(32)),
       sequence,

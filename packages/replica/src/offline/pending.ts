@@ -1,13 +1,13 @@
 import { ByteReader, ByteWriter, type ClientId, type NodeId, type PartitionId, type ReplicaId } from '@skerry/base';
 import { compareDots, compareStamps, type Dot } from '@skerry/crdt';
-import { BySequence } from '../turn/by-sequence.ts';
+import { ClientSequenceMap } from '../turn/by-sequence.ts';
 import { pendingKeys, type PendingKeys } from '../store/keys.ts';
 import { commandIdOf, type CommandId } from '../state/command-id.ts';
 import { encodeCommand, type Command } from '../state/command.ts';
 import { copyOfPending, decodePending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import type { Promotion } from '../state/promotion/promotion.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Answer, Idempotency } from '@skerry/api';
 
 /** One storage record with the pending writes of one turn. It is deleted when the last of them is settled. */
@@ -23,23 +23,23 @@ interface Pack {
 interface OpenPack {
   readonly pack: Pack;
   readonly writer: ByteWriter;
-  readonly writes: Held[];
+  readonly writes: HeldWrite[];
   readonly acknowledgements: Acknowledgement[];
 }
 
 /** A client waits for its write to be durable on this node, and on `copies` replicas in total. */
 export interface WriteHeld {
   readonly kind: 'writeHeld';
-  readonly held: Held;
+  readonly held: HeldWrite;
   readonly copies: number;
   readonly timeoutMs: number | null;
-  readonly asking: Asking;
+  readonly responder: Responder;
   /** The response, if it had to be computed when the write was accepted. */
   readonly early: Extract<Answer, { kind: 'key' }> | null;
 }
 
 /** A client has retried a write that is committed, and waits for it to be durable at `copies` replicas. */
-export interface WriteSettled extends Pick<WriteHeld, 'copies' | 'timeoutMs' | 'asking'> {
+export interface WriteSettled extends Pick<WriteHeld, 'copies' | 'timeoutMs' | 'responder'> {
   readonly kind: 'writeSettled';
   readonly answer: Answer;
   /** The write's dot, or null if the first attempt was rejected or was not a quorum-less write. */
@@ -56,14 +56,14 @@ export type Acknowledgement =
 /** A pack is durable, so the acknowledgements that waited for it can be sent. */
 export interface PackWritten {
   readonly kind: 'packWritten';
-  readonly writes: readonly Held[];
+  readonly writes: readonly HeldWrite[];
   readonly acknowledgements: readonly Acknowledgement[];
 }
 
 type AfterDisk = (effect: PackWritten | Acknowledgement) => void;
 
 /** A pending write that this node stores, with its progress toward replication and promotion. */
-export class Held implements PendingWrite {
+export class HeldWrite implements PendingWrite {
   readonly write: Promotion;
   readonly client: ClientId;
   readonly sequence: number;
@@ -128,9 +128,9 @@ export class Held implements PendingWrite {
   }
 }
 
-interface OfKey {
+interface KeyPendingWrites {
   /** Ordered by timestamp. */
-  readonly held: Held[];
+  readonly held: HeldWrite[];
   /** The number of these writes that are not register writes. */
   typed: number;
   /** The number of these writes that other nodes accepted. */
@@ -139,7 +139,7 @@ interface OfKey {
 
 /** A new pack starts at this size, because settled writes stay on disk until their whole pack is settled. */
 const packBytesMax = 256 * 1_024;
-const noneHeld: readonly Held[] = [];
+const noneHeld: readonly HeldWrite[] = [];
 
 /**
  * The pending writes of one partition. They are stored durably, and are all indexed in memory, because their number is
@@ -151,15 +151,15 @@ export class PendingWrites {
   readonly #turn: Turn;
   readonly #afterDisk: AfterDisk;
   /** By writer ID and sequence number. Each writer's writes are in arrival order. */
-  readonly #byDot: Map<ReplicaId, Map<number, Held>> = new Map();
-  readonly #byKey: Map<string, OfKey> = new Map();
-  readonly #byWrite: BySequence<Held> = new BySequence();
+  readonly #byDot: Map<ReplicaId, Map<number, HeldWrite>> = new Map();
+  readonly #byKey: Map<string, KeyPendingWrites> = new Map();
+  readonly #byWrite: ClientSequenceMap<HeldWrite> = new ClientSequenceMap();
   /** The first attempt that arrived for each idempotency key. */
-  readonly #byIdempotency: Map<string, Held> = new Map();
+  readonly #byIdempotency: Map<string, HeldWrite> = new Map();
   /** The writes that other nodes accepted. */
-  readonly #foreign: Set<Held> = new Set();
+  readonly #foreign: Set<HeldWrite> = new Set();
   /** True if duplicates of one write have been stored together since the set was last empty. */
-  #hasCopies = false;
+  #hasDuplicates = false;
   #count = 0;
   #bytes = 0;
   #open: OpenPack | null = null;
@@ -171,10 +171,10 @@ export class PendingWrites {
     this.#partition = partition;
     this.#turn = turn;
     this.#afterDisk = afterDisk;
-    const found: Held[] = [];
+    const found: HeldWrite[] = [];
     for (const { key, value } of turn.store.scan({ from: this.#keys.from, to: this.#keys.to })) {
       this.#nextPack = this.#keys.numberOf(key) + 1;
-      found.push(...heldOf({ key, bytes: value.slice(), left: 0 }));
+      found.push(...decodePack({ key, bytes: value.slice(), left: 0 }));
     }
     found.sort((a, b) => compareDots(a.write.op.dot, b.write.op.dot));
     for (const held of found) if (this.find(held.write.op.dot) === null) this.#index(held);
@@ -195,21 +195,21 @@ export class PendingWrites {
   }
 
   /** Yields each writer's writes in dot order. The order across writers is unspecified. */
-  *all(): Generator<Held, void, undefined> {
+  *all(): Generator<HeldWrite, void, undefined> {
     for (const ofReplica of this.#byDot.values()) yield* ofReplica.values();
   }
 
   /** The writes that other nodes accepted. */
-  foreign(): ReadonlySet<Held> {
+  foreign(): ReadonlySet<HeldWrite> {
     return this.#foreign;
   }
 
   /** The key's pending writes, ordered by timestamp. */
-  ofKey(key: string): readonly Held[] {
+  ofKey(key: string): readonly HeldWrite[] {
     return this.#byKey.get(key)?.held ?? noneHeld;
   }
 
-  ofKeys(keys: readonly string[]): readonly Held[] {
+  ofKeys(keys: readonly string[]): readonly HeldWrite[] {
     return keys.flatMap((key) => this.ofKey(key));
   }
 
@@ -220,34 +220,34 @@ export class PendingWrites {
 
   /** True if only the key's last pending write matters, because all are register writes and none is a duplicate. */
   isLastOnly(key: string): boolean {
-    return !this.#hasCopies && this.#byKey.get(key)?.typed === 0;
+    return !this.#hasDuplicates && this.#byKey.get(key)?.typed === 0;
   }
 
   keysWith(prefix: string): string[] {
     return Array.from(this.#byKey.keys()).filter((key) => key.startsWith(prefix));
   }
 
-  find({ replica, sequence }: Dot): Held | null {
+  find({ replica, sequence }: Dot): HeldWrite | null {
     return this.#byDot.get(replica)?.get(sequence) ?? null;
   }
 
   /** The earlier attempt of a retried write, if this node has it. */
-  findWrite(client: ClientId, sequence: number): Held | null {
+  findWrite(client: ClientId, sequence: number): HeldWrite | null {
     return this.#byWrite.get({ client, sequence }) ?? null;
   }
 
   /** An earlier attempt with this idempotency key, which any node may have accepted. */
-  findAttempt({ name }: Idempotency): Held | null {
+  findAttempt({ name }: Idempotency): HeldWrite | null {
     return this.#byIdempotency.get(name) ?? null;
   }
 
   /** Adds a write that this node accepted, which must have a new dot. Its record joins the next storage batch. */
-  hold(pending: Omit<PendingWrite, 'command'> & CommandId): Held {
+  hold(pending: Omit<PendingWrite, 'command'> & CommandId): HeldWrite {
     return this.#hold(pending, { kind: 'promote', id: commandIdOf(pending), write: pending.write });
   }
 
   /** Adds a write that another node sent. The write is copied, so that its message can be freed. */
-  holdReceived(received: PendingWrite): Held {
+  holdReceived(received: PendingWrite): HeldWrite {
     const known = this.find(received.write.op.dot);
     if (known !== null) return known;
     const pending = copyOfPending(received);
@@ -287,7 +287,7 @@ export class PendingWrites {
    * Removes a settled write. A pack's record is deleted only together with the applied state that settled its last
    * write.
    */
-  release(dot: Dot): Held | null {
+  release(dot: Dot): HeldWrite | null {
     const ofReplica = this.#byDot.get(dot.replica);
     const held = ofReplica?.get(dot.sequence);
     if (ofReplica === undefined || held === undefined) return null;
@@ -301,13 +301,13 @@ export class PendingWrites {
     if (held.idempotency !== undefined && this.findAttempt(held.idempotency) === held)
       this.#byIdempotency.delete(held.idempotency.name);
     this.#foreign.delete(held);
-    if (this.#count === 0) this.#hasCopies = false;
+    if (this.#count === 0) this.#hasDuplicates = false;
     held.pack.left--;
     if (held.pack.left === 0 && held.pack.bytes.length > 0) this.#turn.store.deferDelete(held.pack.key);
     return held;
   }
 
-  #hold(pending: Omit<PendingWrite, 'command'>, command: Command | Uint8Array): Held {
+  #hold(pending: Omit<PendingWrite, 'command'>, command: Command | Uint8Array): HeldWrite {
     if (this.#open !== null && this.#open.writer.length >= packBytesMax) this.flush();
     const { pack, writer, writes } = (this.#open ??= {
       pack: { key: this.#keys.pack(this.#nextPack++), bytes: new Uint8Array(0), left: 0 },
@@ -320,14 +320,14 @@ export class PendingWrites {
     if (command instanceof Uint8Array) writer.raw(command);
     else encodeCommand(writer, command);
     const heldSinceMs = this.#turn.now.monoMs;
-    const held = new Held(pending, { pack, start, end: writer.length, durable: false, heldSinceMs });
+    const held = new HeldWrite(pending, { pack, start, end: writer.length, durable: false, heldSinceMs });
     writes.push(held);
     this.#turn.schedule.wake(this.#partition);
     this.#index(held);
     return held;
   }
 
-  #index(held: Held): void {
+  #index(held: HeldWrite): void {
     const { key, op } = held.write;
     held.pack.left++;
     this.#count++;
@@ -339,7 +339,7 @@ export class PendingWrites {
     if (ofKey === undefined) this.#byKey.set(key, (ofKey = { held: [held], typed: 0, foreign: 0 }));
     else {
       let at = ofKey.held.length;
-      while (at > 0 && compareStamps((ofKey.held[at - 1] as Held).write.op.stamp, op.stamp) > 0) at--;
+      while (at > 0 && compareStamps((ofKey.held[at - 1] as HeldWrite).write.op.stamp, op.stamp) > 0) at--;
       ofKey.held.splice(at, 0, held);
     }
     if (op.body.type !== 'register') ofKey.typed++;
@@ -347,14 +347,14 @@ export class PendingWrites {
       ofKey.foreign++;
       this.#foreign.add(held);
     }
-    if (this.#byWrite.get(held) !== undefined) this.#hasCopies = true;
+    if (this.#byWrite.get(held) !== undefined) this.#hasDuplicates = true;
     this.#byWrite.set(held, held);
     if (held.idempotency === undefined) return;
     if (this.findAttempt(held.idempotency) === null) this.#byIdempotency.set(held.idempotency.name, held);
-    else this.#hasCopies = true;
+    else this.#hasDuplicates = true;
   }
 
-  #releaseOfKey(held: Held): void {
+  #releaseOfKey(held: HeldWrite): void {
     const { key, op } = held.write;
     const ofKey = this.#byKey.get(key);
     if (ofKey === undefined) return;
@@ -370,13 +370,15 @@ export class PendingWrites {
 }
 
 /** Decodes the writes of a stored pack. */
-function heldOf(pack: Pack): Held[] {
+function decodePack(pack: Pack): HeldWrite[] {
   const reader = new ByteReader(pack.bytes);
-  const held: Held[] = [];
+  const held: HeldWrite[] = [];
   while (reader.remaining > 0) {
     const pending = decodePending(reader);
     const end = reader.offset;
-    held.push(new Held(pending, { pack, start: end - pending.command.length, end, durable: true, heldSinceMs: 0 }));
+    held.push(
+      new HeldWrite(pending, { pack, start: end - pending.command.length, end, durable: true, heldSinceMs: 0 }),
+    );
   }
   return held;
 }

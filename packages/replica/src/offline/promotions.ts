@@ -3,12 +3,12 @@ import { membersOf } from '@skerry/raft';
 import { dotFromText, dotToText, type Dot } from '@skerry/crdt';
 
 import type { OfflineCore } from './core.ts';
-import { CopyWaits, type CopyWait } from './copy-waits.ts';
-import type { Held } from './pending.ts';
+import { ReplicationWaits, type ReplicationWait } from './copy-waits.ts';
+import type { HeldWrite } from './pending.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
 import { RefusedPushes } from './refused-pushes.ts';
-import { Batcher, batchings } from '../turn/batcher.ts';
+import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
 /** Limits on the number and size of pending writes that were sent to the leader and are not committed yet. */
 const inFlightMax = 4_096;
@@ -30,7 +30,7 @@ interface SettleWait {
 
 /** The unconfirmed pushes to one peer: when each write was sent, and their total size. */
 interface PushWindow {
-  readonly sentMs: Map<Held, number>;
+  readonly sentMs: Map<HeldWrite, number>;
   bytes: number;
 }
 
@@ -42,20 +42,20 @@ function pruneWaits<K, W extends SettleWait>(all: Map<K, W[]>): void {
   }
 }
 
-function confirm(window: PushWindow, held: Held): void {
+function confirm(window: PushWindow, held: HeldWrite): void {
   if (window.sentMs.size > 0 && window.sentMs.delete(held)) window.bytes -= held.bytes;
 }
 
 /** Pushes pending writes to reachable peers, and sends them to the leader for promotion when one is reachable. */
 export class Promotions {
-  readonly copyWaits: CopyWaits;
+  readonly copyWaits: ReplicationWaits;
   readonly #partition: OfflineCore;
   /** Writes that this node accepted and has not sent to the leader, in dot order. */
-  readonly #own: Fifo<Held> = new Fifo();
+  readonly #own: Fifo<HeldWrite> = new Fifo();
   #ownBytes = 0;
-  readonly #batcher: Batcher = new Batcher(batchings.promotions);
+  readonly #batcher: Batcher = new Batcher(batchPolicies.promotions);
   /** Writes that were sent to the leader, oldest first. */
-  readonly #sent: Fifo<Held> = new Fifo();
+  readonly #sent: Fifo<HeldWrite> = new Fifo();
   /** True if the writes that other nodes accepted need to be checked for promotion. */
   #sweepDue = true;
   #inFlight = 0;
@@ -70,16 +70,16 @@ export class Promotions {
 
   constructor(partition: OfflineCore) {
     this.#partition = partition;
-    this.copyWaits = new CopyWaits(partition);
+    this.copyWaits = new ReplicationWaits(partition);
   }
 
   /** Called when these writes have become durable on this node. */
-  durable(writes: readonly Held[]): void {
+  durable(writes: readonly HeldWrite[]): void {
     const { node } = this.#partition.turn.options;
     for (const held of writes) if (held.origin === node) this.#addOwn(held);
   }
 
-  #addOwn(held: Held): void {
+  #addOwn(held: HeldWrite): void {
     this.#own.push(held);
     this.#ownBytes += held.bytes;
   }
@@ -90,7 +90,7 @@ export class Promotions {
   }
 
   /** Runs `run` once `copies` replicas have the write durably. */
-  whenCopies(held: Held, wait: CopyWait): void {
+  whenReplicated(held: HeldWrite, wait: ReplicationWait): void {
     this.copyWaits.add(held.write.op.dot, held, wait);
     if (this.copyWaits.pending.has(held)) this.#push(true);
   }
@@ -107,7 +107,7 @@ export class Promotions {
     pruneWaits(this.#settleWaits);
   }
 
-  settled(dot: Dot, held: Held | null): void {
+  settled(dot: Dot, held: HeldWrite | null): void {
     if (held !== null) {
       if (held.promotionSentMs !== null) {
         this.#inFlight--;
@@ -193,7 +193,7 @@ export class Promotions {
 
   #handOverWanted(commands: Uint8Array[]): boolean {
     for (const held of this.#partition.gates.wanted()) {
-      if (held.promotionSentMs === null && !this.#takeWithSeen(held, commands)) return false;
+      if (held.promotionSentMs === null && !this.#takeWithPredecessors(held, commands)) return false;
     }
     return true;
   }
@@ -215,13 +215,13 @@ export class Promotions {
     const { pending, turn } = this.#partition;
     if (this.#own.size === 0) return true;
     const { monoMs } = turn.now;
-    if (this.#inFlight > 0 && this.#batcher.waits(monoMs, { count: this.#own.size, bytes: this.#ownBytes }))
+    if (this.#inFlight > 0 && this.#batcher.shouldWait(monoMs, { count: this.#own.size, bytes: this.#ownBytes }))
       return true;
     this.#batcher.sent(monoMs);
     for (let held = this.#own.peek(); held !== undefined; held = this.#own.peek()) {
       if (!held.released && held.promotionSentMs === null) {
         const hasRoom = pending.isForeign(held.write.key)
-          ? this.#takeWithSeen(held, commands)
+          ? this.#takeWithPredecessors(held, commands)
           : this.#take(held, commands);
         if (!hasRoom) return false;
       }
@@ -248,7 +248,7 @@ export class Promotions {
    * Takes `held` after the key's earlier unsent writes. Otherwise an earlier write's clamped timestamp could exceed its
    * successor's.
    */
-  #takeWithSeen(held: Held, commands: Uint8Array[]): boolean {
+  #takeWithPredecessors(held: HeldWrite, commands: Uint8Array[]): boolean {
     for (const seen of this.#partition.pending.ofKey(held.write.key)) {
       if (seen.promotionSentMs === null && seen.durable && !this.#take(seen, commands)) return false;
       if (seen === held) break;
@@ -257,7 +257,7 @@ export class Promotions {
   }
 
   /** Adds the write to `commands`, or returns false if the in-flight limits are reached. */
-  #take(held: Held, commands: Uint8Array[]): boolean {
+  #take(held: HeldWrite, commands: Uint8Array[]): boolean {
     if (held.promotionSentMs === null) {
       if (this.#inFlight >= inFlightMax) return false;
       if (this.#inFlight > 0 && this.#inFlightBytes + held.bytes > inFlightBytesMax) return false;
@@ -291,7 +291,7 @@ export class Promotions {
       if (state.header.context.has(dot)) this.#partition.persistCommit();
       if (!isHere(dot)) {
         const isFull = turn.storageFull || pending.isFull(turn.options.limits);
-        if (isFull || this.#refused.isAfterOne(dot, isHere, monoMs)) {
+        if (isFull || this.#refused.followsRefusedWrite(dot, isHere, monoMs)) {
           this.#refused.refuse(dot, monoMs);
           continue;
         }
@@ -326,8 +326,8 @@ export class Promotions {
     const isPromoting = !all && canPropose && now - this.#progressMs < pushAgainMs;
     const awaited = this.copyWaits.pending;
     if (isPromoting && awaited.size === 0) return;
-    for (const peer of this.#partition.keepers(canPropose ? 0 : copiesUnpromoted)) {
-      const pushed = this.#pushed.get(peer) ?? { sentMs: new Map<Held, number>(), bytes: 0 };
+    for (const peer of this.#partition.pushTargets(canPropose ? 0 : copiesUnpromoted)) {
+      const pushed = this.#pushed.get(peer) ?? { sentMs: new Map<HeldWrite, number>(), bytes: 0 };
       this.#pushed.set(peer, pushed);
       const writes: PendingWrite[] = [];
       for (const held of isPromoting ? awaited : pending.all()) {

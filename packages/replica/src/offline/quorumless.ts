@@ -1,4 +1,4 @@
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { HybridClock } from '@skerry/crdt';
 import { ByteReader, ByteWriter } from '@skerry/base';
 import {
@@ -23,7 +23,7 @@ import { formatReceipt, versionOf } from '../state/names.ts';
 import type { OfflineCore } from './core.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';
-import type { Acknowledgement, Held, WriteHeld, WriteSettled } from './pending.ts';
+import type { Acknowledgement, HeldWrite, WriteHeld, WriteSettled } from './pending.ts';
 import type { Answer, Idempotency, WriteId, WriteOperation } from '@skerry/api';
 import type { CommandId } from '../state/command-id.ts';
 import { noEarlierAttempt } from '../state/idempotency.ts';
@@ -31,10 +31,10 @@ import { readList } from '../state/fields.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
 import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/values/view.ts';
-import { numberOf, rankOf, writerIn, type Slice } from '../state/slice.ts';
+import { numberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
 
 /** The components of a partition that a quorum-less write passes through. */
-export interface Holder extends OfflineCore {
+export interface QuorumlessPartition extends OfflineCore {
   readonly views: LocalViews;
   readonly promotions: Promotions;
   afterDisk(effect: Acknowledgement): void;
@@ -48,7 +48,7 @@ type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'u
  * Accepts quorum-less writes. Each write gets a dot and a timestamp above all that this node has seen, and is synced to
  * disk.
  */
-export class Quorumless {
+export class QuorumlessWrites {
   readonly #turn: Turn;
   readonly #clock: HybridClock;
   /** The last sequence number for each hash range. Each range counts separately, so that its dots have no gaps. */
@@ -70,31 +70,31 @@ export class Quorumless {
   }
 
   accept(
-    partition: Holder,
+    partition: QuorumlessPartition,
     {
       operation,
       id,
       timeoutMs,
-      asking,
+      responder,
     }: {
       operation: QuorumlessOperation;
       id: WriteId;
       timeoutMs: number | null;
-      asking: Asking;
+      responder: Responder;
     },
   ): void {
-    const { answer } = asking;
+    const { answer } = responder;
     const { idempotency } = id;
     const copies = operation.w ?? 1;
     const replayed = idempotency === undefined ? null : this.#replay(partition, idempotency);
-    if (replayed !== null) return whenSettled(partition, { ...replayed, copies, timeoutMs, asking });
+    if (replayed !== null) return whenSettled(partition, { ...replayed, copies, timeoutMs, responder });
     const attempt = idempotency === undefined ? null : partition.pending.findAttempt(idempotency);
     if (attempt !== null && attempt.idempotency?.fingerprint !== idempotency?.fingerprint) return answer(keyReused);
     const again = attempt ?? partition.pending.findWrite(id.client, id.sequence);
     if (again !== null && again.write.key !== operation.key) return answer(reusedId);
     const before = again === null ? this.#settledBefore(partition, id) : null;
-    if (before !== null) return whenSettled(partition, { ...before, copies, timeoutMs, asking });
-    if (again !== null) return this.#whenHeld(partition, again, { copies, timeoutMs, asking });
+    if (before !== null) return whenSettled(partition, { ...before, copies, timeoutMs, responder });
+    if (again !== null) return this.#whenHeld(partition, again, { copies, timeoutMs, responder });
     // Without a quorum, only a real write can record an idempotency key.
     if (idempotency !== undefined && idempotency.mode !== 'write')
       return answer(writeAnswer(operation.kind, '', noEarlierAttempt));
@@ -108,27 +108,27 @@ export class Quorumless {
     const held = this.#hold(partition, operation, id);
     if (held === null) return answer({ kind: 'key', valid: true, timeout: false, value: null, version: null });
     if ('kind' in held) return answer(held);
-    this.#whenHeld(partition, held, { copies, timeoutMs, asking });
+    this.#whenHeld(partition, held, { copies, timeoutMs, responder });
   }
 
   /** Acknowledges the write once it is durable here and on the requested number of replicas. */
   #whenHeld(
-    partition: Holder,
-    held: Held,
-    { copies, timeoutMs, asking }: { copies: number; timeoutMs: number | null; asking: Asking },
+    partition: QuorumlessPartition,
+    held: HeldWrite,
+    { copies, timeoutMs, responder }: { copies: number; timeoutMs: number | null; responder: Responder },
   ): void {
     // A response with the resulting value must be computed now. A register's response does not change, and is created
     // later so that it is short-lived.
     const early = held.write.op.body.type === 'register' ? null : accepted(partition, held);
-    partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, asking, early });
+    partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });
   }
 
   /** Creates and stores the pending write. Returns null if the operation changes nothing. */
   #hold(
-    partition: Holder,
+    partition: QuorumlessPartition,
     operation: QuorumlessOperation,
     id: CommandId,
-  ): Held | Extract<Answer, { kind: 'error' }> | null {
+  ): HeldWrite | Extract<Answer, { kind: 'error' }> | null {
     const { node } = this.#turn.options;
     const seen = partition.views.local(operation.key);
     const request = requestOf(operation);
@@ -166,10 +166,10 @@ export class Quorumless {
    * learns of those from other regions. They are skipped, because a write that reused one would count as already
    * promoted.
    */
-  #nextDot({ id, state: { header } }: Holder): Dot {
+  #nextDot({ id, state: { header } }: QuorumlessPartition): Dot {
     const { slices, restored } = this.#turn;
     const slice = slices.of(id);
-    const replica = writerIn(restored.writer, rankOf(slice, slices.roots));
+    const replica = writerIdForRank(restored.writer, rankOf(slice, slices.roots));
     const last = Math.max(this.lastIn(slice), header.context.lastOf(replica), header.takenAway.lastOf(replica));
     return { replica, sequence: last + 1 };
   }
@@ -182,7 +182,7 @@ export class Quorumless {
   }
 
   /** Resets the sequence numbers, because the node has taken a new writer ID. */
-  beginAnew(): void {
+  resetSequences(): void {
     this.#lastSequences.length = 0;
     this.#used(0, 0, this.#clock.next(0));
     this.flush();
@@ -209,7 +209,7 @@ export class Quorumless {
   }
 
   /** Returns the response to a retry of a write that is already promoted, or null for any other write. */
-  #settledBefore(partition: Holder, id: WriteId): Settled | null {
+  #settledBefore(partition: QuorumlessPartition, id: WriteId): Settled | null {
     const session = partition.state.sessions.find(id.client);
     if (session === null || !session.done.has(id.sequence)) return null;
     const result = partition.state.resultOf(session, id);
@@ -222,7 +222,7 @@ export class Quorumless {
   }
 
   /** The response if an earlier attempt with this idempotency key is committed. */
-  #replay(partition: Holder, idempotency: Idempotency): Settled | null {
+  #replay(partition: QuorumlessPartition, idempotency: Idempotency): Settled | null {
     const first = partition.state.idempotency.find(idempotency);
     if (first === null) return null;
     if (first.fingerprint !== idempotency.fingerprint) return { answer: keyReused, dot: null };
@@ -231,7 +231,7 @@ export class Quorumless {
       : { answer: writeAnswer('update', '', first.result), dot: null };
   }
 
-  #promoted({ id }: Holder, { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null }): Settled {
+  #promoted({ id }: QuorumlessPartition, { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null }): Settled {
     const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(id), dot);
     return {
       answer: { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(stamp), receipt },
@@ -243,39 +243,49 @@ export class Quorumless {
 /**
  * Called when the write is durable on this node. Responds to the client once the requested number of replicas have it.
  */
-export function acknowledge(partition: Holder, { held, copies, timeoutMs, asking, early }: WriteHeld): void {
-  const { answer, isOpen } = asking;
+export function acknowledge(
+  partition: QuorumlessPartition,
+  { held, copies, timeoutMs, responder, early }: WriteHeld,
+): void {
+  const { answer, isOpen } = responder;
   const given = early ?? accepted(partition, held);
   if (copies <= 1) return answer(given);
-  partition.promotions.whenCopies(held, { copies, run: () => answer(given), isOpen });
-  undecidedAfter(partition, given, { timeoutMs, asking });
+  partition.promotions.whenReplicated(held, { copies, run: () => answer(given), isOpen });
+  undecidedAfter(partition, given, { timeoutMs, responder });
 }
 
-function whenSettled(partition: Holder, retry: Omit<WriteSettled, 'kind'>): void {
+function whenSettled(partition: QuorumlessPartition, retry: Omit<WriteSettled, 'kind'>): void {
   if (retry.copies > 1) partition.persistCommit();
   partition.afterDisk({ kind: 'writeSettled', ...retry });
 }
 
 /** The first attempt may have timed out for lack of replicas, so a retry waits for them too. */
-export function acknowledgeRetry(partition: Holder, { answer, dot, copies, timeoutMs, asking }: WriteSettled): void {
-  if (copies <= 1 || dot === null || answer.kind !== 'key') return asking.answer(answer);
-  partition.promotions.copyWaits.add(dot, null, { copies, run: () => asking.answer(answer), isOpen: asking.isOpen });
-  undecidedAfter(partition, answer, { timeoutMs, asking });
+export function acknowledgeRetry(
+  partition: QuorumlessPartition,
+  { answer, dot, copies, timeoutMs, responder }: WriteSettled,
+): void {
+  if (copies <= 1 || dot === null || answer.kind !== 'key') return responder.answer(answer);
+  partition.promotions.copyWaits.add(dot, null, {
+    copies,
+    run: () => responder.answer(answer),
+    isOpen: responder.isOpen,
+  });
+  undecidedAfter(partition, answer, { timeoutMs, responder });
 }
 
 /** At the deadline, the write is stored and takes effect, but fewer replicas than requested have confirmed it. */
 function undecidedAfter(
-  { turn }: Holder,
+  { turn }: QuorumlessPartition,
   given: Extract<Answer, { kind: 'key' }>,
-  { timeoutMs, asking }: Pick<WriteHeld, 'timeoutMs' | 'asking'>,
+  { timeoutMs, responder }: Pick<WriteHeld, 'timeoutMs' | 'responder'>,
 ): void {
   if (timeoutMs === null) return;
   turn.at(turn.now.monoMs + timeoutMs, () =>
-    asking.answer({ ...given, valid: false, timeout: true, outcome: 'undecided' }),
+    responder.answer({ ...given, valid: false, timeout: true, outcome: 'undecided' }),
   );
 }
 
-function accepted(partition: Holder, { write }: Held): Extract<Answer, { kind: 'key' }> {
+function accepted(partition: QuorumlessPartition, { write }: HeldWrite): Extract<Answer, { kind: 'key' }> {
   const { body, dot, stamp } = write.op;
   const receipt = formatReceipt(partition.turn.options, partition.turn.slices.of(partition.id), dot);
   const answer = {

@@ -2,9 +2,9 @@ import type { Value } from '@skerry/crdt';
 import { encoded, keyValue } from '../state/record.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
-import type { KeyCopy } from '../turn/peer-message.ts';
+import type { ReplicaValue } from '../turn/peer-message.ts';
 
-interface Ahead extends KeyCopy {
+interface Ahead extends ReplicaValue {
   readonly bytes: number;
 }
 
@@ -33,7 +33,7 @@ export class ReadAhead {
     this.name = name;
   }
 
-  note(key: string, { value, applied, positions }: KeyCopy): void {
+  note(key: string, { value, applied, positions }: ReplicaValue): void {
     const known = this.#byKey.get(key);
     if (known !== undefined && known.applied >= applied) return;
     this.#forget(key);
@@ -53,7 +53,7 @@ export class ReadAhead {
     return this.copyOf(key, applied)?.value;
   }
 
-  copyOf(key: string, applied: number): KeyCopy | undefined {
+  copyOf(key: string, applied: number): ReplicaValue | undefined {
     if (this.#byKey.size === 0) return undefined;
     const known = this.#byKey.get(key);
     return known === undefined || known.applied <= applied ? undefined : known;

@@ -8,7 +8,7 @@ const dot = (sequence: number, replica = 1): Dot => ({ replica: replicaId(replic
 /** Returns the dots from 1 to 6 that must wait, given that the dots in `here` are pending or settled on this node. */
 function waiting(refused: RefusedPushes, here: readonly number[], nowMs = 0): number[] {
   return [1, 2, 3, 4, 5, 6].filter((sequence) =>
-    refused.isAfterOne(dot(sequence), (one) => here.includes(one.sequence), nowMs),
+    refused.followsRefusedWrite(dot(sequence), (one) => here.includes(one.sequence), nowMs),
   );
 }
 
@@ -25,7 +25,7 @@ it('what comes after a refused push waits until that is here, and of several unt
 it('what another node accepted does not wait for it', () => {
   const refused = new RefusedPushes();
   refused.refuse(dot(2), 0);
-  expect(refused.isAfterOne(dot(3, 2), () => false, 0)).toBe(false);
+  expect(refused.followsRefusedWrite(dot(3, 2), () => false, 0)).toBe(false);
 });
 
 it('what is not pushed again for long is waited for no more', () => {

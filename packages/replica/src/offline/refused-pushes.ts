@@ -37,7 +37,7 @@ export class RefusedPushes {
    * True if an earlier write of this writer was refused and is still missing. `isHere` returns whether a dot is pending
    * or settled.
    */
-  isAfterOne({ replica, sequence }: Dot, isHere: (dot: Dot) => boolean, nowMs: number): boolean {
+  followsRefusedWrite({ replica, sequence }: Dot, isHere: (dot: Dot) => boolean, nowMs: number): boolean {
     const range = this.#ranges.get(replica);
     if (range === undefined) return false;
     while (range.next <= range.last && isHere({ replica, sequence: range.next })) {

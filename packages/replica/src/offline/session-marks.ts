@@ -1,6 +1,6 @@
 import { hashText, replicaId, type ReplicaId } from '@skerry/base';
 import type { Positions } from '../state/regions/region-record.ts';
-import { meant, type Position } from '../state/slice.ts';
+import { fromClientForm, type Position } from '../state/slice.ts';
 import type { OfflineCore } from './core.ts';
 
 /*
@@ -53,12 +53,14 @@ export function neededPositions(replica: Replica, seen: readonly Position[]): re
 /** Deletes the marks from `known` once a replica reports positions that cover them all. Both hold positions as clients see them. */
 export function dropCoveredMarks(known: Map<ReplicaId, number>, reported: readonly Position[]): void {
   if (reported.some(({ origin }) => isOfLog(origin, pages))) return;
-  const ranks = new Set(reported.map((one) => meant.rank(one)));
+  const ranks = new Set(reported.map((one) => fromClientForm.rank(one)));
   const absent = Array.from(known, ([origin, sequence]) => ({ origin, sequence })).filter(
-    (mark) => ranks.has(meant.rank(mark)) && !reported.some(({ origin }) => origin === mark.origin),
+    (mark) => ranks.has(fromClientForm.rank(mark)) && !reported.some(({ origin }) => origin === mark.origin),
   );
   const isCovered = (mark: Position): boolean => {
-    const ofLog = reported.filter((one) => isOfLog(one.origin, mark.origin) && meant.rank(one) === meant.rank(mark));
+    const ofLog = reported.filter(
+      (one) => isOfLog(one.origin, mark.origin) && fromClientForm.rank(one) === fromClientForm.rank(mark),
+    );
     return isOfLog(mark.origin, pages) || (ofLog.length > 0 && ofLog.every((one) => one.sequence >= mark.sequence));
   };
   if (absent.every(isCovered)) for (const { origin } of absent) known.delete(origin);

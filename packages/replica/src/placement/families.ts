@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import { parseTicket, ticketText, type Answer, type ClientRequest } from '@skerry/api';
 import { orderId, type LeaseOrder } from '../state/leases/lease-order.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { leaseKeysIn, withLeaseKeys } from '../writes/lease-keys.ts';
@@ -29,7 +29,7 @@ function isOrdered(answer: Answer): answer is Ordered {
  * - A lease can hold keys in any descendant, so each has a copy (`state/leases/lease-order.ts`).
  * - A ticket, or a receipt from before the split, does not identify its key.
  */
-export class Families {
+export class DescendantRequests {
   readonly #turn: Turn;
   readonly #forwarder: RequestForwarder;
 
@@ -38,14 +38,14 @@ export class Families {
     this.#forwarder = forwarder;
   }
 
-  ask(request: ClientRequest, partitions: readonly PartitionId[], asking: Asking): void {
+  ask(request: ClientRequest, partitions: readonly PartitionId[], responder: Responder): void {
     const { operation } = request;
     const startMs = this.#turn.now.monoMs;
     const isForRoot = operation.kind === 'leaseGrant' || operation.kind === 'leaseRevoke';
     const asked = isForRoot ? partitions.slice(0, 1) : partitions;
-    this.#askAll(asked, { request, isWanted: asking.isOpen }, (answer) => {
-      if (isOrdered(answer)) this.#handOn(answer, { request, partitions, asking, startMs });
-      else asking.answer(answer);
+    this.#askAll(asked, { request, isWanted: responder.isOpen }, (answer) => {
+      if (isOrdered(answer)) this.#forwardOrder(answer, { request, partitions, responder, startMs });
+      else responder.answer(answer);
     });
   }
 
@@ -53,7 +53,7 @@ export class Families {
    * Forwards a grant or revocation to the other descendants. The initial partition's decision is final, so no fence
    * stops this. At the deadline the client gets a ticket, and resolving it resumes here.
    */
-  #handOn({ order, ...answer }: Ordered, { request, partitions, asking, startMs }: Call): void {
+  #forwardOrder({ order, ...answer }: Ordered, { request, partitions, responder, startMs }: Call): void {
     const { options } = this.#turn;
     const { lease, ttlMs } = order;
     const [root = 0, ...others] = partitions;
@@ -63,13 +63,13 @@ export class Families {
       id: { ...orderId(order), retry: true },
       timeoutMs: null,
     };
-    this.#askAll(others, { request: told, isWanted: asking.isOpen }, () => asking.answer(answer));
+    this.#askAll(others, { request: told, isWanted: responder.isOpen }, () => responder.answer(answer));
     const { operation, id, timeoutMs } = request;
     const name = operation.kind === 'resolve' ? parseTicket(operation.ticket) : id;
     if (timeoutMs === null || name == null) return;
     const ticket = ticketText({ ...name, region: options.region, partition: root });
     const late = writeAnswer(operation.kind === 'resolve' ? 'resolve' : 'leaseRevoke', ticket, { kind: 'undecided' });
-    this.#turn.at(startMs + timeoutMs + options.timing.fenceGraceMs, () => asking.answer(late));
+    this.#turn.at(startMs + timeoutMs + options.timing.fenceGraceMs, () => responder.answer(late));
   }
 
   /** Calls `onAnswer` once, as soon as the responses determine the result. */
@@ -89,7 +89,7 @@ export class Families {
         // Only the partition that owns the key can report a final result.
         isAnswered = kind === 'resolve' ? isCarriedOut(given) : kind === 'receipt' && isSettled(given);
         if (isAnswered) onAnswer(given);
-        else if (answers.every((one) => one !== null)) onAnswer(joined(kind, answers));
+        else if (answers.every((one) => one !== null)) onAnswer(mergeAnswers(kind, answers));
       };
       this.#forwarder.ask(request, [partition], { isOpen, answer });
     });
@@ -99,7 +99,7 @@ export class Families {
 interface Call {
   readonly request: ClientRequest;
   readonly partitions: readonly PartitionId[];
-  readonly asking: Asking;
+  readonly responder: Responder;
   readonly startMs: number;
 }
 
@@ -117,7 +117,7 @@ function outcomeOf(answer: Answer): string {
   return answer.kind === 'error' ? answer.code : 'outcome' in answer ? (answer.outcome ?? '') : '';
 }
 
-function joined(kind: string | undefined, answers: readonly Answer[]): Answer {
+function mergeAnswers(kind: string | undefined, answers: readonly Answer[]): Answer {
   const first = answers[0] as Answer;
   const error = answers.find((one) => one.kind === 'error');
   const withOutcome = (outcome: string): Answer | undefined => answers.find((one) => outcomeOf(one) === outcome);
@@ -144,7 +144,7 @@ function joined(kind: string | undefined, answers: readonly Answer[]): Answer {
  * True for a sub-request that may be one of several to a partition's descendants. The sending node has already admitted
  * the request.
  */
-export function isFamilyPart({ operation }: ClientRequest): boolean {
+export function isDescendantRequest({ operation }: ClientRequest): boolean {
   const { kind } = operation;
   if (kind === 'get') return operation.key === placeholderKey;
   return kind === 'resolve' || kind === 'receipt' || kind === 'renewLeases' || kind.startsWith('lease');

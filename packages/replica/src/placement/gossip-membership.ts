@@ -98,17 +98,17 @@ export class GossipMembership {
         if (!this.#dead.delete(member)) this.#dead.add(member);
         this.#onChange();
       },
-      onFact: (fact) => this.#heard(fact),
+      onFact: (fact) => this.#receiveFact(fact),
     });
   }
 
   /** Applies a group report, unless its leader is connected, because direct reports arrive sooner. */
-  #heard({ bytes }: Fact): void {
+  #receiveFact({ bytes }: Fact): void {
     const reader = new ByteReader(bytes);
     const leader = readNode(reader);
     const groups = groupsLayout.read(reader);
     const { connected, options } = this.#turn;
     if (leader === options.node || connected.has(leader)) return;
-    if (this.#places.hear(leader, groups)) this.#onChange();
+    if (this.#places.receiveReports(leader, groups)) this.#onChange();
   }
 }

@@ -3,7 +3,7 @@ import type { Answer, ClientRequest, ValueChange } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { isSeenIn } from '../state/regions/seen-in.ts';
 import type { Turn } from '../turn/turn.ts';
-import { behindOf } from '../writes/answers.ts';
+import { markBehind } from '../writes/answers.ts';
 import { afterOf, isKeyRead, isLocalWrite } from './scope.ts';
 import type { SubRequests } from './sub-requests.ts';
 
@@ -45,8 +45,8 @@ export class HintedHandoff {
     if (id === undefined || others.length > 0) return false;
     if (isKeyRead(operation) && !operation.consistent) this.#read({ ...request, operation }, id, callbacks);
     else if (!isLocalWrite(operation) || (operation.kind === 'update' && removesSeen(operation.change))) return false;
-    else if (!this.#namesPartition(given, id)) this.#serveHere(request, id, callbacks);
-    else this.#serveHere(request, id, { ...callbacks, onAnswer: (answer) => callbacks.onAnswer(behindOf(answer)) });
+    else if (!this.#sessionHasSeen(given, id)) this.#serveHere(request, id, callbacks);
+    else this.#serveHere(request, id, { ...callbacks, onAnswer: (answer) => callbacks.onAnswer(markBehind(answer)) });
     return true;
   }
 
@@ -54,7 +54,7 @@ export class HintedHandoff {
    * True if the session has seen writes in the partition. Only a replica can wait for those, so this node's timestamp
    * may be lower than theirs (I13).
    */
-  #namesPartition(request: ClientRequest, id: PartitionId): boolean {
+  #sessionHasSeen(request: ClientRequest, id: PartitionId): boolean {
     const { slices } = this.#turn;
     const root = id % slices.roots;
     const marks = afterOf(request, root)?.partitions.find(({ partition }) => partition === root);
@@ -66,14 +66,15 @@ export class HintedHandoff {
     const { onAnswer, onNothing } = callbacks;
     const nextMs = this.#turn.now.monoMs + readAgainMs;
     const r =
-      1 + [...(this.#parts.partitions[id] as Partition).keepers(Math.max(hintNodeCount, operation.r ?? 1))].length;
+      1 + [...(this.#parts.partitions[id] as Partition).pushTargets(Math.max(hintNodeCount, operation.r ?? 1))].length;
     const waitMs = Math.max(viewMsMax, Math.ceil(2 * this.#turn.roundTrips.slowestMs));
     const timeoutMs = Math.min(request.timeoutMs ?? waitMs, waitMs);
     const finish = (answer: Answer): void => {
       if (answer.kind !== 'key') return onAnswer(answer);
       // A response without a version means that the key does not exist, which is known only if it was deleted here.
-      if (answer.version === null && this.#parts.partitions[id]?.views.shown(operation.key) === null) onNothing(nextMs);
-      else onAnswer(behindOf(answer));
+      if (answer.version === null && this.#parts.partitions[id]?.views.durable(operation.key) === null)
+        onNothing(nextMs);
+      else onAnswer(markBehind(answer));
     };
     const retryAlone = (answer: Answer): void => {
       if (answer.kind !== 'key' || !answer.timeout) return finish(answer);

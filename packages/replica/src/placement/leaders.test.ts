@@ -1,7 +1,7 @@
 import { nodeId, partitionId, type NodeId } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nextHandOver, type LedGroup } from './leaders.ts';
+import { nextLeaderTransfer, type LedGroup } from './leaders.ts';
 import { place } from './place.ts';
 
 const node = (number: number): NodeId => nodeId(`n${number}`);
@@ -16,12 +16,12 @@ function groupsOf(leaders: readonly number[], voters: readonly number[]): LedGro
 
 describe('leadership', () => {
   it('goes to the holder that leads least', () => {
-    expect(nextHandOver(node(1), groupsOf([1, 1, 1, 2], [1, 2, 3]))).toEqual({ partition: 0, to: node(3) });
+    expect(nextLeaderTransfer(node(1), groupsOf([1, 1, 1, 2], [1, 2, 3]))).toEqual({ partition: 0, to: node(3) });
   });
 
   it('stays where another one would lead as much', () => {
-    expect(nextHandOver(node(1), groupsOf([1, 1, 2], [1, 2]))).toBeNull();
-    expect(nextHandOver(node(2), groupsOf([1, 1, 1], [1, 2]))).toBeNull();
+    expect(nextLeaderTransfer(node(1), groupsOf([1, 1, 2], [1, 2]))).toBeNull();
+    expect(nextLeaderTransfer(node(2), groupsOf([1, 1, 1], [1, 2]))).toBeNull();
   });
 
   it('is on every node in the end, wherever it was, and comes to rest', () => {
@@ -37,7 +37,7 @@ describe('leadership', () => {
         for (let isMoving = true; isMoving; steps++) {
           isMoving = false;
           for (const { node: one } of members) {
-            const next = nextHandOver(one, groups);
+            const next = nextLeaderTransfer(one, groups);
             if (next === null) continue;
             isMoving = true;
             (groups[next.partition] as { leader: NodeId }).leader = next.to;

@@ -15,14 +15,14 @@ export interface LedGroup {
  * Leaders must be unchanged for this long before rebalancing, because more changes may follow a move or a failure. A
  * stopping node transfers its leaderships in a fifth of this time, and so gets none back.
  */
-const calmMs = 5_000;
+const stableLeadersMs = 5_000;
 const lookEveryMs = 250;
 
 /**
  * Balances leaders across nodes, because leaders do more work than followers. A node transfers a partition to another
  * of its voters if that voter leads at least two fewer partitions.
  */
-export class Leaders {
+export class LeaderBalancer {
   /** Moves leaders around broken links, which takes precedence over balance. */
   readonly connectivity: Connectivity;
   readonly #turn: Turn;
@@ -49,7 +49,7 @@ export class Leaders {
       this.#seen = seen;
       this.#sinceMs = now.monoMs;
     }
-    if (now.monoMs - this.#sinceMs < calmMs) return;
+    if (now.monoMs - this.#sinceMs < stableLeadersMs) return;
     this.#sinceMs = now.monoMs;
     const groups = this.#partitions.map(({ id, config, isLeader }): LedGroup => ({
       partition: id,
@@ -61,7 +61,7 @@ export class Leaders {
             )
           : [],
     }));
-    const next = nextHandOver(options.node, groups);
+    const next = nextLeaderTransfer(options.node, groups);
     if (next !== null) this.#partitions[next.partition]?.transferLeadership(next.to);
   }
 }
@@ -70,7 +70,7 @@ export class Leaders {
  * Chooses a partition for `node` to transfer, and the voter that leads the fewest partitions as the target. Returns
  * null if no transfer would improve the balance.
  */
-export function nextHandOver(
+export function nextLeaderTransfer(
   node: NodeId,
   groups: readonly LedGroup[],
 ): { readonly partition: PartitionId; readonly to: NodeId } | null {

@@ -6,7 +6,7 @@ import type { PlacementTable } from '../state/cluster/placement.ts';
 import type { Turn } from '../turn/turn.ts';
 import { place } from './place.ts';
 import type { Places } from './places.ts';
-import { copiesWanted, fullMembers, placeMembers } from './traits.ts';
+import { agreedReplicationFactor, fullMembers, placeMembers } from './traits.ts';
 
 const planEveryMs = 200;
 /**
@@ -31,13 +31,13 @@ interface Plan {
  * time. The leader of each partition then reconfigures its group to match the table. Every step is a log entry, so a
  * new leader resumes where the previous one stopped.
  */
-export class Mover {
+export class PlacementReconciler {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
   #plannedMs = Number.NEGATIVE_INFINITY;
   /** The time since which this leader has seen each member as down. */
-  readonly #awaySinceMs: Map<NodeId, number> = new Map();
+  readonly #downSinceMs: Map<NodeId, number> = new Map();
   #plan: Plan | null = null;
 
   constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
@@ -50,13 +50,13 @@ export class Mover {
     const [first] = this.#partitions;
     const { now, options } = this.#turn;
     if (first?.isLeader !== true) {
-      this.#awaySinceMs.clear();
+      this.#downSinceMs.clear();
       return;
     }
     if (options.replication === undefined || this.#partitions.length === 1 || members.length === 0) return;
     if (now.monoMs - this.#plannedMs < planEveryMs) return;
     this.#plannedMs = now.monoMs;
-    this.#noteAway(members);
+    this.#trackDownMembers(members);
     const { table } = this.#places;
     const commands = table === null ? this.#begin(members) : this.#next(table, members);
     if (commands.length > 0) first.proposals.proposeTogether(commands);
@@ -80,7 +80,7 @@ export class Mover {
     const commands: Command[] = [];
     // Stop draining nodes that have left, so that a new node with the same name gets replicas.
     const drained = table.drained.filter((node) => members.some((member) => member.node === node));
-    const copies = copiesWanted(table, fullMembers(table, members));
+    const copies = agreedReplicationFactor(table, fullMembers(table, members));
     if (drained.length < table.drained.length || copies !== table.copies)
       commands.push({ kind: 'placementRules', rules: { copies, drained } });
     const ids = this.#turn.slices.all().slice(1);
@@ -116,7 +116,7 @@ export class Mover {
     const full = fullMembers(table, members);
     const { replaceAfterMs } = this.#turn.options.timing;
     const { monoMs } = this.#turn.now;
-    const there = full.filter((node) => monoMs - (this.#awaySinceMs.get(node) ?? monoMs) < replaceAfterMs);
+    const there = full.filter((node) => monoMs - (this.#downSinceMs.get(node) ?? monoMs) < replaceAfterMs);
     // If too few nodes are up to reach the replication factor, excluding the down nodes gains nothing.
     const nodes = there.length >= copies ? there : full;
     const all = placeMembers(nodes, table);
@@ -125,12 +125,12 @@ export class Mover {
     return this.#plan;
   }
 
-  #noteAway(members: readonly MemberRecord[]): void {
+  #trackDownMembers(members: readonly MemberRecord[]): void {
     const { now, connected, dead, options } = this.#turn;
     for (const { node } of members) {
       // If gossip is running, it must agree, because only this node's own link may be broken.
-      if (node === options.node || connected.has(node) || dead?.has(node) === false) this.#awaySinceMs.delete(node);
-      else if (!this.#awaySinceMs.has(node)) this.#awaySinceMs.set(node, now.monoMs);
+      if (node === options.node || connected.has(node) || dead?.has(node) === false) this.#downSinceMs.delete(node);
+      else if (!this.#downSinceMs.has(node)) this.#downSinceMs.set(node, now.monoMs);
     }
   }
 }

@@ -33,7 +33,7 @@ export function place(members: readonly PlaceMember[], partitionCount: number, c
   const sorted = [...members].sort((a, b) => compareText(a.node, b.node));
   const count = Math.min(copies, sorted.length);
   const ring = ringOf(sorted);
-  const roomOf = roomsOf(sorted, partitionCount * count);
+  const spareCapacity = capacitiesOf(sorted, partitionCount * count);
   const zoneOf = sorted.map(({ zone }) => zone);
   const places: number[][] = [];
   for (let partition = 0; partition < partitionCount; partition++) {
@@ -44,16 +44,16 @@ export function place(members: readonly PlaceMember[], partitionCount: number, c
         const { member } = ring[(start + i) % ring.length] as Point;
         if (chosen.includes(member) || !isFit(member)) continue;
         chosen.push(member);
-        (roomOf[member] as number)--;
+        (spareCapacity[member] as number)--;
       }
     };
-    const hasRoom = (member: number): boolean => (roomOf[member] as number) > 0;
-    const isApart = (member: number): boolean => chosen.every((one) => zoneOf[one] !== zoneOf[member]);
-    take((member) => hasRoom(member) && isApart(member));
+    const hasRoom = (member: number): boolean => (spareCapacity[member] as number) > 0;
+    const isInNewZone = (member: number): boolean => chosen.every((one) => zoneOf[one] !== zoneOf[member]);
+    take((member) => hasRoom(member) && isInNewZone(member));
     take(hasRoom);
     // All members with spare capacity already host this partition, so a full member moves another partition to one of
     // them.
-    take((member) => hasRoom(member) || makeRoom(member, places, roomOf));
+    take((member) => hasRoom(member) || makeRoom(member, places, spareCapacity));
     take(() => true);
     places.push(chosen);
   }
@@ -81,14 +81,14 @@ function positionOf(partition: number): number {
  * Moves one of the member's partitions to a member that has spare capacity and does not host it. Returns false if none
  * can move.
  */
-function makeRoom(member: number, places: readonly number[][], roomOf: number[]): boolean {
+function makeRoom(member: number, places: readonly number[][], spareCapacity: number[]): boolean {
   for (const holders of places) {
     const at = holders.indexOf(member);
-    const other = at < 0 ? -1 : roomOf.findIndex((room, one) => room > 0 && !holders.includes(one));
+    const other = at < 0 ? -1 : spareCapacity.findIndex((room, one) => room > 0 && !holders.includes(one));
     if (other < 0) continue;
     holders[at] = other;
-    (roomOf[other] as number)--;
-    (roomOf[member] as number)++;
+    (spareCapacity[other] as number)--;
+    (spareCapacity[member] as number)++;
     return true;
   }
   return false;
@@ -105,7 +105,7 @@ function ringOf(members: readonly PlaceMember[]): Point[] {
 }
 
 /** Returns the maximum number of replicas for each member, given `copies` replicas in total. */
-function roomsOf(members: readonly PlaceMember[], copies: number): number[] {
+function capacitiesOf(members: readonly PlaceMember[], copies: number): number[] {
   const weights = members.reduce((sum, { weight }) => sum + weight, 0);
   return members.map(({ weight }) => {
     const fair = (copies * weight) / weights;

@@ -19,25 +19,25 @@ export interface KnownGroup extends GroupFacts {
 
 interface PlacesEvents {
   /** This node has stopped serving the partition. Its open requests must be routed to another node. */
-  onAway(partition: PartitionId): void;
+  onRemote(partition: PartitionId): void;
   /** A leader has reported a group with this hash range, which may reveal a split. */
-  onHeardOf(slice: Slice): void;
+  onSliceReported(slice: Slice): void;
   /** The groups that this node leads, or their terms or members, have changed. */
-  onLed(groups: readonly GroupFacts[]): void;
+  onLedGroupsChanged(groups: readonly GroupFacts[]): void;
   /** See `PartitionHost`. */
   saveState(): void;
 }
 
 /** How often the node checks which partitions it serves. */
-const lookEveryMs = 50;
+const checkEveryMs = 50;
 /**
  * A leader reports its groups when they change, and repeats the report at this interval, because messages can be lost.
  */
-const tellAgainMs = 1_000;
+const reportEveryMs = 1_000;
 /** A node that has not reported a group for this long is no longer considered its leader. */
-const silentMsMax = 3 * tellAgainMs;
+const silentMsMax = 3 * reportEveryMs;
 const dotsAskedMax = 4_096;
-const nobody: ReadonlySet<NodeId> = new Set();
+const noNodes: ReadonlySet<NodeId> = new Set();
 
 /**
  * Tracks which partitions this node serves, and which nodes host the others. The region's placement table gives the
@@ -54,18 +54,18 @@ export class Places {
   #ringOrders: readonly (readonly NodeId[])[] = [];
   #table: PlacementTable | null = null;
   /** The latest report from the leader of each partition, which arrived at `toldMs`. */
-  readonly #told: Map<PartitionId, KnownGroup & { readonly toldMs: number }> = new Map();
+  readonly #reports: Map<PartitionId, KnownGroup & { readonly toldMs: number }> = new Map();
   /**
    * By partition, the supposed replicas that responded that they do not host it. This happens if the group changed and
    * its leader failed before reporting the change.
    */
   readonly #denied: Map<PartitionId, Set<NodeId>> = new Map();
   /** The partitions whose requests this node forwards to other nodes. */
-  readonly #away: Set<PartitionId> = new Set();
-  #lookedMs = Number.NEGATIVE_INFINITY;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  readonly #remote: Set<PartitionId> = new Set();
+  #checkedMs = Number.NEGATIVE_INFINITY;
+  #reportedMs = Number.NEGATIVE_INFINITY;
   /** This node's latest report of the groups that it leads, as JSON. */
-  #lastTold = '';
+  #lastReport = '';
 
   constructor(turn: Turn, partitions: readonly Partition[], events: PlacesEvents) {
     this.#turn = turn;
@@ -83,21 +83,21 @@ export class Places {
     const placed = placeMembers(fullMembers(table, members), table);
     if (JSON.stringify(placed) !== JSON.stringify(this.#members)) this.#ringOrders = [];
     this.#members = placed;
-    this.#lookedMs = Number.NEGATIVE_INFINITY;
+    this.#checkedMs = Number.NEGATIVE_INFINITY;
   }
 
   /** True if this node does not serve the partition, or the partition does not exist. */
-  isAway(partition: PartitionId): boolean {
-    return this.#away.has(partition) || !this.#turn.slices.has(partition);
+  isRemote(partition: PartitionId): boolean {
+    return this.#remote.has(partition) || !this.#turn.slices.has(partition);
   }
 
   /**
    * Returns false if this node should ignore the peer message: a replica that is draining takes no new pending writes
    * and no reads.
    */
-  isFor(partition: PartitionId, { kind }: PeerMessage): boolean {
-    const isAway = this.isAway(partition);
-    if (kind === 'push' || kind === 'viewAsk') return !isAway || !this.#canGetDone(partition);
+  acceptsMessage(partition: PartitionId, { kind }: PeerMessage): boolean {
+    const isAway = this.isRemote(partition);
+    if (kind === 'push' || kind === 'viewAsk') return !isAway || !this.#canFinishLeaving(partition);
     return true;
   }
 
@@ -105,52 +105,52 @@ export class Places {
    * True if this node still has a replica of a partition that it no longer serves, and can reach a leader to finish
    * leaving the group. Without a leader it cannot finish, so it acts as a hint node like any other.
    */
-  #canGetDone(partition: PartitionId): boolean {
+  #canFinishLeaving(partition: PartitionId): boolean {
     const { connected, now } = this.#turn;
-    const group = this.#told.get(partition);
+    const group = this.#reports.get(partition);
     const isLed = group !== undefined && connected.has(group.leader) && now.monoMs - group.toldMs < silentMsMax;
-    return isLed && this.#partitions[partition]?.isHere === true;
+    return isLed && this.#partitions[partition]?.hasState === true;
   }
 
   /** True if the partition needs no work, because this node has no data of it and is not assigned a replica. */
-  isAtRest(partition: Partition): boolean {
+  isDormant(partition: Partition): boolean {
     const { slices, options } = this.#turn;
     if (!slices.has(partition.id)) return true;
-    if (!this.isAway(partition.id) || partition.isHere) return false;
-    return partition.membership.wantedAs(options.node) === null && !partition.isAtWork;
+    if (!this.isRemote(partition.id) || partition.hasState) return false;
+    return partition.membership.wantedAs(options.node) === null && !partition.hasWork;
   }
 
   /** The partitions whose groups this node is in, or is about to join. */
   get hosted(): readonly Partition[] {
-    return this.#partitions.filter(({ id }) => !this.isAway(id));
+    return this.#partitions.filter(({ id }) => !this.isRemote(id));
   }
 
   /** The number of partitions whose requests this node forwards. */
-  get awayCount(): number {
-    return this.#away.size;
+  get remoteCount(): number {
+    return this.#remote.size;
   }
 
   /** The partition's Raft group, or null if no leader has reported it. */
   groupOf(partition: PartitionId): KnownGroup | null {
     const here = this.#partitions[partition];
-    return here?.isLeader === true ? this.#factsOf(here) : (this.#told.get(partition) ?? null);
+    return here?.isLeader === true ? this.#factsOf(here) : (this.#reports.get(partition) ?? null);
   }
 
   /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null {
     const leader = this.#partitions[partition]?.leader ?? null;
-    return leader === null || this.isAway(partition) ? (this.groupOf(partition)?.leader ?? leader) : leader;
+    return leader === null || this.isRemote(partition) ? (this.groupOf(partition)?.leader ?? leader) : leader;
   }
 
   /** The voters of the partition's group, the outgoing ones included. */
   replicasOf(partition: PartitionId): readonly NodeId[] {
-    const config = this.isAway(partition) ? undefined : this.#partitions[partition]?.config;
+    const config = this.isRemote(partition) ? undefined : this.#partitions[partition]?.config;
     if (config !== undefined) return [...new Set([...config.voters, ...config.votersOutgoing])];
     return this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
   }
 
   /** The replicas according to the leader's report or else the placement table, without the nodes in `#denied`. */
-  #holdersOf(partition: PartitionId): readonly NodeId[] {
+  #knownReplicasOf(partition: PartitionId): readonly NodeId[] {
     const holders = this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
     const denied = this.#denied.get(partition);
     return denied === undefined ? holders : holders.filter((node) => !denied.has(node));
@@ -160,29 +160,29 @@ export class Places {
    * The peers that store the partition's quorum-less writes: the reachable replicas, followed by the next members on
    * the ring as hint nodes, until there are `least` nodes including this one.
    */
-  keepersOf(partition: PartitionId, least: number): Iterable<NodeId> {
+  pushTargetsOf(partition: PartitionId, least: number): Iterable<NodeId> {
     const { options, slices, connected } = this.#turn;
     if (this.#table === null || partition === 0) return connected;
     const isPeer = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node);
-    const replicas = this.#holdersOf(partition).filter(isPeer);
+    const replicas = this.#knownReplicasOf(partition).filter(isPeer);
     if (replicas.length + 1 >= least) return replicas;
     if (this.#ringOrders.length !== slices.count) this.#ringOrders = ringOrders(this.#members, slices.count);
     return [...new Set([...replicas, ...(this.#ringOrders[partition] ?? []).filter(isPeer)])].slice(0, least - 1);
   }
 
   /** Records that `node` has responded that it does not host the partition. The leader's next report clears this. */
-  denied(partition: PartitionId, node: NodeId): void {
+  markNotHosted(partition: PartitionId, node: NodeId): void {
     const denied = this.#denied.get(partition);
     if (denied === undefined) this.#denied.set(partition, new Set([node]));
     else denied.add(node);
   }
 
   /** A peer that can serve the partition, preferably its leader. Returns null if none is reachable. */
-  holderOf(partition: PartitionId): NodeId | null {
+  reachableReplicaOf(partition: PartitionId): NodeId | null {
     const group = this.groupOf(partition);
     if (group === null) return null;
     const { options } = this.#turn;
-    const denied = this.#denied.get(partition) ?? nobody;
+    const denied = this.#denied.get(partition) ?? noNodes;
     const canServe = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node) && !denied.has(node);
     return canServe(group.leader) ? group.leader : (group.voters.find(canServe) ?? null);
   }
@@ -191,7 +191,7 @@ export class Places {
    * True if the group no longer depends on the node: it is not a voter, and it is either unreachable or no longer a
    * learner.
    */
-  isEmptied(partition: PartitionId, node: NodeId): boolean {
+  isDrained(partition: PartitionId, node: NodeId): boolean {
     const group = this.groupOf(partition);
     if (group === null || group.isChanging || group.voters.includes(node)) return false;
     const { connected, options } = this.#turn;
@@ -199,21 +199,21 @@ export class Places {
   }
 
   /** True if the group's leader reports that the node is not a member. */
-  isWithout(partition: PartitionId, node: NodeId): boolean {
+  isRemovedFrom(partition: PartitionId, node: NodeId): boolean {
     const group = this.groupOf(partition);
     return group !== null && !group.isChanging && ![...group.voters, ...group.learners].includes(node);
   }
 
   /** Records the groups that `from` reports that it leads. Returns true if any partition's known leader has changed. */
-  hear(from: NodeId, groups: readonly GroupFacts[]): boolean {
+  receiveReports(from: NodeId, groups: readonly GroupFacts[]): boolean {
     let isNews = false;
     for (const told of groups) {
       const slice = sliceOf(told.partition, this.#turn.slices.roots);
       const group = { ...told, partition: slice.id };
-      this.#events.onHeardOf(slice);
-      const known = this.#told.get(group.partition);
+      this.#events.onSliceReported(slice);
+      const known = this.#reports.get(group.partition);
       if (known !== undefined && group.term < known.term) continue;
-      this.#told.set(group.partition, { ...group, leader: from, toldMs: this.#turn.now.monoMs });
+      this.#reports.set(group.partition, { ...group, leader: from, toldMs: this.#turn.now.monoMs });
       this.#denied.delete(group.partition);
       isNews ||= known?.leader !== from;
     }
@@ -222,56 +222,57 @@ export class Places {
 
   /** Makes the next check repeat this node's report, because the peer that connected may have missed it. */
   peerUp(): void {
-    this.#lastTold = '';
+    this.#lastReport = '';
   }
 
   tick(): void {
     const { now, slices } = this.#turn;
-    if ((this.#table === null && !slices.isSplit) || now.monoMs - this.#lookedMs < lookEveryMs) return;
-    this.#lookedMs = now.monoMs;
-    for (const partition of this.#partitions) if (partition.id !== 0 && slices.has(partition.id)) this.#look(partition);
-    this.#tell();
+    if ((this.#table === null && !slices.isSplit) || now.monoMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = now.monoMs;
+    for (const partition of this.#partitions)
+      if (partition.id !== 0 && slices.has(partition.id)) this.#checkPartition(partition);
+    this.#reportLedGroups();
   }
 
   /** Initializes `half`, which has split off `whole`. It has its parent's members until its own leader reports. */
   inherit(half: Partition, whole: PartitionId): void {
     const group = this.groupOf(whole);
-    if (group !== null && !this.#told.has(half.id))
-      this.#told.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#turn.now.monoMs });
-    if (!half.isHere || this.#away.has(whole)) this.#away.add(half.id);
+    if (group !== null && !this.#reports.has(half.id))
+      this.#reports.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#turn.now.monoMs });
+    if (!half.hasState || this.#remote.has(whole)) this.#remote.add(half.id);
   }
 
   /**
    * Decides whether this node serves the partition or forwards its requests, and advances the removal of an unwanted
    * replica.
    */
-  #look(partition: Partition): void {
-    const { id, config, isHere, membership, departure } = partition;
+  #checkPartition(partition: Partition): void {
+    const { id, config, hasState, membership, departure } = partition;
     const { node } = this.#turn.options;
     // A node that is being removed from the region keeps its replicas, because it will be shut down.
     const isMember = this.#partitions[0]?.membership.wantedAs(node) !== null;
-    const isLeaving = isMember && isHere && membership.wantedAs(node) === null && !isVoter(config, node);
+    const isLeaving = isMember && hasState && membership.wantedAs(node) === null && !isVoter(config, node);
     // The leader counts this node as a voter, although the local log may not show that yet. The group needs the node,
     // and a snapshot can take long.
-    const isNeeded = this.#told.get(id)?.voters.includes(node) === true;
+    const isNeeded = this.#reports.get(id)?.voters.includes(node) === true;
     if (!isLeaving || isNeeded) departure.stay();
     // A replica that missed writes while requests were forwarded must catch up first. It has done so once it is a
     // voter.
-    const isOld = this.#away.has(id) && membership.wantedAs(node) === 'voter' && !isVoter(config, node);
+    const isOld = this.#remote.has(id) && membership.wantedAs(node) === 'voter' && !isVoter(config, node);
     // The local state predates a split, so it has keys whose requests go to the other half.
-    const isWhole = partition.slice.modulus < this.#turn.slices.of(id).modulus;
-    if (isHere && !isLeaving && !isOld && !isWhole) {
-      this.#away.delete(id);
+    const predatesSplit = partition.slice.modulus < this.#turn.slices.of(id).modulus;
+    if (hasState && !isLeaving && !isOld && !predatesSplit) {
+      this.#remote.delete(id);
       return;
     }
-    if (!this.#away.has(id)) {
+    if (!this.#remote.has(id)) {
       // This must survive a restart, because other nodes serve the writes from here on and the local replica becomes
       // stale.
       if (isLeaving) this.#events.saveState();
-      this.#away.add(id);
-      this.#events.onAway(id);
+      this.#remote.add(id);
+      this.#events.onRemote(id);
     }
-    this.#askSettled(partition);
+    this.#queryPromoted(partition);
     if (isLeaving && !isNeeded) partition.leave(this.leaderOf(id));
   }
 
@@ -279,10 +280,10 @@ export class Places {
    * Queries a replica for which of this node's pending writes, including hints, have been promoted and can be dropped.
    * This node does not follow the partition's log, so it cannot see the promotions itself.
    */
-  #askSettled({ id, pending }: Partition): void {
-    const holder = pending.count === 0 ? null : this.holderOf(id);
+  #queryPromoted({ id, pending }: Partition): void {
+    const holder = pending.count === 0 ? null : this.reachableReplicaOf(id);
     if (holder === null) return;
-    const holders = this.#holdersOf(id);
+    const holders = this.#knownReplicasOf(id);
     const dots: Dot[] = [];
     for (const held of pending.all()) {
       if (!holders.some((node) => held.isHeldBy(node))) continue;
@@ -292,15 +293,15 @@ export class Places {
   }
 
   /** Reports the groups that this node leads to all connected peers. */
-  #tell(): void {
+  #reportLedGroups(): void {
     const { now, connected, slices } = this.#turn;
     const led = this.#partitions.filter(({ id, isLeader }) => id !== 0 && isLeader);
     const groups = led.map((one) => ({ ...this.#factsOf(one), partition: numberOf(one.slice, slices.roots) }));
     const text = JSON.stringify(groups);
-    if (groups.length === 0 || (text === this.#lastTold && now.monoMs - this.#toldMs < tellAgainMs)) return;
-    if (text !== this.#lastTold) this.#events.onLed(groups);
-    this.#lastTold = text;
-    this.#toldMs = now.monoMs;
+    if (groups.length === 0 || (text === this.#lastReport && now.monoMs - this.#reportedMs < reportEveryMs)) return;
+    if (text !== this.#lastReport) this.#events.onLedGroupsChanged(groups);
+    this.#lastReport = text;
+    this.#reportedMs = now.monoMs;
     for (const peer of connected) this.#turn.send(peer, { kind: 'groups', groups });
   }
 

@@ -3,18 +3,18 @@ import { parseReceipt, ticketText, type After, type Answer, type Causality, type
 import { isHistoryQuery, mergeQuery, timedOutQuery } from '../reads/history-pages.ts';
 import { timedOutLeases } from '../reads/lease-reads.ts';
 import { mergeAnswers, timedOutList } from '../reads/merge.ts';
-import { ownReceipt } from '../state/names.ts';
-import { isSeenIn, partIn } from '../state/regions/seen-in.ts';
-import { meant, rankOf, shown } from '../state/slice.ts';
-import type { Asking } from '../turn/asking.ts';
+import { parseLocalReceipt } from '../state/names.ts';
+import { isSeenIn, causalityForSlice } from '../state/regions/seen-in.ts';
+import { fromClientForm, rankOf, toClientForm } from '../state/slice.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
-import { behindOf, timedOutRead, writeAnswer } from '../writes/answers.ts';
+import { markBehind, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
 import { afterOf, consistentKeysOf, isKeyRead, isLocalWrite, shortened } from './scope.ts';
 import type { SubRequestServer, SubRequest } from './sub-requests.ts';
 
-const tryAgainMs = 25;
+const retryDelayMs = 25;
 /** Time for a response that was sent before the deadline to arrive. */
 export const slackMs = 250;
 /**
@@ -26,7 +26,7 @@ export const orderMsMax = 1_000;
  * A quorum-less write waits this long for a replica before this node accepts it. With a shorter wait, a busy region
  * would promote many writes twice.
  */
-const holderMsMax = 500;
+const replicaWaitMsMax = 500;
 /** Replicas receive a node's pending writes in order, so a read lists the dots of only this many latest writes. */
 const dotsMax = 32;
 
@@ -41,7 +41,7 @@ export interface RequestForwarderParts extends HandoffParts, Pick<SubRequestServ
 interface Call {
   readonly request: SubRequest;
   readonly partitions: readonly PartitionId[];
-  readonly asking: Asking;
+  readonly responder: Responder;
   readonly startMs: number;
   readonly progress: {
     /** Some node was sent the request, so its outcome is unknown at the deadline. */
@@ -83,19 +83,21 @@ export class RequestForwarder {
   }
 
   /** Forwards a client's request, taking into account the pending writes that this node holds for the replicas. */
-  ask(request: ClientRequest, partitions: readonly PartitionId[], asking: Asking): void {
+  ask(request: ClientRequest, partitions: readonly PartitionId[], responder: Responder): void {
     const { operation } = request;
     if (this.#isHeldHere(operation, partitions))
-      return asking.answer({ kind: 'receipt', state: 'accepted', version: null, timeout: false });
-    const call = this.#call(request, partitions, asking);
+      return responder.answer({ kind: 'receipt', state: 'accepted', version: null, timeout: false });
+    const call = this.#call(request, partitions, responder);
     if (isLocalWrite(operation))
-      this.#turn.at(call.startMs + Math.min(request.timeoutMs ?? holderMsMax, holderMsMax), () => this.#takeHere(call));
+      this.#turn.at(call.startMs + Math.min(request.timeoutMs ?? replicaWaitMsMax, replicaWaitMsMax), () =>
+        this.#acceptAsHint(call),
+      );
     this.#whenPromoted(call, () => this.#begin(call));
   }
 
   /** Forwards a request of the node itself. */
-  send(request: SubRequest, partitions: readonly PartitionId[], asking: Asking): void {
-    this.#begin(this.#call(request, partitions, asking));
+  send(request: SubRequest, partitions: readonly PartitionId[], responder: Responder): void {
+    this.#begin(this.#call(request, partitions, responder));
   }
 
   /** Has a replica of the partition run the wait stage for the request. */
@@ -116,9 +118,9 @@ export class RequestForwarder {
     const { slices } = this.#turn;
     const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
     if (marks === undefined || !isSeenIn(marks, slices.of(id), slices.roots)) return false;
-    const own = partIn(marks, slices.of(id), slices.roots);
-    if (!this.#parts.places.isAway(id) || own === null || own.dots.length > 0) return true;
-    const known = this.#seen(id).map((position) => meant.position(position));
+    const own = causalityForSlice(marks, slices.of(id), slices.roots);
+    if (!this.#parts.places.isRemote(id) || own === null || own.dots.length > 0) return true;
+    const known = this.#seen(id).map((position) => fromClientForm.position(position));
     return !own.positions.every((one) =>
       known.some(({ origin, sequence }) => origin === one.origin && sequence >= one.sequence),
     );
@@ -129,7 +131,7 @@ export class RequestForwarder {
    * may go to a different replica than the previous one, and a client that stays on this node must never read backwards
    * (I6, I13).
    */
-  withShown(request: ClientRequest, partitions: readonly PartitionId[]): ClientRequest {
+  withMonotonicReads(request: ClientRequest, partitions: readonly PartitionId[]): ClientRequest {
     const { operation } = request;
     if ((operation.kind !== 'list' && !isKeyRead(operation)) || operation.consistent) return request;
     const { slices } = this.#turn;
@@ -137,12 +139,12 @@ export class RequestForwarder {
     const byRoot = new Map(given?.partitions.map((part) => [part.partition, part]));
     for (const id of partitions) {
       const pending = this.#parts.partitions[id]?.pending;
-      if (pending === undefined || !this.#parts.places.isAway(id)) continue;
+      if (pending === undefined || !this.#parts.places.isRemote(id)) continue;
       const keys = operation.kind === 'list' ? pending.keysWith(operation.prefix) : [operation.key];
       const held = keys.flatMap((key) => pending.ofKey(key)).sort((a, b) => a.heldSinceMs - b.heldSinceMs);
       const kept = held
         .slice(-dotsMax)
-        .map(({ write }) => shown.dot(write.op.dot, rankOf(slices.of(id), slices.roots)));
+        .map(({ write }) => toClientForm.dot(write.op.dot, rankOf(slices.of(id), slices.roots)));
       const partition = id % slices.roots;
       const { positions = [], dots = [] } = byRoot.get(partition) ?? {};
       byRoot.set(partition, {
@@ -165,7 +167,7 @@ export class RequestForwarder {
     const { places } = this.#parts;
     const groups = new Map<NodeId | null, PartitionId[]>();
     for (const partition of partitions) {
-      const to = places.isAway(partition) ? places.holderOf(partition) : this.#turn.options.node;
+      const to = places.isRemote(partition) ? places.reachableReplicaOf(partition) : this.#turn.options.node;
       if (groups.get(to)?.push(partition) === undefined) groups.set(to, [partition]);
     }
     return Array.from(groups, ([to, group]) => ({ to, partitions: group }));
@@ -175,27 +177,27 @@ export class RequestForwarder {
     return this.#parts.seen([id]).flatMap(({ positions }) => positions);
   }
 
-  #call(request: SubRequest, partitions: readonly PartitionId[], asking: Asking): Call {
+  #call(request: SubRequest, partitions: readonly PartitionId[], responder: Responder): Call {
     const { now, options } = this.#turn;
     const progress = { isSent: request.id?.retry === true, isTakenHere: false };
     // The serving node enforces the deadline. This timer covers a node that has gone silent.
     if (request.timeoutMs !== null)
       this.#turn.at(now.monoMs + request.timeoutMs + options.timing.fenceGraceMs + slackMs, () => {
-        if (asking.isOpen()) asking.answer(lateAnswer(this.#turn, retried(request, progress.isSent), partitions));
+        if (responder.isOpen()) responder.answer(lateAnswer(this.#turn, retried(request, progress.isSent), partitions));
       });
-    return { request, partitions, asking, startMs: now.monoMs, progress };
+    return { request, partitions, responder, startMs: now.monoMs, progress };
   }
 
   /** True for the receipt of a write that this node holds and the replicas may not have yet. */
   #isHeldHere(operation: ClientRequest['operation'], [id = -1]: readonly number[]): boolean {
-    if (operation.kind !== 'receipt' || operation.wait || !this.#parts.places.isAway(id as PartitionId)) return false;
+    if (operation.kind !== 'receipt' || operation.wait || !this.#parts.places.isRemote(id as PartitionId)) return false;
     const { region, partitionCount } = this.#turn.options;
-    const named = ownReceipt(operation.receipt, region, partitionCount);
+    const named = parseLocalReceipt(operation.receipt, region, partitionCount);
     return named !== null && this.#parts.partitions[id]?.pending.find(named.dot) != null;
   }
 
   /** A consistent call first waits for the promotion of the pending writes that this node holds for its keys. */
-  #whenPromoted({ request, partitions, asking }: Call, run: () => void): void {
+  #whenPromoted({ request, partitions, responder }: Call, run: () => void): void {
     const keys = consistentKeysOf(request.operation);
     const { slices } = this.#turn;
     const ids = typeof keys === 'string' ? partitions : [...new Set(keys.map((key) => slices.partitionOf(key)))];
@@ -204,16 +206,16 @@ export class RequestForwarder {
       if (partition === undefined) return run();
       const { pending, gates } = partition;
       const held = (typeof keys === 'string' ? pending.keysWith(keys) : keys).flatMap((key) => pending.ofKey(key));
-      gates.wait(held, () => next(at + 1), asking.isOpen);
+      gates.wait(held, () => next(at + 1), responder.isOpen);
     };
     next(0);
   }
 
   /** A quorum-less write does not wait for a stalled replica. If that replica has accepted it too, it still takes effect once. */
-  #takeHere(call: Call): void {
-    const { partitions, asking, progress } = call;
-    if (!asking.isOpen()) return;
-    progress.isTakenHere = this.#handoff.serve(retried(this.#left(call), true), partitions, {
+  #acceptAsHint(call: Call): void {
+    const { partitions, responder, progress } = call;
+    if (!responder.isOpen()) return;
+    progress.isTakenHere = this.#handoff.serve(retried(this.#remainingRequest(call), true), partitions, {
       onAnswer: (answer) => {
         // This node's own refusal is ignored, because another node may have accepted the write.
         if (answer.kind === 'key') this.#answer(answer, { ...call, to: null });
@@ -223,33 +225,38 @@ export class RequestForwarder {
     progress.isSent ||= progress.isTakenHere;
   }
 
-  #left({ request, startMs }: Call): SubRequest {
+  #remainingRequest({ request, startMs }: Call): SubRequest {
     return shortened(request, this.#turn.now.monoMs - startMs);
   }
 
   #begin(call: Call): void {
     const { operation, waitOnly, id } = call.request;
-    const { asking } = call;
+    const { responder } = call;
     const groups = this.groupsOf(call.partitions);
     const answers: Answer[] = [];
     const answer = (given: Answer): void => {
       const isPaged = operation.kind === 'list' || operation.kind === 'conflicts' || isHistoryQuery(operation);
-      if (!isPaged || waitOnly === true || given.kind === 'error') return asking.answer(given);
+      if (!isPaged || waitOnly === true || given.kind === 'error') return responder.answer(given);
       if (answers.push(given) < groups.length) return;
       const merged = isHistoryQuery(operation)
         ? mergeQuery(operation, answers, this.#turn.slices.all().length)
         : mergeAnswers(operation, answers);
-      asking.answer(answers.some((one) => 'behind' in one) ? behindOf(merged) : merged);
+      responder.answer(answers.some((one) => 'behind' in one) ? markBehind(merged) : merged);
     };
-    const first = { asking: { isOpen: asking.isOpen, answer }, mayBeDone: id?.retry === true, lookMs: 0, givenUp: 0 };
+    const first = {
+      responder: { isOpen: responder.isOpen, answer },
+      mayBeDone: id?.retry === true,
+      lookMs: 0,
+      givenUp: 0,
+    };
     for (const group of groups) this.#attempt({ ...call, ...group, ...first });
   }
 
   #attempt(one: Attempt): void {
-    const { to, partitions, asking, mayBeDone, progress } = one;
-    if (!asking.isOpen()) return;
+    const { to, partitions, responder, mayBeDone, progress } = one;
+    if (!responder.isOpen()) return;
     const { now } = this.#turn;
-    const left = retried(this.#left(one), mayBeDone);
+    const left = retried(this.#remainingRequest(one), mayBeDone);
     const onAnswer = (answer: Answer): void => {
       // An earlier attempt, or this node, may have accepted the write, so a refusal is not definite.
       if ((mayBeDone || progress.isTakenHere) && answer.kind === 'error' && refusals.has(answer.code))
@@ -265,7 +272,7 @@ export class RequestForwarder {
         this.#handoff.serve(left, partitions, { onAnswer, onNothing })
       )
         progress.isSent = true;
-      else if (left.timeoutMs === 0 && !mayBeDone) asking.answer(lateAnswer(this.#turn, left, partitions));
+      else if (left.timeoutMs === 0 && !mayBeDone) responder.answer(lateAnswer(this.#turn, left, partitions));
       else this.#retry(one);
       return;
     }
@@ -278,14 +285,14 @@ export class RequestForwarder {
       givenUp: one.givenUp,
       onAnswer,
       onEnd: (isDone) => {
-        if (!isDone && partitions.length === 1) this.#parts.places.denied(first, to);
+        if (!isDone && partitions.length === 1) this.#parts.places.markNotHosted(first, to);
         this.#retry({ ...one, mayBeDone: mayBeDone || isDone, givenUp: one.givenUp + Number(isDone) });
       },
     });
   }
 
   #retry(one: Attempt): void {
-    this.#turn.at(this.#turn.now.monoMs + tryAgainMs, () => {
+    this.#turn.at(this.#turn.now.monoMs + retryDelayMs, () => {
       const [group, ...others] = this.groupsOf(one.partitions);
       if (group !== undefined && others.length === 0) this.#attempt({ ...one, to: group.to });
       // The partitions have moved to different nodes.
@@ -293,14 +300,17 @@ export class RequestForwarder {
     });
   }
 
-  #answer(answer: Answer, { request: { after, waitOnly }, partitions, asking, to }: Call & Pick<Attempt, 'to'>): void {
+  #answer(
+    answer: Answer,
+    { request: { after, waitOnly }, partitions, responder, to }: Call & Pick<Attempt, 'to'>,
+  ): void {
     // The writes may be lost with their replica. Later reads should not keep waiting for them.
     const hasWaited = after !== undefined && 'waitMs' in after && after.waitMs !== 0 && waitOnly !== true;
     if ('behind' in answer && hasWaited && to !== null) for (const id of partitions) this.#dots.delete(id);
     const dot = answer.kind === 'key' && answer.receipt !== undefined ? parseReceipt(answer.receipt)?.dot : undefined;
     const [id] = partitions;
     if (dot !== undefined && id !== undefined) this.#dots.set(id, [...(this.#dots.get(id) ?? []), dot].slice(-dotsMax));
-    asking.answer(answer);
+    responder.answer(answer);
   }
 }
 

@@ -1,6 +1,6 @@
 import { partitionId, type PartitionId } from '@skerry/base';
 import type { After, ClientRequest } from '@skerry/api';
-import { ownReceipt, ownTicket } from '../state/names.ts';
+import { parseLocalReceipt, parseLocalTicket } from '../state/names.ts';
 import { singleKeysOf } from '../state/program/shape.ts';
 import { overlaps } from '../state/slice.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -62,16 +62,16 @@ export function scopeOf(
     case 'leaseKeepAlive':
     case 'leaseRevoke':
     case 'renewLeases':
-      return slices.familyOf(slices.partitionOf(operation.key));
+      return slices.descendantsOf(slices.partitionOf(operation.key));
     case 'leases':
       return [slices.partitionOf('')];
     case 'receipt': {
-      const slice = ownReceipt(operation.receipt, region, slices.roots)?.slice;
-      return slice === undefined ? [] : slices.familyOf(slice.id).filter((id) => overlaps(slice, slices.of(id)));
+      const slice = parseLocalReceipt(operation.receipt, region, slices.roots)?.slice;
+      return slice === undefined ? [] : slices.descendantsOf(slice.id).filter((id) => overlaps(slice, slices.of(id)));
     }
     case 'resolve': {
-      const ticket = ownTicket(operation.ticket, region, slices.roots);
-      return ticket === null ? [] : slices.familyOf(ticket.partition);
+      const ticket = parseLocalTicket(operation.ticket, region, slices.roots);
+      return ticket === null ? [] : slices.descendantsOf(ticket.partition);
     }
     case 'program':
       return firstPartition;
@@ -134,7 +134,7 @@ export function consistentKeysOf(operation: ClientRequest['operation']): readonl
  * The partitions whose state a response reflects: the `partitions` that served the request, or for a transaction the
  * partitions of all its keys.
  */
-export function shownBy(
+export function partitionsSeenBy(
   { operation }: Pick<ClientRequest, 'operation'>,
   partitions: readonly PartitionId[],
   { slices }: Turn,

@@ -71,7 +71,7 @@ export class Splits {
       const { division } = whole;
       if (!division.isDue) continue;
       do division.step();
-      while (!division.isCopied && division.canGoOn && this.#turn.hasTime() && !this.#hasMuchToSave);
+      while (!division.isCopied && division.canProceed && this.#turn.hasTime() && !this.#hasMuchToSave);
       if (this.#hasMuchToSave) this.#parts.saveState();
       if (division.isCopied) this.#divide(whole);
     }
@@ -82,9 +82,9 @@ export class Splits {
   }
 
   /** Records the splits that this node missed: `whole` has installed a snapshot that covers a smaller hash range. */
-  missed(whole: Partition, wasHere: boolean): void {
+  recordMissedSplits(whole: Partition, wasHere: boolean): void {
     const { slices } = this.#turn;
-    const isUnharmed = wasHere || slices.isUnharmed(whole.id);
+    const isUnharmed = wasHere || slices.mayVoteWhileEmpty(whole.id);
     while (slices.of(whole.id).modulus < whole.slice.modulus) this.#split(whole, isUnharmed);
   }
 
@@ -92,16 +92,16 @@ export class Splits {
    * Records the splits implied by a hash range that a leader has reported. For a partition that this node serves, it
    * waits for the split in the log instead, which also supplies the data.
    */
-  heardOf({ id, modulus }: Slice): void {
+  recordReportedSlice({ id, modulus }: Slice): void {
     const { slices } = this.#turn;
     const { partitions, places } = this.#parts;
     for (let at = slices.roots; at < Math.min(modulus, slices.roots * splitFactorMax); at *= 2) {
       const whole = partitions[id % at] as Partition;
       if (slices.of(whole.id).modulus > at) continue;
-      if (!places.isAway(whole.id)) return;
+      if (!places.isRemote(whole.id)) return;
       this.#parts.onDue();
       whole.division.restart();
-      this.#split(whole, whole.isHere || slices.isUnharmed(whole.id));
+      this.#split(whole, whole.hasState || slices.mayVoteWhileEmpty(whole.id));
     }
   }
 
@@ -109,7 +109,7 @@ export class Splits {
     const { slices, now, options } = this.#turn;
     const isNew = !slices.has(halvesOf(whole.slice)[1].id);
     this.#parts.onDue();
-    whole.divide();
+    whole.completeSplit();
     if (!isNew) return;
     const half = this.#split(whole, false);
     if (!whole.isLeader) return;

@@ -5,7 +5,7 @@ import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { PlacementMessage } from '../turn/placement-message.ts';
 import type { NodeAnswer, RequestHandle, Seen } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
-import { shownBy } from './scope.ts';
+import { partitionsSeenBy } from './scope.ts';
 
 type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }>;
 
@@ -58,7 +58,7 @@ interface Served extends Assignment {
  * A response to a sub-request. `count` numbers the responses, so that a watch detects a lost page. A null `answer` is a
  * keepalive that repeats the last number.
  */
-interface Told {
+interface SubRequestResponse {
   readonly answer: NodeAnswer | null;
   readonly count: number;
   readonly seen: Seen['partitions'];
@@ -125,7 +125,7 @@ export class SubRequests {
     };
     const onResponse = (from: NodeId, response: PeerResponse): void => {
       if (from !== to || response.kind !== 'told') return;
-      const told = response.answer as Told | null;
+      const told = response.answer as SubRequestResponse | null;
       if (told === null || told.count === goneCount) return fail(told !== null);
       heardMs = turn.now.monoMs;
       const { answer, count, seen } = told;
@@ -140,7 +140,7 @@ export class SubRequests {
     };
     const ask = this.#table.add({
       onResponse,
-      onCheck: () => turn.now.monoMs - heardMs >= this.#patienceMs(outgoing) && giveUp(),
+      onCheck: () => turn.now.monoMs - heardMs >= this.#timeoutMs(outgoing) && giveUp(),
       onPeerDown: (node) => node === to && fail(true),
     });
     if (to === turn.options.node) this.#own.push([ask, outgoing]);
@@ -206,7 +206,7 @@ export class SubRequests {
   }
 
   /** Sends the turn's responses to sub-requests, and returns the responses for clients. */
-  passOn(): ReturnType<Turn['takeAnswers']> {
+  routeAnswers(): ReturnType<Turn['takeAnswers']> {
     if (this.#served.size === 0) return this.#turn.takeAnswers();
     const answers: ReturnType<Turn['takeAnswers']> = [];
     for (let taken = this.#turn.takeAnswers(); taken.length > 0; taken = this.#turn.takeAnswers()) {
@@ -218,16 +218,16 @@ export class SubRequests {
     return answers;
   }
 
-  #patienceMs({ request, givenUp = 0 }: Outgoing): number {
+  #timeoutMs({ request, givenUp = 0 }: Outgoing): number {
     if (request.operation.kind === 'watch') return 3 * keepaliveMs;
     const { roundTrips, options } = this.#turn;
-    return roundTrips.patienceMs(options.timing.forwardRetryMs) * 2 ** Math.min(givenUp, doublingsMax);
+    return roundTrips.attemptTimeoutMs(options.timing.forwardRetryMs) * 2 ** Math.min(givenUp, doublingsMax);
   }
 
   #answered(handle: RequestHandle, answer: NodeAnswer): void {
     const served = this.#served.get(handle);
     if (served === undefined) return;
-    const partitions = shownBy(served.request, served.partitions, this.#turn);
+    const partitions = partitionsSeenBy(served.request, served.partitions, this.#turn);
     served.toldMs = this.#turn.now.monoMs;
     if (answer.kind !== 'watch') this.#drop(handle);
     this.#respond(served.from, served.ask, { answer, count: ++served.count, seen: this.#server.seen(partitions) });
@@ -252,7 +252,7 @@ export class SubRequests {
   }
 
   /** A null `told` means that this node has not started the sub-request, and will not. */
-  #respond(to: NodeId, ask: number, told: Told | null): void {
+  #respond(to: NodeId, ask: number, told: SubRequestResponse | null): void {
     this.#transmit(to, { kind: 'told', ask, answer: told });
   }
 

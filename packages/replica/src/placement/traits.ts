@@ -5,7 +5,7 @@ import type { ReplicaOptions } from '../turn/replica-api.ts';
 import type { PlaceMember } from './place.ts';
 
 /** The placement table stores weights as integers, in hundredths. */
-const usualWeight = 100;
+const defaultWeight = 100;
 
 /** The members that are assigned replicas: all except learners and drained nodes. */
 export function fullMembers(
@@ -18,31 +18,31 @@ export function fullMembers(
 /** Describes these nodes for the hash ring. A node without a zone is a zone of its own. */
 export function placeMembers(nodes: readonly NodeId[], table: Pick<PlacementTable, 'traits'> | null): PlaceMember[] {
   return nodes.map((node) => {
-    const { zone = '', weight = usualWeight } = table?.traits.get(node) ?? {};
+    const { zone = '', weight = defaultWeight } = table?.traits.get(node) ?? {};
     // No zone name starts with a space, so a node with the same name as a zone is not placed in that zone.
-    return { node, zone: zone === '' ? ` ${node}` : zone, weight: weight / usualWeight };
+    return { node, zone: zone === '' ? ` ${node}` : zone, weight: weight / defaultWeight };
   });
 }
 
 /**
  * This node's zone, weight and replication factor if the placement table has other values, or null if it is up to date.
  */
-export function traitsToTell(
+export function changedTraits(
   { traits, copies }: Pick<PlacementTable, 'traits' | 'copies'>,
   { node, zone = '', weight = 1, replication }: Pick<ReplicaOptions, 'node' | 'zone' | 'weight' | 'replication'>,
 ): MemberTraits | null {
-  const known = traits.get(node) ?? { zone: '', weight: usualWeight, copies };
+  const known = traits.get(node) ?? { zone: '', weight: defaultWeight, copies };
   const own = {
     node,
     zone,
-    weight: Math.max(1, Math.round(weight * usualWeight)),
+    weight: Math.max(1, Math.round(weight * defaultWeight)),
     copies: replication ?? known.copies,
   };
   return known.zone === own.zone && known.weight === own.weight && known.copies === own.copies ? null : own;
 }
 
 /** The replication factor that all of these members are configured with, or the current one if they disagree. */
-export function copiesWanted(
+export function agreedReplicationFactor(
   { traits, copies }: Pick<PlacementTable, 'traits' | 'copies'>,
   nodes: readonly NodeId[],
 ): number {

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { parentOf, splitFactorMax } from '../state/slice.ts';
-import type { Slices } from '../turn/slices.ts';
+import type { HashRanges } from '../turn/slices.ts';
 import type { Turn } from '../turn/turn.ts';
 
 /** A Raft log index for each partition, or null for a partition that did not exist yet. */
@@ -11,7 +11,7 @@ const index = /^[0-9a-z]{1,10}$/;
 const beforeFirstWrite = /:[12](\.[12])*$/;
 
 /** `REGION:INDEX.INDEX…`, followed by `_INDEX.INDEX…` for partitions that splits have created. */
-export function formatCursor(region: RegionId, positions: Readonly<CursorPositions>, { roots }: Slices): string {
+export function formatCursor(region: RegionId, positions: Readonly<CursorPositions>, { roots }: HashRanges): string {
   const texts = Array.from(positions, (position) => position?.toString(36) ?? '');
   const ofRoots = `${region}:${texts
     .slice(0, roots)
@@ -28,7 +28,7 @@ export function withEpoch(cursor: string, turn: Turn): string {
 }
 
 /** Formats the cursors of a node's watches. Thousands of them get the same one in a row. */
-export class CursorTexts {
+export class CursorFormatter {
   readonly #turn: Turn;
   #positions: Readonly<CursorPositions> = [];
   #epoch = 0;
@@ -66,7 +66,7 @@ export function isFromOtherEpoch(cursor: string | null, { epoch }: Turn): boolea
  * Returns null if the text is not a cursor of this region. Both halves of a split continue their parent's indices, so
  * an earlier cursor is valid for both.
  */
-export function parseCursor(cursor: string, region: RegionId, slices: Slices): CursorPositions | null {
+export function parseCursor(cursor: string, region: RegionId, slices: HashRanges): CursorPositions | null {
   const [name, indices = '', ...rest] = cursor.replace(/@[0-9a-z]+$/, '').split(':');
   const [ofRoots = [], ofHalves = [], ...more] = indices.split('_').map((part) => part.split('.'));
   if (name !== region || rest.length + more.length > 0) return null;

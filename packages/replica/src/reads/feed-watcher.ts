@@ -5,12 +5,12 @@ import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
-import type { CursorPositions, CursorTexts } from './cursors.ts';
+import type { CursorPositions, CursorFormatter } from './cursors.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
 import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-events.ts';
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
-import { sharedEvents, Watcher, type News, type NewsOrigin, type WatchHost } from './watcher.ts';
+import { sharedEvents, Watcher, type EntryChanges, type ChangesOrigin, type WatchHost } from './watcher.ts';
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
@@ -21,12 +21,12 @@ export const stateBroken: Answer = errorAnswer(
 );
 
 export interface FeedHost extends WatchHost {
-  readonly cursors: CursorTexts;
+  readonly cursors: CursorFormatter;
   /**
    * The last page built from the unfiltered changes of one entry, for reuse by other watchers. `Watches` clears it
    * whenever the state may have changed.
    */
-  lastNews: { readonly news: News<PendingEvent>; readonly page: WatchPage } | null;
+  lastNews: { readonly news: EntryChanges<PendingEvent>; readonly page: WatchPage } | null;
   readonly overwritten: OverwrittenValues;
   /** The watchers that are sending the current state. They add and remove themselves. */
   readonly sendingState: Set<FeedWatcher>;
@@ -91,17 +91,17 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   isSource(partition: Partition): boolean {
-    return this.#isMeant(partition) && (this.prefix || partition.turn.slices.partitionOf(this.key) === partition.id);
+    return this.#isInScope(partition) && (this.prefix || partition.turn.slices.partitionOf(this.key) === partition.id);
   }
 
-  accepts({ partition, index }: NewsOrigin): boolean {
+  accepts({ partition, index }: ChangesOrigin): boolean {
     return this.scope?.has(partition) !== false && this.isLive && index > (this.#positions[partition] as number);
   }
 
   nextPage(room: PageRoom): WatchPage | null {
     if (this.#awaitsSplit) return null;
     if (this.state !== null) return this.#statePage(this.state, room);
-    return this.isReplaying ? this.#missedPage(room) : this.#newsPage(room);
+    return this.isReplaying ? this.#replayPage(room) : this.#newsPage(room);
   }
 
   /**
@@ -141,14 +141,14 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     if (!this.isSource(partition) || this.state?.isReading(partition) === false) return;
     // A cursor from a node that is ahead can already cover the snapshot.
     if (this.state === null && (this.#positions[partition.id] as number) >= partition.state.applied) return;
-    if (!this.endBroken()) this.beginReset();
+    if (!this.endIfStateIsPartial()) this.beginReset();
   }
 
   /**
    * Ends the watch if part of a state was sent, and otherwise returns false. The client must restart the watch, because
    * it would take the next state for the rest of the first, and keep the keys that were deleted in between.
    */
-  endBroken(): boolean {
+  endIfStateIsPartial(): boolean {
     if (this.state?.isBegun !== true) return false;
     this.#host.end(this, stateBroken);
     return true;
@@ -157,7 +157,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   /** Discards the queued changes, and starts sending the current state. */
   beginReset(): WatchState {
     const { partitions, overwritten, sendingState } = this.#host;
-    this.takeNews();
+    this.takeQueued();
     this.isReplaying = false;
     this.isWaiting = false;
     this.#awaitsSplit = false;
@@ -165,7 +165,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     this.state?.close();
     this.state = new WatchState(
       this,
-      partitions.filter((one) => this.#isMeant(one)),
+      partitions.filter((one) => this.#isInScope(one)),
       overwritten,
     );
     sendingState.add(this);
@@ -174,36 +174,36 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   /** Advances the positions to the applied index of each partition. */
-  passApplied(): void {
+  advanceToApplied(): void {
     const positions = this.#positions;
     for (const one of this.#host.partitions)
-      if (this.#isMeant(one)) positions[one.id] = Math.max(positions[one.id] as number, one.state.applied);
+      if (this.#isInScope(one)) positions[one.id] = Math.max(positions[one.id] as number, one.state.applied);
   }
 
   #page(events: readonly WatchEvent[], reset?: 'more' | 'last'): WatchPage {
-    if (reset === undefined && !this.isReplaying) this.passApplied();
+    if (reset === undefined && !this.isReplaying) this.advanceToApplied();
     const { cursor } = this;
     if (reset !== undefined) return { kind: 'watch', events, cursor, reset };
     return this.isReplaying ? { kind: 'watch', events, cursor, more: true } : { kind: 'watch', events, cursor };
   }
 
   #newsPage(room: PageRoom): WatchPage | null {
-    const news = this.news.length === 1 && this.within === undefined ? this.news[0] : undefined;
+    const news = this.queued.length === 1 && this.within === undefined ? this.queued[0] : undefined;
     const last = this.#host.lastNews;
     if (last === null || last.news !== news) {
       const page = this.#buildNewsPage(room);
       if (news?.pages != null && page !== null && page.reset === undefined) this.#host.lastNews = { news, page };
       return page;
     }
-    this.news.pop();
-    this.newsBytes = 0;
-    this.passApplied();
+    this.queued.pop();
+    this.queuedBytes = 0;
+    this.advanceToApplied();
     return this.cursor === last.page.cursor ? last.page : this.#page(last.page.events);
   }
 
   #buildNewsPage(room: PageRoom): WatchPage | null {
     const batch = new EventBatch();
-    const news = this.takeNews();
+    const news = this.takeQueued();
     for (const { events } of news)
       for (const event of events) {
         if (!isWithin(event.change.key, this)) continue;
@@ -230,7 +230,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   /** The next page of the changes that the watcher missed, each in order. */
-  #missedPage(whole: PageRoom): WatchPage | null {
+  #replayPage(whole: PageRoom): WatchPage | null {
     const batch = new EventBatch();
     const room = { ...whole };
     for (const partition of this.#sources()) {
@@ -262,7 +262,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return this.#host.partitions.filter((one) => this.isSource(one));
   }
 
-  #isMeant({ id, turn }: Partition): boolean {
+  #isInScope({ id, turn }: Partition): boolean {
     return this.scope === null ? turn.slices.has(id) : this.scope.has(id);
   }
 }

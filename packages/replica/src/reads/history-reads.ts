@@ -3,7 +3,7 @@ import { intervalOf, shareList, type Answer, type RangeOperation } from '@skerry
 import type { Partition } from '../partition.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { stateBytes } from '../state/history/selection.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';
@@ -16,7 +16,7 @@ import {
   whenWithoutQuorum,
   type IntervalOutcome,
 } from './interval-reads.ts';
-import type { Held } from './interval-selection.ts';
+import type { HeldBytes } from './interval-selection.ts';
 import { KeyBlocks } from './key-blocks.ts';
 import { whenLinearized } from './lists.ts';
 import type { ReadCache } from './read-cache.ts';
@@ -24,20 +24,20 @@ import { refusalOfRevisions, whenHistoryBegun } from './revisions.ts';
 
 interface Call {
   readonly timeoutMs: number | null;
-  readonly asking: Asking;
+  readonly responder: Responder;
 }
 
 interface Caller {
-  readonly asking: Asking;
+  readonly responder: Responder;
   /** The read was not linearized. */
   readonly isLocal: boolean;
 }
 
-type Read = (held: Held) => Steps<Answer | IntervalOutcome>;
+type Read = (held: HeldBytes) => Steps<Answer | IntervalOutcome>;
 
 interface Job {
   readonly steps: Steps<void>;
-  readonly held: Held;
+  readonly held: HeldBytes;
 }
 
 /**
@@ -75,19 +75,21 @@ export class HistoryReads {
 
   read(operation: HistoryQuery, scope: readonly PartitionId[], call: Call): void {
     if (operation.kind === 'range' && operation.select !== undefined) return this.#select(operation, call);
-    const { timeoutMs, asking } = call;
+    const { timeoutMs, responder } = call;
     const turn = this.#turn;
     if (operation.kind === 'range' && operation.prefix && operation.revision !== undefined && turn.slices.count > 1)
-      return asking.answer(
+      return responder.answer(
         errorAnswer('BAD_REQUEST', 'each partition counts its own revisions, so read a prefix at a time instead'),
       );
     const begin = (): void =>
-      this.#join(JSON.stringify([operation, scope]), { asking, isLocal: false }, () => this.#answer(operation, scope));
-    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
+      this.#join(JSON.stringify([operation, scope]), { responder, isLocal: false }, () =>
+        this.#answer(operation, scope),
+      );
+    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => responder.answer(timedOutQuery(operation)));
     if (operation.kind !== 'historyStatus' && !operation.consistent) return begin();
     const partitions = scope.map((id) => this.#partitions[id] as Partition);
     const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
-    whenLinearized(partitions, keys, { run: begin, isOpen: asking.isOpen });
+    whenLinearized(partitions, keys, { run: begin, isOpen: responder.isOpen });
   }
 
   /**
@@ -126,7 +128,11 @@ export class HistoryReads {
     this.#jobs.push({ steps: this.#serve(name, waiting, { read, held }), held });
   }
 
-  *#serve(name: string, waiting: Caller[], { read, held }: { readonly read: Read; readonly held: Held }): Steps<void> {
+  *#serve(
+    name: string,
+    waiting: Caller[],
+    { read, held }: { readonly read: Read; readonly held: HeldBytes },
+  ): Steps<void> {
     while (waiting.length > 0) {
       const callers = waiting.splice(0);
       const outcome = yield* whileWanted(read(held), callers);
@@ -140,36 +146,36 @@ export class HistoryReads {
     const entries = !('kind' in outcome) || outcome.kind === 'range' ? outcome.entries : [];
     const bytes = entries.reduce((sum, entry) => sum + stateBytes(entry), 0);
     if (callers.length > 1) shareList(entries);
-    for (const [at, { asking, isLocal }] of callers.entries()) {
+    for (const [at, { responder, isLocal }] of callers.entries()) {
       if (at > 0 && !this.#turn.mayRespond) yield;
-      asking.answer('kind' in outcome ? outcome : answerOf(this.#partitions[0] as Partition, outcome, isLocal));
+      responder.answer('kind' in outcome ? outcome : answerOf(this.#partitions[0] as Partition, outcome, isLocal));
       this.#turn.countResponse(bytes);
     }
   }
 
-  #select(operation: RangeOperation, { timeoutMs, asking }: Call): void {
+  #select(operation: RangeOperation, { timeoutMs, responder }: Call): void {
     const turn = this.#turn;
-    whenHistoryBegun(this.#partitions[0] as Partition, asking.isOpen, () => this.#beginSelect(operation, asking));
-    if (timeoutMs !== null && asking.isOpen())
-      turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutQuery(operation)));
+    whenHistoryBegun(this.#partitions[0] as Partition, responder.isOpen, () => this.#beginSelect(operation, responder));
+    if (timeoutMs !== null && responder.isOpen())
+      turn.at(turn.now.monoMs + timeoutMs, () => responder.answer(timedOutQuery(operation)));
   }
 
-  #beginSelect(operation: RangeOperation, asking: Asking): void {
+  #beginSelect(operation: RangeOperation, responder: Responder): void {
     const refusal = refusalOfRevisions(this.#partitions[0] as Partition);
-    if (refusal !== null) return asking.answer(refusal);
+    if (refusal !== null) return responder.answer(refusal);
     let hasBegun = false;
     const begin = (isLocal: boolean): void => {
       if (hasBegun) return;
       hasBegun = true;
       const answer = readKey(this.#partitions[0] as Partition, operation, isLocal);
-      if (answer !== null) return asking.answer(answer);
-      this.#join(JSON.stringify(operation), { asking, isLocal }, (held) =>
+      if (answer !== null) return responder.answer(answer);
+      this.#join(JSON.stringify(operation), { responder, isLocal }, (held) =>
         this.#restarting(0, (one) => readInterval(one, operation, { cache: this.#cache, blocks: this.#blocks, held })),
       );
     };
     if (!operation.consistent) return begin(true);
     const partition = this.#partitions[0] as Partition;
-    const { isOpen } = asking;
+    const { isOpen } = responder;
     whenReadable(partition, intervalOf(operation), { run: () => begin(false), isOpen });
     if (operation.orStale === true) whenWithoutQuorum(partition, this.#startedMs, { run: () => begin(true), isOpen });
   }
@@ -208,7 +214,7 @@ export class HistoryReads {
 /** Runs `steps`, but returns null as soon as all callers have cancelled. */
 function* whileWanted<Result>(steps: Steps<Result>, callers: Caller[]): Steps<Result | null> {
   for (; ; yield) {
-    while (callers.at(-1)?.asking.isOpen() === false) callers.pop();
+    while (callers.at(-1)?.responder.isOpen() === false) callers.pop();
     if (callers.length === 0) return null;
     const step = steps.next();
     if (step.done === true) return step.value;

@@ -17,10 +17,10 @@ import { Selector, stateBytes } from '../state/history/selection.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
 import { IntervalCounts, intervalCountsBytes } from './interval-counts.ts';
-import { selectInterval, type Failure, type Held, type Selected } from './interval-selection.ts';
+import { selectInterval, type Failure, type HeldBytes, type Selected } from './interval-selection.ts';
 import type { KeyBlocks } from './key-blocks.ts';
 import type { ReadCache } from './read-cache.ts';
-import { severalCounters } from './revisions.ts';
+import { singlePartitionRequired } from './revisions.ts';
 
 /* Serves a `range` with a selection, in a region with one partition. */
 
@@ -91,7 +91,7 @@ type Found = Selected & Pick<IntervalOutcome, 'entries'>;
 interface Reading {
   readonly cache: ReadCache;
   readonly blocks: KeyBlocks;
-  readonly held: Held;
+  readonly held: HeldBytes;
 }
 
 /** Reads the interval in steps. The first step fixes the revision, so later writes are not visible. */
@@ -105,7 +105,7 @@ export function* readInterval(
   const latest = facts.revision;
   const { revision = latest } = operation;
   if (!facts.isEnabled) return historyDisabled;
-  if (state.header.split.modulus > 1) return severalCounters;
+  if (state.header.split.modulus > 1) return singlePartitionRequired;
   const problem = unreadable(facts, revision);
   if (problem === 'compacted') return errorAnswer('HISTORY_TRIMMED', `revision ${revision} was compacted`);
   if (problem !== null)

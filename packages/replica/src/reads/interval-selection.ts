@@ -24,7 +24,7 @@ import { itemHeapBytes } from './read-cache.ts';
 export type Failure = Extract<Answer, { kind: 'error' }>;
 
 /** The size of the entries that an unfinished read has collected. */
-export interface Held {
+export interface HeldBytes {
   bytes: number;
 }
 
@@ -38,7 +38,7 @@ export interface SelectionContext {
   readonly partition: Partition;
   readonly revision: number;
   readonly counts: IntervalCounts;
-  readonly held: Held;
+  readonly held: HeldBytes;
 }
 
 /** Scans for the keys of a `range` with a selection. */

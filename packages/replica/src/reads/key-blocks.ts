@@ -109,7 +109,7 @@ export class KeyBlocks {
  */
 function countFirst(state: StateMachine, interval: Required<KeyInterval>): { count: number; next: string | null } {
   let [count, seen, bytes] = [0, 0, 0];
-  for (const { key: name, value, decode } of state.shownRecords(storageRangeOf(state.keys, interval))) {
+  for (const { key: name, value, decode } of state.visibleRecords(storageRangeOf(state.keys, interval))) {
     const key = name.slice(state.keys.userFrom.length);
     if (seen++ === blockKeys || bytes >= stepBytes) return { count, next: key };
     bytes += value.length;

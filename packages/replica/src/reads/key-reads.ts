@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Partition } from '../partition.ts';
 import type { PeerMessage, ReadMessage } from '../turn/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';
@@ -24,7 +24,7 @@ export class KeyReads {
   }
 
   /** Returns the response immediately if the read needs only this node's view, and otherwise null. */
-  atOnce(partition: Partition, operation: KeyRead): Answer | null {
+  readImmediately(partition: Partition, operation: KeyRead): Answer | null {
     return isLocal(operation) ? localAnswer(partition, operation) : null;
   }
 
@@ -38,7 +38,7 @@ export class KeyReads {
     const answer = (given: Answer): void => {
       early = given;
     };
-    this.read(partition, operation, { timeoutMs: null, asking: { isOpen, answer } });
+    this.read(partition, operation, { timeoutMs: null, responder: { isOpen, answer } });
     return () => early;
   }
 
@@ -77,32 +77,32 @@ export class KeyReads {
   read(
     partition: Partition,
     operation: KeyRead,
-    { timeoutMs, asking }: { timeoutMs: number | null; asking: Asking },
+    { timeoutMs, responder }: { timeoutMs: number | null; responder: Responder },
   ): void {
     if (!operation.consistent) {
       const { key, r = 1 } = operation;
       const answerOf = (value: Value | null, { staleness }: Partition): Answer =>
         localReadAnswer(value, typeOf(operation), staleness.ms);
-      return this.#replicaReads.read(partition, { key, r, timeoutMs, asking, answerOf });
+      return this.#replicaReads.read(partition, { key, r, timeoutMs, responder, answerOf });
     }
-    if (timeoutMs !== null) this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => asking.answer(timedOutRead));
+    if (timeoutMs !== null) this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => responder.answer(timedOutRead));
     if (this.#turn.storageFull && !partition.isLeader && partition.pending.ofKey(operation.key).length === 0)
-      return this.#readAtLeader(partition, operation, asking);
-    const respond = (value: Value | null): void => asking.answer(readAnswer(value, typeOf(operation)));
-    readLinearizably(partition, operation.key, { isOpen: asking.isOpen, respond });
+      return this.#readAtLeader(partition, operation, responder);
+    const respond = (value: Value | null): void => responder.answer(readAnswer(value, typeOf(operation)));
+    readLinearizably(partition, operation.key, { isOpen: responder.isOpen, respond });
   }
 
   /** A consistent read for a node that cannot follow the log because its disk is full. */
-  #readAtLeader(partition: Partition, operation: KeyRead, asking: Asking): void {
+  #readAtLeader(partition: Partition, operation: KeyRead, responder: Responder): void {
     const { key } = operation;
     const onResponse = (_from: NodeId, response: PeerResponse): void => {
       if (response.kind !== 'read') return;
       this.#peerRequests.open.delete(ask);
       partition.readAhead.note(key, { value: response.value, applied: response.applied, positions: new Map() });
-      asking.answer(readAnswer(response.value, typeOf(operation)));
+      responder.answer(readAnswer(response.value, typeOf(operation)));
     };
     const ask = this.#peerRequests.add({ onResponse });
-    this.#peerRequests.repeat(ask, asking.isOpen, () => {
+    this.#peerRequests.repeat(ask, responder.isOpen, () => {
       if (partition.leader !== null && !partition.isLeader)
         this.#turn.send(partition.leader, { kind: 'readAsk', partition: partition.id, ask, key });
     });
@@ -125,7 +125,7 @@ function isLocal({ consistent, r = 1 }: KeyRead): boolean {
 }
 
 function localAnswer({ views, staleness }: Partition, operation: KeyRead): Answer {
-  return localReadAnswer(views.shown(operation.key), typeOf(operation), staleness.ms);
+  return localReadAnswer(views.durable(operation.key), typeOf(operation), staleness.ms);
 }
 
 function typeOf(operation: KeyRead): Extract<KeyRead, { kind: 'read' }>['type'] | null {

@@ -24,9 +24,9 @@ export class LeaderContact {
   check(partition: Partition): void {
     const { now, storageFull, isSynchronized } = partition.turn;
     // A follower with a full disk is in contact with the leader, but cannot store its entries.
-    if (!partition.isHere || (partition.canPropose && (partition.isLeader || !storageFull))) {
+    if (!partition.hasState || (partition.canPropose && (partition.isLeader || !storageFull))) {
       this.#lostMs.delete(partition);
-      if (this.#behind.has(partition) && partition.isHere && isSynchronized) this.#catchUp(partition);
+      if (this.#behind.has(partition) && partition.hasState && isSynchronized) this.#catchUp(partition);
       return;
     }
     const lostMs = this.#lostMs.get(partition) ?? now.monoMs;

@@ -3,7 +3,7 @@ import type { Answer, LeaseInfo, LeasesAnswer, LeasesOperation } from '@skerry/a
 import type { Partition } from '../partition.ts';
 import type { Lease } from '../state/leases/leases.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { isForeignLease, leaseKeysOf, type LeaseUser } from '../writes/lease-keys.ts';
 
@@ -24,7 +24,7 @@ interface Query {
   readonly operation: LeasesOperation;
   /** Null if the caller may read every key. */
   readonly viewer: LeaseUser | null;
-  readonly asking: Asking;
+  readonly responder: Responder;
 }
 
 interface Listing extends Query {
@@ -56,10 +56,10 @@ export class LeaseReads {
   }
 
   read(query: Query, timeoutMs: number | null): void {
-    const { partition, operation, asking } = query;
+    const { partition, operation, responder } = query;
     const turn = this.#turn;
-    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => asking.answer(timedOutLeases));
-    if (operation.consistent) partition.linearize({ isOpen: asking.isOpen, serve: () => this.#begin(query) });
+    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => responder.answer(timedOutLeases));
+    if (operation.consistent) partition.linearize({ isOpen: responder.isOpen, serve: () => this.#begin(query) });
     else this.#begin(query);
   }
 
@@ -67,47 +67,47 @@ export class LeaseReads {
     if (this.#hasIndexChanged) {
       const waiting = this.#waiting;
       this.#waiting = [];
-      for (const query of waiting) if (query.asking.isOpen()) this.#begin(query);
+      for (const query of waiting) if (query.responder.isOpen()) this.#begin(query);
     }
     for (let listing = this.#listings.peek(); listing !== undefined; listing = this.#listings.peek()) {
       this.#listings.shift();
-      if (listing.asking.isOpen() && !continueListing(listing)) this.#listings.push(listing);
+      if (listing.responder.isOpen() && !continueListing(listing)) this.#listings.push(listing);
       if (!this.#turn.hasTime()) return;
     }
   }
 
   #begin(query: Query): void {
-    const { operation, partition, asking } = query;
+    const { operation, partition, responder } = query;
     const { sessionIndex } = partition.state.leases;
     if (sessionIndex <= (operation.waitAbove ?? 0)) this.#wait(query, sessionIndex);
     else if (operation.prefix) this.#listings.push({ ...query, entries: [], after: operation.after });
-    else asking.answer(inspect(query));
+    else responder.answer(inspect(query));
   }
 
   #wait(query: Query, sessionIndex: number): void {
     if (this.#waiting.length === 0) this.#waitingAt = sessionIndex;
     if (this.#waiting.push(query) < this.#pruneAt) return;
-    this.#waiting = this.#waiting.filter(({ asking }) => asking.isOpen());
+    this.#waiting = this.#waiting.filter(({ responder }) => responder.isOpen());
     this.#pruneAt = 64 + 2 * this.#waiting.length;
   }
 }
 
 /** Returns true once it has responded. A page never ends at a hidden lease, because `next` would reveal that lease's ID. */
 function continueListing(listing: Listing): boolean {
-  const { partition, operation, viewer, entries, asking } = listing;
+  const { partition, operation, viewer, entries, responder } = listing;
   const { state } = partition;
   const names = operation.limit === 0 ? [] : state.leases.names(operation.name, listing.after, leasesPerStep);
   for (const name of names) {
     const lease = state.leases.findLive(name);
     if (lease === null || !isVisible(state, name, viewer)) continue;
     if (entries.length === operation.limit) {
-      asking.answer(answerOf(state, entries, entries.at(-1)?.lease ?? null));
+      responder.answer(answerOf(state, entries, entries.at(-1)?.lease ?? null));
       return true;
     }
     entries.push(infoOf(partition, name, lease));
   }
   listing.after = names.at(-1) ?? '';
-  if (names.length < leasesPerStep) asking.answer(answerOf(state, entries, null));
+  if (names.length < leasesPerStep) responder.answer(answerOf(state, entries, null));
   return names.length < leasesPerStep;
 }
 

@@ -1,4 +1,4 @@
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import { compareText, Fifo, type PartitionId } from '@skerry/base';
 import { isTombstone, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
@@ -7,7 +7,7 @@ import type { Steps } from '../state/history/reader.ts';
 import { userRange } from '../state/stored.ts';
 import { bytesToDecode } from '../state/values/key-record.ts';
 import type { Turn } from '../turn/turn.ts';
-import { flagsOf, split, viewOf } from '../state/values/view.ts';
+import { flagsOf, entryFieldsOf, viewOf } from '../state/values/view.ts';
 import { listPage, mergeLists, pageBytesMax, timedOutList, type ListPage } from './merge.ts';
 import type { ReadCache, Reservation } from './read-cache.ts';
 import { eventBytes } from './watch-events.ts';
@@ -31,7 +31,7 @@ interface Page extends Pick<ListPage, 'entries' | 'next'> {
 /** A page that is queued, being read or being sent. */
 interface Listing extends Query {
   /** The callers. Identical requests that arrived before the scan began share the listing. */
-  readonly askers: Asking[];
+  readonly callers: Responder[];
   /** null: the listing is queued. */
   steps: Steps<void> | null;
 }
@@ -56,12 +56,12 @@ export class Lists {
   }
 
   /** A local listing shows committed values together with this node's pending writes. */
-  read(query: Query, timeoutMs: number | null, asking: Asking): void {
-    if (!query.operation.consistent) return this.#begin(query, asking);
-    const begin = { run: () => this.#begin(query, asking), isOpen: asking.isOpen };
+  read(query: Query, timeoutMs: number | null, responder: Responder): void {
+    if (!query.operation.consistent) return this.#begin(query, responder);
+    const begin = { run: () => this.#begin(query, responder), isOpen: responder.isOpen };
     whenLinearized(inScope(this.#partitions, query.scope), query.operation.prefix, begin);
     if (timeoutMs === null) return;
-    this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => asking.answer(timedOutList));
+    this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => responder.answer(timedOutList));
   }
 
   /** Serves as many queued listings as the turn has time for. */
@@ -73,20 +73,20 @@ export class Lists {
   }
 
   /** Queues the listing until the end of the turn, because thousands can become ready together. */
-  #begin(query: Query, asking: Asking): void {
+  #begin(query: Query, responder: Responder): void {
     const name = nameOf(query);
     const same = this.#waiting.get(name);
     if (same !== undefined) {
-      same.askers.push(asking);
+      same.callers.push(responder);
       return;
     }
-    const listing: Listing = { ...query, askers: [asking], steps: null };
+    const listing: Listing = { ...query, callers: [responder], steps: null };
     this.#waiting.set(name, listing);
     this.#open.push(listing);
   }
 
   *#serve(listing: Listing): Steps<void> {
-    const { operation, scope, askers } = listing;
+    const { operation, scope, callers: callers } = listing;
     const { prefix, after, limit, keysOnly } = operation;
     this.#waiting.delete(nameOf(listing));
     const parts = inScope(this.#partitions, scope).map((one) => new ListPart(one, operation));
@@ -96,7 +96,7 @@ export class Lists {
       const reservation = this.#cache.reserve<Page>(name, { key: prefix, prefix: true });
       for (const part of parts) {
         while (!part.isDone) {
-          if (!askers.some((asking) => asking.isOpen())) return;
+          if (!callers.some((responder) => responder.isOpen())) return;
           part.step();
           if (!part.isDone) yield;
         }
@@ -104,10 +104,10 @@ export class Lists {
       page = mergedPage(parts, limit, reservation);
     }
     const answer = listPage(page, parts);
-    if (askers.length > 1) shareList(page.entries);
-    for (const [at, asking] of askers.entries()) {
+    if (callers.length > 1) shareList(page.entries);
+    for (const [at, responder] of callers.entries()) {
       if (at > 0 && !this.#turn.mayRespond) yield;
-      asking.answer(answer);
+      responder.answer(answer);
       this.#turn.countResponse(page.bytes);
     }
   }
@@ -184,11 +184,11 @@ class ListPart implements ListPage {
     let at = 0;
     let count = 0;
     let bytes = 0;
-    for (const { key: storageKey, value, decode } of state.shownRecords(range)) {
+    for (const { key: storageKey, value, decode } of state.visibleRecords(range)) {
       const key = storageKey.slice(state.keys.userFrom.length);
       while (at < pending.length && !this.#isFull && compareText(pending[at] as string, key) < 0)
         this.#addView(pending[at++] as string);
-      if (this.#isFull) return this.#cutOff();
+      if (this.#isFull) return this.#truncate();
       if (count++ === stepRecords || bytes > stepBytes) return;
       bytes += bytesToDecode(value);
       if (pending[at] === key) {
@@ -197,7 +197,7 @@ class ListPart implements ListPage {
       } else this.#add(key, decode(this.#operation.keysOnly));
     }
     for (; at < pending.length; at++) {
-      if (this.#isFull) return this.#cutOff();
+      if (this.#isFull) return this.#truncate();
       this.#addView(pending[at] as string);
     }
     this.isDone = true;
@@ -207,7 +207,7 @@ class ListPart implements ListPage {
     return this.entries.length >= this.#operation.limit || this.#bytes >= pageBytesMax;
   }
 
-  #cutOff(): void {
+  #truncate(): void {
     this.next = this.#after;
     this.isDone = true;
   }
@@ -222,7 +222,7 @@ class ListPart implements ListPage {
   }
 
   #addView(key: string): void {
-    this.#add(key, this.#partition.views.shown(key));
+    this.#add(key, this.#partition.views.durable(key));
   }
 
   #add(key: string, value: Value | null): void {
@@ -232,7 +232,7 @@ class ListPart implements ListPage {
     this.#bytes += key.length + contentBytes(view);
     const version = stampToText(valueStamp(value));
     this.entries.push(
-      view === null ? { key, version, value: null } : { key, version, ...split(view), ...flagsOf(value) },
+      view === null ? { key, version, value: null } : { key, version, ...entryFieldsOf(view), ...flagsOf(value) },
     );
   }
 }

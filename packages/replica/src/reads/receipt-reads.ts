@@ -1,6 +1,6 @@
 import type { Answer } from '@skerry/api';
 import type { Dot } from '@skerry/crdt';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import { versionOf } from '../state/names.ts';
 import { withSubject } from '../writes/answers.ts';
 import type { Partition } from '../partition.ts';
@@ -9,15 +9,19 @@ import type { Partition } from '../partition.ts';
  * Responds with the state of a quorum-less write's receipt. With `wait`, it responds once the write is decided or the
  * timeout expires.
  */
-export function tellReceipt(
+export function readReceipt(
   partition: Partition,
   { dot, dotText }: { readonly dot: Dot; readonly dotText: string },
-  { wait, timeoutMs, asking }: { readonly wait: boolean; readonly timeoutMs: number | null; readonly asking: Asking },
+  {
+    wait,
+    timeoutMs,
+    responder,
+  }: { readonly wait: boolean; readonly timeoutMs: number | null; readonly responder: Responder },
 ): void {
-  const tell = (timeout: boolean): void => {
+  const respond = (timeout: boolean): void => {
     const held = partition.pending.find(dot);
     const key = held?.write.key ?? partition.state.receipts.keyOf(dot);
-    const answer = (given: Answer): void => asking.answer(withSubject(given, key));
+    const answer = (given: Answer): void => responder.answer(withSubject(given, key));
     const record = partition.state.receipts.find(dot);
     if (record === null)
       return answer({ kind: 'receipt', state: held === null ? 'unknown' : 'accepted', version: null, timeout });
@@ -26,8 +30,8 @@ export function tellReceipt(
   };
   // Checking the causal context is not enough: a re-seeded region adopts another region's context, which may lack the
   // dot.
-  if (!wait || partition.context.has(dot) || partition.state.receipts.find(dot) !== null) return tell(false);
-  partition.promotions.whenSettled(dotText, { run: () => tell(false), isOpen: asking.isOpen });
+  if (!wait || partition.context.has(dot) || partition.state.receipts.find(dot) !== null) return respond(false);
+  partition.promotions.whenSettled(dotText, { run: () => respond(false), isOpen: responder.isOpen });
   const { turn } = partition;
-  if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => tell(true));
+  if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => respond(true));
 }

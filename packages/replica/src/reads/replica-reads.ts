@@ -14,8 +14,8 @@ import type { Partition } from '../partition.ts';
 import { currentRelease, isFinalized } from '../state/cluster-version.ts';
 import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
-import type { Asking } from '../turn/asking.ts';
-import type { KeyCopy, PeerMessage } from '../turn/peer-message.ts';
+import type { Responder } from '../turn/asking.ts';
+import type { ReplicaValue, PeerMessage } from '../turn/peer-message.ts';
 import type { PeerRequests, PeerResponse } from '../turn/peer-requests.ts';
 import type { Turn } from '../turn/turn.ts';
 import { timedOutRead } from '../writes/answers.ts';
@@ -25,7 +25,7 @@ const repairMsMax = 100;
 
 export interface ReplicaReadParts {
   readonly partitions: readonly Partition[];
-  readonly places: { isAway(partition: PartitionId): boolean };
+  readonly places: { isRemote(partition: PartitionId): boolean };
   readonly peerRequests: PeerRequests;
   /** The positions that this node reports to sessions have changed. */
   readonly onRepaired: () => void;
@@ -35,7 +35,7 @@ interface ReplicaRead {
   readonly key: string;
   readonly r: number;
   readonly timeoutMs: number | null;
-  readonly asking: Asking;
+  readonly responder: Responder;
   readonly answerOf: (value: Value | null, partition: Partition) => Answer;
 }
 
@@ -44,7 +44,7 @@ type View = Extract<PeerResponse, { kind: 'view' | 'replicaView' }>;
 /** The result of a read: the newest committed value, and the pending writes of all consulted nodes. */
 interface Newest {
   readonly key: string;
-  readonly copy: KeyCopy;
+  readonly copy: ReplicaValue;
   readonly writes: readonly PendingWrite[];
 }
 
@@ -58,21 +58,21 @@ export class ReplicaReads {
     this.#parts = parts;
   }
 
-  read({ id }: Partition, { key, r, timeoutMs, asking, answerOf }: ReplicaRead): void {
+  read({ id }: Partition, { key, r, timeoutMs, responder, answerOf }: ReplicaRead): void {
     const { partitions, places, peerRequests } = this.#parts;
     const turn = this.#turn;
     // The object is replaced if this node leaves the group meanwhile.
     const partition = (): Partition => partitions[id] as Partition;
     // Only a hinted read is served without a replica here, and it consults the hint nodes.
-    const isHinted = places.isAway(id);
+    const isHinted = places.isRemote(id);
     const counted = (): readonly NodeId[] =>
-      isHinted ? [turn.options.node, ...partition().keepers(r)] : partition().replicas();
+      isHinted ? [turn.options.node, ...partition().pushTargets(r)] : partition().replicas();
     const views = new Map<NodeId, View>();
     let unrepaired: Set<NodeId> | null = null;
     let answer: Answer = timedOutRead;
     const finish = (): void => {
       peerRequests.open.delete(ask);
-      asking.answer(answer);
+      responder.answer(answer);
     };
     const onRepaired = (node: NodeId): void => {
       if (unrepaired?.delete(node) === true && unrepaired.size === 0) finish();
@@ -105,7 +105,7 @@ export class ReplicaReads {
     };
     const ask = peerRequests.add({ onResponse });
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, finish);
-    peerRequests.repeat(ask, asking.isOpen, () => {
+    peerRequests.repeat(ask, responder.isOpen, () => {
       if (unrepaired === null) review();
       for (const node of unrepaired === null ? counted() : [])
         if (turn.connected.has(node) && !views.has(node)) turn.send(node, { kind: 'viewAsk', partition: id, ask, key });
@@ -148,7 +148,7 @@ export class ReplicaReads {
    */
   #repair(partition: Partition, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
     const { id, state, readAhead, clock } = partition;
-    if (this.#parts.places.isAway(id) || !isFinalized(this.#turn.versions.cluster)) return;
+    if (this.#parts.places.isRemote(id) || !isFinalized(this.#turn.versions.cluster)) return;
     if (!state.owns(key) || !isNewer(key, copy, copyOf(partition, key))) return;
     readAhead.note(key, copy);
     // A later write at this node must replace the value (I6).
@@ -157,7 +157,7 @@ export class ReplicaReads {
   }
 }
 
-function copyOf({ state, readAhead }: Partition, key: string): KeyCopy {
+function copyOf({ state, readAhead }: Partition, key: string): ReplicaValue {
   const positions = laterPositions(state.regions.positions(), state.regions.beyondPositions());
   const own = { value: state.read(key)?.value ?? null, applied: state.applied, positions };
   return readAhead.copyOf(key, state.applied) ?? own;
@@ -186,7 +186,11 @@ function mergedView({ state }: Partition, { copy, writes }: Newest, views: reado
   return value;
 }
 
-function isNewer(key: string, { value: a, applied }: KeyCopy, { value: b, applied: before }: KeyCopy): boolean {
+function isNewer(
+  key: string,
+  { value: a, applied }: ReplicaValue,
+  { value: b, applied: before }: ReplicaValue,
+): boolean {
   if (applied <= before) return false;
   if (a === null || b === null) return a !== b;
   const [first, second] = [valueDigest(key, a), valueDigest(key, b)];

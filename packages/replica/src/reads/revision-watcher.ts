@@ -18,7 +18,7 @@ import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
 import { isWithin } from './narrowed.ts';
 import type { PageRoom } from './watch-state.ts';
-import { sharedEvents, Watcher, type News, type NewsOrigin, type WatchHost } from './watcher.ts';
+import { sharedEvents, Watcher, type EntryChanges, type ChangesOrigin, type WatchHost } from './watcher.ts';
 
 /** A page of live changes is larger than a replayed page, so that a watcher keeps up with the writes of a busy turn. */
 const newsPageBytes = 1_024 * 1_024;
@@ -61,8 +61,8 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     return id === 0;
   }
 
-  accepts({ revisionBefore }: NewsOrigin): boolean {
-    this.#pass(revisionBefore);
+  accepts({ revisionBefore }: ChangesOrigin): boolean {
+    this.#advanceTo(revisionBefore);
     return !this.isReplaying;
   }
 
@@ -71,22 +71,23 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
    * changes may be outdated.
    */
   restartAfter(revision: number): void {
-    this.#pass(revision);
+    this.#advanceTo(revision);
     this.#dropSteps();
-    this.fallBack();
+    this.fallBackToReplay();
   }
 
   nextPage(room: PageRoom): ChangesAnswer | null {
     const { revision } = this.#partition.state.header.history;
     if (this.isReplaying) return this.isReportDue ? this.#page([]) : this.#replay(room);
-    if (this.news.length > 0 && !this.isReportDue) {
-      const news = this.takeNews(newsPageBytes);
-      const all = news.length === 1 ? (news[0] as News<RevisionEvent>).events : news.flatMap(({ events }) => events);
-      const last = this.news.length === 0 ? revision : (all.at(-1) as RevisionEvent).change.revision;
+    if (this.queued.length > 0 && !this.isReportDue) {
+      const news = this.takeQueued(newsPageBytes);
+      const all =
+        news.length === 1 ? (news[0] as EntryChanges<RevisionEvent>).events : news.flatMap(({ events }) => events);
+      const last = this.queued.length === 0 ? revision : (all.at(-1) as RevisionEvent).change.revision;
       const events = all.filter((event) => this.#isNew(event));
       return this.#pageOf({ events: sharedEvents(events, news), revision: last });
     }
-    this.#pass(revision);
+    this.#advanceTo(revision);
     if (this.isReportDue) return this.#page([]);
     if (!this.isProgressDue) return null;
     this.isProgressDue = false;
@@ -97,8 +98,8 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     return this.#host.partitions[0] as Partition;
   }
 
-  #pass(revision: number): void {
-    if (!this.isReplaying && this.news.length === 0) this.#position = Math.max(this.#position, revision);
+  #advanceTo(revision: number): void {
+    if (!this.isReplaying && this.queued.length === 0) this.#position = Math.max(this.#position, revision);
   }
 
   #dropSteps(): void {
@@ -153,7 +154,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     const end = purged?.change.revision ?? revision + 1;
     const shown = purged === undefined ? events : events.filter(({ change }) => change.revision < end);
     if (purged !== undefined && shown.length === 0) return this.#endCompacted(end + 1);
-    if (purged !== undefined) this.fallBack();
+    if (purged !== undefined) this.fallBackToReplay();
     this.#position = Math.max(this.#position, end - 1);
     if (shown.length === 0) return null;
     // Only live changes are shared between watchers, and no compaction applies to them.

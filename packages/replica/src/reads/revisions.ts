@@ -4,12 +4,12 @@ import type { Refusal } from '../turn/validate.ts';
 import { historyDisabled } from './history-queries.ts';
 
 /** True for the operations that order all keys of the region by revision. */
-export function needsOneCounter(operation: ClientRequest['operation']): boolean {
+export function needsSinglePartition(operation: ClientRequest['operation']): boolean {
   const { kind } = operation;
   return kind === 'changes' || kind === 'compact' || (kind === 'range' && operation.select !== undefined);
 }
 
-export const severalCounters = {
+export const singlePartitionRequired = {
   kind: 'error',
   code: 'BAD_REQUEST',
   detail: 'each partition counts its own revisions, so this operation needs a region with one partition',
@@ -20,7 +20,7 @@ export function refusalOfRevisions({
   turn,
   regionState,
 }: PartitionCore): (Refusal & { readonly kind: 'error' }) | null {
-  if (turn.slices.count > 1) return severalCounters;
+  if (turn.slices.count > 1) return singlePartitionRequired;
   return regionState.wantsHistory || turn.options.hasFrontEnd === true ? null : historyDisabled;
 }
 

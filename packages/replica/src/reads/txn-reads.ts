@@ -4,8 +4,8 @@ import type { TxnOperation, WriteOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { isRead, transactions, type TxnCommand } from '../state/commands/txn.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import { beyond, type Refusal } from '../turn/validate.ts';
-import type { Asker, WriteEnd } from '../writes/waiting-writes.ts';
+import { limitExceededMessage, type Refusal } from '../turn/validate.ts';
+import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 
 /**
  * Returns a refusal if the transaction would read more than `txnReadBytesMax`, and otherwise null. The limit exists
@@ -40,7 +40,7 @@ export function refusalOfReads(
   };
   const bytes = Math.max(bytesOf(then), bytesOf(otherwise));
   if (bytes <= txnReadBytesMax) return null;
-  const detail = `${beyond(`the transaction reads ${bytes} bytes`, 'txnReadBytesMax', { txnReadBytesMax })}, or read large values with get or in several transactions`;
+  const detail = `${limitExceededMessage(`the transaction reads ${bytes} bytes`, 'txnReadBytesMax', { txnReadBytesMax })}, or read large values with get or in several transactions`;
   return { code: 'TXN_TOO_LARGE', detail };
 }
 
@@ -49,17 +49,17 @@ export function refusalOfReads(
  * through the log like any other, but a large result is not kept for retries. The new read sees everything that was
  * committed when the retry arrived.
  */
-export function readAnewIfForgotten(
+export function rereadIfResultDropped(
   partition: Pick<Partition, 'heldKeys' | 'state' | 'turn'>,
   command: TxnCommand,
-  { asker, timeoutMs }: { readonly asker: Asker; readonly timeoutMs: number | null },
+  { waiter, timeoutMs }: { readonly waiter: WriteWaiter; readonly timeoutMs: number | null },
 ): void {
   if (!isRead(command)) return;
-  const tell = asker.tell.bind(asker);
-  asker.tell = (end) => {
+  const tell = waiter.tell.bind(waiter);
+  waiter.tell = (end) => {
     if (end.kind !== 'error' || end.code !== 'SEQUENCE_ANSWERED') return tell(end);
     let isOpen = true;
-    const finish = (last: WriteEnd): void => {
+    const finish = (last: WriteOutcome): void => {
       if (isOpen) tell(last);
       isOpen = false;
     };

@@ -2,7 +2,7 @@ import { contentBytes, type WatchEvent } from '@skerry/api';
 import { compareStamps, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import type { Change } from '../state/values/feed.ts';
-import { split, viewOf } from '../state/values/view.ts';
+import { entryFieldsOf, viewOf } from '../state/values/view.ts';
 import type { Narrowed } from './narrowed.ts';
 
 /** The keys that a watch covers. */
@@ -21,7 +21,9 @@ export function eventBytes({ key, value, view }: WatchEvent): number {
 /** Returns null if the key does not exist. */
 export function eventOf(key: string, value: Value | null): WatchEvent | null {
   const view = viewOf(value);
-  return value === null || view === null ? null : { key, version: stampToText(valueStamp(value)), ...split(view) };
+  return value === null || view === null
+    ? null
+    : { key, version: stampToText(valueStamp(value)), ...entryFieldsOf(view) };
 }
 
 /** A partition's records and feed can still contain keys that a split has moved to another partition. */

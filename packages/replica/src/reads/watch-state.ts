@@ -115,7 +115,7 @@ export class WatchState {
     const unsent = this.#unsent.map(({ id }) => id);
     const name = JSON.stringify(['state', key, prefix, within, unsent, this.#after, room.events, room.bytes]);
     const known = cache.find<StatePage>(name);
-    if (known !== undefined) return this.#pass(known);
+    if (known !== undefined) return this.#advancePast(known);
     const reservation = cache.reserve<StatePage>(name, { key, prefix });
     const events = this.#readPage({ ...room }) as WatchEvent[];
     const enteredCount = unsent.filter((id) => this.positions[id] != null).length;
@@ -124,7 +124,7 @@ export class WatchState {
     return events;
   }
 
-  #pass({ events, enteredCount, completedCount, after }: StatePage): readonly WatchEvent[] {
+  #advancePast({ events, enteredCount, completedCount, after }: StatePage): readonly WatchEvent[] {
     for (const { id, state } of this.#unsent.slice(0, enteredCount)) this.positions[id] ??= state.applied;
     this.#unsent.splice(0, completedCount);
     this.#after = after;
@@ -196,7 +196,7 @@ export class WatchState {
 function* recordsAfter({ state }: Partition, prefixes: readonly string[], after: string): Iterable<ScannedRecord> {
   for (const prefix of prefixes) {
     const range = userRange(state.keys, prefix, after);
-    if (compareText(range.from, range.to) < 0) yield* state.shownRecords(range);
+    if (compareText(range.from, range.to) < 0) yield* state.visibleRecords(range);
   }
 }
 

@@ -7,7 +7,7 @@ import type { ReadCache } from './read-cache.ts';
 import type { PageRoom } from './watch-state.ts';
 
 /** One log entry's changes to a key, prefix or interval. All of its watchers share this object, and there can be thousands. */
-export interface News<Event> {
+export interface EntryChanges<Event> {
   readonly events: Event[];
   bytes: number;
   /**
@@ -23,7 +23,10 @@ const sharedPagesMax = 4;
  * Returns the array that another watcher's page has for exactly these events, or else `events`. `news` is the source of
  * the events.
  */
-export function sharedEvents<Event>(events: readonly Event[], news: readonly News<unknown>[]): readonly Event[] {
+export function sharedEvents<Event>(
+  events: readonly Event[],
+  news: readonly EntryChanges<unknown>[],
+): readonly Event[] {
   const pages = news.at(-1)?.pages ?? null;
   if (pages === null) return events;
   for (const page of pages) if (areIdentical(page, events)) return page as Event[];
@@ -38,8 +41,8 @@ function areIdentical(a: readonly unknown[], b: readonly unknown[]): boolean {
   return true;
 }
 
-/** The log entry that produced a `News`. */
-export interface NewsOrigin {
+/** The log entry that produced a `EntryChanges`. */
+export interface ChangesOrigin {
   readonly partition: PartitionId;
   readonly index: number;
   /** The partition's revision before the entry. Only watchers of revisions use it. */
@@ -69,8 +72,8 @@ export interface WatchHost {
 export abstract class Watcher<Event> {
   readonly handle: RequestHandle;
   /** The live changes that are queued for sending, oldest first. */
-  news: News<Event>[] = [];
-  newsBytes = 0;
+  queued: EntryChanges<Event>[] = [];
+  queuedBytes = 0;
   /**
    * The source has changes after the watcher's position that are not in `news`. New changes are then read from the
    * source too.
@@ -88,29 +91,29 @@ export abstract class Watcher<Event> {
   }
 
   get hasWork(): boolean {
-    return this.isReportDue || this.isReplaying || this.news.length > 0;
+    return this.isReportDue || this.isReplaying || this.queued.length > 0;
   }
 
   /** Drops the queued changes and switches to replay, because the source still has them. */
-  fallBack(): void {
-    this.takeNews();
+  fallBackToReplay(): void {
+    this.takeQueued();
     this.isReplaying = true;
   }
 
   /** Removes and returns the oldest queued changes, until their size reaches `bytesMax`. */
-  protected takeNews(bytesMax: number = Number.POSITIVE_INFINITY): News<Event>[] {
+  protected takeQueued(bytesMax: number = Number.POSITIVE_INFINITY): EntryChanges<Event>[] {
     let count = 0;
     let bytes = 0;
-    while (count < this.news.length && bytes < bytesMax) bytes += (this.news[count++] as News<Event>).bytes;
-    this.newsBytes -= bytes;
-    return this.news.splice(0, count);
+    while (count < this.queued.length && bytes < bytesMax) bytes += (this.queued[count++] as EntryChanges<Event>).bytes;
+    this.queuedBytes -= bytes;
+    return this.queued.splice(0, count);
   }
 
   /** The partition can hold a watched key. */
   abstract isSource(partition: Partition): boolean;
 
   /** True if the watcher queues the changes of this entry. */
-  abstract accepts(origin: NewsOrigin): boolean;
+  abstract accepts(origin: ChangesOrigin): boolean;
 
   /** null: there is nothing to send yet, or the watch has ended. */
   abstract nextPage(room: PageRoom): Page | null;

@@ -6,22 +6,22 @@ import type { AppliedBatch } from '../state/state-machine.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
-import { CursorTexts, isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';
+import { CursorFormatter, isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';
 import { FeedWatcher, type FeedHost, type WatchOperation } from './feed-watcher.ts';
 import { LeaderContact } from './leader-contact.ts';
 import type { ReadCache } from './read-cache.ts';
 import { RevisionWatcher } from './revision-watcher.ts';
-import { severalCounters } from './revisions.ts';
+import { singlePartitionRequired } from './revisions.ts';
 import { belongsTo, eventOverheadBytes, PendingEvent } from './watch-events.ts';
 import { WatchIndex } from './watch-index.ts';
 import { OverwrittenValues } from './watch-state.ts';
-import { awaitsReady, type News, type NewsOrigin, type Page, type Watcher } from './watcher.ts';
+import { awaitsReady, type EntryChanges, type ChangesOrigin, type Page, type Watcher } from './watcher.ts';
 
 /** Limits for a page of the current state, or of the changes that a watcher missed. */
 const pageEventsMax = 500;
 const pageBytesMax = 256 * 1_024;
 /** A watcher with a larger backlog drops it and replays the changes instead. One turn produces less than this. */
-const newsBytesMax = 8 * 1_024 * 1_024;
+const queuedBytesMax = 8 * 1_024 * 1_024;
 /**
  * A watcher whose client has had no room for this long also falls back to replay. All stalled watchers together thus
  * hold only the latest writes.
@@ -40,7 +40,7 @@ const stateTooSlow: Answer = errorAnswer(
 const replicaGone: Answer = errorAnswer('NO_LEADER', 'the node has left the region: start the watch on another one');
 
 /** The changes of one log entry, by the set of watchers that gets them. */
-type NewsByGroup<Event> = Map<ReadonlySet<Watcher<Event>>, News<Event>>;
+type ChangesByGroup<Event> = Map<ReadonlySet<Watcher<Event>>, EntryChanges<Event>>;
 
 /** The point in the history up to which changes were offered to the watchers of revisions. */
 interface HistoryMark {
@@ -82,7 +82,7 @@ export class Watches {
       turn,
       partitions,
       cache,
-      cursors: new CursorTexts(turn),
+      cursors: new CursorFormatter(turn),
       lastNews: null,
       overwritten: new OverwrittenValues(),
       sendingState: new Set(),
@@ -165,15 +165,18 @@ export class Watches {
   }
 
   /** Ends the watches of a partition that has left this node, or all after a split (null). Returns operations that resume them. */
-  takeOf(partition: PartitionId | null): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
+  detachWatches(
+    partition: PartitionId | null,
+  ): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
     const { slices } = this.#turn;
     if ((partition ?? 0) === 0)
-      for (const watcher of this.#ofRevisions.all) this.#end(watcher, partition === 0 ? replicaGone : severalCounters);
+      for (const watcher of this.#ofRevisions.all)
+        this.#end(watcher, partition === 0 ? replicaGone : singlePartitionRequired);
     return [...this.#ofFeed.all].flatMap((watcher) => {
       const { handle, key, prefix, within, scope } = watcher;
       if (partition !== null && (scope?.has(partition) === false || (!prefix && slices.partitionOf(key) !== partition)))
         return [];
-      if (watcher.endBroken()) return [];
+      if (watcher.endIfStateIsPartial()) return [];
       this.stop(handle);
       // The feed still has the changes in `news`.
       return [{ handle, operation: { kind: 'watch' as const, key, prefix, within, cursor: watcher.cursor } }];
@@ -181,13 +184,13 @@ export class Watches {
   }
 
   /** Before watches are restarted for a split or a move: brings their positions up to date, so that the feed can resume them. */
-  tellAll(): void {
+  syncPositions(): void {
     for (const watcher of this.#ofFeed.all) {
       if (!watcher.isLive) continue;
       // A `JoinedWatch` knows only the positions that it was sent.
       watcher.isReportDue ||= watcher.scope !== null;
-      if (watcher.news.length > 0 || watcher.scope !== null) this.#sendPage(watcher);
-      else watcher.passApplied();
+      if (watcher.queued.length > 0 || watcher.scope !== null) this.#sendPage(watcher);
+      else watcher.advanceToApplied();
     }
     this.#host.lastNews = null;
   }
@@ -202,7 +205,7 @@ export class Watches {
     for (const watcher of this.#backedUp) {
       if (monoMs - watcher.sentMs < stalledAfterMs) continue;
       this.#backedUp.delete(watcher);
-      watcher.fallBack();
+      watcher.fallBackToReplay();
     }
   }
 
@@ -235,12 +238,12 @@ export class Watches {
   }
 
   #offerFeed(partition: Partition, batch: AppliedBatch): void {
-    const byGroup: NewsByGroup<PendingEvent> = new Map();
+    const byGroup: ChangesByGroup<PendingEvent> = new Map();
     for (const change of batch.changes) {
       const groups = this.#ofFeed.of(change.key);
       if (groups.length === 0 || !belongsTo(partition, change.key)) continue;
       const bytes = eventOverheadBytes + change.key.length + (change.value?.length ?? 0);
-      addNews(byGroup, groups, { event: new PendingEvent(partition, change), bytes });
+      addChange(byGroup, groups, { event: new PendingEvent(partition, change), bytes });
     }
     this.#offer(byGroup, { partition: partition.id, index: batch.index, revisionBefore: 0 });
     if (this.#host.sendingState.size > 0) this.#retainOverwritten(partition, batch);
@@ -251,9 +254,9 @@ export class Watches {
   #offerRevisions(partition: Partition, { index }: AppliedBatch): void {
     const mark = markOf(partition);
     if (mark.breaks !== this.#mark.breaks) return this.#restartRevisions(partition);
-    const byGroup: NewsByGroup<RevisionEvent> = new Map();
+    const byGroup: ChangesByGroup<RevisionEvent> = new Map();
     for (const event of latestEvents(partition.state, (key) => this.#ofRevisions.of(key).length > 0))
-      addNews(byGroup, this.#ofRevisions.of(event.change.key), { event, bytes: eventSize(event) });
+      addChange(byGroup, this.#ofRevisions.of(event.change.key), { event, bytes: eventSize(event) });
     this.#offer(byGroup, { partition: partition.id, index, revisionBefore: this.#mark.revision });
     this.#mark = mark;
   }
@@ -266,14 +269,14 @@ export class Watches {
     this.#mark = markOf(partition);
   }
 
-  #offer<Event>(byGroup: NewsByGroup<Event>, origin: NewsOrigin): void {
+  #offer<Event>(byGroup: ChangesByGroup<Event>, origin: ChangesOrigin): void {
     for (const [watchers, news] of byGroup) {
       for (const watcher of watchers) {
         if (!watcher.accepts(origin)) continue;
         (watcher.isWaiting ? this.#backedUp : this.#due).add(watcher);
-        watcher.news.push(news);
-        watcher.newsBytes += news.bytes;
-        if (watcher.newsBytes > newsBytesMax) watcher.fallBack();
+        watcher.queued.push(news);
+        watcher.queuedBytes += news.bytes;
+        if (watcher.queuedBytes > queuedBytesMax) watcher.fallBackToReplay();
       }
     }
   }
@@ -302,7 +305,7 @@ export class Watches {
       watcher.isReportDue = false;
       watcher.isWaiting = awaitsReady(page);
       watcher.sentMs = this.#turn.now.monoMs;
-      if (watcher.news.length > 0 && watcher.isWaiting) this.#backedUp.add(watcher);
+      if (watcher.queued.length > 0 && watcher.isWaiting) this.#backedUp.add(watcher);
       const isBehind = this.#isBehind(watcher);
       this.#turn.countResponse(pageBytes(page));
       this.#turn.answer(watcher.handle, isBehind ? { ...page, behind: true } : page);
@@ -335,8 +338,8 @@ export class Watches {
   }
 }
 
-function addNews<Event>(
-  byGroup: NewsByGroup<Event>,
+function addChange<Event>(
+  byGroup: ChangesByGroup<Event>,
   groups: readonly ReadonlySet<Watcher<Event>>[],
   { event, bytes }: { readonly event: Event; readonly bytes: number },
 ): void {

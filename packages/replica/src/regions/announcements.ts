@@ -1,14 +1,14 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { currentRelease, isFinalized } from '../state/cluster-version.ts';
-import { goesByNames } from '../state/features.ts';
+import { usesCausalMerge } from '../state/features.ts';
 import { featuresPull, readsAnnouncements } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../turn/announcement.ts';
 import type { LinkMessage } from './link-message.ts';
 
 const announceEveryMs = 1_000;
 /** A change is announced immediately, but at most once in this interval. */
-const lookEveryMs = 20;
+const checkEveryMs = 20;
 
 export type AnnouncementMessage = Extract<LinkMessage, { kind: 'announcement' | 'pull' }>;
 
@@ -20,7 +20,7 @@ export class Announcements {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** Regions that have announced that they use causal-context merge. */
-  readonly #byNames: Set<RegionId> = new Set();
+  readonly #causalMergeRegions: Set<RegionId> = new Set();
   /** By region: the state of what this leader last announced there, and when. */
   readonly #sent: Map<RegionId, { readonly state: string; readonly atMs: number }> = new Map();
 
@@ -29,15 +29,16 @@ export class Announcements {
     this.#send = send;
   }
 
-  goesByNames(region: RegionId): boolean {
-    return this.#byNames.has(region);
+  usesCausalMerge(region: RegionId): boolean {
+    return this.#causalMergeRegions.has(region);
   }
 
-  heard(from: RegionId, message: AnnouncementMessage): void {
+  receive(from: RegionId, message: AnnouncementMessage): void {
     const { regionVersions, now } = this.#partition.turn;
     if (message.kind === 'announcement') regionVersions.announced(from, message.fields, now.monoMs);
     else regionVersions.announcedFeatures(from, { isCurrent: readsAnnouncements(message.from), atMs: now.monoMs });
-    if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again) this.#byNames.add(from);
+    if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again)
+      this.#causalMergeRegions.add(from);
   }
 
   /** Runs on the leader. */
@@ -46,7 +47,7 @@ export class Announcements {
     for (const region of state.header.regions.keys()) {
       const sent = this.#sent.get(region);
       const sinceMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
-      if (sinceMs >= announceEveryMs || (sinceMs >= lookEveryMs && sent?.state !== this.#stateFor(region)))
+      if (sinceMs >= announceEveryMs || (sinceMs >= checkEveryMs && sent?.state !== this.#stateFor(region)))
         this.announce(region);
     }
   }
@@ -60,14 +61,14 @@ export class Announcements {
     const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= currentRelease) === true;
     if (isFinal || other?.readsAnnouncements === true)
       this.#send(region, { kind: 'announcement', fields: this.#own() });
-    if (!isFinal && !isCurrent) this.#send(region, featuresPull(goesByNames(state.header)));
+    if (!isFinal && !isCurrent) this.#send(region, featuresPull(usesCausalMerge(state.header)));
   }
 
   #own(): Announcement {
     const { id, turn, state, regionState } = this.#partition;
     const { clusterVersion, config } = regionState.header;
     const lineage = turn.versions.lineageOfRegion(config.voters);
-    const common = { clusterVersion, lineage, hasCausalMerge: goesByNames(state.header) || undefined };
+    const common = { clusterVersion, lineage, hasCausalMerge: usesCausalMerge(state.header) || undefined };
     if (id !== 0) return common;
     return {
       ...common,

@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
-import type { Comparison, Exchange } from './exchange.ts';
+import type { Comparison, AntiEntropy } from './exchange.ts';
 
 /**
  * Schedules the leader's comparisons with the regions in `header.uncompared`, which may have discarded writes that this
@@ -10,12 +10,12 @@ import type { Comparison, Exchange } from './exchange.ts';
  */
 export class Comparisons {
   readonly #partition: PartitionCore;
-  readonly #exchange: Exchange;
+  readonly #exchange: AntiEntropy;
   readonly #planned: Map<RegionId, Comparison & { readonly sinceMs: number }> = new Map();
   /** For each region, the value of `header.ahead.index` when its digest was last equal. */
   readonly #equalAt: Map<RegionId, number> = new Map();
 
-  constructor(partition: PartitionCore, exchange: Exchange) {
+  constructor(partition: PartitionCore, exchange: AntiEntropy) {
     this.#partition = partition;
     this.#exchange = exchange;
   }
@@ -26,7 +26,7 @@ export class Comparisons {
   }
 
   /** Handles a heartbeat with the same positions and the same digest as this region. */
-  heardEqual(region: RegionId): void {
+  onEqualDigest(region: RegionId): void {
     const index = this.#partition.state.header.uncompared?.get(region);
     if (index !== undefined) this.#partition.proposals.proposeOwn({ kind: 'compared', region, index });
     this.#planned.delete(region);
@@ -42,7 +42,7 @@ export class Comparisons {
     const index = state.header.ahead?.index;
     if (index === undefined) return;
     this.#equalAt.set(region, index);
-    if (state.regions.active().every((other) => this.#equalAt.get(other.region) === index))
+    if (state.regions.activeRegions().every((other) => this.#equalAt.get(other.region) === index))
       proposals.proposeOwn({ kind: 'aheadShared', index });
   }
 
@@ -50,7 +50,7 @@ export class Comparisons {
    * Handles a heartbeat with different positions. The comparison starts once that region has applied the writes behind
    * this region's values.
    */
-  heard(region: RegionId, positions: Positions): void {
+  onPositions(region: RegionId, positions: Positions): void {
     const { state, turn } = this.#partition;
     const index = state.header.uncompared?.get(region);
     const planned = this.#planned.get(region);

@@ -21,7 +21,7 @@ export function awaitsFinalization({ state, turn }: PartitionCore, sinceMs: numb
  * of its earlier incarnation. This class skips those revisions once another region reports that incarnation's log, so
  * these watches end as compacted (I16).
  */
-export class EarlierLives {
+export class EarlierIncarnations {
   readonly #partition: PartitionCore;
   /**
    * Logs of this region that other regions reported before this replica knew them. Followers track them too, because
@@ -36,7 +36,7 @@ export class EarlierLives {
   }
 
   /** Records the positions in another region's heartbeat. */
-  heard(positions: readonly OriginPosition[]): void {
+  onPositions(positions: readonly OriginPosition[]): void {
     const { state, turn, config } = this.#partition;
     if (isJoining(config)) return;
     for (const { region, origin } of positions)

@@ -22,17 +22,17 @@ type ValuesAsk = Extract<LinkMessage, { kind: 'valuesAsk' }>;
  * Flow control for the pages of values sent to one region. A request for the next page acknowledges the previous one.
  * `count` is the number of pages sent, and `asked` the latest request.
  */
-interface Told {
+interface SentPages {
   readonly flow: Flow;
   count: number;
   asked: ValuesAsk | null;
 }
 
-/** The responding side of anti-entropy (see `Exchange`): serves another region's requests from the current state. */
-export class ExchangeAnswers {
+/** The responding side of anti-entropy (see `AntiEntropy`): serves another region's requests from the current state. */
+export class AntiEntropyResponder {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  readonly #told: Map<RegionId, Told> = new Map();
+  readonly #sentPages: Map<RegionId, SentPages> = new Map();
 
   constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
@@ -40,12 +40,12 @@ export class ExchangeAnswers {
   }
 
   clear(): void {
-    for (const region of [...this.#told.keys()]) this.regionGone(region);
+    for (const region of [...this.#sentPages.keys()]) this.regionGone(region);
   }
 
   regionGone(region: RegionId): void {
-    this.#told.get(region)?.flow.end();
-    this.#told.delete(region);
+    this.#sentPages.get(region)?.flow.end();
+    this.#sentPages.delete(region);
   }
 
   answer(
@@ -54,7 +54,7 @@ export class ExchangeAnswers {
   ): void {
     const { state } = this.#partition;
     const { exchange } = message;
-    if (state.regions.isSilent()) return;
+    if (state.regions.refusesStateExchange()) return;
     switch (message.kind) {
       case 'digestsAsk': {
         this.#send(from, {
@@ -78,20 +78,20 @@ export class ExchangeAnswers {
         return;
       }
       case 'valuesAsk':
-        return this.#tellValues(from, message);
+        return this.#sendValues(from, message);
     }
   }
 
-  #tellValues(from: RegionId, message: ValuesAsk): void {
+  #sendValues(from: RegionId, message: ValuesAsk): void {
     const { state, turn } = this.#partition;
     const { monoMs } = turn.now;
-    const pace = turn.link.pace(from);
-    const told: Told = this.#told.get(from) ?? { flow: pace.flow(), count: 0, asked: null };
-    this.#told.set(from, told);
+    const pace = turn.link.windowOf(from);
+    const told: SentPages = this.#sentPages.get(from) ?? { flow: pace.flow(), count: 0, asked: null };
+    this.#sentPages.set(from, told);
     const isRepeated = told.asked?.exchange === message.exchange && told.asked.keys[0] === message.keys[0];
     // The response to this request is still in flight.
-    if (isRepeated && told.flow.isOnItsWay(monoMs)) return;
-    told.flow.arrived(told.count, monoMs);
+    if (isRepeated && told.flow.isInFlight(monoMs)) return;
+    told.flow.acknowledged(told.count, monoMs);
     told.asked = message;
     const values: { key: string; value: Uint8Array | null }[] = [];
     let bytes = 0;

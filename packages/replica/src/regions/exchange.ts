@@ -15,7 +15,7 @@ import { commandBytes } from '../state/command.ts';
 import { takenPositions, type OriginPosition } from '../state/regions/region-log.ts';
 import type { LinkMessage } from './link-message.ts';
 import { isSwitchDue } from './merge-rule.ts';
-import { goesByNames } from '../state/features.ts';
+import { usesCausalMerge } from '../state/features.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { decodeExchanged } from '../state/values/attributes.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
@@ -24,14 +24,14 @@ import type { LogReceiver } from './log-receiver.ts';
 /** The size of the values in one command. Decoding all of them takes about ten milliseconds. */
 const commandBytesMax = 128 * 1_024;
 /** Checking a key that the other region lacks counts as this many bytes of a command. */
-const lookBytes = 64;
+const lookupCostBytes = 64;
 /** The number of local keys that are scanned for one page. */
 const scanCountMax = 20_000;
 /** An exchange that makes no progress for this long is abandoned. The condition that started it will start another. */
 const giveUpMs = 20_000;
 
 type Digests = Extract<LinkMessage, { kind: 'digests' }>;
-type Given = Extract<LinkMessage, { kind: 'values' }>['values'];
+type PageValues = Extract<LinkMessage, { kind: 'values' }>['values'];
 
 /** See `Comparisons`. */
 export interface Comparison {
@@ -79,7 +79,7 @@ interface Running {
   merged: number;
 }
 
-interface ExchangeParts {
+interface AntiEntropyParts {
   readonly send: (to: RegionId, message: LinkMessage) => void;
   readonly logReceiver: LogReceiver;
   readonly onAdopted: () => void;
@@ -100,7 +100,7 @@ interface ExchangeParts {
  * page waits for the entries that it reflects, and nothing is adopted. It therefore reveals no write early, and no part
  * of a transaction.
  */
-export class Exchange {
+export class AntiEntropy {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #onAdopted: () => void;
@@ -109,7 +109,7 @@ export class Exchange {
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, { send, logReceiver, onAdopted }: ExchangeParts) {
+  constructor(partition: PartitionCore, { send, logReceiver, onAdopted }: AntiEntropyParts) {
     this.#logReceiver = logReceiver;
     this.#partition = partition;
     this.#send = send;
@@ -135,7 +135,7 @@ export class Exchange {
 
   /** Starts a comparison. Returns false if it cannot start yet. */
   compare(region: RegionId, comparison: Comparison): boolean {
-    if (this.#running !== null || !goesByNames(this.#partition.state.header)) return false;
+    if (this.#running !== null || !usesCausalMerge(this.#partition.state.header)) return false;
     this.#start(region, comparison);
     return true;
   }
@@ -147,7 +147,7 @@ export class Exchange {
     this.#running = {
       number: this.#nextNumber(),
       with: region,
-      isJoin: goesByNames(state.header),
+      isJoin: usesCausalMerge(state.header),
       comparison,
       pagePositions: new Map(),
       digests: null,
@@ -163,7 +163,7 @@ export class Exchange {
       sinceMs: monoMs,
       merged: 0,
     };
-    this.#ask();
+    this.#sendRequest();
   }
 
   clear(): void {
@@ -200,17 +200,17 @@ export class Exchange {
     const { regions, header } = this.#partition.state;
     // Stop if the merge rule has changed, or if the other region was evicted: tombstone collection no longer waits for
     // it, and could overtake the merge of its pages.
-    if (regions.isOut(running.with) || running.isJoin !== goesByNames(header)) return this.clear();
+    if (regions.isEvicted(running.with) || running.isJoin !== usesCausalMerge(header)) return this.clear();
     if (running.queued.length > 0) return this.#drain(running);
     if (now.monoMs - running.progressMs > giveUpMs) this.clear();
     else if (running.digests !== null && running.buckets === null) this.#compare(running, running.digests);
     else if (now.monoMs - running.askedMs > running.patienceMs) {
       running.patienceMs *= 2;
-      this.#ask();
+      this.#sendRequest();
     }
   }
 
-  #ask(): void {
+  #sendRequest(): void {
     const running = this.#running;
     if (running === null) return;
     running.askedMs = this.#partition.turn.now.monoMs;
@@ -241,7 +241,7 @@ export class Exchange {
     if (comparison === null) {
       if (running.isJoin) this.#logReceiver.holdBack(positions);
     } else if (!covers(positions, comparison.positions)) return this.clear();
-    this.#moved(running);
+    this.#noteProgress(running);
     this.#compare(running, running.digests);
   }
 
@@ -251,12 +251,12 @@ export class Exchange {
     // Regions that have never collected a tombstone have discarded the same writes.
     if (running.comparison !== null && compareStamps(stampMax(collected, state.header.collected), stampZero) === 0)
       return this.#finish(running, digests);
-    if (running.isJoin && (!this.#logReceiver.isAtRest || state.header.term !== currentTerm)) return;
+    if (running.isJoin && (!this.#logReceiver.isHoldBackComplete || state.header.term !== currentTerm)) return;
     running.buckets = state.values.digests.differing(sums);
     if (running.buckets === null) return this.clear();
     // Purges are fetched after the digests, so they include the purges of every log entry that the exchange skips.
     if (running.comparison === null) running.purgesAfter = '';
-    this.#goOn(running);
+    this.#advance(running);
   }
 
   #onPurges(running: Running, { after, purges }: Extract<LinkMessage, { kind: 'purges' }>): void {
@@ -265,7 +265,7 @@ export class Exchange {
     running.purgesAfter = last;
     const missing = purges.filter((purge) => !this.#partition.state.values.history.purges.covers(purge));
     if (missing.length > 0) running.queued.push(commandBytes({ kind: 'adoptPurges', purges: missing }));
-    this.#moved(running);
+    this.#noteProgress(running);
     this.#drain(running);
   }
 
@@ -294,7 +294,7 @@ export class Exchange {
         page,
       );
     }
-    this.#moved(running);
+    this.#noteProgress(running);
     this.#drain(running);
   }
 
@@ -311,29 +311,29 @@ export class Exchange {
     if (!running.isJoin && isSwitchDue(this.#partition)) return this.clear();
     running.wanted = running.wanted.slice(values.length);
     running.merged += values.filter(({ value }) => value !== null).length;
-    const isWanted = ({ value }: Given[number]): boolean =>
+    const isWanted = ({ value }: PageValues[number]): boolean =>
       running.comparison === null || value === null || !this.#isRecentRegister(running, decodeExchanged(value).value);
     // Use the page's positions and not those of the digests, because a tombstone among the values may come from a later
     // entry.
     this.#queue(running, values.filter(isWanted), page);
-    this.#moved(running);
+    this.#noteProgress(running);
     this.#drain(running);
   }
 
   /** Splits the values into commands that are each quick to apply, and queues them. */
   #queue(
     running: Running,
-    given: Given,
+    given: PageValues,
     page: Pick<Extract<LinkMessage, { kind: 'keys' }>, 'positions' | 'fields'>,
   ): void {
     running.pagePositions = positionMap(page.positions);
     const positions = laterPositions(running.pagePositions, page.fields?.ahead ?? new Map());
     const { records } = this.#partition.state.values;
-    let part: Given[number][] = [];
+    let part: PageValues[number][] = [];
     let bytes = 0;
     for (const one of given) {
       if (one.value === null && !running.isJoin) continue;
-      const size = one.value?.length ?? records.bytesToDecode(one.key) + lookBytes;
+      const size = one.value?.length ?? records.bytesToDecode(one.key) + lookupCostBytes;
       if (part.length > 0 && bytes + size > commandBytesMax) {
         running.queued.push(commandOf(running, part, positions));
         [part, bytes] = [[], 0];
@@ -358,14 +358,14 @@ export class Exchange {
       running.queued.shift();
     }
     running.progressMs = this.#partition.turn.now.monoMs;
-    this.#goOn(running);
+    this.#advance(running);
   }
 
-  #goOn(running: Running): void {
-    if (running.purgesAfter !== null || running.wanted.length > 0) return this.#ask();
+  #advance(running: Running): void {
+    if (running.purgesAfter !== null || running.wanted.length > 0) return this.#sendRequest();
     if (running.next !== null) {
       running.after = running.next;
-      return this.#ask();
+      return this.#sendRequest();
     }
     if (running.digests !== null) this.#finish(running, running.digests);
   }
@@ -397,7 +397,7 @@ export class Exchange {
   }
 
   /** Records progress, and adapts the retry timeout to the last round trip. */
-  #moved(running: Running): void {
+  #noteProgress(running: Running): void {
     const { now, options } = this.#partition.turn;
     running.progressMs = now.monoMs;
     running.patienceMs = Math.max(options.timing.linkRetryMs, 4 * (now.monoMs - running.askedMs));
@@ -430,7 +430,7 @@ export class Exchange {
   }
 }
 
-function commandOf({ with: region, isJoin, digests }: Running, values: Given, positions: Positions): Uint8Array {
+function commandOf({ with: region, isJoin, digests }: Running, values: PageValues, positions: Positions): Uint8Array {
   if (isJoin && digests !== null) {
     const { context, takenAway, collected } = digests;
     return commandBytes({ kind: 'joinValues', region, positions, context, takenAway, collected, values });

@@ -5,7 +5,7 @@ import type { LinkMessage } from './link-message.ts';
 type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
 
 /** A region's latest heartbeat, which arrived at `atMs`. */
-interface Told {
+interface ReceivedHeartbeat {
   readonly heartbeat: Heartbeat;
   readonly positions: ReadonlyMap<ReplicaId, number>;
   readonly atMs: number;
@@ -17,8 +17,8 @@ interface Told {
 const freshMs = 3_000;
 
 /** The latest heartbeat that this node has received from each other region, for one partition. */
-export class Heard {
-  readonly #byRegion: Map<RegionId, Told> = new Map();
+export class RegionHeartbeats {
+  readonly #byRegion: Map<RegionId, ReceivedHeartbeat> = new Map();
   /** By origin, the reported log lengths and when each was first reported. They measure the replication lag. */
   readonly #behind: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
   readonly #turn: { readonly now: Now };
@@ -46,7 +46,7 @@ export class Heard {
     }
   }
 
-  of(region: RegionId): Told | null {
+  of(region: RegionId): ReceivedHeartbeat | null {
     return this.#byRegion.get(region) ?? null;
   }
 

@@ -1,7 +1,7 @@
 import { fromHex, partitionId, regionId, replicaId, toHex } from '@skerry/base';
 import { CausalContext } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
-import { TakenAway } from '../state/values/taken-away.ts';
+import { UnseenRemovals } from '../state/values/taken-away.ts';
 import { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './link-message.ts';
 
 const stamp = { wallMs: 7, counter: 1, replica: replicaId(9) };
@@ -35,7 +35,7 @@ const frames: readonly { message: LinkMessage; blank: string; filled: string }[]
       sums: Uint8Array.of(1),
       positions: [],
       context: CausalContext.empty(),
-      takenAway: TakenAway.empty(),
+      takenAway: UnseenRemovals.empty(),
       collected: stamp,
     },
     blank:

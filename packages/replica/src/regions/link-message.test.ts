@@ -2,7 +2,7 @@ import { DecodeError, nodeId, partitionId, regionId, replicaId, utf8Encode, type
 import { CausalContext, type Stamp } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { OriginPosition } from '../state/regions/region-log.ts';
-import { TakenAway } from '../state/values/taken-away.ts';
+import { UnseenRemovals } from '../state/values/taken-away.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
 
 const [r2, r3] = [regionId('r2'), regionId('r3')];
@@ -16,7 +16,7 @@ const position = (origin: number, region: RegionId, applied: number, offered: nu
 const positions = [position(11, r2, 5, 0), position(12, r3, 6, 8)];
 const context = (...sequences: number[]): CausalContext =>
   CausalContext.of(sequences.map((sequence) => ({ replica: replicaId(21), sequence })));
-const takenAway = TakenAway.empty();
+const takenAway = UnseenRemovals.empty();
 takenAway.note('set', { type: 'set', action: 'remove', observed: [...(context(5, 9).dots(2) ?? [])] }, context());
 const entries = [utf8Encode('one'), utf8Encode('')];
 const exchange = 7_000_003;
@@ -47,8 +47,8 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
       regions: [r2],
     },
   },
-  clockAsk: { kind: 'clockAsk', asker: replicaId(11), sentMs: 5 },
-  clock: { kind: 'clock', asker: replicaId(11), sentMs: 5, wallMs: 1_000 },
+  clockAsk: { kind: 'clockAsk', requester: replicaId(11), sentMs: 5 },
+  clock: { kind: 'clock', requester: replicaId(11), sentMs: 5, wallMs: 1_000 },
   positionsAsk: { kind: 'positionsAsk', ...ofRound, after: [logPosition] },
   positions: { kind: 'positions', ...ofRound, counts: true, positions: [logPosition] },
   heartbeat: {
@@ -109,7 +109,7 @@ describe('a link frame', () => {
   it('carries empty lists and what is not there', () => {
     const empty: LinkMessage[] = [
       { ...messages.heartbeat, positions: [], nodes: [], regions: [] },
-      { ...messages.digests, positions: [], context: context(), takenAway: TakenAway.empty() },
+      { ...messages.digests, positions: [], context: context(), takenAway: UnseenRemovals.empty() },
       { ...messages.keys, positions: [], keys: [], next: null },
     ];
     for (const message of empty)

@@ -28,19 +28,19 @@ import {
   stamp,
   text,
   union,
-  wide,
+  uint48,
   type Field,
 } from '../state/record.ts';
 import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
 import { nodesLayout, outLayout, positionsLayout, type Positions } from '../state/regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
-import { takenAwayLayout, type TakenAway } from '../state/values/taken-away.ts';
+import { unseenRemovalsLayout, type UnseenRemovals } from '../state/values/taken-away.ts';
 import { featuresLog } from '../state/legacy/features-log.ts';
 import { tagged } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
 
 /** The sender's record of a region, as carried in its heartbeats. */
-export interface RegionNews {
+export interface ReportedRegion {
   readonly region: RegionId;
   readonly urls: readonly string[];
   readonly evicted: boolean;
@@ -92,7 +92,7 @@ export type LinkMessage =
       readonly wallMs: number;
       /** The sender's nodes and the regions that it knows. Only partition 0 fills these two lists. */
       readonly nodes: RegionDirectoryEntry['nodes'];
-      readonly regions: readonly RegionNews[];
+      readonly regions: readonly ReportedRegion[];
     }
   /**
    * Acknowledges all entries before `from`, and requests the rest, including future entries. With `again`, the receiver
@@ -113,8 +113,8 @@ export type LinkMessage =
   /** The receiver reported this log as its own, but is known to have started another one since. */
   | { readonly kind: 'ended'; readonly origin: ReplicaId }
   /** Requests the receiver's wall clock. `sentMs` is a reading of the requesting node's monotonic clock. */
-  | { readonly kind: 'clockAsk'; readonly asker: ReplicaId; readonly sentMs: number }
-  | { readonly kind: 'clock'; readonly asker: ReplicaId; readonly sentMs: number; readonly wallMs: number }
+  | { readonly kind: 'clockAsk'; readonly requester: ReplicaId; readonly sentMs: number }
+  | { readonly kind: 'clock'; readonly requester: ReplicaId; readonly sentMs: number; readonly wallMs: number }
   | { readonly kind: 'digestsAsk'; readonly exchange: number }
   | {
       readonly kind: 'digests';
@@ -123,7 +123,7 @@ export type LinkMessage =
       readonly positions: readonly OriginPosition[];
       readonly context: CausalContext;
       /** See `StateHeader.takenAway`. */
-      readonly takenAway: TakenAway;
+      readonly takenAway: UnseenRemovals;
       /** The sender has collected no tombstone with a later timestamp. */
       readonly collected: Stamp;
     }
@@ -218,19 +218,19 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
       positions: positionListLayout,
       digest,
       wallMs: followedBy(
-        wide,
+        uint48,
         reservedStamp,
         reserved(optional(stamp), null),
         reserved(list(record({ region, stage: stageLayout })), []),
       ),
       nodes: nodesLayout,
-      regions: list(record<RegionNews>({ region, urls: list(text), evicted: bool, changedAt: stamp })),
+      regions: list(record<ReportedRegion>({ region, urls: list(text), evicted: bool, changedAt: stamp })),
     },
   ],
   pull: [1, { origin: replica, from: count, again: bool }],
   entries: [2, { origin: replica, region, first: count, entries: list(bytes) }],
   trimmed: [3, { origin: replica, first: count }],
-  digestsAsk: [5, { exchange: followedBy(exchange, reserved(wide, 0), reservedStamp) }],
+  digestsAsk: [5, { exchange: followedBy(exchange, reserved(uint48, 0), reservedStamp) }],
   digests: [
     6,
     {
@@ -238,7 +238,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
       sums: bytes,
       positions: positionListLayout,
       context,
-      takenAway: followedBy(takenAwayLayout, reservedStamp),
+      takenAway: followedBy(unseenRemovalsLayout, reservedStamp),
       collected: followedBy(stamp, reservedStamp, reserved(outLayout, [])),
     },
   ],
@@ -268,8 +268,8 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   ],
   back: [14, { evictedAt: stamp }],
   ended: [15, { origin: replica }],
-  clockAsk: [24, { asker: replica, sentMs: count }],
-  clock: [25, { asker: replica, sentMs: count, wallMs: wide }],
+  clockAsk: [24, { requester: replica, sentMs: count }],
+  clock: [25, { requester: replica, sentMs: count, wallMs: uint48 }],
   purgesAsk: [30, { exchange, after: text }],
   purges: [31, { exchange, after: text, purges: purgedKeysLayout }],
   announcement: [32, { fields: announcementLayout }],

@@ -73,7 +73,7 @@ export class LogPublisher {
     if (own === undefined) return 0;
     return Math.min(
       own.applied,
-      ...regions.active().map(({ report }) => report?.positions.get(header.origin) ?? own.first - 1),
+      ...regions.activeRegions().map(({ report }) => report?.positions.get(header.origin) ?? own.first - 1),
     );
   }
 }

@@ -1,12 +1,12 @@
 import { DecodeError, Slab, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes } from '../state/command.ts';
-import { Decoding, keysToDecodeOf } from '../state/decoding.ts';
+import { DecodeBudget, keysToDecodeOf } from '../state/decoding.ts';
 import { decodeEntryList, decodeRegionEntry } from '../state/regions/region-entry.ts';
 import type { LogBatch } from '../ports/link.ts';
-import type { Heard } from './heard.ts';
+import type { RegionHeartbeats } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
-import { Batcher, batchings } from '../turn/batcher.ts';
+import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 import type { Positions } from '../state/regions/region-record.ts';
 import { isFinalized } from '../state/cluster-version.ts';
@@ -30,13 +30,13 @@ const waitingBytesMax = 16 * 1_024 * 1_024;
 const commandCountMax = 256;
 const commandBytesMax = 256 * 1_024;
 /** Fewer entries are not worth a command that trims them from the log. */
-const cutCountMin = 64;
+const trimCountMin = 64;
 const keepAliveMs = 1_000;
 /**
  * A region that still sends heartbeats may take this many times `linkRetryMs` to respond to a pull, because its link
  * may be slow and congested.
  */
-const slowPatience = 4;
+const slowLinkFactor = 4;
 /**
  * Each acknowledgement costs a frame, and a turn on two nodes of the sending region. The sender's window holds more
  * than arrives in this interval.
@@ -45,7 +45,7 @@ const acknowledgeEveryMs = 50;
 
 interface Waiting {
   readonly entry: Uint8Array;
-  /** The keys whose values must be decoded to apply the entry; see {@link Decoding}. */
+  /** The keys whose values must be decoded to apply the entry; see {@link DecodeBudget}. */
   readonly keys: readonly string[];
   /** The entry waits until this partition is finalized, because a replica of 0.3 could not apply it. */
   readonly hasFields: boolean;
@@ -88,17 +88,17 @@ interface Source {
  */
 export class LogReceiver {
   readonly #partition: PartitionCore;
-  readonly #heard: Heard;
+  readonly #heartbeats: RegionHeartbeats;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #sources: Map<ReplicaId, Source> = new Map();
   /** Entries up to these positions are not proposed, because anti-entropy is delivering their effects. */
   #heldBack: Positions | null = null;
   readonly #slab: Slab = new Slab();
-  readonly #batcher: Batcher = new Batcher(batchings.fromRegion);
+  readonly #batcher: Batcher = new Batcher(batchPolicies.fromRegion);
 
-  constructor(partition: PartitionCore, heard: Heard, send: (to: RegionId, message: LinkMessage) => void) {
+  constructor(partition: PartitionCore, heard: RegionHeartbeats, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
-    this.#heard = heard;
+    this.#heartbeats = heard;
     this.#send = send;
   }
 
@@ -118,12 +118,12 @@ export class LogReceiver {
   }
 
   /** Starts receiving the logs that other regions have reported. Call it after a heartbeat. */
-  heard(): void {
+  openSources(): void {
     const {
       turn,
       state: { header },
     } = this.#partition;
-    for (const { origin, region } of this.#heard.origins()) {
+    for (const { origin, region } of this.#heartbeats.origins()) {
       const record = header.regions.get(region);
       if (origin === header.origin) continue;
       if (region !== turn.options.region && record === undefined) this.#sources.delete(origin);
@@ -147,7 +147,7 @@ export class LogReceiver {
       this.#partition.linkCounters.gaps++;
       // Entries were lost in transit. The link's log may still deliver its missing entries; if not, they are pulled
       // after a timeout.
-      if (from !== null && from === source.from) this.#mendGap(source);
+      if (from !== null && from === source.from) this.#repairGap(source);
       return;
     }
     if (known >= entries.length) return;
@@ -207,11 +207,11 @@ export class LogReceiver {
   trimmed(from: RegionId, origin: ReplicaId, first: number): boolean {
     const source = this.#sources.get(origin);
     if (source === undefined || first <= this.#partition.state.regions.received(origin) + 1) return false;
-    const other = this.#heard.regionsWith(origin, source.received + 1).find((region) => region !== from);
+    const other = this.#heartbeats.regionsWith(origin, source.received + 1).find((region) => region !== from);
     source.progressMs = this.#partition.turn.now.monoMs;
     return (
       other === undefined ||
-      this.#partition.turn.now.monoMs - this.#heard.lastMs(from) < this.#partition.turn.options.timing.linkRetryMs
+      this.#partition.turn.now.monoMs - this.#heartbeats.lastMs(from) < this.#partition.turn.options.timing.linkRetryMs
     );
   }
 
@@ -221,7 +221,7 @@ export class LogReceiver {
   }
 
   /** True if no held-back entry is proposed but not yet applied. */
-  get isAtRest(): boolean {
+  get isHoldBackComplete(): boolean {
     const { regions } = this.#partition.state;
     return [...this.#sources.values()].every(({ origin, proposed }) => {
       const applied = regions.received(origin);
@@ -248,10 +248,10 @@ export class LogReceiver {
       if (source.proposed <= applied) source.appliedMs = monoMs;
       // The proposal was lost, or another leader has truncated this leader's Raft log.
       else if (monoMs - source.appliedMs > 2 * linkRetryMs) this.#open(source.origin, source.region);
-      if (this.#heard.head(source.origin) <= source.received) {
+      if (this.#heartbeats.head(source.origin) <= source.received) {
         source.progressMs = monoMs;
         // Nothing is missing. Keep a pull open, so that new entries arrive without delay.
-        if (source.from === null && !turn.options.linkHasLog && this.#heard.isFresh(source.region)) {
+        if (source.from === null && !turn.options.linkHasLog && this.#heartbeats.isFresh(source.region)) {
           source.from = source.region;
           this.#pull(source, true);
         } else if (source.from !== null && monoMs - source.pulledMs > keepAliveMs) this.#pull(source, false);
@@ -259,11 +259,11 @@ export class LogReceiver {
       }
       // The sender is paused by backpressure, which does not count as silence.
       if (isFull(source)) source.progressMs = monoMs;
-      const isSlow = source.from !== null && this.#heard.isFresh(source.from);
-      const isSilent = monoMs - source.progressMs > linkRetryMs * (isSlow ? slowPatience : 1);
+      const isSlow = source.from !== null && this.#heartbeats.isFresh(source.from);
+      const isSilent = monoMs - source.progressMs > linkRetryMs * (isSlow ? slowLinkFactor : 1);
       const waits = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs;
       if (waits && source.from === null) continue;
-      if (source.from === null || isSilent) this.#choose(source);
+      if (source.from === null || isSilent) this.#chooseRegion(source);
       else if (monoMs - source.pulledMs > keepAliveMs && !isFull(source)) this.#pull(source, false);
     }
   }
@@ -275,12 +275,12 @@ export class LogReceiver {
   bypassLateSources(): void {
     const { now, options } = this.#partition.turn;
     const isHeard = (region: RegionId): boolean =>
-      now.monoMs - this.#heard.lastMs(region) < 2.5 * options.timing.linkHeartbeatMs;
+      now.monoMs - this.#heartbeats.lastMs(region) < 2.5 * options.timing.linkHeartbeatMs;
     for (const source of this.#sources.values()) {
       if (source.from === null && now.monoMs - source.progressMs > options.timing.linkHeartbeatMs / 2)
-        this.#choose(source);
+        this.#chooseRegion(source);
       if (isHeard(source.from ?? source.region)) continue;
-      const other = this.#heard.regionsWith(source.origin, source.received + 1).find(isHeard);
+      const other = this.#heartbeats.regionsWith(source.origin, source.received + 1).find(isHeard);
       if (other === undefined) continue;
       source.from = other;
       source.progressMs = now.monoMs;
@@ -297,7 +297,7 @@ export class LogReceiver {
     const { monoMs } = this.#partition.turn.now;
     const sources = [...this.#sources.values()];
     const count = sources.reduce((most, { waiting }) => Math.max(most, waiting.length), 0);
-    if (!isAwaited && this.#batcher.waits(monoMs, { count })) return;
+    if (!isAwaited && this.#batcher.shouldWait(monoMs, { count })) return;
     for (const source of sources) {
       if (source.waiting.length > 0) this.#batcher.sent(monoMs);
       this.#propose(source);
@@ -340,14 +340,14 @@ export class LogReceiver {
     const source = this.#sources.get(origin);
     if (!turn.options.linkHasLog || source === undefined || source.isSubscribed) return;
     const { region, received } = source;
-    if (this.#heard.of(region)?.heartbeat.origin !== origin || state.regions.isOut(region)) return;
+    if (this.#heartbeats.of(region)?.heartbeat.origin !== origin || state.regions.isEvicted(region)) return;
     source.isSubscribed = true;
     turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: received + 1 });
   }
 
   /** Chooses a region to pull from. The log's own region is preferred, unless it is silent or has made no progress. */
-  #choose(source: Source): void {
-    const able = this.#heard.regionsWith(source.origin, source.received + 1);
+  #chooseRegion(source: Source): void {
+    const able = this.#heartbeats.regionsWith(source.origin, source.received + 1);
     if (able.length === 0) return;
     const at = source.from === null ? -1 : able.indexOf(source.from);
     const next =
@@ -359,7 +359,7 @@ export class LogReceiver {
     this.#pull(source, true);
   }
 
-  #mendGap(source: Source): void {
+  #repairGap(source: Source): void {
     const { now, options } = this.#partition.turn;
     const { gap, received: after } = source;
     if (gap?.after === after && now.monoMs - gap.atMs < options.timing.linkRetryMs) return;
@@ -395,12 +395,12 @@ export class LogReceiver {
       source.inFlightBytes < proposedBytesMax
     ) {
       const entries: Uint8Array[] = [];
-      const decoding = new Decoding(state.values.records);
+      const decoding = new DecodeBudget(state.values.records);
       let bytes = 0;
       while (at + entries.length < end && entries.length < commandCountMax) {
         const { entry, keys } = source.waiting[at + entries.length] as Waiting;
         if (entries.length > 0 && bytes + entry.length > commandBytesMax) break;
-        if (!decoding.hasRoomFor(keys)) break;
+        if (!decoding.tryCharge(keys)) break;
         entries.push(entry);
         bytes += entry.length;
       }
@@ -419,7 +419,7 @@ export class LogReceiver {
       source.inFlightBytes += bytes;
     }
     if (at > 0) source.waiting.splice(0, at);
-    if (at >= cutCountMin) this.#cutIfAllHave(source);
+    if (at >= trimCountMin) this.#trimIfReplicated(source);
   }
 
   /**
@@ -427,9 +427,9 @@ export class LogReceiver {
    * from here. A region that is catching up thus drops them before the state is saved, which avoids a third of its disk
    * writes.
    */
-  #cutIfAllHave({ origin, proposed }: Source): void {
+  #trimIfReplicated({ origin, proposed }: Source): void {
     const { state, proposals } = this.#partition;
-    const having = this.#heard.regionsWith(origin, proposed);
+    const having = this.#heartbeats.regionsWith(origin, proposed);
     if ([...state.header.regions.keys()].every((region) => having.includes(region)))
       proposals.proposeOwn({ kind: 'retain', reports: [], cuts: [{ origin, until: proposed + 1 }] });
   }

@@ -2,13 +2,13 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/pace.ts';
-import { Batcher, batchings } from '../turn/batcher.ts';
+import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
 /** A region that has not pulled for this long gets no more entries until it pulls again. */
 const lapseMs = 5_000;
 
 /** The progress of sending one log to one region. `next` is the next entry to send. */
-interface Outlet {
+interface LogStream {
   next: number;
   readonly batcher: Batcher;
   pulledMs: number;
@@ -23,7 +23,7 @@ interface Outlet {
 export class LogSender {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
-  readonly #byRegion: Map<RegionId, Map<ReplicaId, Outlet>> = new Map();
+  readonly #byRegion: Map<RegionId, Map<ReplicaId, LogStream>> = new Map();
 
   constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
@@ -34,25 +34,25 @@ export class LogSender {
     const state = this.#partition.state.header.origins.get(origin);
     if (state === undefined) return;
     if (next < state.first) return this.#send(from, { kind: 'trimmed', origin, first: state.first });
-    const outlets = this.#byRegion.get(from) ?? new Map<ReplicaId, Outlet>();
-    this.#byRegion.set(from, outlets);
+    const streams = this.#byRegion.get(from) ?? new Map<ReplicaId, LogStream>();
+    this.#byRegion.set(from, streams);
     const { monoMs } = this.#partition.turn.now;
-    let outlet = outlets.get(origin);
-    outlet?.flow.arrived(next - 1, monoMs);
-    if (outlet === undefined || again || next > outlet.next || outlet.flow.isLost(monoMs)) {
-      outlet?.flow.end();
-      const flow = this.#partition.turn.link.pace(from).flow();
-      outlet = { next, batcher: new Batcher(batchings.toRegion), pulledMs: monoMs, flow };
-      outlets.set(origin, outlet);
+    let stream = streams.get(origin);
+    stream?.flow.acknowledged(next - 1, monoMs);
+    if (stream === undefined || again || next > stream.next || stream.flow.isLost(monoMs)) {
+      stream?.flow.end();
+      const flow = this.#partition.turn.link.windowOf(from).flow();
+      stream = { next, batcher: new Batcher(batchPolicies.toRegion), pulledMs: monoMs, flow };
+      streams.set(origin, stream);
     }
-    outlet.pulledMs = monoMs;
+    stream.pulledMs = monoMs;
   }
 
   /** True while entries wait for their batch, or for room in a window that all partitions share. */
   get isWaiting(): boolean {
     const { origins } = this.#partition.state.header;
-    for (const outlets of this.#byRegion.values())
-      for (const [origin, { next }] of outlets) if (next <= (origins.get(origin)?.applied ?? 0)) return true;
+    for (const streams of this.#byRegion.values())
+      for (const [origin, { next }] of streams) if (next <= (origins.get(origin)?.applied ?? 0)) return true;
     return false;
   }
 
@@ -62,30 +62,31 @@ export class LogSender {
    */
   flush(isAwaited: boolean): void {
     const { state, turn } = this.#partition;
-    for (const [region, outlets] of this.#byRegion) {
-      const { pieceBytes } = turn.link.pace(region);
-      for (const [origin, outlet] of outlets) {
+    for (const [region, streams] of this.#byRegion) {
+      const { pieceBytes } = turn.link.windowOf(region);
+      for (const [origin, stream] of streams) {
         const log = state.header.origins.get(origin);
-        if (log === undefined || turn.now.monoMs - outlet.pulledMs > lapseMs) {
-          outlet.flow.end();
-          outlets.delete(origin);
+        if (log === undefined || turn.now.monoMs - stream.pulledMs > lapseMs) {
+          stream.flow.end();
+          streams.delete(origin);
           continue;
         }
-        if (!isAwaited && outlet.batcher.waits(turn.now.monoMs, { count: log.applied - outlet.next + 1 })) continue;
-        while (outlet.next <= log.applied && outlet.flow.hasRoom) {
-          if (outlet.next < log.first) {
+        if (!isAwaited && stream.batcher.shouldWait(turn.now.monoMs, { count: log.applied - stream.next + 1 }))
+          continue;
+        while (stream.next <= log.applied && stream.flow.hasRoom) {
+          if (stream.next < log.first) {
             this.#send(region, { kind: 'trimmed', origin, first: log.first });
-            outlet.flow.end();
-            outlets.delete(origin);
+            stream.flow.end();
+            streams.delete(origin);
             break;
           }
-          const entries = state.values.log.read(origin, outlet.next, pieceBytes);
+          const entries = state.values.log.read(origin, stream.next, pieceBytes);
           if (entries.length === 0) break;
-          this.#send(region, { kind: 'entries', origin, region: log.region, first: outlet.next, entries });
+          this.#send(region, { kind: 'entries', origin, region: log.region, first: stream.next, entries });
           const bytes = entries.reduce((sum, entry) => sum + entry.length, 0);
-          outlet.next += entries.length;
-          outlet.batcher.sent(turn.now.monoMs);
-          outlet.flow.sent(outlet.next - 1, bytes, turn.now.monoMs);
+          stream.next += entries.length;
+          stream.batcher.sent(turn.now.monoMs);
+          stream.flow.sent(stream.next - 1, bytes, turn.now.monoMs);
         }
       }
     }
@@ -97,11 +98,11 @@ export class LogSender {
   }
 
   clear(): void {
-    for (const outlets of this.#byRegion.values()) this.#end(outlets);
+    for (const streams of this.#byRegion.values()) this.#end(streams);
     this.#byRegion.clear();
   }
 
-  #end(outlets: ReadonlyMap<ReplicaId, Outlet> = new Map()): void {
-    for (const { flow } of outlets.values()) flow.end();
+  #end(streams: ReadonlyMap<ReplicaId, LogStream> = new Map()): void {
+    for (const { flow } of streams.values()) flow.end();
   }
 }

@@ -2,13 +2,13 @@ import { ByteReader, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { codeOf, decodeCommand } from '../state/command.ts';
 import { regions as regionCommands } from '../state/commands/regions.ts';
-import { abroadFeature, safeEvictionFeature } from '../state/features.ts';
+import { remoteTxnFeature, safeEvictionFeature } from '../state/features.ts';
 import { isGone, isReplaced } from '../state/regions/ended-logs.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
-import type { Heard } from './heard.ts';
+import type { RegionHeartbeats } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
 
-const lookEveryMs = 2_000;
+const checkEveryMs = 2_000;
 /** Time for the remaining regions to exchange their entries of a replaced log, and to complete its transactions. */
 const discardAfterMs = 30_000;
 
@@ -38,24 +38,24 @@ export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): 
 }
 
 function isAtStake(used: ReadonlySet<string>): boolean {
-  return used.has(abroadFeature) || used.has('boundedCounter');
+  return used.has(remoteTxnFeature) || used.has('boundedCounter');
 }
 
 /** The leader's handling of logs whose regions were evicted or rebuilt, and which may end in the middle of a transaction. */
 export class LostLogs {
   readonly #partition: PartitionCore;
-  readonly #heard: Heard;
+  readonly #heartbeats: RegionHeartbeats;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /**
    * For each replaced log with held entries: its position, and since when that has not changed while all regions were
    * reachable.
    */
   readonly #stuck: Map<ReplicaId, { readonly position: string; readonly sinceMs: number }> = new Map();
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, heard: Heard, send: (to: RegionId, message: LinkMessage) => void) {
+  constructor(partition: PartitionCore, heard: RegionHeartbeats, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
-    this.#heard = heard;
+    this.#heartbeats = heard;
     this.#send = send;
   }
 
@@ -65,12 +65,12 @@ export class LostLogs {
 
   tick(): void {
     const { state, turn, proposals } = this.#partition;
-    if (turn.now.monoMs - this.#lookedMs < lookEveryMs) return;
-    this.#lookedMs = turn.now.monoMs;
+    if (turn.now.monoMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = turn.now.monoMs;
     const { header, regions } = state;
     // A region can also have been evicted before the upgrade.
     const isSwitchDue =
-      !header.features.has(safeEvictionFeature) && regions.out().length > 0 && isAtStake(header.features);
+      !header.features.has(safeEvictionFeature) && regions.evictedRegions().length > 0 && isAtStake(header.features);
     if (isSwitchDue) proposals.proposeOwn({ kind: 'safeEviction' });
     if (turn.slices.count === 1) return;
     const known = { header, region: regions.own };
@@ -83,8 +83,8 @@ export class LostLogs {
   /** Heartbeats do not report entries that a region holds back, and those may be the parts that this region lacks. */
   #pullHeld(origin: ReplicaId, owner: RegionId): void {
     const { regions } = this.#partition.state;
-    for (const { region } of regions.active())
-      if (region !== owner && this.#heard.isFresh(region))
+    for (const { region } of regions.activeRegions())
+      if (region !== owner && this.#heartbeats.isFresh(region))
         this.#send(region, { kind: 'pull', origin, from: regions.received(origin) + 1, again: true });
   }
 
@@ -92,7 +92,7 @@ export class LostLogs {
     const { state, turn, proposals } = this.#partition;
     const { header, regions } = state;
     const [applied, received] = [regions.applied(origin), regions.received(origin)];
-    if (applied === received || !regions.active().every(({ region }) => this.#heard.isFresh(region)))
+    if (applied === received || !regions.activeRegions().every(({ region }) => this.#heartbeats.isFresh(region)))
       return void this.#stuck.delete(origin);
     const position = `${applied}/${received}`;
     const stuck = this.#stuck.get(origin);

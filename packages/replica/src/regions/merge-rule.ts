@@ -1,5 +1,5 @@
 import type { PartitionCore } from '../group/core.ts';
-import { goesByNames, namesFeature } from '../state/features.ts';
+import { usesCausalMerge, causalMergeFeature } from '../state/features.ts';
 
 /*
  * Decides when a partition's leader switches from the legacy merge rule of 0.1 to causal-context merge.
@@ -19,5 +19,7 @@ export function startsOnCausalMerge(partition: PartitionCore): boolean {
  * replayed.
  */
 export function isSwitchDue({ state, turn }: PartitionCore): boolean {
-  return !goesByNames(state.header) && [...turn.featuresOf.values()].every((known) => known.has(namesFeature));
+  return (
+    !usesCausalMerge(state.header) && [...turn.featuresOf.values()].every((known) => known.has(causalMergeFeature))
+  );
 }

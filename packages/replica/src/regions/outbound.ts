@@ -4,11 +4,11 @@ import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { RegionProgress } from '../turn/progress-message.ts';
 import { ClockOffsets } from './clock-offsets.ts';
 import { CommitTimes } from './commit-times.ts';
-import type { Heard } from './heard.ts';
+import type { RegionHeartbeats } from './heard.ts';
 import type { LinkMessage } from './link-message.ts';
 
 interface OutboundParts {
-  readonly heard: Heard;
+  readonly heard: RegionHeartbeats;
   readonly send: (to: RegionId, message: LinkMessage) => void;
 }
 
@@ -40,7 +40,7 @@ export class Outbound {
       const isDue = monoMs - (this.#askedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
       if (!isDue) continue;
       this.#askedMs.set(region, monoMs);
-      this.#parts.send(region, { kind: 'clockAsk', asker: turn.options.replica, sentMs: Math.floor(monoMs) });
+      this.#parts.send(region, { kind: 'clockAsk', requester: turn.options.replica, sentMs: Math.floor(monoMs) });
     }
   }
 
@@ -48,17 +48,17 @@ export class Outbound {
     const { clocks, now, options } = this.#partition.turn;
     if (message.kind === 'clockAsk')
       this.#parts.send(from, { ...message, kind: 'clock', wallMs: Math.max(0, Math.floor(clocks.wallMs())) });
-    else if (message.asker === options.replica) this.#clocks.measured(from, message, now.monoMs);
+    else if (message.requester === options.replica) this.#clocks.measured(from, message, now.monoMs);
   }
 
   /** The last entry of this region's log that the other region has confirmed. */
   confirmed({ region, report }: RegionRecord): number {
     const { origin } = this.#partition.state.header;
     const reported = report?.positions.get(origin) ?? 0;
-    const told = this.#parts.heard.of(region);
-    if (told === null) return reported;
+    const latest = this.#parts.heard.of(region);
+    if (latest === null) return reported;
     // A region that writes a new log was rebuilt or restored, and has lost what it had reported.
-    return Math.max(told.positions.get(origin) ?? 0, told.heartbeat.origin === report?.origin ? reported : 0);
+    return Math.max(latest.positions.get(origin) ?? 0, latest.heartbeat.origin === report?.origin ? reported : 0);
   }
 
   progress(record: RegionRecord): RegionProgress {

@@ -8,11 +8,11 @@ import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord, RegionReport } from '../state/regions/region-record.ts';
 import { Announcements, type AnnouncementMessage } from './announcements.ts';
 import { Comparisons } from './comparisons.ts';
-import { Returns } from './returns.ts';
-import { ExchangeAnswers } from './exchange-answers.ts';
-import { EarlierLives } from './earlier-lives.ts';
-import { Exchange } from './exchange.ts';
-import { Heard } from './heard.ts';
+import { ReturningRegions } from './returns.ts';
+import { AntiEntropyResponder } from './exchange-answers.ts';
+import { EarlierIncarnations } from './earlier-lives.ts';
+import { AntiEntropy } from './exchange.ts';
+import { RegionHeartbeats } from './heard.ts';
 import { LogReceiver } from './log-receiver.ts';
 import {
   decodeLinkFrame,
@@ -41,17 +41,17 @@ const configuredAt: Stamp = { ...stampZero, counter: 1 };
  * record heartbeats and announcements.
  */
 export class RegionLinks {
-  readonly heard: Heard;
+  readonly heartbeats: RegionHeartbeats;
   readonly logReceiver: LogReceiver;
-  readonly exchange: Exchange;
+  readonly exchange: AntiEntropy;
   readonly announcements: Announcements;
   readonly outbound: Outbound;
   readonly #partition: PartitionCore;
-  readonly #answers: ExchangeAnswers;
+  readonly #responder: AntiEntropyResponder;
   readonly #comparisons: Comparisons;
   readonly #logSender: LogSender;
-  readonly #returns: Returns;
-  readonly #earlierLives: EarlierLives;
+  readonly #returns: ReturningRegions;
+  readonly #earlierIncarnations: EarlierIncarnations;
   readonly #lostLogs: LostLogs;
   /**
    * Reports that wait until this region has applied all that the reporting region had written. At most two are kept per
@@ -68,23 +68,23 @@ export class RegionLinks {
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
-    this.heard = new Heard(partition.turn);
+    this.heartbeats = new RegionHeartbeats(partition.turn);
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
-    this.logReceiver = new LogReceiver(partition, this.heard, send);
-    this.exchange = new Exchange(partition, {
+    this.logReceiver = new LogReceiver(partition, this.heartbeats, send);
+    this.exchange = new AntiEntropy(partition, {
       send,
       logReceiver: this.logReceiver,
       onAdopted: () => this.#differing.clear(),
     });
     this.#comparisons = new Comparisons(partition, this.exchange);
-    this.#answers = new ExchangeAnswers(partition, send);
+    this.#responder = new AntiEntropyResponder(partition, send);
     this.#logSender = new LogSender(partition, send);
     this.announcements = new Announcements(partition, send);
-    this.outbound = new Outbound(partition, { heard: this.heard, send });
-    this.#lostLogs = new LostLogs(partition, this.heard, send);
-    this.#returns = new Returns(partition, this.announcements, send);
-    this.#publisher = new LogPublisher(partition, () => this.#returns.shows());
-    this.#earlierLives = new EarlierLives(partition);
+    this.outbound = new Outbound(partition, { heard: this.heartbeats, send });
+    this.#lostLogs = new LostLogs(partition, this.heartbeats, send);
+    this.#returns = new ReturningRegions(partition, this.announcements, send);
+    this.#publisher = new LogPublisher(partition, () => this.#returns.markLogSent());
+    this.#earlierIncarnations = new EarlierIncarnations(partition);
   }
 
   elected(): void {
@@ -95,14 +95,14 @@ export class RegionLinks {
     if (turn.historyDefault.isWanted || state.header.history.isEnabled) this.#addConfigured();
     this.#publisher.elected();
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
-    this.logReceiver.heard();
+    this.logReceiver.openSources();
   }
 
   resigned(): void {
     this.logReceiver.clear();
     this.exchange.clear();
     this.#comparisons.clear();
-    this.#answers.clear();
+    this.#responder.clear();
     this.#logSender.clear();
     this.#reports.clear();
     this.#returns.clear();
@@ -114,7 +114,7 @@ export class RegionLinks {
   positionsChanged(): void {
     if (!this.#partition.isLeader) return;
     this.logReceiver.restart();
-    this.logReceiver.heard();
+    this.logReceiver.openSources();
   }
 
   regionUp(region: RegionId): void {
@@ -129,7 +129,7 @@ export class RegionLinks {
     this.#logSender.regionGone(region);
     this.#partition.turn.link.regionGone(region);
     this.exchange.regionGone(region);
-    this.#answers.regionGone(region);
+    this.#responder.regionGone(region);
   }
 
   /**
@@ -149,20 +149,20 @@ export class RegionLinks {
     const { state, isLeader, turn } = this.#partition;
     if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
     if (isAnnouncement(message)) {
-      this.announcements.heard(from, message as AnnouncementMessage);
+      this.announcements.receive(from, message as AnnouncementMessage);
       if (isLeader)
-        this.#tellFollowers(from, frame, message.kind === 'announcement' ? currentRelease : previousRelease);
+        this.#relayToFollowers(from, frame, message.kind === 'announcement' ? currentRelease : previousRelease);
       return;
     }
     if (message.kind === 'announcement' || !turn.regionVersions.isLinked(from)) return;
     if (message.kind === 'heartbeat') return this.#onHeartbeat(from, message, frame);
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;
-    if (message.kind === 'back') return this.#returns.back(record, message.evictedAt);
+    if (message.kind === 'back') return this.#returns.readmit(record, message.evictedAt);
     if (record.outSince !== null) return;
     switch (message.kind) {
       case 'pull':
-        if (!this.#returns.isPutBack(message.origin, message.from - 1)) this.#logSender.pulled(from, message);
+        if (!this.#returns.detectRestore(message.origin, message.from - 1)) this.#logSender.pulled(from, message);
         return;
       case 'entries':
         return this.logReceiver.entries(from, message);
@@ -170,17 +170,18 @@ export class RegionLinks {
         if (this.logReceiver.trimmed(from, message.origin, message.first)) this.#beginExchange(from);
         return;
       case 'ended':
-        return this.#returns.ended(message.origin);
+        return this.#returns.endLog(message.origin);
       case 'clockAsk':
       case 'clock':
         return this.outbound.receive(from, message);
       case 'digestsAsk':
-        if (!this.#returns.isFallen(from) && !this.#partition.proposals.isLogOver) this.#answers.answer(from, message);
+        if (!this.#returns.hasRegressed(from) && !this.#partition.proposals.isLogRestored)
+          this.#responder.answer(from, message);
         return;
       case 'purgesAsk':
       case 'keysAsk':
       case 'valuesAsk':
-        return this.#answers.answer(from, message);
+        return this.#responder.answer(from, message);
       case 'voters':
       case 'positionsAsk':
       case 'positions':
@@ -255,19 +256,19 @@ export class RegionLinks {
   }
 
   /** Proposes the entries received from other regions. */
-  takeIn(): void {
+  proposeReceived(): void {
     const { isLeader, proposals } = this.#partition;
-    if (isLeader) this.#earlierLives.proposeIfDue();
+    if (isLeader) this.#earlierIncarnations.proposeIfDue();
     // Applying a remote entry can make a value type write, which a restored log must not record.
-    if (isLeader && !proposals.isLogOver) this.logReceiver.flush(this.#isAwaited);
+    if (isLeader && !proposals.isLogRestored) this.logReceiver.flush(this.#isAwaited);
   }
 
   /** Sends newly applied entries to the other regions. */
-  passOn(): void {
+  sendApplied(): void {
     if (!this.#partition.isLeader) return;
     this.#returns.tick();
     // The last entries of a restored log may never have been committed.
-    if (this.#partition.proposals.isLogOver) return;
+    if (this.#partition.proposals.isLogRestored) return;
     this.#logSender.flush(this.#isAwaited);
     if (this.#partition.turn.options.linkHasLog) this.#publisher.flush();
   }
@@ -279,7 +280,7 @@ export class RegionLinks {
   isCaughtUp(): boolean {
     const { header, regions } = this.#partition.state;
     return [...header.regions.keys()].some((region) => {
-      const positions = this.heard.of(region)?.firstPositions;
+      const positions = this.heartbeats.of(region)?.firstPositions;
       return positions !== undefined && [...positions].every(([origin, last]) => regions.applied(origin) >= last);
     });
   }
@@ -287,21 +288,21 @@ export class RegionLinks {
   status(record: RegionRecord): RegionStatus['partitions'][number] {
     const { state, id } = this.#partition;
     const own = state.header.origin;
-    const told = this.heard.of(record.region);
-    const origin = told?.heartbeat.origin ?? record.report?.origin ?? null;
+    const latest = this.heartbeats.of(record.region);
+    const origin = latest?.heartbeat.origin ?? record.report?.origin ?? null;
     const applied = origin === null ? 0 : state.regions.applied(origin);
     return {
       partition: id,
       applied,
-      head: Math.max(applied, origin === null ? 0 : this.heard.head(origin)),
-      lagMs: origin === null ? 0 : Math.round(this.heard.lagMs(origin, applied)),
+      head: Math.max(applied, origin === null ? 0 : this.heartbeats.head(origin)),
+      lagMs: origin === null ? 0 : Math.round(this.heartbeats.lagMs(origin, applied)),
       unacknowledged: Math.max(0, state.regions.applied(own) - this.outbound.confirmed(record)),
     };
   }
 
   #send(to: RegionId, message: LinkMessage): void {
     if (!this.#partition.turn.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
-    if (message.kind === 'entries' || message.kind === 'digests') this.#returns.shows();
+    if (message.kind === 'entries' || message.kind === 'digests') this.#returns.markLogSent();
     this.#partition.turn.link.send(to, encodeLinkFrame(linkNumberOf(this.#partition), message));
   }
 
@@ -311,7 +312,7 @@ export class RegionLinks {
     if (header.origin === 0) return;
     this.#send(to, {
       kind: 'heartbeat',
-      origin: state.regions.knownAs(),
+      origin: state.regions.advertisedOrigin(),
       positions: state.regions.list(),
       digest: state.values.digests.root,
       wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())),
@@ -330,19 +331,19 @@ export class RegionLinks {
 
   #onHeartbeat(from: RegionId, message: Extract<LinkMessage, { kind: 'heartbeat' }>, frame: Uint8Array): void {
     const { state, isLeader, id } = this.#partition;
-    if (state.regions.isOut(from)) this.heard.forget(from);
-    else this.heard.heartbeat(from, message);
-    this.#earlierLives.heard(message.positions);
+    if (state.regions.isEvicted(from)) this.heartbeats.forget(from);
+    else this.heartbeats.heartbeat(from, message);
+    this.#earlierIncarnations.onPositions(message.positions);
     if (!isLeader) return;
-    this.#tellFollowers(from, frame);
+    this.#relayToFollowers(from, frame);
     const record = state.header.regions.get(from);
     if (record === undefined) return;
-    this.#returns.heardOfRegions(from, message);
+    this.#returns.replyIfEvicted(from, message);
     if (record.outSince !== null) return;
-    if (id === 0) this.#learn(record, message);
+    if (id === 0) this.#updateRegions(record, message);
     const { origin } = state.header;
-    if (this.#returns.isPutBack(origin, takenPositions(message.positions).get(origin) ?? 0)) return;
-    this.logReceiver.heard();
+    if (this.#returns.detectRestore(origin, takenPositions(message.positions).get(origin) ?? 0)) return;
+    this.logReceiver.openSources();
     if (this.#returns.isCurrent(record, message)) this.#report(from, message);
     this.#compare(from, message);
   }
@@ -355,7 +356,7 @@ export class RegionLinks {
    * Relays the frame to the followers, because they also report the status of other regions and may become the leader.
    * Nodes older than `release` cannot decode it.
    */
-  #tellFollowers(region: RegionId, frame: Uint8Array, release: Release = previousRelease): void {
+  #relayToFollowers(region: RegionId, frame: Uint8Array, release: Release = previousRelease): void {
     const { turn, id } = this.#partition;
     for (const peer of turn.connected)
       if (release === previousRelease || (turn.versions.releaseOf(peer) ?? 0) >= release)
@@ -363,7 +364,7 @@ export class RegionLinks {
   }
 
   /** Records the other region's nodes, and any regions for which its heartbeat has newer information. */
-  #learn(record: RegionRecord, { nodes, regions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
+  #updateRegions(record: RegionRecord, { nodes, regions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
     const { state, proposals, turn } = this.#partition;
     const { region, urls, evicted, changedAt } = record;
     if (JSON.stringify(nodes) !== JSON.stringify(record.nodes))
@@ -377,7 +378,7 @@ export class RegionLinks {
         continue;
       // A stale eviction of a region that has returned would expire its leases here. If the eviction is current, the
       // region's heartbeats will stop.
-      if (news.evicted && this.heard.isFresh(news.region)) continue;
+      if (news.evicted && this.heartbeats.isFresh(news.region)) continue;
       proposals.proposeOwn({ kind: 'regionSet', ...news, nodes: null });
     }
   }
@@ -400,7 +401,7 @@ export class RegionLinks {
   #compare(from: RegionId, { positions, digest }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
     const { state } = this.#partition;
     const own = state.regions.positions();
-    const isLevel =
+    const hasEqualPositions =
       positions.every(({ origin, applied }) => (own.get(origin) ?? 0) === applied) &&
       Array.from(own).every(
         ([origin, applied]) =>
@@ -408,12 +409,12 @@ export class RegionLinks {
       );
     const { root } = state.values.digests;
     // An entry that has overtaken a held-back entry is in the state, but not reflected in the position.
-    const isWhole = state.regions.arrivals.isEmpty;
-    const isComparable = isLevel && isWhole && state.header.reseeding === null;
+    const hasNoHeldEntries = state.regions.arrivals.isEmpty;
+    const isComparable = hasEqualPositions && hasNoHeldEntries && state.header.reseeding === null;
     const isEqual = root.high === digest.high && root.low === digest.low;
-    if (isComparable && isEqual) this.#comparisons.heardEqual(from);
+    if (isComparable && isEqual) this.#comparisons.onEqualDigest(from);
     else if (!isComparable && state.header.uncompared !== undefined)
-      this.#comparisons.heard(from, takenPositions(positions));
+      this.#comparisons.onPositions(from, takenPositions(positions));
     if (!isComparable || isEqual) {
       this.#differing.delete(from);
       return;
@@ -459,7 +460,8 @@ export class RegionLinks {
       const rest = waiting.slice(waiting.indexOf(ready) + 1);
       if (rest.length > 0) this.#reports.set(region, rest);
       else this.#reports.delete(region);
-      if (isNews(state.header.regions.get(region)?.report ?? null, ready)) reports.push({ region, report: ready });
+      if (isNewerReport(state.header.regions.get(region)?.report ?? null, ready))
+        reports.push({ region, report: ready });
     }
     const { regionLogBytesMax } = turn.options.limits;
     const cuts = Array.from(state.header.origins).flatMap(([origin, { bytes, first, applied }]) =>
@@ -472,7 +474,7 @@ export class RegionLinks {
   }
 }
 
-function isNews(known: RegionReport | null, report: RegionReport): boolean {
+function isNewerReport(known: RegionReport | null, report: RegionReport): boolean {
   if (known === null || known.origin !== report.origin || report.head > known.head) return true;
   return Array.from(report.positions).some(([origin, sequence]) => sequence > (known.positions.get(origin) ?? 0));
 }

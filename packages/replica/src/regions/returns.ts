@@ -2,7 +2,7 @@ import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import { isFinalized } from '../state/cluster-version.ts';
-import { goesByNames } from '../state/features.ts';
+import { usesCausalMerge } from '../state/features.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Announcements } from './announcements.ts';
@@ -15,12 +15,12 @@ type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
  * A live region stays evicted for at least this long, so that the caller of the eviction gets its response and all
  * partitions follow.
  */
-const outMsMin = 1_000;
+const evictedMsMin = 1_000;
 /**
  * A region whose positions stay below its last report for this many retry intervals may run anti-entropy, whatever its
  * merge rule.
  */
-const fallenRetriesMax = 15;
+const regressedRetriesMax = 15;
 /** A sole survivor that cannot keep its leases waits for those with at most this TTL. It accepts no writes meanwhile. */
 const leaseWaitMsMax = 60_000;
 
@@ -29,7 +29,7 @@ const leaseWaitMsMax = 60_000;
  * region keeps accepting writes and gets no special treatment: it pulls the logs that are still retained, and otherwise
  * uses anti-entropy.
  */
-export class Returns {
+export class ReturningRegions {
   readonly #partition: PartitionCore;
   readonly #announcements: Announcements;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
@@ -38,12 +38,12 @@ export class Returns {
   /** Since when each region has reported only a log other than the one on record. */
   readonly #newLogs: Map<RegionId, { readonly origin: ReplicaId; readonly sinceMs: number }> = new Map();
   /** Since when each region's positions have been below its recorded report. */
-  readonly #fallen: Map<RegionId, number> = new Map();
+  readonly #regressedSinceMs: Map<RegionId, number> = new Map();
   /**
    * The highest entry of this region's log that another region can have. Null until this leader has applied all entries
    * of earlier terms.
    */
-  #shown: number | null = null;
+  #sentUpTo: number | null = null;
   /** The log that this leader has proposed to end. */
   #ending: ReplicaId | null = null;
   /**
@@ -65,16 +65,16 @@ export class Returns {
   clear(): void {
     this.#back.clear();
     this.#newLogs.clear();
-    this.#fallen.clear();
-    this.#shown = null;
+    this.#regressedSinceMs.clear();
+    this.#sentUpTo = null;
     this.#ending = null;
     this.#leasesOverMs = null;
   }
 
   /** Records that other regions may receive this region's log up to its current end. */
-  shows(): void {
+  markLogSent(): void {
     const { state, currentTerm } = this.#partition;
-    if (state.header.term === currentTerm) this.#shown = state.regions.applied(state.header.origin);
+    if (state.header.term === currentTerm) this.#sentUpTo = state.regions.applied(state.header.origin);
   }
 
   /**
@@ -82,9 +82,9 @@ export class Returns {
    * restored from a backup.
    */
   tick(): void {
-    if (this.#shown === null) this.shows();
+    if (this.#sentUpTo === null) this.markLogSent();
     const { state, proposals } = this.#partition;
-    if (this.#shown !== null && proposals.isLogOver) this.ended(state.header.origin);
+    if (this.#sentUpTo !== null && proposals.isLogRestored) this.endLog(state.header.origin);
   }
 
   /**
@@ -92,24 +92,24 @@ export class Returns {
    * be catching up. It may also have been restored from a backup, and must then not merge a state before it uses
    * causal-context merge.
    */
-  isFallen(region: RegionId): boolean {
+  hasRegressed(region: RegionId): boolean {
     const { now, options } = this.#partition.turn;
-    const sinceMs = this.#fallen.get(region);
-    if (sinceMs === undefined || this.#announcements.goesByNames(region)) return false;
-    return now.monoMs - sinceMs < fallenRetriesMax * options.timing.linkRetryMs;
+    const sinceMs = this.#regressedSinceMs.get(region);
+    if (sinceMs === undefined || this.#announcements.usesCausalMerge(region)) return false;
+    return now.monoMs - sinceMs < regressedRetriesMax * options.timing.linkRetryMs;
   }
 
-  #noteFall(region: RegionId, { positions }: Heartbeat): void {
+  #noteRegression(region: RegionId, { positions }: Heartbeat): void {
     const { state, turn } = this.#partition;
-    if (state.regions.isCovered(region, takenPositions(positions))) return void this.#fallen.delete(region);
-    if (!this.#fallen.has(region)) this.#fallen.set(region, turn.now.monoMs);
+    if (state.regions.isCovered(region, takenPositions(positions))) return void this.#regressedSinceMs.delete(region);
+    if (!this.#regressedSinceMs.has(region)) this.#regressedSinceMs.set(region, turn.now.monoMs);
   }
 
   /** Replies `back` if the heartbeat of another region's partition 0 lists this region as evicted. */
-  heardOfRegions(from: RegionId, { regions }: Heartbeat): void {
+  replyIfEvicted(from: RegionId, { regions }: Heartbeat): void {
     const { state, turn } = this.#partition;
     const own = regions.find(({ region }) => region === turn.options.region);
-    if (own?.evicted === true && goesByNames(state.header) && this.#announcements.goesByNames(from))
+    if (own?.evicted === true && usesCausalMerge(state.header) && this.#announcements.usesCausalMerge(from))
       this.#send(from, { kind: 'back', evictedAt: own.changedAt });
   }
 
@@ -117,14 +117,14 @@ export class Returns {
    * Readmits an evicted region that has sent `back`. A heartbeat would not be enough, because it could be a delayed
    * message from a region that is permanently lost.
    */
-  back({ region, urls, evicted, changedAt }: RegionRecord, evictedAt: Stamp): void {
+  readmit({ region, urls, evicted, changedAt }: RegionRecord, evictedAt: Stamp): void {
     const { state, proposals, turn } = this.#partition;
-    if (!evicted || !equalStamps(evictedAt, changedAt) || !goesByNames(state.header)) return;
+    if (!evicted || !equalStamps(evictedAt, changedAt) || !usesCausalMerge(state.header)) return;
     const { monoMs } = turn.now;
     const before = this.#back.get(region);
     if (before === undefined || !equalStamps(before.evictedAt, evictedAt))
       return void this.#back.set(region, { evictedAt, sinceMs: monoMs });
-    if (monoMs - before.sinceMs < outMsMin) return;
+    if (monoMs - before.sinceMs < evictedMsMin) return;
     // The timestamp directly follows the eviction's, so that a later eviction that this region has not seen yet still
     // wins.
     const at = stampAfter(changedAt, 0, replicaId(0));
@@ -139,18 +139,18 @@ export class Returns {
   isCurrent({ region, report }: RegionRecord, heartbeat: Heartbeat): boolean {
     const { state, turn } = this.#partition;
     const { origin } = heartbeat;
-    if (report?.origin === origin) this.#noteFall(region, heartbeat);
-    const isByNames = goesByNames(state.header);
+    if (report?.origin === origin) this.#noteRegression(region, heartbeat);
+    const usesCausalContext = usesCausalMerge(state.header);
     const isEnded = state.header.origins.get(origin)?.ended === true;
-    if (isEnded || report?.origin === origin || (report === null && !isByNames)) {
+    if (isEnded || report?.origin === origin || (report === null && !usesCausalContext)) {
       this.#newLogs.delete(region);
-      if (isEnded && this.#announcements.goesByNames(region)) this.#send(region, { kind: 'ended', origin });
+      if (isEnded && this.#announcements.usesCausalMerge(region)) this.#send(region, { kind: 'ended', origin });
       return !isEnded;
     }
     const { monoMs } = turn.now;
-    const told = this.#newLogs.get(region);
-    if (told?.origin !== origin) this.#newLogs.set(region, { origin, sinceMs: monoMs });
-    else if (monoMs - told.sinceMs >= turn.options.timing.linkRetryMs) return isByNames;
+    const reported = this.#newLogs.get(region);
+    if (reported?.origin !== origin) this.#newLogs.set(region, { origin, sinceMs: monoMs });
+    else if (monoMs - reported.sinceMs >= turn.options.timing.linkRetryMs) return usesCausalContext;
     return false;
   }
 
@@ -158,21 +158,21 @@ export class Returns {
    * True if another region has `applied` more of this region's log than this region has sent. All nodes here were then
    * restored from a backup, so the log is ended: other regions would mistake its new entries for duplicates.
    */
-  isPutBack(origin: ReplicaId, applied: number): boolean {
+  detectRestore(origin: ReplicaId, applied: number): boolean {
     const { header, regions } = this.#partition.state;
-    if (origin !== header.origin || applied <= (this.#shown ?? regions.applied(origin))) return false;
-    if (this.#shown !== null) this.ended(origin);
+    if (origin !== header.origin || applied <= (this.#sentUpTo ?? regions.applied(origin))) return false;
+    if (this.#sentUpTo !== null) this.endLog(origin);
     return true;
   }
 
   /** Ends this region's log and starts a new one, because other regions accept no new entries of `origin`. */
-  ended(origin: ReplicaId): void {
+  endLog(origin: ReplicaId): void {
     const { state, proposals, turn } = this.#partition;
     if (origin !== state.header.origin || origin === this.#ending) return;
     // Only 0.2 and later have --restored, and the operator passes it to every node, so the switch waits for no member.
-    const mayBegin = proposals.isLogOver ? !goesByNames(state.header) : isSwitchDue(this.#partition);
+    const mayBegin = proposals.isLogRestored ? !usesCausalMerge(state.header) : isSwitchDue(this.#partition);
     const commands = mayBegin ? [{ kind: 'goByNames' } as const] : [];
-    if (commands.length === 0 && !goesByNames(state.header)) return;
+    if (commands.length === 0 && !usesCausalMerge(state.header)) return;
     const kind = this.#nextLogKind();
     if (kind === null) return;
     this.#partition.linkCounters.setBacks++;
@@ -182,7 +182,7 @@ export class Returns {
     if (!proposals.proposeTogether([...commands, ...skip, { kind, ended: origin, at, keptDots }])) return;
     this.#ending = origin;
     // Nodes that were restored without `--restored` have kept the epoch of the lost history.
-    if (!proposals.isLogOver) turn.epoch.begin();
+    if (!proposals.isLogRestored) turn.epoch.begin();
   }
 
   /**
@@ -191,7 +191,7 @@ export class Returns {
    */
   #nextLogKind(): 'nextLog' | 'nextLogKeepingLeases' | null {
     const { state, proposals, turn } = this.#partition;
-    if (!proposals.isLogOver || !turn.restored.isSurvivor) return 'nextLog';
+    if (!proposals.isLogRestored || !turn.restored.isSurvivor) return 'nextLog';
     if (isFinalized(state.header.clusterVersion)) return 'nextLogKeepingLeases';
     this.#leasesOverMs ??= turn.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
     return turn.now.monoMs < this.#leasesOverMs ? null : 'nextLog';

@@ -1,14 +1,14 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ClientRequest, RegionCount } from '@skerry/api';
 import type { SubRequest } from '../placement/sub-requests.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
-import type { Asker, WriteEnd } from '../writes/waiting-writes.ts';
+import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 
 export interface RequestTable {
   readonly nowMs: () => number;
   readonly finish: (open: OpenRequest, answer: Answer) => void;
-  readonly writeAnswer: (open: OpenRequest, end: WriteEnd) => Answer;
+  readonly writeAnswer: (open: OpenRequest, end: WriteOutcome) => Answer;
 }
 
 /** The part of a request that concerns other regions. */
@@ -21,7 +21,7 @@ export interface RegionCall {
 }
 
 /** The node's one record of a request, from its arrival to its response. */
-export class OpenRequest implements Asker {
+export class OpenRequest implements WriteWaiter {
   readonly handle: RequestHandle;
   /** The request as it arrived. Each stage passes a copy with the remaining time to the next. */
   readonly request: SubRequest;
@@ -51,11 +51,11 @@ export class OpenRequest implements Asker {
   }
 
   /** Responds with the outcome of a write. The write path clears `open` before it calls this. */
-  tell(end: WriteEnd): void {
+  tell(end: WriteOutcome): void {
     this.#table.finish(this, this.#table.writeAnswer(this, end));
   }
 
-  asking(): Asking {
+  responder(): Responder {
     return { isOpen: () => this.open, answer: (answer) => this.answer(answer) };
   }
 }

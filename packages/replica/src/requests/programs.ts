@@ -74,14 +74,14 @@ export class Programs {
       keys: typeof keys === 'string' ? partition.pending.keysWith(keys) : keys,
       retry: id.retry,
       timeoutMs,
-      asker: open,
+      waiter: open,
     });
     return null;
   }
 
   #read(open: OpenRequest, operation: ProgramOperation, timeoutMs: number | null): void {
     const { steps } = operation;
-    const { answer, isOpen } = open.asking();
+    const { answer, isOpen } = open.responder();
     const read = (): void => {
       if (isOpen()) answer(writeAnswer('program', '', readProgram(this.#partition.state, steps)));
     };

@@ -11,7 +11,7 @@ import type { Turn } from '../turn/turn.ts';
 import { type Refusal } from '../turn/validate.ts';
 import { timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { majorityOf } from '../voters/agreement.ts';
-import type { RegionWait, Rounds } from '../voters/rounds.ts';
+import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
 import type { VoterView } from '../voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
 import { isRemoval } from './second-step.ts';
@@ -20,7 +20,7 @@ type Operation = ClientRequest['operation'];
 
 interface RegionStageParts {
   readonly view: VoterView;
-  readonly rounds: Rounds;
+  readonly rounds: PositionRounds;
   /** Replaces the request in the node's table by one that waits for other regions. */
   readonly park: (open: OpenRequest) => OpenRequest;
   /** Passes a request on to the route stage, in its own form or as `request`. */

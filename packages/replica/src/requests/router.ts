@@ -1,7 +1,7 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
 import type { Answer, ChangesOperation, ClientRequest } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { Families, isFamilyPart } from '../placement/families.ts';
+import { DescendantRequests, isDescendantRequest } from '../placement/families.ts';
 import { JoinedWatch } from '../placement/joined-watch.ts';
 import type { Places } from '../placement/places.ts';
 import { RequestForwarder } from '../placement/request-forwarder.ts';
@@ -9,19 +9,19 @@ import { afterOf, scopeOf, shortened } from '../placement/scope.ts';
 import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
 import { parseCursor } from '../reads/cursors.ts';
 import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { PeerRequests } from '../turn/peer-requests.ts';
 import type { Effects, RequestHandle } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { refusalOf, type Refusal } from '../turn/validate.ts';
-import { behindOf, readAnswer } from '../writes/answers.ts';
+import { markBehind, readAnswer } from '../writes/answers.ts';
 import { idAtVersion } from './failed-condition.ts';
 import { LaggingWatches } from './lagging-watches.ts';
 import { OpenRequest, type RequestTable } from './open-request.ts';
 import { regionCallOf, RegionStage } from './region-stage.ts';
 import { partitionsOf, routeOf, type Route } from './route.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
-import { ShownHere } from './shown-here.ts';
+import { LocalVisibility } from './shown-here.ts';
 import { WaitStage } from './wait-stage.ts';
 
 /** The delay before an unlimited wait is retried, because a busy replica can reject it. */
@@ -48,8 +48,8 @@ export class RequestRouter {
   readonly #waitStage: WaitStage;
   readonly #serveStage: ServeStage;
   readonly #forwarder: RequestForwarder;
-  readonly #families: Families;
-  readonly #shownHere: ShownHere;
+  readonly #families: DescendantRequests;
+  readonly #localVisibility: LocalVisibility;
   readonly #joined: Map<RequestHandle, JoinedWatch> = new Map();
   readonly #lagging: LaggingWatches;
 
@@ -79,9 +79,9 @@ export class RequestRouter {
       proceed: (open, request) => this.#route(this.#successorOf(open, request)),
     });
     this.#waitStage = new WaitStage(turn, { partitions, places, forwarder, keyReads, proceed });
-    this.#serveStage = new ServeStage(turn, parts, (asking) => this.#historyStatus(asking));
-    this.#families = new Families(turn, forwarder);
-    this.#shownHere = new ShownHere(turn, partitions, places);
+    this.#serveStage = new ServeStage(turn, parts, (responder) => this.#historyStatus(responder));
+    this.#families = new DescendantRequests(turn, forwarder);
+    this.#localVisibility = new LocalVisibility(turn, partitions, places);
     this.#lagging = new LaggingWatches({
       wait: (open, isOpen, done) => this.#waitForWatch(open, isOpen, done),
       restart: ({ handle, request: { operation } }) => {
@@ -122,12 +122,12 @@ export class RequestRouter {
 
   /** Returns false if one of the partitions is not on this node. */
   #subRequest(handle: RequestHandle, { request, partitions, isHinted }: Assignment): boolean {
-    if (isHinted !== true && partitions.some((id) => this.#parts.places.isAway(id))) return false;
+    if (isHinted !== true && partitions.some((id) => this.#parts.places.isRemote(id))) return false;
     const isPart =
       scopeOf(request.operation, this.#turn) === 'all' ||
       request.operation.kind === 'watch' ||
       request.waitOnly === true;
-    const isAdmitted = isPart || (this.#turn.slices.isSplit && isFamilyPart(request));
+    const isAdmitted = isPart || (this.#turn.slices.isSplit && isDescendantRequest(request));
     this.#start(new OpenRequest(this.#table, handle, request, partitions), isAdmitted);
     return true;
   }
@@ -187,12 +187,12 @@ export class RequestRouter {
     if (request.waitOnly === true) return open.answer(readAnswer(null, null));
     if (operation.kind === 'watch') return this.#watch(open, operation, route);
     if (operation.kind === 'changes')
-      return whenHistoryBegun(this.#first, open.asking().isOpen, () => this.#changes(open, operation));
+      return whenHistoryBegun(this.#first, open.responder().isOpen, () => this.#changes(open, operation));
     if (route === 'serve') return this.#serveStage.serve(open, request);
     const partitions = partitionsOf(open, this.#turn);
-    const asking = this.#shownHere.before(request, open.asking());
-    if (route === 'family') this.#families.ask(request, partitions, asking);
-    else this.#forwarder.ask(request, partitions, asking);
+    const responder = this.#localVisibility.delayResponse(request, open.responder());
+    if (route === 'family') this.#families.ask(request, partitions, responder);
+    else this.#forwarder.ask(request, partitions, responder);
   }
 
   #watch(open: OpenRequest, operation: Extract<ClientRequest['operation'], { kind: 'watch' }>, route: Route): void {
@@ -233,7 +233,7 @@ export class RequestRouter {
     const { request } = open;
     const { partitions = [] } = afterOf(request, 0) ?? {};
     const condition = { request, after: { partitions, waitMs: null }, limitMs: null, isOpen };
-    this.#waitStage.reach({ ...condition, partitions: partitionsOf(open, this.#turn) }, (isReached) => {
+    this.#waitStage.waitUntilApplied({ ...condition, partitions: partitionsOf(open, this.#turn) }, (isReached) => {
       if (isReached) done();
       else this.#turn.at(this.#turn.now.monoMs + waitAgainMs, () => this.#waitForWatch(open, isOpen, done));
     });
@@ -242,7 +242,7 @@ export class RequestRouter {
   #finish(open: OpenRequest, answer: Answer): void {
     this.#close(open);
     const { regionCall: call, stage } = open;
-    const marked = open.behind ? behindOf(answer) : answer;
+    const marked = open.behind ? markBehind(answer) : answer;
     const final = call === null || stage === 'regions' ? marked : this.#regionStage.served(open, call, marked);
     if (final !== null) this.#turn.answer(open.handle, final);
   }
@@ -254,14 +254,14 @@ export class RequestRouter {
   }
 
   /** A consistent read of a key on another node, for a transaction. */
-  look(key: string, asking: Asking): void {
+  readRemoteKey(key: string, responder: Responder): void {
     const request = { operation: { kind: 'get', key, consistent: true }, timeoutMs: null } as const;
-    this.#forwarder.send(request, [this.#turn.slices.partitionOf(key)], asking);
+    this.#forwarder.send(request, [this.#turn.slices.partitionOf(key)], responder);
   }
 
-  #historyStatus(asking: Asking): void {
+  #historyStatus(responder: Responder): void {
     const request = { operation: { kind: 'historyStatus' }, timeoutMs: null } as const;
-    this.#forwarder.send(request, this.#turn.slices.all(), asking);
+    this.#forwarder.send(request, this.#turn.slices.all(), responder);
   }
 
   /** The client has room for the next page of its watch. */
@@ -295,25 +295,25 @@ export class RequestRouter {
 
   /** Sends the responses to sub-requests, and returns those for this node's clients. */
   takeAnswers(): ReturnType<Turn['takeAnswers']> {
-    const answers = this.subRequests.passOn();
+    const answers = this.subRequests.routeAnswers();
     this.#lagging.mark(answers);
     return answers;
   }
 
   /** A partition is about to split or leave: watchers first receive all that it has applied. */
   updateWatches(): void {
-    this.#parts.watches.tellAll();
+    this.#parts.watches.syncPositions();
     for (const { handle, answer } of this.takeAnswers()) this.#turn.answer(handle, answer);
   }
 
   /** The partition has left this node, so the requests that wait for it here are routed again. */
-  moveAway(partition: PartitionId): void {
+  partitionLeft(partition: PartitionId): void {
     this.updateWatches();
     this.subRequests.partitionGone(partition);
-    this.#shownHere.partitionGone(partition);
+    this.#localVisibility.partitionGone(partition);
     const isHeld = (open: OpenRequest): boolean =>
       open.stage === 'wait' || (open.stage === 'serve' && partitionsOf(open, this.#turn).includes(partition));
-    this.#routeAgain(this.#takeOpen(isHeld), this.#parts.watches.takeOf(partition));
+    this.#routeAgain(this.#takeOpen(isHeld), this.#parts.watches.detachWatches(partition));
   }
 
   /** `half` has split off `whole`. Every open request is routed again, to the partitions that now have its keys. */
@@ -324,7 +324,7 @@ export class RequestRouter {
     this.#joined.clear();
     this.subRequests.partitionGone(null);
     for (const { writes } of this.#parts.partitions) writes.dropUnwanted();
-    this.#routeAgain(calls, [...joined, ...this.#parts.watches.takeOf(null)]);
+    this.#routeAgain(calls, [...joined, ...this.#parts.watches.detachWatches(null)]);
   }
 
   /** Removes requests of clients from the table. They are sorted by arrival, because a client may pipeline writes of one key. */

@@ -2,11 +2,11 @@ import type { ClientRequest, WriteId } from '@skerry/api';
 import { prepareRemoteRemoval } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import { isFinalized } from '../state/cluster-version.ts';
-import type { AnsweredCommand, CommandId } from '../state/command.ts';
+import type { ClientCommand, CommandId } from '../state/command.ts';
 import { isLocalWrite } from '../state/commands/remove-remote.ts';
 import { valueAt } from '../state/machine.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
-import { tell, type Asker } from '../writes/waiting-writes.ts';
+import { tell, type WriteWaiter } from '../writes/waiting-writes.ts';
 
 type Operation = ClientRequest['operation'];
 export type Removal = Extract<Operation, { kind: 'delete' | 'update' | 'purge' }>;
@@ -16,7 +16,7 @@ interface SecondStep {
   /** The ID of the first step. */
   readonly id: WriteId & CommandId;
   readonly timeoutMs: number | null;
-  readonly asker: Asker;
+  readonly waiter: WriteWaiter;
 }
 
 /** True for the writes that remove only what their region has seen. */
@@ -39,26 +39,26 @@ export function isRemoteOnly({ state }: Partition, operation: Removal): boolean 
  */
 export function submitSecondStep(partition: Partition, step: SecondStep): void {
   const { turn, writes } = partition;
-  const { timeoutMs, asker } = step;
+  const { timeoutMs, waiter } = step;
   const untilMs = turn.now.monoMs + (timeoutMs ?? Infinity);
   let isSubmitted = false;
   const serve = (): void => {
-    if (!isFinalized(partition.state.header.clusterVersion)) return tell(asker, { kind: 'notApplied' });
+    if (!isFinalized(partition.state.header.clusterVersion)) return tell(waiter, { kind: 'notApplied' });
     const command = commandOf(partition, step);
-    if (command === null) return tell(asker, { kind: 'applied', stamp: null });
+    if (command === null) return tell(waiter, { kind: 'applied', stamp: null });
     isSubmitted = true;
     const leftMs = timeoutMs === null ? null : Math.max(0, untilMs - turn.now.monoMs);
-    writes.submit({ command, keys: [], retry: false, timeoutMs: leftMs, asker });
+    writes.submit({ command, keys: [], retry: false, timeoutMs: leftMs, waiter });
   };
-  partition.linearize({ isOpen: () => asker.open, serve });
+  partition.linearize({ isOpen: () => waiter.open, serve });
   if (timeoutMs === null) return;
   turn.at(untilMs, () => {
-    if (!isSubmitted) tell(asker, { kind: 'timedOut' });
+    if (!isSubmitted) tell(waiter, { kind: 'timedOut' });
   });
 }
 
 /** Null if there is nothing to remove or to record. */
-function commandOf({ state, writes }: Partition, { operation, id: first }: SecondStep): AnsweredCommand | null {
+function commandOf({ state, writes }: Partition, { operation, id: first }: SecondStep): ClientCommand | null {
   const { key } = operation;
   // The step has a record of its own, so that a retry of a completed call does not remove what was written since.
   const idempotency = first.idempotency && { ...first.idempotency, name: `${first.idempotency.name}+` };

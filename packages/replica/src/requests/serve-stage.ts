@@ -9,10 +9,10 @@ import {
   type WriteOperation,
 } from '@skerry/api';
 import type { Admin } from '../admin/admin.ts';
-import type { Growth } from '../admin/growth.ts';
+import type { SplitPolicy } from '../admin/growth.ts';
 import { switchHistory } from '../admin/history-switch.ts';
 import type { RegionDirectory } from '../admin/region-directory.ts';
-import type { Quorumless } from '../offline/quorumless.ts';
+import type { QuorumlessWrites } from '../offline/quorumless.ts';
 import type { Partition } from '../partition.ts';
 import { withOrder } from '../placement/families.ts';
 import { isLocalWrite } from '../placement/scope.ts';
@@ -22,23 +22,23 @@ import type { HistoryReads } from '../reads/history-reads.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
 import { LeaseReads } from '../reads/lease-reads.ts';
 import { inScope, type Lists } from '../reads/lists.ts';
-import { tellReceipt } from '../reads/receipt-reads.ts';
+import { readReceipt } from '../reads/receipt-reads.ts';
 import { refusalOfRevisions } from '../reads/revisions.ts';
-import { readAnewIfForgotten, refusalOfReads } from '../reads/txn-reads.ts';
+import { rereadIfResultDropped, refusalOfReads } from '../reads/txn-reads.ts';
 import type { Watches } from '../reads/watches.ts';
-import { ownReceipt, ownTicket } from '../state/names.ts';
+import { parseLocalReceipt, parseLocalTicket } from '../state/names.ts';
 import { subjectOf } from '../state/result.ts';
 import type { KeyRecord } from '../state/values/key-record.ts';
 import type { Transactions } from '../transactions/transactions.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
-import { errorAnswer, isOfOtherWrite, reusedId, withSubject, writeAnswer } from '../writes/answers.ts';
+import { errorAnswer, isResultOfOtherWrite, reusedId, withSubject, writeAnswer } from '../writes/answers.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
-import { withLimit } from '../writes/limited.ts';
+import { withLimitDetail } from '../writes/limited.ts';
 import { keysOf, toCommand, withNote } from '../writes/to-command.ts';
-import type { WriteEnd } from '../writes/waiting-writes.ts';
+import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import { idAtVersion } from './failed-condition.ts';
 import type { OpenRequest } from './open-request.ts';
 import { Programs } from './programs.ts';
@@ -50,14 +50,14 @@ import type { Upgrade } from '../admin/upgrade.ts';
 export interface ServeParts {
   readonly partitions: readonly Partition[];
   readonly transactions: Transactions;
-  readonly quorumless: Quorumless;
+  readonly quorumless: QuorumlessWrites;
   readonly watches: Watches;
   readonly keyReads: KeyReads;
   readonly lists: Lists;
   readonly historyReads: HistoryReads;
   readonly admin: Admin;
   readonly regions: RegionDirectory;
-  readonly growth: Growth;
+  readonly growth: SplitPolicy;
   readonly upgrade: Upgrade;
   readonly voters: VotingRegions;
 }
@@ -71,11 +71,11 @@ export class ServeStage {
   readonly #read = (key: string): KeyRecord | null =>
     this.#partition(this.#turn.slices.partitionOf(key)).state.read(key);
   readonly #readValue = (key: string): Value | null => this.#read(key)?.value ?? null;
-  readonly #historyStatus: (asking: Asking) => void;
+  readonly #historyStatus: (responder: Responder) => void;
   #count = 0;
   #errorCount = 0;
 
-  constructor(turn: Turn, parts: ServeParts, historyStatus: (asking: Asking) => void) {
+  constructor(turn: Turn, parts: ServeParts, historyStatus: (responder: Responder) => void) {
     this.#historyStatus = historyStatus;
     this.#turn = turn;
     this.#parts = parts;
@@ -101,20 +101,20 @@ export class ServeStage {
   }
 
   /** The response to a consistent write, or to the resolution of its ticket. */
-  writeAnswer(open: OpenRequest, end: WriteEnd): Answer {
+  writeAnswer(open: OpenRequest, end: WriteOutcome): Answer {
     const { operation } = open.request;
     const { options, slices } = this.#turn;
     const ticket = end.kind === 'undecided' ? this.#ticketOf(open) : '';
     let answer: Answer;
     if (operation.kind === 'resolve') answer = withSubject(writeAnswer('resolve', ticket, end), subjectOf(end));
     // The fingerprint of an idempotency key has already matched the result to the request.
-    else if (open.request.id?.idempotency === undefined && isOfOtherWrite(operation as WriteOperation, end))
+    else if (open.request.id?.idempotency === undefined && isResultOfOtherWrite(operation as WriteOperation, end))
       answer = reusedId;
     else answer = writeAnswer((operation as WriteOperation).kind, ticket, end);
     if (answer.kind === 'error' && operation.kind === 'update')
-      return withLimit(answer, operation, { ...options, read: this.#readValue });
+      return withLimitDetail(answer, operation, { ...options, read: this.#readValue });
     const at = open.partitions?.[0];
-    return end.kind === 'leaseOrder' && at !== undefined && slices.familyOf(at).length > 1
+    return end.kind === 'leaseOrder' && at !== undefined && slices.descendantsOf(at).length > 1
       ? withOrder(answer, end)
       : answer;
   }
@@ -139,13 +139,13 @@ export class ServeStage {
       case 'program':
         return this.programs.serve(open, operation, request);
       case 'receipt': {
-        const receipt = ownReceipt(operation.receipt, region, partitionCount);
+        const receipt = parseLocalReceipt(operation.receipt, region, partitionCount);
         if (receipt === null) return { code: 'RECEIPT_UNKNOWN', detail: 'the receipt was not issued by this region' };
-        tellReceipt(this.#serving(open), receipt, { wait: operation.wait, timeoutMs, asking: open.asking() });
+        readReceipt(this.#serving(open), receipt, { wait: operation.wait, timeoutMs, responder: open.responder() });
         return null;
       }
       case 'resolve': {
-        const ticket = ownTicket(operation.ticket, region, partitionCount);
+        const ticket = parseLocalTicket(operation.ticket, region, partitionCount);
         if (ticket === null) return { code: 'TICKET_UNKNOWN', detail: 'the ticket was not issued by this region' };
         transactions.resolve(ticket.id, this.#serving(open).id, open, timeoutMs);
         return null;
@@ -153,8 +153,8 @@ export class ServeStage {
       case 'get':
       case 'read': {
         const partition = this.#servingKey(open, operation.key);
-        const answer = keyReads.atOnce(partition, operation);
-        if (answer === null) keyReads.read(partition, operation, { timeoutMs, asking: open.asking() });
+        const answer = keyReads.readImmediately(partition, operation);
+        if (answer === null) keyReads.read(partition, operation, { timeoutMs, responder: open.responder() });
         else open.answer(answer);
         return null;
       }
@@ -172,22 +172,22 @@ export class ServeStage {
       case 'evictRegion':
       case 'lockRegions':
       case 'setLockRegion':
-        return regions.request(operation, timeoutMs, open.asking());
+        return regions.request(operation, timeoutMs, open.responder());
       case 'voters':
       case 'forceVoters':
-        return voters.request(operation, timeoutMs, open.asking());
+        return voters.request(operation, timeoutMs, open.responder());
       case 'finalizeUpgrade':
-        upgrade.finalize(timeoutMs, open.asking());
+        upgrade.finalize(timeoutMs, open.responder());
         return null;
       case 'splitPartitions':
-        return growth.request(operation.count, timeoutMs, open.asking());
+        return growth.request(operation.count, timeoutMs, open.responder());
       case 'setHistory': {
         const parts = { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus };
-        return switchHistory(parts, operation.enabled, { timeoutMs, asking: open.asking() });
+        return switchHistory(parts, operation.enabled, { timeoutMs, responder: open.responder() });
       }
       case 'transferLeadership':
       case 'changeMembers':
-        return admin.request(operation, timeoutMs, open.asking());
+        return admin.request(operation, timeoutMs, open.responder());
       default:
         this.#query(open, operation, request);
         return null;
@@ -203,26 +203,26 @@ export class ServeStage {
           partition: this.#serving(open),
           operation,
           viewer: leaseViewerOf(request),
-          asking: open.asking(),
+          responder: open.responder(),
         };
         return this.leaseReads.read(query, request.timeoutMs);
       }
       case 'list':
-        return this.#parts.lists.read({ operation, scope: open.partitions }, request.timeoutMs, open.asking());
+        return this.#parts.lists.read({ operation, scope: open.partitions }, request.timeoutMs, open.responder());
       case 'conflicts':
         return open.answer(conflictsPage(inScope(this.#parts.partitions, open.partitions), operation));
       case 'history':
       case 'range':
       case 'historyStatus': {
-        const call = { timeoutMs: request.timeoutMs, asking: open.asking() };
+        const call = { timeoutMs: request.timeoutMs, responder: open.responder() };
         return this.#parts.historyReads.read(operation, partitionsOf(open, this.#turn), call);
       }
       case 'status':
         return open.answer({ kind: 'status', status: this.#parts.admin.status() });
       case 'renewLeases': {
-        const [partition, asking] = [this.#serving(open), open.asking()];
-        if (!serveLeaseQuery(partition, request, asking))
-          partition.writes.renewals.renew(operation.leases, request.timeoutMs, asking);
+        const [partition, responder] = [this.#serving(open), open.responder()];
+        if (!serveLeaseQuery(partition, request, responder))
+          partition.writes.renewals.renew(operation.leases, request.timeoutMs, responder);
         return;
       }
       default:
@@ -244,11 +244,11 @@ export class ServeStage {
     const full = id.idempotency === undefined || id.retry ? null : this.#refusalOfNewKey(partition, id.idempotency);
     if (full !== null) return full;
     if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(partition, operation))) {
-      submitSecondStep(partition, { operation, id, timeoutMs, asker: open });
+      submitSecondStep(partition, { operation, id, timeoutMs, waiter: open });
       return null;
     }
     if (isLocalWrite(operation)) {
-      this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, asking: open.asking() });
+      this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, responder: open.responder() });
       return null;
     }
     // Only the log knows whether a retry has already taken effect, so a retry is not rejected here.
@@ -263,11 +263,11 @@ export class ServeStage {
       request.owner ?? request.author,
     );
     if (command === null) return { code: 'BAD_REQUEST', detail: 'invalid causal context' };
-    if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, asker: open }))
+    if (operation.kind === 'txn' && this.#parts.transactions.submit(operation, { id, timeoutMs, waiter: open }))
       return null;
-    if (command.kind === 'txn' && id.retry) readAnewIfForgotten(partition, command, { asker: open, timeoutMs });
-    const asker = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
-    partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, asker });
+    if (command.kind === 'txn' && id.retry) rereadIfResultDropped(partition, command, { waiter: open, timeoutMs });
+    const waiter = operation.kind === 'leaseGrant' ? afterGrantRecord(partition, request, open) : open;
+    partition.writes.submit({ command, keys, retry: id.retry, timeoutMs, waiter });
     return null;
   }
 

@@ -1,16 +1,16 @@
 import type { Answer, ClientRequest } from '@skerry/api';
 import type { PartitionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Places } from '../placement/places.ts';
-import { shownBy } from '../placement/scope.ts';
+import { partitionsSeenBy } from '../placement/scope.ts';
 
 /**
  * A transaction that another node executed may have written to partitions on this node. This class delays its response
  * until this node has applied those writes, so that a later local read here sees them.
  */
-export class ShownHere {
+export class LocalVisibility {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
@@ -22,11 +22,11 @@ export class ShownHere {
     this.#places = places;
   }
 
-  /** Wraps `asking` so that its response is delayed. */
-  before(request: ClientRequest, asking: Asking): Asking {
+  /** Wraps `responder` so that its response is delayed. */
+  delayResponse(request: ClientRequest, responder: Responder): Responder {
     const { kind } = request.operation;
-    if (kind !== 'txn' && kind !== 'resolve') return asking;
-    return { isOpen: asking.isOpen, answer: (answer) => this.#answer(request, answer, asking) };
+    if (kind !== 'txn' && kind !== 'resolve') return responder;
+    return { isOpen: responder.isOpen, answer: (answer) => this.#answer(request, answer, responder) };
   }
 
   /** The partition has left this node, so its reads are forwarded from now on. */
@@ -34,17 +34,17 @@ export class ShownHere {
     for (const one of this.#waiting) if (one.partition === partition) one.done();
   }
 
-  #answer(request: ClientRequest, answer: Answer, asking: Asking): void {
-    const shown = answer.kind === 'txn' && answer.outcome === 'applied' ? this.#shownBy(request, answer) : [];
-    const left = new Set(shown.filter((id) => !this.#places.isAway(id)));
-    if (left.size === 0) return asking.answer(answer);
+  #answer(request: ClientRequest, answer: Answer, responder: Responder): void {
+    const shown = answer.kind === 'txn' && answer.outcome === 'applied' ? this.#partitionsOf(request, answer) : [];
+    const left = new Set(shown.filter((id) => !this.#places.isRemote(id)));
+    if (left.size === 0) return responder.answer(answer);
     this.#waiting = this.#waiting.filter(({ isOpen }) => isOpen());
     for (const partition of [...left]) {
       const done = (): void => {
-        if (left.delete(partition) && left.size === 0) asking.answer(answer);
+        if (left.delete(partition) && left.size === 0) responder.answer(answer);
       };
-      this.#waiting.push({ partition, isOpen: () => asking.isOpen() && left.has(partition), done });
-      this.#partitions[partition]?.linearize({ isOpen: asking.isOpen, serve: done });
+      this.#waiting.push({ partition, isOpen: () => responder.isOpen() && left.has(partition), done });
+      this.#partitions[partition]?.linearize({ isOpen: responder.isOpen, serve: done });
     }
   }
 
@@ -52,9 +52,9 @@ export class ShownHere {
    * The partitions that the transaction touched. A request that resolves a ticket has no keys, so they come from its
    * results.
    */
-  #shownBy(request: ClientRequest, { results }: Extract<Answer, { kind: 'txn' }>): readonly PartitionId[] {
+  #partitionsOf(request: ClientRequest, { results }: Extract<Answer, { kind: 'txn' }>): readonly PartitionId[] {
     return request.operation.kind === 'txn'
-      ? shownBy(request, [], this.#turn)
+      ? partitionsSeenBy(request, [], this.#turn)
       : results.map(({ key }) => this.#turn.slices.partitionOf(key));
   }
 }

@@ -3,7 +3,7 @@ import type { After, Answer, Causality } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { orderMsMax, slackMs, type RequestForwarder } from '../placement/request-forwarder.ts';
-import { afterOf, isKeyRead, isLocalWrite, shortened, shownBy } from '../placement/scope.ts';
+import { afterOf, isKeyRead, isLocalWrite, shortened, partitionsSeenBy } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
 import { isSeenIn } from '../state/regions/seen-in.ts';
@@ -75,7 +75,7 @@ export class WaitStage {
   enter(open: OpenRequest, route: Route): void {
     const { forwarder, proceed } = this.#parts;
     const request =
-      route === 'forward' ? forwarder.withShown(open.request, partitionsOf(open, this.#turn)) : open.request;
+      route === 'forward' ? forwarder.withMonotonicReads(open.request, partitionsOf(open, this.#turn)) : open.request;
     if (request.after === undefined && (request.id === undefined || this.#queues.size === 0))
       proceed(open, request, route);
     else this.#wait(open, request, route);
@@ -95,7 +95,10 @@ export class WaitStage {
    * Waits until the partitions have applied `after`. Calls `done` once, possibly before returning, unless `isOpen`
    * turns false first.
    */
-  reach({ request, after, partitions, limitMs, isOpen }: Condition, done: (isReached: boolean) => void): void {
+  waitUntilApplied(
+    { request, after, partitions, limitMs, isOpen }: Condition,
+    done: (isReached: boolean) => void,
+  ): void {
     const { places, forwarder } = this.#parts;
     const { slices, now } = this.#turn;
     const missing = new Map<PartitionId, Causality>();
@@ -114,7 +117,7 @@ export class WaitStage {
       const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
       if (marks === undefined || !isSeenIn(marks, slices.of(id), slices.roots)) continue;
       missing.set(id, marks);
-      const causality = places.isAway(id) ? undefined : this.#parts.partitions[id]?.causality;
+      const causality = places.isRemote(id) ? undefined : this.#parts.partitions[id]?.causality;
       const wanted = { after: marks, operation: request.operation, isOpen: isWanted, run: () => settle(id, true) };
       if (causality === undefined)
         forwarder.waitAt(
@@ -130,10 +133,11 @@ export class WaitStage {
     settle(null, true);
     if (isOver || limitMs === null) return;
     // A remote node enforces the limit itself, and its response needs time to arrive.
-    const graceMs = [...missing.keys()].some((id) => places.isAway(id)) ? slackMs : 0;
+    const graceMs = [...missing.keys()].some((id) => places.isRemote(id)) ? slackMs : 0;
     this.#turn.at(now.monoMs + limitMs + graceMs, () => {
       if (after.once === true && isWanted())
-        for (const [id, marks] of missing) if (!places.isAway(id)) this.#parts.partitions[id]?.causality.missed(marks);
+        for (const [id, marks] of missing)
+          if (!places.isRemote(id)) this.#parts.partitions[id]?.causality.missed(marks);
       missing.clear();
       settle(null, false);
     });
@@ -155,7 +159,7 @@ export class WaitStage {
       // A watch that starts from now would miss the changes made while it waits.
       const isFromNow = operation.kind === 'watch' && operation.cursor === null && request.waitOnly !== true;
       const condition = { request, after, partitions, limitMs: isFromNow ? 0 : limitMs, isOpen: () => open.open };
-      this.reach(condition, (isReached) => this.#end(waiter, isReached));
+      this.waitUntilApplied(condition, (isReached) => this.#end(waiter, isReached));
       const partition = this.#parts.partitions[own[0] ?? -1];
       const usesDeadline = limitMs !== null && limitMs === request.timeoutMs && request.waitOnly !== true;
       if (!waiter.isReady && usesDeadline && route === 'serve' && isKeyRead(operation) && partition !== undefined)
@@ -212,7 +216,7 @@ export class WaitStage {
     const { slices } = this.#turn;
     const [first = 0] = own;
     const after = partitions === null ? afterOf(request, first % slices.roots) : null;
-    const all = isKeyRead(request.operation) ? slices.familyOf(first) : shownBy(request, own, this.#turn);
+    const all = isKeyRead(request.operation) ? slices.descendantsOf(first) : partitionsSeenBy(request, own, this.#turn);
     return after === null ? [] : all.filter((id) => !own.includes(id) && this.#parts.forwarder.mayLack(id, after));
   }
 

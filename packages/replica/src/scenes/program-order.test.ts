@@ -10,7 +10,7 @@ const read = (key: string, type: ValueType, consistent: boolean): Operation =>
   type === 'register' ? get(key, consistent) : { kind: 'read', key, type, consistent };
 
 /** The result of a read, without timestamps and causal contexts, which promotion may change. */
-function told(answer: Answer): unknown {
+function readResult(answer: Answer): unknown {
   if (answer.kind !== 'key') return answer.kind === 'error' ? answer.code : answer;
   const { value, view } = answer;
   return view === undefined || !('context' in view) ? { value, view } : { value, view: { ...view, context: '' } };
@@ -87,7 +87,7 @@ describe('what a node wrote alone, to keys that nobody else wrote, is what all r
         const all = (name: string, consistent: boolean): unknown =>
           keys.map((key) =>
             types.map((type) =>
-              told(world.settle(world.call(name, read(key, type, consistent), { client: 'reader' }))),
+              readResult(world.settle(world.call(name, read(key, type, consistent), { client: 'reader' }))),
             ),
           );
         const before = all(alone, false);

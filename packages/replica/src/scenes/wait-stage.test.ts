@@ -103,7 +103,7 @@ describe('a node that forwards', () => {
   it('has every operation wait at the replicas', () => {
     const world = region({ nodeCount: 4, replication: 3 });
     const outsider = (): string | undefined =>
-      world.names.find((name) => !world.replica(name).partitionsForTests[1]!.isHere);
+      world.names.find((name) => !world.replica(name).partitionsForTests[1]!.hasState);
     world.until(() => outsider() !== undefined && world.leader(1) !== null, 60_000);
     world.run(1_500);
     const node = outsider()!;

@@ -189,7 +189,8 @@ describe('a watch on a node that is partitioned from its region', () => {
 
   it('says behind for a partition that other nodes host', () => {
     const world = filled({ nodeCount: 5, partitionCount: 2, replication: 3 });
-    const outsiders = (): string[] => world.names.filter((name) => !world.replica(name).partitionsForTests[1]!.isHere);
+    const outsiders = (): string[] =>
+      world.names.filter((name) => !world.replica(name).partitionsForTests[1]!.hasState);
     world.until(() => outsiders().length === 2, 60_000);
     const [name, other] = outsiders() as [string, string];
     const key = manyKeys.find((one) => partitionOf(one, 2) === 1)!;
@@ -229,7 +230,7 @@ it('a state does not read the tombstones that an earlier one has read', () => {
 describe('a split', () => {
   it('with a replication factor neither resets a watch, nor skips or repeats a change', () => {
     const world = filled({ nodeCount: 5, partitionCount: 2, replication: 3 });
-    const holders = (): string[] => world.names.filter((name) => world.replica(name).partitionsForTests[1]!.isHere);
+    const holders = (): string[] => world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState);
     world.until(() => holders().length === 3, 60_000);
     world.run(200);
     const watches = world.names.map((name) => world.call(name, watchAll(null)));
@@ -280,7 +281,7 @@ describe('a watch over partitions on several nodes', () => {
   function spread(): { world: World; asked: string; holderOf: (partition: number) => string } {
     const world = new World({ nodeCount: 4, partitionCount: 3, replication: 1 });
     const holders = (partition: number): string[] =>
-      world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.isHere);
+      world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.hasState);
     world.until(() => holders(1).length === 1 && holders(2).length === 1, 60_000);
     world.run(1_500);
     const [, one, two] = [0, 1, 2].map((partition) => holders(partition)[0]!);

@@ -3,7 +3,7 @@ import { CausalContext, prepareOperation, type Operation, type Stamp, type Write
 import { expect, it } from 'vitest';
 import { commandBytes, decodeCommand, type Command } from './command.ts';
 import { decodeResult, encodeResult, type CommandResult } from './result.ts';
-import { TakenAway } from './values/taken-away.ts';
+import { UnseenRemovals } from './values/taken-away.ts';
 import { noVoterRecord } from './regions/voter-record.ts';
 
 const text = (value: string): Uint8Array => utf8Encode(value);
@@ -23,7 +23,7 @@ const member = {
 };
 const node = { node: nodeId('n2'), peerUrl: 'ws://p2', clientUrl: 'ws://c2', adminUrl: 'http://a2' };
 const [r2, r3] = [regionId('r2'), regionId('r3')];
-const takenAway = TakenAway.empty();
+const takenAway = UnseenRemovals.empty();
 takenAway.note('k', { type: 'set', action: 'remove', observed: [dot(9)] }, CausalContext.empty());
 
 function written(request: WriteRequest): Operation {

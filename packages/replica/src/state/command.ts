@@ -13,7 +13,7 @@ import { programs, type ProgramCommand } from './commands/program.ts';
 import { promotions, type PromoteCommand } from './commands/promote.ts';
 import { regions, type RegionCommand } from './commands/regions.ts';
 import { remoteRemovals, type RemoveRemoteCommand } from './commands/remove-remote.ts';
-import { spanning, type SpanningCommand } from './commands/spanning.ts';
+import { spanning, type CrossPartitionCommand } from './commands/spanning.ts';
 import { splits, type SplitCommand } from './commands/split.ts';
 import { transactions, type TxnCommand } from './commands/txn.ts';
 import { writes, type WriteCommand } from './commands/writes.ts';
@@ -25,7 +25,7 @@ import { skipTagged } from './tagged.ts';
 export type { CommandId } from './command-id.ts';
 
 /** Client writes, which are deduplicated by their ID and produce a result. */
-export type AnsweredCommand =
+export type ClientCommand =
   | WriteCommand
   | RemoveRemoteCommand
   | TxnCommand
@@ -42,7 +42,7 @@ type ChangingCommand =
   | ExchangeCommand
   | LegacyCommand
   | PlacementCommand
-  | SpanningCommand
+  | CrossPartitionCommand
   | HistoryCommand
   | FinalizeCommand
   | SplitCommand;
@@ -51,9 +51,9 @@ type ChangingCommand =
  * A command in the Raft log: the deterministic input of the state machine. `commands/` defines each one's encoding and
  * effect.
  */
-export type Command = AnsweredCommand | ChangingCommand;
+export type Command = ClientCommand | ChangingCommand;
 
-const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
+const types: Writes<ClientCommand> & Changes<ChangingCommand> = {
   ...writes,
   ...remoteRemovals,
   ...transactions,
@@ -75,31 +75,31 @@ const types: Writes<AnsweredCommand> & Changes<ChangingCommand> = {
 };
 
 /** The registry entry of one kind of command. */
-interface Known {
+interface CommandEntry {
   readonly kind: Command['kind'];
   readonly code: number;
   readonly plan: Plan;
   /** The compiler does not check that a command passed to it has this kind, so callers must. */
-  readonly type: WriteType<AnsweredCommand> | ChangeType<ChangingCommand>;
+  readonly type: WriteType<ClientCommand> | ChangeType<ChangingCommand>;
   readonly hasId: boolean;
 }
 
-const byKind: Map<Command['kind'], Known> = new Map();
-const byCode: (Known | undefined)[] = [];
+const byKind: Map<Command['kind'], CommandEntry> = new Map();
+const byCode: (CommandEntry | undefined)[] = [];
 for (const kind of Object.keys(types) as Command['kind'][]) {
-  const type = types[kind] as Known['type'];
+  const type = types[kind] as CommandEntry['type'];
   const known = { kind, code: type.code, plan: planOf(type.fields), type, hasId: 'id' in type.fields };
   byKind.set(kind, known);
   byCode[type.code] = known;
 }
 
 /** The implementation of a command's kind. */
-export function typeOf({ kind }: Command): Known['type'] {
-  return (byKind.get(kind) as Known).type;
+export function typeOf({ kind }: Command): CommandEntry['type'] {
+  return (byKind.get(kind) as CommandEntry).type;
 }
 
 export function encodeCommand(writer: ByteWriter, command: Command): void {
-  const { code, plan } = byKind.get(command.kind) as Known;
+  const { code, plan } = byKind.get(command.kind) as CommandEntry;
   writeFields(plan, writer.u8(code), command);
 }
 
@@ -112,13 +112,13 @@ export function codeOf(command: Uint8Array): number {
 
 export function decodeCommand(reader: ByteReader): Command {
   const first = reader.u8();
-  const { kind, plan, type } = knownBy(first);
+  const { kind, plan, type } = entryByCode(first);
   const command = type.read?.(reader) ?? (readFields(plan, reader, { kind }) as Command);
   if (first >= hasTaggedFields) skipTagged(reader);
   return command;
 }
 
-function knownBy(first: number): Known {
+function entryByCode(first: number): CommandEntry {
   const code = first & ~hasTaggedFields;
   const known = byCode[code];
   if (known === undefined) throw new DecodeError(`unknown command ${code}`);
@@ -130,7 +130,7 @@ export function commandHead(
   bytes: Uint8Array,
 ): { readonly kind: Command['kind']; readonly client: ClientId; readonly sequence: number } | null {
   const reader = new ByteReader(bytes);
-  const { kind, hasId } = knownBy(reader.u8());
+  const { kind, hasId } = entryByCode(reader.u8());
   if (!hasId) return null;
   const { client, sequence } = commandId.read(reader);
   return { kind, client, sequence };

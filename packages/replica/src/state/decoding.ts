@@ -9,7 +9,7 @@ import type { RegionEntry } from './regions/region-entry.ts';
 const decodedBytesMax = 32 * 1_024;
 
 /** The cost of a byte that a transaction reads (copies, keeps for retries and returns), relative to decoding a byte. */
-const readShare = 1 / 64;
+const readCostFactor = 1 / 64;
 
 const nothing: readonly string[] = [];
 
@@ -17,7 +17,7 @@ const nothing: readonly string[] = [];
  * The decoding budget of one log entry. A value of any type except register must be decoded before it is changed, which
  * takes about 1 ms per 8 KiB. An entry is applied in one turn, so it must not change many large values.
  */
-export class Decoding {
+export class DecodeBudget {
   readonly #records: KeyRecords;
   readonly #keys: Set<string> = new Set();
   #bytes = 0;
@@ -34,7 +34,7 @@ export class Decoding {
    * Charges `bytes`, plus the size of the keys that still need decoding, and returns true. If that would exceed the
    * budget, charges nothing and returns false. The first charge always fits.
    */
-  hasRoomFor(keys: readonly string[], bytes = 0): boolean {
+  tryCharge(keys: readonly string[], bytes = 0): boolean {
     let more = bytes;
     for (const key of keys) if (!this.#keys.has(key)) more += this.#records.bytesToDecode(key);
     if (more > 0 && this.#bytes > 0 && this.#bytes + more > decodedBytesMax) return false;
@@ -50,7 +50,7 @@ export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undef
   const txn = decodeCommand(new ByteReader(command));
   if (txn.kind === 'program') return programCost(txn.steps, records);
   if (txn.kind !== 'txn') return 0;
-  return Math.floor(Math.max(bytesRead(txn.then, records), bytesRead(txn.otherwise, records)) * readShare);
+  return Math.floor(Math.max(bytesRead(txn.then, records), bytesRead(txn.otherwise, records)) * readCostFactor);
 }
 
 /** The cost of a scan is not known in advance, so an entry has at most one program that scans. */
@@ -65,7 +65,7 @@ function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number
 
 /** The cost of moving the values of deleted keys into the history, in equivalent bytes to decode. */
 export function deletesToDecode(keys: readonly string[], records: KeyRecords): number {
-  return Math.floor(keys.reduce((sum, key) => sum + records.storedBytes(key), 0) * readShare);
+  return Math.floor(keys.reduce((sum, key) => sum + records.storedBytes(key), 0) * readCostFactor);
 }
 
 /** The keys that a command changes or deletes, and whose values may need decoding because they may not be registers. */

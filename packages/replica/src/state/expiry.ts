@@ -1,7 +1,7 @@
 import { clientId } from '@skerry/base';
 import { endLease } from './leases/ending.ts';
 import type { Machine } from './machine.ts';
-import { touchOfLease } from './transactions/locks.ts';
+import { locksToEndLease } from './transactions/locks.ts';
 
 import type { Retention } from './retention.ts';
 import { decodeConflict } from './values/ledger.ts';
@@ -21,7 +21,7 @@ export function expire(state: Machine, retention: Retention): void {
     // A lease whose keys are locked by a transaction expires after that transaction ends.
     const due = state.leases
       .due(header.clusterMs, expireCountMax)
-      .filter((lease) => state.spanning.isIdle || !state.spanning.keepsOut(touchOfLease(state.leases, lease)));
+      .filter((lease) => state.spanning.isIdle || !state.spanning.conflictsWith(locksToEndLease(state.leases, lease)));
     // Look up all keys before ending any lease, because a range scan takes longer with each staged change before it.
     const isKeyed = (lease: string): boolean => state.leases.find(lease)?.keyless === null;
     const ended = due.map((lease) => ({ lease, keys: isKeyed(lease) ? state.leases.keysOf(lease) : undefined }));
@@ -48,7 +48,7 @@ export function expire(state: Machine, retention: Retention): void {
  * recorded only in coarse steps, and a session's creation time comes from the partition whose cluster time is furthest
  * ahead.
  */
-function birthMarginMs(idleMs: number): number {
+function creationMarginMs(idleMs: number): number {
   return Math.min(600_000, Math.floor(idleMs / 2));
 }
 
@@ -56,10 +56,10 @@ function expireSessions(state: Machine, retention: Retention): void {
   const { header, store } = state;
   const horizonMs = header.clusterMs - retention.sessionIdleMs;
   const quorumlessHorizonMs = header.clusterMs - retention.sessionIdleQuorumlessMs;
-  header.sessionHorizonMs = Math.max(header.sessionHorizonMs, horizonMs + birthMarginMs(retention.sessionIdleMs));
+  header.sessionHorizonMs = Math.max(header.sessionHorizonMs, horizonMs + creationMarginMs(retention.sessionIdleMs));
   header.sessionQuorumlessHorizonMs = Math.max(
     header.sessionQuorumlessHorizonMs,
-    quorumlessHorizonMs + birthMarginMs(retention.sessionIdleQuorumlessMs),
+    quorumlessHorizonMs + creationMarginMs(retention.sessionIdleQuorumlessMs),
   );
   for (const range of state.sessions.idleRanges(horizonMs, quorumlessHorizonMs)) {
     for (const { key } of [...store.scan({ ...range, limit: expireCountMax })]) {
@@ -80,6 +80,6 @@ function expireReceipts(state: Machine, { receiptCountMax }: Retention): void {
     const session = write === null ? null : state.sessions.find(write.client);
     if (write === null || session === null) continue;
     const result: CommandResult = { kind: 'promoted', stamp: receipt.stamp, dot };
-    state.sessions.owe(write.client, session, { sequence: write.sequence, result });
+    state.sessions.keepResult(write.client, session, { sequence: write.sequence, result });
   }
 }

@@ -52,16 +52,16 @@ export const safeEvictionFeature = 'safeEviction';
  * Causal-context merge: regions merge by the dots that each has seen, so none needs another's tombstones. See
  * `joinValues`.
  */
-export const namesFeature = 'names';
+export const causalMergeFeature = 'names';
 
 /** Partitions can be split in two. */
 export const splitFeature = 'split';
 
 /** Cross-partition transactions. */
-export const spanningFeature = 'spanningTxn';
+export const crossPartitionTxnFeature = 'spanningTxn';
 
 /** A region reveals another region's cross-partition transaction only after all of its parts have arrived. */
-export const abroadFeature = 'txnAbroad';
+export const remoteTxnFeature = 'txnAbroad';
 
 /** Members record their zone and weight, for partition placement. */
 export const zonesFeature = 'zones';
@@ -80,7 +80,7 @@ export function noteFeature(name: string, header: FeaturesInUse): void {
 }
 
 /** Records the features that a value needs. */
-export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
+export function noteFeaturesOf({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
   for (const part of parts) {
     if (part.type !== 'register') {
       if (features.includes(part.type)) noteFeature(part.type, header);
@@ -93,6 +93,6 @@ export function noteUse({ parts }: { readonly parts: readonly Part[] }, header: 
 }
 
 /** True if the partition uses causal-context merge. */
-export function goesByNames({ features: used }: FeaturesInUse): boolean {
-  return used.has(namesFeature);
+export function usesCausalMerge({ features: used }: FeaturesInUse): boolean {
+  return used.has(causalMergeFeature);
 }

@@ -22,7 +22,7 @@ const shared: ReadonlySet<string> = new Set('HIJKLMNPcrxzeytagvdw');
  * The storage generation in which the new partition's state is built. Generation 0 has a partition's initial, empty
  * state.
  */
-export const halfGeneration = 1;
+export const splitGeneration = 1;
 
 /**
  * The user key of a record that moves with its key, otherwise null. `name` is the storage key without partition and
@@ -34,7 +34,7 @@ function keyOf(name: string): string | null {
 }
 
 /** Copies of the next records of a range, up to the limits of one step. */
-function stepOf({ store }: StateMachine, from: string, to: string): StorageRecord[] {
+function nextRecords({ store }: StateMachine, from: string, to: string): StorageRecord[] {
   const records: StorageRecord[] = [];
   let bytes = 0;
   for (const { key, value } of store.scan({ from, to, limit: stepRecords })) {
@@ -50,7 +50,7 @@ function stepOf({ store }: StateMachine, from: string, to: string): StorageRecor
  * while the original state keeps changing. The copy has no effect until {@link finish}, and starts over after a
  * restart.
  */
-export class HalfCopy {
+export class SplitCopy {
   readonly #state: StateMachine;
   readonly #half: Slice;
   readonly #keys: StateKeys;
@@ -73,9 +73,9 @@ export class HalfCopy {
     this.#isKept = isKept;
     this.#half = halvesOf({ id: state.partition, modulus: state.header.split.modulus })[1];
     // No partition uses generation 2, so that key range is empty.
-    this.#keys = stateKeys(this.#half.id, isKept ? halfGeneration : 2);
+    this.#keys = stateKeys(this.#half.id, isKept ? splitGeneration : 2);
     this.#next = this.#keys.from;
-    this.stop = state.store.follow({ prefix: state.keys.from, changed: this.#changed });
+    this.stop = state.store.trackChanges({ prefix: state.keys.from, changed: this.#changed });
   }
 
   get isReady(): boolean {
@@ -86,7 +86,7 @@ export class HalfCopy {
     const { store, keys } = this.#state;
     this.#copyChanged();
     if (this.#next === null) return;
-    const records = stepOf(this.#state, this.#next, this.#digests === null ? this.#keys.to : keys.to);
+    const records = nextRecords(this.#state, this.#next, this.#digests === null ? this.#keys.to : keys.to);
     for (const { key, value } of records)
       if (this.#digests === null) store.deferDelete(key);
       else this.#copy(key, value);
@@ -155,7 +155,7 @@ export class HalfCopy {
 }
 
 /** Deletes, in steps, the records of keys that a split moved to another partition. Reads skip them in the meantime. */
-export class Sweep {
+export class MovedKeySweep {
   readonly #state: StateMachine;
   /** The storage key at which the next step begins; null if nothing is left to delete. */
   #next: string | null;
@@ -172,7 +172,7 @@ export class Sweep {
   step(): void {
     if (this.#next === null) return;
     const { store, keys, owns } = this.#state;
-    const records = stepOf(this.#state, this.#next, keys.range('q').to);
+    const records = nextRecords(this.#state, this.#next, keys.range('q').to);
     for (const { key: name } of records) {
       const key = keyOf(name.slice(keys.from.length));
       if (key !== null && !owns(key)) store.deferDelete(name);

@@ -4,7 +4,7 @@ import { simpleConfig } from '@skerry/raft';
 import { describe, expect, it } from 'vitest';
 import { decodeHeader, emptyHeader, encodeHeader, type StateHeader } from './header.ts';
 import { reseedingStages } from './legacy/records.ts';
-import { TakenAway } from './values/taken-away.ts';
+import { UnseenRemovals } from './values/taken-away.ts';
 import { initialVersion } from './cluster-version.ts';
 import { noVoterRecord } from './regions/voter-record.ts';
 
@@ -12,8 +12,8 @@ const stamp = (wallMs: number): Stamp => ({ wallMs, counter: 1, replica: replica
 const context = (...sequences: number[]): CausalContext =>
   CausalContext.of(sequences.map((sequence) => ({ replica: replicaId(21), sequence })));
 /** Records a removed set element and a deleted counter. */
-function takenAway(dot: number, upTo: number): TakenAway {
-  const taken = TakenAway.empty();
+function takenAway(dot: number, upTo: number): UnseenRemovals {
+  const taken = UnseenRemovals.empty();
   const replica = replicaId(21);
   taken.note('set', { type: 'set', action: 'remove', observed: [{ replica, sequence: dot }] }, CausalContext.empty());
   const sum = { prefix: { upTo, plus: 1n, minus: 0n }, beyond: new Map<number, bigint>() };

@@ -24,7 +24,7 @@ import {
   replica,
   stamp,
   text,
-  wide,
+  uint48,
 } from './record.ts';
 import {
   legacyTombstoneFactsLayout,
@@ -34,7 +34,7 @@ import {
 } from './legacy/records.ts';
 import type { OriginState } from './regions/region-log.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
-import { TakenAway, takenAwayLayout } from './values/taken-away.ts';
+import { UnseenRemovals, unseenRemovalsLayout } from './values/taken-away.ts';
 import { revisionsFeature } from './features.ts';
 import { historyFactsLayout, laterFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
 import { hasKey } from './slice.ts';
@@ -95,7 +95,7 @@ export interface StateHeader {
   /** The time of the last eviction after which the partition was re-seeded. */
   reseededFor: Stamp;
   /** The writes that applied operations have removed, but that have not arrived here and so are not in `context`. */
-  takenAway: TakenAway;
+  takenAway: UnseenRemovals;
   /** The number of tombstones received through anti-entropy. */
   exchangedTombstones: number;
   /** See `legacy/tombstones.ts`. */
@@ -134,7 +134,7 @@ interface MergedAhead {
 const splitStages = ['none', 'copies', 'closes', 'due'] as const;
 
 /** The log entry at which the partition with this modulus split. */
-interface Cut {
+interface SplitPoint {
   readonly modulus: number;
   readonly index: number;
   readonly term: number;
@@ -147,7 +147,7 @@ export interface SplitFacts {
   /** Only in partition 0: the requested number of partitions for the region; 0 if no split was requested. */
   readonly wanted: number;
   /** The splits that produced this hash range, oldest first. */
-  readonly cuts: readonly Cut[];
+  readonly cuts: readonly SplitPoint[];
   /** Only in an initial partition: counts lease grants and revocations, so that its descendants can order them. */
   readonly leaseOrder: number;
 }
@@ -157,7 +157,7 @@ const splitLayout = record<SplitFacts>({
   modulus: count,
   stage: oneOf('stage of a split', splitStages),
   wanted: count,
-  cuts: list(record<Cut>({ modulus: count, index: count, term: count })),
+  cuts: list(record<SplitPoint>({ modulus: count, index: count, term: count })),
   leaseOrder: count,
 });
 
@@ -184,7 +184,7 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
     collected: stampZero,
     reseeding: null,
     reseededFor: stampZero,
-    takenAway: TakenAway.empty(),
+    takenAway: UnseenRemovals.empty(),
     exchangedTombstones: 0,
     legacyTombstones: { count: 0, floor: stampZero },
     features: new Set(),
@@ -214,12 +214,12 @@ const layout = record<Omit<StateHeader, 'features' | 'split' | 'history' | keyof
   applied: count,
   term: count,
   config: { write: encodeConfigState, read: decodeConfigState },
-  clusterMs: wide,
+  clusterMs: uint48,
   clock: stamp,
   context,
   clampFloors: map(replica, stamp),
-  sessionHorizonMs: wide,
-  sessionQuorumlessHorizonMs: wide,
+  sessionHorizonMs: uint48,
+  sessionQuorumlessHorizonMs: uint48,
   receipts: range,
   conflicts: range,
   feedFirst: count,
@@ -252,7 +252,7 @@ const layout = record<Omit<StateHeader, 'features' | 'split' | 'history' | keyof
   exchangedTombstones: count,
   reseeding: optional(reseedingLayout),
   reseededFor: stamp,
-  takenAway: takenAwayLayout,
+  takenAway: unseenRemovalsLayout,
   legacyTombstones: legacyTombstoneFactsLayout,
 });
 
@@ -306,7 +306,7 @@ export function decodeHeader(bytes: Uint8Array): StateHeader {
 }
 
 /** Returns a predicate that tests whether a key belongs to the partition with this header. */
-export function ownerOf(partition: PartitionId, { split: { modulus } }: StateHeader): (key: string) => boolean {
+export function keyFilterOf(partition: PartitionId, { split: { modulus } }: StateHeader): (key: string) => boolean {
   const slice = { id: partition, modulus };
   return modulus === 0 ? () => true : (key) => hasKey(slice, key);
 }

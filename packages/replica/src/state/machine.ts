@@ -3,7 +3,7 @@ import { isTombstone, registerValue, valueStamp, type Dot, type Value } from '@s
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { CommandId } from './command-id.ts';
-import type { Copies } from './promotion/copies.ts';
+import type { DuplicateWrites } from './promotion/copies.ts';
 import type { StateHeader } from './header.ts';
 import type { IdempotencyRecords } from './idempotency.ts';
 import type { KeyRecord } from './values/key-record.ts';
@@ -11,13 +11,13 @@ import type { Leases } from './leases/leases.ts';
 import type { Members } from './cluster/members.ts';
 import type { Placement } from './cluster/placement.ts';
 import type { Receipts } from './promotion/receipts.ts';
-import type { Recording } from './recording.ts';
+import type { BackupRecording } from './recording.ts';
 import type { Regions } from './regions/regions.ts';
 import type { Fields } from './record.ts';
 import type { CommandResult, TxnResult } from './result.ts';
 import type { Session, Sessions } from './sessions.ts';
-import type { SpanningName } from './transactions/spanning-txn.ts';
-import type { Spanning } from './transactions/spanning.ts';
+import type { TxnAttemptName } from './transactions/spanning-txn.ts';
+import type { CrossPartitionState } from './transactions/spanning.ts';
 import type { Values } from './values/values.ts';
 
 /** The results of one log entry's commands, apart from the changes to values. */
@@ -26,7 +26,7 @@ export interface Outcome {
   /** The pending writes whose outcome is now final, so that the nodes that store them can drop them. */
   readonly settled: { readonly dot: Dot; readonly key: string }[];
   /** The cross-partition transactions that are known to have ended, and whose home is another partition. */
-  readonly ended: SpanningName[];
+  readonly ended: TxnAttemptName[];
   membersChanged: boolean;
   regionsChanged: boolean;
   /** Conflicts that a full ledger dropped before their retention ended. */
@@ -44,13 +44,13 @@ export interface Machine {
   readonly leases: Leases;
   readonly members: Members;
   readonly placement: Placement;
-  readonly copies: Copies;
+  readonly copies: DuplicateWrites;
   readonly receipts: Receipts;
   readonly values: Values;
   readonly regions: Regions;
-  readonly spanning: Spanning;
+  readonly spanning: CrossPartitionState;
   /** The recordings of backups in progress on this replica. They are not replicated state. */
-  readonly recordings: ReadonlySet<Recording>;
+  readonly recordings: ReadonlySet<BackupRecording>;
   readonly outcome: Outcome;
   /** False for a key that a split has moved to another partition. */
   readonly owns: (key: string) => boolean;
@@ -63,13 +63,13 @@ export interface Machine {
    * Like {@link sessionOf}, for IDs that partitions use among themselves. No client could renew such an ID, so it is
    * never too old.
    */
-  ownSessionOf(id: CommandId): Session;
+  internalSessionOf(id: CommandId): Session;
   /** The result of a completed write; null if the client has acknowledged it and it was dropped. */
   resultOf(session: Session, id: CommandId): CommandResult | null;
 }
 
 /** The definition of one kind of command. Related kinds share a file in `commands/`. */
-interface Described<C> {
+interface CommandDefinition<C> {
   /** The first byte of the encoded command, in the log and on disk. Never reuse a code. */
   readonly code: number;
   readonly fields: Fields<Omit<C, 'kind'>>;
@@ -81,12 +81,12 @@ interface Described<C> {
 }
 
 /** A client's write. It takes effect once, and its result is kept until the client acknowledges it. */
-export interface WriteType<C> extends Described<C> {
+export interface WriteType<C> extends CommandDefinition<C> {
   answer(machine: Machine, command: C): CommandResult;
 }
 
 /** Any other command that changes the state. */
-export interface ChangeType<C> extends Described<C> {
+export interface ChangeType<C> extends CommandDefinition<C> {
   apply(machine: Machine, command: C): void;
 }
 

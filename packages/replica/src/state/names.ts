@@ -2,7 +2,7 @@ import { parseReceipt, parseTicket } from '@skerry/api';
 import type { RegionId } from '@skerry/base';
 import { dotToText, stampToText, type Dot, type Stamp } from '@skerry/crdt';
 import type { CommandId } from './command-id.ts';
-import { meant, rankOf, shown, type Slice } from './slice.ts';
+import { fromClientForm, rankOf, toClientForm, type Slice } from './slice.ts';
 
 /** Formats the receipt of a write in `slice`, as `parseReceipt` reads it. */
 export function formatReceipt(
@@ -10,23 +10,23 @@ export function formatReceipt(
   slice: Slice,
   dot: Dot,
 ): string {
-  return `${region}:${slice.id % roots}:${dotToText(shown.dot(dot, rankOf(slice, roots)))}`;
+  return `${region}:${slice.id % roots}:${dotToText(toClientForm.dot(dot, rankOf(slice, roots)))}`;
 }
 
 /** Parses a receipt. Returns null if it is malformed or belongs to another region. */
-export function ownReceipt(
+export function parseLocalReceipt(
   text: string,
   region: RegionId,
   partitionCount: number,
 ): { slice: Slice; dot: Dot; dotText: string } | null {
   const receipt = parseReceipt(text);
   if (receipt?.region !== region || receipt.partition >= partitionCount) return null;
-  const dot = meant.dot(receipt.dot);
-  return { slice: meant.slice(receipt.dot, receipt.partition, partitionCount), dot, dotText: dotToText(dot) };
+  const dot = fromClientForm.dot(receipt.dot);
+  return { slice: fromClientForm.slice(receipt.dot, receipt.partition, partitionCount), dot, dotText: dotToText(dot) };
 }
 
 /** Parses a ticket. Returns null if it is malformed or belongs to another region. */
-export function ownTicket(
+export function parseLocalTicket(
   text: string,
   region: RegionId,
   partitionCount: number,

@@ -4,10 +4,10 @@ import { hex, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
 /** The sequence numbers per page. */
-export const pageNumbers = 1_024;
+export const sequencesPerPage = 1_024;
 
 /** The sequence numbers of a client's quorum-less writes that were promoted, and the subset that was superseded. */
-export interface Promoted {
+export interface PromotedSequences {
   readonly promoted: IntervalSet;
   readonly superseded: IntervalSet;
 }
@@ -17,7 +17,7 @@ export interface Promoted {
  * initial partition, so after a split, each partition sees numbers with many gaps. In the session record, this growing
  * set would be rewritten with every save. A page is read only if a duplicate of an old write arrives.
  */
-export class OldNumbers {
+export class SequenceArchive {
   readonly #from: string;
   readonly #store: StagedStore;
 
@@ -27,7 +27,7 @@ export class OldNumbers {
   }
 
   /** The page that contains `sequence`. */
-  read(client: ClientId, sequence: number): Promoted {
+  read(client: ClientId, sequence: number): PromotedSequences {
     const record = this.#store.get(this.#keyOf(client, sequence));
     if (record === undefined) return { promoted: new IntervalSet(), superseded: new IntervalSet() };
     const reader = new ByteReader(record);
@@ -35,15 +35,15 @@ export class OldNumbers {
   }
 
   /** Adds the numbers in `all` that are below `until`. */
-  add(client: ClientId, all: Promoted, until: number): void {
-    const pages: Map<number, Promoted> = new Map();
+  add(client: ClientId, all: PromotedSequences, until: number): void {
+    const pages: Map<number, PromotedSequences> = new Map();
     for (const kind of ['promoted', 'superseded'] as const)
       for (const [from, to] of all[kind].ranges())
-        for (let at = from; at <= to && at < until; at += pageNumbers - (at % pageNumbers)) {
-          const first = at - (at % pageNumbers);
+        for (let at = from; at <= to && at < until; at += sequencesPerPage - (at % sequencesPerPage)) {
+          const first = at - (at % sequencesPerPage);
           const page = pages.get(first) ?? this.read(client, first);
           pages.set(first, page);
-          page[kind].addRange(at, Math.min(to, until - 1, first + pageNumbers - 1));
+          page[kind].addRange(at, Math.min(to, until - 1, first + sequencesPerPage - 1));
         }
     for (const [first, { promoted, superseded }] of pages) {
       const writer = new ByteWriter(256);
@@ -59,6 +59,6 @@ export class OldNumbers {
   }
 
   #keyOf(client: ClientId, sequence: number): string {
-    return `${this.#from}${client}/${hex(Math.floor(sequence / pageNumbers), 12)}`;
+    return `${this.#from}${client}/${hex(Math.floor(sequence / sequencesPerPage), 12)}`;
   }
 }

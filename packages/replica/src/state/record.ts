@@ -40,7 +40,7 @@ export const client: Field<ClientId> = { write: (w, value) => w.text(value), rea
 export const node: Field<NodeId> = { write: (w, value) => w.text(value), read: readNode };
 export const region: Field<RegionId> = { write: (w, value) => w.text(value), read: readRegion };
 /** A 48-bit number, such as a time in milliseconds. */
-export const wide: Field<number> = { write: (w, value) => w.u48(value), read: (r) => r.u48() };
+export const uint48: Field<number> = { write: (w, value) => w.u48(value), read: (r) => r.u48() };
 /** The ID of a node's incarnation or of a region log. */
 export const replica: Field<ReplicaId> = {
   write: (w, value) => w.u48(value),

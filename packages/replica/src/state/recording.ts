@@ -15,7 +15,7 @@ export type RecordedKey = readonly [key: string, record: Uint8Array | null];
  * A short-lived, in-memory record of the changes that one replica applies. A backup uses it to roll a storage view
  * forward to a point at which no cross-partition transaction is partly applied.
  */
-export class Recording {
+export class BackupRecording {
   readonly #recordOf: (key: string) => Uint8Array | null;
   readonly #entries: { readonly index: number; readonly keys: readonly RecordedKey[] }[] = [];
   readonly #transactions = new Map<string, RecordedTransaction & { readonly keys: readonly RecordedKey[] }>();

@@ -79,7 +79,7 @@ const rejectionCodes = [
 ] as const;
 
 /** The result of a read-only transaction that read a lot. It is not stored, and a retry reads again. */
-export type PassingResult = Extract<CommandResult, { readonly kind: 'txn' }> & { readonly isPassing: true };
+export type UnstoredResult = Extract<CommandResult, { readonly kind: 'txn' }> & { readonly isPassing: true };
 
 /**
  * A result that contains a value, with that value's key, which access control needs. Results that 0.2 stored lack the

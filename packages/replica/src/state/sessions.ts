@@ -5,7 +5,7 @@ import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { decodeResult, encodeResult, isSmallResult, readBytes, resultLayout, type CommandResult } from './result.ts';
 import type { CommandId } from './command-id.ts';
-import { OldNumbers, pageNumbers } from './old-numbers.ts';
+import { SequenceArchive, sequencesPerPage } from './old-numbers.ts';
 
 /**
  * A client's session in one partition, which deduplicates its writes and keeps their results (Raft thesis, section
@@ -33,7 +33,7 @@ export interface Session {
    */
   superseded: IntervalSet;
   /**
-   * Below this sequence, promoted writes have moved to {@link OldNumbers}, and other writes are forgotten. It is 0
+   * Below this sequence, promoted writes have moved to {@link SequenceArchive}, and other writes are forgotten. It is 0
    * until a split.
    */
   pagedBelow: number;
@@ -58,7 +58,7 @@ export interface Session {
 export const activeStepMs = 60_000;
 const cachedMax = 4_096;
 /**
- * In a partition that has split, a session with more ranges in `done` moves its old sequences to {@link OldNumbers}.
+ * In a partition that has split, a session with more ranges in `done` moves its old sequences to {@link SequenceArchive}.
  */
 const rangesMax = 512;
 /**
@@ -71,21 +71,21 @@ const largeBytes = 64 * 1_024;
 export class Sessions {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  readonly #old: OldNumbers | null;
+  readonly #old: SequenceArchive | null;
   readonly #cached: Map<ClientId, Session> = new Map();
   readonly #dirty: Map<ClientId, Session> = new Map();
 
   constructor(keys: StateKeys, store: StagedStore, isSplit: boolean) {
     this.#keys = keys;
     this.#store = store;
-    this.#old = isSplit ? new OldNumbers(keys, store) : null;
+    this.#old = isSplit ? new SequenceArchive(keys, store) : null;
   }
 
   /**
    * The outcome of a write that may be quorum-less; null if it has none yet. `done` means that it was a consistent
    * write, or was fenced.
    */
-  fateOf({ client, sequence }: Pick<CommandId, 'client' | 'sequence'>): 'done' | 'promoted' | 'superseded' | null {
+  outcomeOf({ client, sequence }: Pick<CommandId, 'client' | 'sequence'>): 'done' | 'promoted' | 'superseded' | null {
     const session = this.find(client);
     if (session === null) return null;
     const isPaged = sequence < session.pagedBelow && !session.done.has(sequence);
@@ -113,7 +113,7 @@ export class Sessions {
   create(client: ClientId, { clusterMs, revived }: { clusterMs: number; revived: boolean }): Session {
     // Cluster time can go back when all nodes restart, by the amount that was not yet logged. A session must not expire
     // before its own creation time, or it would be mistaken for a new one.
-    const session = emptySession(Math.max(clusterMs, sessionBirthMs(client)));
+    const session = emptySession(Math.max(clusterMs, sessionCreatedMs(client)));
     session.revived = revived;
     this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
     this.#cached.set(client, session);
@@ -135,7 +135,8 @@ export class Sessions {
       this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
     }
     if (answeredBelow > session.answeredBelow) this.#forgetAnswered(client, session, answeredBelow);
-    if (this.#old !== null && session.done.rangeCount > rangesMax) this.#putAway(client, session, this.#old);
+    if (this.#old !== null && session.done.rangeCount > rangesMax)
+      this.#archiveOldSequences(client, session, this.#old);
     this.#markDirty(client, session);
   }
 
@@ -152,7 +153,7 @@ export class Sessions {
 
   finish(client: ClientId, session: Session, { sequence, result }: { sequence: number; result: CommandResult }): void {
     session.done.add(sequence);
-    this.owe(client, session, { sequence, result });
+    this.keepResult(client, session, { sequence, result });
     this.#markDirty(client, session);
   }
 
@@ -171,7 +172,11 @@ export class Sessions {
   }
 
   /** Keeps a result until the client acknowledges it. */
-  owe(client: ClientId, session: Session, { sequence, result }: { sequence: number; result: CommandResult }): void {
+  keepResult(
+    client: ClientId,
+    session: Session,
+    { sequence, result }: { sequence: number; result: CommandResult },
+  ): void {
     if (sequence < session.answeredBelow || 'isPassing' in result) return;
     session.results.set(sequence, result);
     if (readBytes(result) > largeBytes) this.#saveResult(client, session, sequence);
@@ -245,16 +250,16 @@ export class Sessions {
   }
 
   /**
-   * Moves old sequences to {@link OldNumbers}. Dropping them from `done` is safe, because a consistent write below
+   * Moves old sequences to {@link SequenceArchive}. Dropping them from `done` is safe, because a consistent write below
    * `answeredBelow` is refused anyway.
    */
-  #putAway(client: ClientId, session: Session, old: OldNumbers): void {
-    const until = session.answeredBelow - (session.answeredBelow % pageNumbers) - pageNumbers;
+  #archiveOldSequences(client: ClientId, session: Session, old: SequenceArchive): void {
+    const until = session.answeredBelow - (session.answeredBelow % sequencesPerPage) - sequencesPerPage;
     if (until <= session.pagedBelow) return;
     // Keep long contiguous ranges, from before the split, in the session. They are cheap there, and could fill any
     // number of pages.
     const rows = new IntervalSet();
-    for (const [from, to] of session.promoted.ranges()) if (to - from >= pageNumbers) rows.addRange(from, to);
+    for (const [from, to] of session.promoted.ranges()) if (to - from >= sequencesPerPage) rows.addRange(from, to);
     old.add(client, { promoted: session.promoted.minus(rows), superseded: session.superseded.minus(rows) }, until);
     const below = new IntervalSet();
     below.addRange(0, until - 1);
@@ -280,7 +285,7 @@ export class Sessions {
  * The session's creation time, from the first 48 bits of the client ID. The client uses the cluster time that a node
  * reported when it connected.
  */
-export function sessionBirthMs(client: ClientId): number {
+export function sessionCreatedMs(client: ClientId): number {
   return Number.parseInt(client.slice(0, 12), 16);
 }
 

@@ -5,12 +5,12 @@ import {
   covers,
   halvesOf,
   hasKey,
-  meant,
+  fromClientForm,
   numberOf,
   parentOf,
   partitionCountMax,
   rankOf,
-  shown,
+  toClientForm,
   sliceOf,
 } from './slice.ts';
 
@@ -45,11 +45,11 @@ it('a slice is found again by its number, and by what is shown of it', () => {
         { origin: name, sequence },
       ];
       const rank = rankOf(slice, roots);
-      expect(meant.dot(shown.dot(dot, rank))).toEqual(dot);
-      expect(meant.position(shown.position(position, rank))).toEqual(position);
-      expect(meant.slice(shown.dot(dot, rank), slice.id % roots, roots)).toEqual(slice);
+      expect(fromClientForm.dot(toClientForm.dot(dot, rank))).toEqual(dot);
+      expect(fromClientForm.position(toClientForm.position(position, rank))).toEqual(position);
+      expect(fromClientForm.slice(toClientForm.dot(dot, rank), slice.id % roots, roots)).toEqual(slice);
       if (slice.modulus === roots)
-        expect([shown.dot(dot, rank), shown.position(position, rank)]).toEqual([dot, position]);
+        expect([toClientForm.dot(dot, rank), toClientForm.position(position, rank)]).toEqual([dot, position]);
     }),
   );
 });

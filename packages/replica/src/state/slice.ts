@@ -20,7 +20,7 @@ export interface Slice {
 /** The most partitions that one initial partition can split into. */
 export const splitFactorMax = 32;
 /** The most log positions that a client keeps per initial partition. */
-const marksMax = 64;
+const clientPositionsMax = 64;
 /** Sequence numbers stay below this, so the higher bits can carry a hash range's rank (see {@link rankOf}). */
 const rankUnit = 2 ** 40;
 const replicaEnd = 2 ** 48;
@@ -83,7 +83,8 @@ export function rankOf(slice: Slice, roots: number): number {
 export function partitionCountMax(roots: number, regionCount: number): number {
   let factor = splitFactorMax;
   // Messages have 16 bits for the number of a hash range.
-  while (factor > 1 && ((2 * factor - 1) * regionCount > marksMax || (2 * factor - 1) * roots > 65_535)) factor /= 2;
+  while (factor > 1 && ((2 * factor - 1) * regionCount > clientPositionsMax || (2 * factor - 1) * roots > 65_535))
+    factor /= 2;
   return roots * factor;
 }
 
@@ -91,7 +92,7 @@ export function partitionCountMax(roots: number, regionCount: number): number {
  * The writer ID for a node's quorum-less writes in the hash range with this rank. Each range restarts the sequence at
  * 1, because counters and sets stay compact only if the sequence has no gaps.
  */
-export function writerIn(replica: ReplicaId, rank: number): ReplicaId {
+export function writerIdForRank(replica: ReplicaId, rank: number): ReplicaId {
   return replicaId((replica + rank * rankUnit) % replicaEnd);
 }
 
@@ -100,20 +101,20 @@ export function writerIn(replica: ReplicaId, rank: number): ReplicaId {
  * the initial partitions, and track all descendants of one together. Both halves of a split continue the same logs
  * under the same IDs, so their positions would otherwise be ambiguous.
  */
-export const shown: {
+export const toClientForm: {
   dot(dot: Dot, rank: number): Dot;
   position(position: Position, rank: number): Position;
 } = {
   dot({ replica, sequence }: Dot, rank: number): Dot {
-    return { replica: writerIn(replica, replicaEnd / rankUnit - rank), sequence: rank * rankUnit + sequence };
+    return { replica: writerIdForRank(replica, replicaEnd / rankUnit - rank), sequence: rank * rankUnit + sequence };
   },
   position({ origin, sequence }: Position, rank: number): Position {
-    return { origin: writerIn(origin, rank), sequence: rank * rankUnit + sequence };
+    return { origin: writerIdForRank(origin, rank), sequence: rank * rankUnit + sequence };
   },
 };
 
-/** The inverses of {@link shown}, which convert the client's form back. */
-export const meant: {
+/** The inverses of {@link toClientForm}, which convert the client's form back. */
+export const fromClientForm: {
   rank(mark: { readonly sequence: number }): number;
   slice(mark: { readonly sequence: number }, root: number, roots: number): Slice;
   dot(dot: Dot): Dot;
@@ -123,16 +124,16 @@ export const meant: {
     Math.min(Math.floor(sequence / rankUnit), 2 * splitFactorMax - 2),
   /** `root` is the initial partition under which the client saw the dot or position. */
   slice(mark: { readonly sequence: number }, root: number, roots: number): Slice {
-    return sliceOf(meant.rank(mark) * roots + root, roots);
+    return sliceOf(fromClientForm.rank(mark) * roots + root, roots);
   },
   dot(dot: Dot): Dot {
-    const rank = meant.rank(dot);
-    return { replica: writerIn(dot.replica, rank), sequence: dot.sequence - rank * rankUnit };
+    const rank = fromClientForm.rank(dot);
+    return { replica: writerIdForRank(dot.replica, rank), sequence: dot.sequence - rank * rankUnit };
   },
   position(position: Position): Position {
-    const rank = meant.rank(position);
+    const rank = fromClientForm.rank(position);
     return {
-      origin: writerIn(position.origin, replicaEnd / rankUnit - rank),
+      origin: writerIdForRank(position.origin, replicaEnd / rankUnit - rank),
       sequence: position.sequence - rank * rankUnit,
     };
   },

@@ -3,11 +3,11 @@ import type { ConfigState } from '@skerry/raft';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
-import { commandBytes, decodeCommand, typeOf, type AnsweredCommand, type Command, type CommandId } from './command.ts';
-import { Copies } from './promotion/copies.ts';
+import { commandBytes, decodeCommand, typeOf, type ClientCommand, type Command, type CommandId } from './command.ts';
+import { DuplicateWrites } from './promotion/copies.ts';
 import type { ScannedRecord } from './values/deleted-ranges.ts';
 import { encodeChanges, type AppliedChange } from './values/feed.ts';
-import { decodeHeader, emptyHeader, encodeHeader, ownerOf, type StateHeader } from './header.ts';
+import { decodeHeader, emptyHeader, encodeHeader, keyFilterOf, type StateHeader } from './header.ts';
 import { IdempotencyRecords } from './idempotency.ts';
 import type { KeyRecord } from './values/key-record.ts';
 import { Leases } from './leases/leases.ts';
@@ -16,14 +16,14 @@ import type { Machine, Outcome, WriteType } from './machine.ts';
 import { Members } from './cluster/members.ts';
 import { Placement } from './cluster/placement.ts';
 import { Receipts, type WriteName } from './promotion/receipts.ts';
-import type { Recording } from './recording.ts';
+import type { BackupRecording } from './recording.ts';
 import { Regions } from './regions/regions.ts';
 import { isSmallResult, type CommandResult, type KeyedResult } from './result.ts';
-import { sessionBirthMs, Sessions, type Session } from './sessions.ts';
-import { Spanning } from './transactions/spanning.ts';
+import { sessionCreatedMs, Sessions, type Session } from './sessions.ts';
+import { CrossPartitionState } from './transactions/spanning.ts';
 import type { ConflictCount } from './values/losers.ts';
 import { Values } from './values/values.ts';
-import { isForOthers, wantedBy } from './wanted.ts';
+import { hasMovedKey, lockRequestOf } from './wanted.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
 
 /** The result of applying one log entry. */
@@ -57,12 +57,12 @@ export class StateMachine implements Machine {
   readonly leases: Leases;
   readonly members: Members;
   readonly placement: Placement;
-  readonly copies: Copies;
+  readonly copies: DuplicateWrites;
   readonly receipts: Receipts;
   readonly values: Values;
   readonly regions: Regions;
-  readonly spanning: Spanning;
-  readonly recordings: Set<Recording> = new Set();
+  readonly spanning: CrossPartitionState;
+  readonly recordings: Set<BackupRecording> = new Set();
   readonly store: StagedStore;
   readonly owns: (key: string) => boolean;
   /** The outcome of the log entry that is being applied. */
@@ -80,7 +80,7 @@ export class StateMachine implements Machine {
     const isNew = stored === null || stored.applied < initial.applied;
     this.header = isNew ? emptyHeader(initial.config, initial.applied, initial.term) : stored;
     this.#headerDirty = isNew;
-    const owns = ownerOf(partition, this.header);
+    const owns = keyFilterOf(partition, this.header);
     this.owns = owns;
     this.sessions = new Sessions(this.keys, store, this.header.split.modulus > 0);
     this.idempotency = new IdempotencyRecords(this.keys, store, this.header);
@@ -88,11 +88,11 @@ export class StateMachine implements Machine {
     this.members = new Members(this.keys, store);
     this.placement = new Placement(this.keys, store);
     this.receipts = new Receipts(this.keys, store, this.header.receipts);
-    this.copies = new Copies(this.keys, store, this);
+    this.copies = new DuplicateWrites(this.keys, store, this);
     const parts = { keys: this.keys, store, header: this.header, region, partition, owns };
     this.values = new Values({ ...parts, leases: this.leases });
     this.regions = new Regions({ ...parts, values: this.values });
-    this.spanning = new Spanning(this.keys, store);
+    this.spanning = new CrossPartitionState(this.keys, store);
   }
 
   /** True if no cross-partition transaction, local or from another region, is in progress in this partition. */
@@ -115,7 +115,7 @@ export class StateMachine implements Machine {
   }
 
   /** Like {@link keyRecords}, for readers that have no use for tombstones: it may omit them. */
-  shownRecords(range: Pick<StorageRange, 'from' | 'to'>): Iterable<ScannedRecord> {
+  visibleRecords(range: Pick<StorageRange, 'from' | 'to'>): Iterable<ScannedRecord> {
     return this.values.records.deleted.scan(range, (part) => this.keyRecords(part));
   }
 
@@ -141,13 +141,13 @@ export class StateMachine implements Machine {
     this.header.clusterMs = Math.max(this.header.clusterMs, batch.clusterMs);
     this.outcome = noOutcome();
     this.values.begin(batch);
-    this.regions.arrivals.letInFreed();
+    this.regions.arrivals.releaseFreed();
     for (const command of batch.commands) {
-      if (this.header.split.modulus > 0 && isForOthers(this, command)) continue;
-      if (!this.spanning.isIdle && this.#waits(command, batch)) continue;
-      this.#carryOut(command);
+      if (this.header.split.modulus > 0 && hasMovedKey(this, command)) continue;
+      if (!this.spanning.isIdle && this.#queueIfLocked(command, batch)) continue;
+      this.#execute(command);
       this.values.endCommand();
-      if (this.spanning.hasReleased) this.#carryOutWaiting(batch);
+      if (this.spanning.hasReleased) this.#executeUnblocked(batch);
     }
     if (this.header.split.stage === 'closes' && this.spanning.isIdle && this.header.config.votersOutgoing.length === 0)
       this.header.split = { ...this.header.split, stage: 'due' };
@@ -210,31 +210,31 @@ export class StateMachine implements Machine {
    * Queues the command and returns true if a transaction has locked its keys, or if earlier commands are already
    * waiting for them.
    */
-  #waits(command: Command, { replica }: Batch): boolean {
-    const wanted = wantedBy(this, command);
-    if (wanted === null || !this.spanning.keepsOut(wanted.touch)) return false;
+  #queueIfLocked(command: Command, { replica }: Batch): boolean {
+    const wanted = lockRequestOf(this, command);
+    if (wanted === null || !this.spanning.conflictsWith(wanted.touch)) return false;
     this.spanning.wait({ ...wanted, command: commandBytes(command), speaker: replica });
     return true;
   }
 
-  #carryOutWaiting({ replica }: Batch): void {
+  #executeUnblocked({ replica }: Batch): void {
     for (const { command, speaker } of this.spanning.ready()) {
-      this.values.speakAs(speaker);
-      this.#carryOut(decodeCommand(new ByteReader(command)));
+      this.values.setWriter(speaker);
+      this.#execute(decodeCommand(new ByteReader(command)));
       this.values.endCommand();
     }
-    this.values.speakAs(replica);
+    this.values.setWriter(replica);
   }
 
-  #carryOut(command: Command): void {
+  #execute(command: Command): void {
     const type = typeOf(command);
     if ('id' in command) this.values.history.note = command.id.note ?? null;
     if ('apply' in type) type.apply(this, command as Parameters<typeof type.apply>[1]);
-    else this.#answer(command as AnsweredCommand, type);
+    else this.#executeClientWrite(command as ClientCommand, type);
   }
 
   /** Runs a client's write, unless it has already been applied, was fenced, or is too old. */
-  #answer(command: AnsweredCommand, type: WriteType<AnsweredCommand>): void {
+  #executeClientWrite(command: ClientCommand, type: WriteType<ClientCommand>): void {
     const { id } = command;
     const { results } = this.outcome;
     const session = this.sessionOf(id, this.header.sessionHorizonMs);
@@ -257,7 +257,7 @@ export class StateMachine implements Machine {
     results.push({ id, result });
   }
 
-  #resultOnce(command: AnsweredCommand, type: WriteType<AnsweredCommand>): CommandResult {
+  #resultOnce(command: ClientCommand, type: WriteType<ClientCommand>): CommandResult {
     const { idempotency } = command.id;
     return idempotency === undefined
       ? type.answer(this, command)
@@ -280,15 +280,15 @@ export class StateMachine implements Machine {
     const { clusterMs } = this.header;
     let session = this.sessions.find(id.client);
     if (session === null) {
-      if (sessionBirthMs(id.client) < horizonMs) return null;
-      const revived = sessionBirthMs(id.client) < this.header.sessionHorizonMs;
+      if (sessionCreatedMs(id.client) < horizonMs) return null;
+      const revived = sessionCreatedMs(id.client) < this.header.sessionHorizonMs;
       session = this.sessions.create(id.client, { clusterMs, revived });
     }
     this.sessions.touch(id.client, session, { clusterMs, answeredBelow: id.answeredBelow });
     return session;
   }
 
-  ownSessionOf({ client, answeredBelow }: CommandId): Session {
+  internalSessionOf({ client, answeredBelow }: CommandId): Session {
     const { clusterMs } = this.header;
     const session = this.sessions.find(client) ?? this.sessions.create(client, { clusterMs, revived: false });
     this.sessions.touch(client, session, { clusterMs, answeredBelow });
@@ -323,7 +323,7 @@ export class StateMachine implements Machine {
 
 const notApplied: CommandResult = { kind: 'notApplied' };
 
-function withSubject(result: CommandResult, command: AnsweredCommand): CommandResult | KeyedResult {
+function withSubject(result: CommandResult, command: ClientCommand): CommandResult | KeyedResult {
   return isSmallResult(result) || !('key' in command) ? result : { ...result, subject: command.key };
 }
 

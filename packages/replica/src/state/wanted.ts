@@ -1,23 +1,23 @@
 import { dotToText } from '@skerry/crdt';
 import type { Command } from './command.ts';
-import { lockOfLease, touchOfLease, type Touch } from './transactions/locks.ts';
+import { lockOfLease, locksToEndLease, type LockSet } from './transactions/locks.ts';
 import type { Machine } from './machine.ts';
-import { partOf, textOfName, touchOfTxn } from './transactions/spanning-txn.ts';
+import { partOf, textOfName, locksOfTxn } from './transactions/spanning-txn.ts';
 
 /**
  * The key locks that a command needs. The command waits while a cross-partition transaction holds a conflicting lock.
  */
-export interface Wanted {
+export interface LockRequest {
   /** Identifies the command, so that a duplicate is not queued twice. */
   readonly name: string;
-  readonly touch: Touch;
+  readonly touch: LockSet;
 }
 
 /**
  * The locks that a command needs, or null if it never waits. Writes from other regions never wait, because they merge
  * regardless of local transactions.
  */
-export function wantedBy(machine: Machine, command: Command): Wanted | null {
+export function lockRequestOf(machine: Machine, command: Command): LockRequest | null {
   switch (command.kind) {
     case 'set':
     case 'swap':
@@ -31,7 +31,7 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
     case 'removeRemote':
       return named(command, { writes: [command.key], reads: [] });
     case 'txn':
-      return named(command, touchOfTxn(command));
+      return named(command, locksOfTxn(command));
     // Only a region with several partitions locks keys, and such a region rejects a program before it reads any key.
     case 'program':
       return null;
@@ -39,19 +39,19 @@ export function wantedBy(machine: Machine, command: Command): Wanted | null {
       return { name: dotToText(command.write.op.dot), touch: { writes: [command.write.key], reads: [] } };
     case 'leaseRevoke':
     case 'leaseDrain':
-      return named(command, touchOfLease(machine.leases, command.lease));
+      return named(command, locksToEndLease(machine.leases, command.lease));
     case 'txnPrepare': {
       const name = textOfName(command.txn);
       // This partition has already prepared the transaction and holds its locks.
       if (machine.spanning.prepared.has(name)) return null;
-      return { name, touch: touchOfTxn(partOf(command.txn, machine.partition)) };
+      return { name, touch: locksOfTxn(partOf(command.txn, machine.partition)) };
     }
     default:
       return null;
   }
 }
 
-function named({ kind, id }: Extract<Command, { id: unknown }>, touch: Touch): Wanted {
+function named({ kind, id }: Extract<Command, { id: unknown }>, touch: LockSet): LockRequest {
   return { name: `${kind}/${id.client}/${id.sequence}`, touch };
 }
 
@@ -59,7 +59,7 @@ function named({ kind, id }: Extract<Command, { id: unknown }>, touch: Touch): W
  * True if the write was in flight during a split and has a key that moved to the other half. This partition ignores it:
  * the submitting node also sees the split, and resubmits the write to the key's new partition.
  */
-export function isForOthers({ owns }: Machine, command: Command): boolean {
+export function hasMovedKey({ owns }: Machine, command: Command): boolean {
   if (command.kind === 'txn')
     return [...command.compares, ...command.then, ...command.otherwise].some(({ key }) => !owns(key));
   return 'key' in command && !owns(command.key);

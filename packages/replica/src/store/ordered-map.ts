@@ -129,7 +129,7 @@ export class OrderedMap<V> {
       return ordered;
     }
     index.inserted = 0;
-    index.ordered = joined(index.ordered, sort(index.added), this.#values);
+    index.ordered = mergeSorted(index.ordered, sort(index.added), this.#values);
     index.added = [];
     return index.ordered;
   }
@@ -154,7 +154,7 @@ function insert(ordered: string[], key: string): void {
 }
 
 /** Merges two sorted lists, without duplicates and without keys that `values` no longer has. */
-function joined(ordered: readonly string[], added: readonly string[], values: KeyTable<unknown>): string[] {
+function mergeSorted(ordered: readonly string[], added: readonly string[], values: KeyTable<unknown>): string[] {
   const all: string[] = [];
   let [i, j] = [0, 0];
   while (i < ordered.length || j < added.length) {

@@ -25,7 +25,7 @@ it.each([1, 2, 3])(
       const key = randomPick(random, keys);
       const dice = randomInt(random, -3, 9);
       if (dice === -3) {
-        const kept = store.getKept(key, () => true);
+        const kept = store.getCached(key, () => true);
         expect(kept ? utf8Decode(kept) : null).toBe(new Map([...batched, ...deferred]).get(key) ?? null);
       } else if (dice < 0) {
         store.deferRegister(key, utf8Encode(`${step}`));
@@ -37,7 +37,7 @@ it.each([1, 2, 3])(
         deferred.delete(key);
       } else if (dice < 5) {
         if (dice === 2) store.defer(key, utf8Encode(`${step}`));
-        else if (dice === 3) store.deferMade(key, () => utf8Encode(`${step}`));
+        else if (dice === 3) store.deferLazy(key, () => utf8Encode(`${step}`));
         else store.deferDelete(key);
         deferred.set(key, dice === 4 ? null : `${step}`);
       } else if (dice === 5) {

@@ -6,7 +6,7 @@ import { RecordTable } from './record-table.ts';
 import { scanOver } from './scan-over.ts';
 
 /** Encodes a record's value when it is first needed. */
-type Made = () => Uint8Array;
+type LazyValue = () => Uint8Array;
 
 /** A write in the overlay that is not yet durable. */
 interface Staged {
@@ -15,7 +15,7 @@ interface Staged {
    * Null for a delete. A lazy value is encoded before it enters a batch, and then stays unchanged until the batch is
    * durable.
    */
-  value: Uint8Array | null | Made;
+  value: Uint8Array | null | LazyValue;
   /** Its share of {@link StagedStore.deferredBytes}. */
   bytes: number;
   /** True until the write enters a batch. */
@@ -25,13 +25,13 @@ interface Staged {
 }
 
 /** Collects in `changed` the keys with this prefix that receive a deferred write. */
-interface Follower {
+interface ChangeTracker {
   readonly prefix: string;
   readonly changed: Set<string>;
 }
 
 /** The bytes charged for each write of a lazy value. This estimates the size of the change, not of the whole value. */
-const madeBytes = 128;
+const lazyValueBytes = 128;
 /** The memory budget of the register table, for all partitions of a node. */
 const registerBytesMax = 16 * 1_024 * 1_024;
 
@@ -65,9 +65,9 @@ export class StagedStore implements StorageReader {
   #deferredBytes = 0;
   #changedBytes = 0;
   /** The batches that were taken and are not yet durable, oldest first. */
-  readonly #underWay: { readonly id: number; readonly writes: readonly (Staged | StorageWrite)[] }[] = [];
+  readonly #inFlight: { readonly id: number; readonly writes: readonly (Staged | StorageWrite)[] }[] = [];
   #nextBatch = 1;
-  #followers: readonly Follower[] = [];
+  #trackers: readonly ChangeTracker[] = [];
 
   constructor(storage: StorageSource) {
     this.durableSource = storage;
@@ -79,7 +79,7 @@ export class StagedStore implements StorageReader {
   }
 
   /** Like {@link get}, for the record of a user's key. The result stays valid, and is cached if `isRegister` accepts it. */
-  getKept(key: string, isRegister: (value: Uint8Array) => boolean): Uint8Array | undefined {
+  getCached(key: string, isRegister: (value: Uint8Array) => boolean): Uint8Array | undefined {
     const cached = this.#registers.get(key);
     if (cached !== undefined) return cached;
     const value = this.#getUncached(key);
@@ -116,7 +116,7 @@ export class StagedStore implements StorageReader {
    * Like {@link defer}, for a value that changes more often than it is saved. `make` encodes it when it is read or
    * saved.
    */
-  deferMade(key: string, make: () => Uint8Array): void {
+  deferLazy(key: string, make: () => Uint8Array): void {
     this.#defer(key, make);
   }
 
@@ -136,10 +136,10 @@ export class StagedStore implements StorageReader {
   }
 
   /** Tracks deferred writes for `follower` until the returned function is called. */
-  follow(follower: Follower): () => void {
-    this.#followers = [...this.#followers, follower];
+  trackChanges(follower: ChangeTracker): () => void {
+    this.#trackers = [...this.#trackers, follower];
     return () => {
-      this.#followers = this.#followers.filter((one) => one !== follower);
+      this.#trackers = this.#trackers.filter((one) => one !== follower);
     };
   }
 
@@ -183,8 +183,8 @@ export class StagedStore implements StorageReader {
   }
 
   /** The number of batches that were taken and are not yet durable. */
-  get underWayCount(): number {
-    return this.#underWay.length;
+  get inFlightCount(): number {
+    return this.#inFlight.length;
   }
 
   /**
@@ -198,7 +198,7 @@ export class StagedStore implements StorageReader {
     this.#isSaving = false;
     const id = this.#nextBatch++;
     const writes = this.#current;
-    this.#underWay.push({ id, writes });
+    this.#inFlight.push({ id, writes });
     this.#current = [];
     return { id, writes: writes as readonly StorageWrite[] };
   }
@@ -208,9 +208,9 @@ export class StagedStore implements StorageReader {
     assert(id < this.#nextBatch, 'a batch is durable that was never taken', { id, next: this.#nextBatch });
     if (this.#registers.durable(id)) this.#registerKeys = new OrderedMap();
     for (;;) {
-      const oldest = this.#underWay[0];
+      const oldest = this.#inFlight[0];
       if (oldest === undefined || oldest.id > id) return;
-      this.#underWay.shift();
+      this.#inFlight.shift();
       for (const staged of oldest.writes) {
         if (!('isOvertaken' in staged)) continue;
         if (!staged.isOvertaken) this.#overlay.delete(staged.key);
@@ -233,7 +233,7 @@ export class StagedStore implements StorageReader {
 
   #changed(key: string, bytes: number): void {
     this.#changedBytes += bytes;
-    for (const { prefix, changed } of this.#followers) if (key.startsWith(prefix)) changed.add(key);
+    for (const { prefix, changed } of this.#trackers) if (key.startsWith(prefix)) changed.add(key);
   }
 
   #promoteEarly(): void {
@@ -275,7 +275,7 @@ export class StagedStore implements StorageReader {
 }
 
 function bytesOf(value: Staged['value']): number {
-  return typeof value === 'function' ? madeBytes : (value?.length ?? 0);
+  return typeof value === 'function' ? lazyValueBytes : (value?.length ?? 0);
 }
 
 function valueOf(staged: Staged): Uint8Array | null {

@@ -28,7 +28,7 @@ export function header(world: RegionsWorld, region: string): StateHeader {
 }
 
 /** Cuts all links between regions except `pairs`, which have the form `r1r2`. */
-export function only(world: RegionsWorld, ...pairs: string[]): void {
+export function connectOnly(world: RegionsWorld, ...pairs: string[]): void {
   world.heal();
   for (const x of world.regions)
     for (const y of world.regions) if (x < y && !pairs.includes(`${x}${y}`)) world.cut(x, y);
@@ -46,7 +46,7 @@ export function elements(world: RegionsWorld, region: string, key = 'k'): string
 }
 
 /** True if neither region treats the other as evicted, and both have the same values. */
-export function areLevel(world: RegionsWorld, a: string, b: string): boolean {
+export function areInSync(world: RegionsWorld, a: string, b: string): boolean {
   const isListed = (at: string, region: string): boolean =>
     header(world, at).regions.get(region as RegionId)?.outSince === null;
   const [first, second] = [a, b].map((region) => stateOf(world.world(region), 'n1' as NodeId));
@@ -54,9 +54,9 @@ export function areLevel(world: RegionsWorld, a: string, b: string): boolean {
 }
 
 /** Connects only these two regions, and runs until they are in sync. */
-export function meet(world: RegionsWorld, a: string, b: string): void {
-  only(world, `${a}${b}`);
-  for (let left = 300; !areLevel(world, a, b); left--) {
+export function syncPair(world: RegionsWorld, a: string, b: string): void {
+  connectOnly(world, `${a}${b}`);
+  for (let left = 300; !areInSync(world, a, b); left--) {
     if (left === 0) throw new Error(`${a} and ${b} are not level after 30 s`);
     world.run(100);
   }

@@ -6,7 +6,7 @@ import type { LinkEndpoint, LinkHarness, linkMetricNames } from './link-harness.
  * Wraps a link endpoint and records every event that it delivers. It also detects events delivered from inside a call
  * to the link.
  */
-export class End implements LinkEvents {
+export class RecordingEndpoint implements LinkEvents {
   endpoint: LinkEndpoint | null = null;
   readonly frames: { readonly from: RegionId; readonly frame: Uint8Array }[] = [];
   readonly batches: LogBatch[] = [];
@@ -20,14 +20,14 @@ export class End implements LinkEvents {
   #calling = false;
 
   get region(): RegionId {
-    return this.#there.region;
+    return this.#started.region;
   }
 
   get url(): string {
-    return this.#there.url;
+    return this.#started.url;
   }
 
-  get #there(): LinkEndpoint {
+  get #started(): LinkEndpoint {
     if (this.endpoint === null) throw new Error('the endpoint is not started');
     return this.endpoint;
   }
@@ -36,30 +36,30 @@ export class End implements LinkEvents {
   call<Result>(run: (link: LinkEndpoint['link']) => Result): Result {
     this.#calling = true;
     try {
-      return run(this.#there.link);
+      return run(this.#started.link);
     } finally {
       this.#calling = false;
     }
   }
 
-  send(to: End, ...frames: Uint8Array[]): void {
+  send(to: RecordingEndpoint, ...frames: Uint8Array[]): void {
     this.call((link) => {
       for (const frame of frames) link.send(to.region, frame);
     });
   }
 
   metric(name: (typeof linkMetricNames)[number]): number {
-    const value = this.#there.link.metrics()[name];
+    const value = this.#started.link.metrics()[name];
     if (value === undefined) throw new Error(`metrics() lacks ${name}`);
     return value;
   }
 
   /** True if the latest event for the region of `other` was `regionUp`. */
-  sees(other: End): boolean {
+  sees(other: RecordingEndpoint): boolean {
     return this.changes.findLast((change) => change.endsWith(` ${other.region}`)) === `up ${other.region}`;
   }
 
-  framesFrom(other: End): Uint8Array[] {
+  framesFrom(other: RecordingEndpoint): Uint8Array[] {
     return this.frames.filter(({ from }) => from === other.region).map(({ frame }) => frame);
   }
 
@@ -99,9 +99,9 @@ export class End implements LinkEvents {
 }
 
 /** The endpoints of one test. */
-export class Ends {
+export class TestEndpoints {
   readonly harness: LinkHarness;
-  readonly all: End[] = [];
+  readonly all: RecordingEndpoint[] = [];
 
   constructor(harness: LinkHarness) {
     this.harness = harness;
@@ -111,8 +111,8 @@ export class Ends {
    * Starts an endpoint. The numbers become names such as `region-1` and `n1`. `inPlaceOf` is a crashed endpoint whose
    * address it reuses.
    */
-  async start(region: number, node = 1, inPlaceOf?: End): Promise<End> {
-    const end = new End();
+  async start(region: number, node = 1, inPlaceOf?: RecordingEndpoint): Promise<RecordingEndpoint> {
+    const end = new RecordingEndpoint();
     const before = inPlaceOf?.endpoint;
     end.endpoint = await this.harness.start({
       region: regionId(`region-${region}`),
@@ -125,7 +125,7 @@ export class Ends {
   }
 
   /** Gives each endpoint the addresses of those in other regions, and waits until all are connected. */
-  async meet(...ends: readonly End[]): Promise<void> {
+  async meet(...ends: readonly RecordingEndpoint[]): Promise<void> {
     for (const end of ends) introduce(end, ...ends);
     await untilTrue('all regions see each other', () =>
       ends.every((end) => ends.every((other) => other.region === end.region || end.sees(other))),
@@ -134,7 +134,7 @@ export class Ends {
 }
 
 /** Gives `end` the addresses of `others`, except those in its own region. */
-export function introduce(end: End, ...others: readonly End[]): void {
+export function introduce(end: RecordingEndpoint, ...others: readonly RecordingEndpoint[]): void {
   const regions = [...new Set(others.map(({ region }) => region))].filter((region) => region !== end.region);
   end.call((link) =>
     link.setRegions(
@@ -161,7 +161,7 @@ export function nextTurn(): Promise<void> {
 }
 
 /** Resends a frame until it arrives, because frames can be lost while a connection opens or closes. */
-export async function deliver(from: End, to: End, frame: string): Promise<void> {
+export async function deliver(from: RecordingEndpoint, to: RecordingEndpoint, frame: string): Promise<void> {
   await untilTrue(`${frame} arrives`, () => {
     // Decoding large frames in every turn would keep a slow reader from catching up.
     const candidates = to.framesFrom(from).filter(({ length }) => length === text(frame).length);

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { equalBytes } from '@skerry/base';
 import type { LinkHarness } from './link-harness.ts';
-import { deliver, Ends, introduce, nextTurn, patterned, text, texts, untilTrue } from './link-ends.ts';
+import { deliver, TestEndpoints, introduce, nextTurn, patterned, text, texts, untilTrue } from './link-ends.ts';
 import { describeLinkLog } from './link-log-suite.ts';
 
 export interface LinkSuiteOptions {
@@ -15,9 +15,9 @@ export interface LinkSuiteOptions {
  */
 export function describeLink(name: string, { create, hasLog }: LinkSuiteOptions): void {
   describe(`${name}: the link port`, { timeout: 30_000 }, () => {
-    let ends: Ends;
+    let ends: TestEndpoints;
     beforeEach(async () => {
-      ends = new Ends(await create());
+      ends = new TestEndpoints(await create());
     });
     afterEach(async () => {
       await Promise.all(ends.all.map((end) => end.call((link) => link.close())));
@@ -36,7 +36,7 @@ export function describeLink(name: string, { create, hasLog }: LinkSuiteOptions)
   });
 }
 
-function describeCarrying(get: () => Ends): void {
+function describeCarrying(get: () => TestEndpoints): void {
   it('carries frames of every size unchanged, both ways at once', async () => {
     const { harness, start, meet } = bound(get());
     const [a, b] = [await start(1), await start(2)];
@@ -186,7 +186,7 @@ function describeCarrying(get: () => Ends): void {
   });
 }
 
-function describeFailing(get: () => Ends): void {
+function describeFailing(get: () => TestEndpoints): void {
   it('lets nothing pass a cut, either way, counts it, and leaves other regions alone', async () => {
     const { start, meet } = bound(get());
     const [a, b, c] = [await start(1), await start(2), await start(3)];
@@ -309,10 +309,10 @@ function describeFailing(get: () => Ends): void {
 
 interface Bound {
   readonly harness: LinkHarness;
-  readonly start: Ends['start'];
-  readonly meet: Ends['meet'];
+  readonly start: TestEndpoints['start'];
+  readonly meet: TestEndpoints['meet'];
 }
 
-function bound(ends: Ends): Bound {
+function bound(ends: TestEndpoints): Bound {
   return { harness: ends.harness, start: ends.start.bind(ends), meet: ends.meet.bind(ends) };
 }

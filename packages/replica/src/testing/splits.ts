@@ -30,7 +30,7 @@ export function isSplit(world: World, count: number): boolean {
     if (!world.isUp(name)) return true;
     const partitions = world.replica(name).partitionsForTests;
     return (
-      partitions.length === count && partitions.every((one) => one.slice.modulus === count && !one.division.isAtWork)
+      partitions.length === count && partitions.every((one) => one.slice.modulus === count && !one.division.hasWork)
     );
   });
 }

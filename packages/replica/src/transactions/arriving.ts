@@ -1,19 +1,19 @@
 import type { PartitionId, RegionId } from '@skerry/base';
 import { stampWallMsMax } from '@skerry/crdt';
-import { abroadFeature } from '../state/features.ts';
+import { remoteTxnFeature } from '../state/features.ts';
 import { isReplaced } from '../state/regions/ended-logs.ts';
-import { idAt, planOf, type SpanningTxn } from '../state/transactions/spanning-txn.ts';
-import type { Whole } from '../state/regions/whole.ts';
-import { OwnIds } from '../writes/own-client.ts';
-import type { Passing, Whereabouts } from './passing.ts';
+import { idAt, planOf, type CrossPartitionTxn } from '../state/transactions/spanning-txn.ts';
+import type { TxnWriteSet } from '../state/regions/whole.ts';
+import { InternalCommandIds } from '../writes/own-client.ts';
+import type { TransactionRelay, PartitionLocator } from './passing.ts';
 import type { Participant } from './spanning-calls.ts';
-import type { Slices } from '../turn/slices.ts';
+import type { HashRanges } from '../turn/slices.ts';
 
 /**
  * The interval of a full check, which catches changes without a notification, such as a new leader or values from
  * anti-entropy.
  */
-const lookEveryMs = 200;
+const checkEveryMs = 200;
 /**
  * The other participants wait this long for the first partition to apply the transaction, before they try themselves.
  */
@@ -26,8 +26,8 @@ const lateAfterMs = 10_000;
  * The retry backoff when some partitions are on other nodes, so that this node cannot see whether their parts have
  * arrived.
  */
-const askAgainMs = 20;
-const askAgainMsMax = 2_000;
+const retryMsMin = 20;
+const retryMsMax = 2_000;
 
 /**
  * The latest attempt to apply a transaction. `waitMs` is its backoff, and `againMs` is the time of the next attempt.
@@ -39,8 +39,8 @@ interface Attempt {
 }
 
 /** A remote transaction of which one partition holds back a part, and since when. */
-interface Waiting {
-  readonly whole: Whole;
+interface HeldTransaction {
+  readonly whole: TxnWriteSet;
   readonly sinceMs: number;
   attempt: Attempt | null;
 }
@@ -50,22 +50,22 @@ interface Waiting {
  * each partition holds back its part (see `Arrivals`). Once all parts have arrived, the leader of the first of these
  * partitions applies them in one local transaction, so no reader sees only some of them.
  */
-export class Arriving {
+export class RemoteTransactions {
   readonly #partitions: readonly Participant[];
-  readonly #passing: Passing;
-  readonly #places: Whereabouts;
+  readonly #passing: TransactionRelay;
+  readonly #places: PartitionLocator;
   /** Keyed by a partition that this node leads, and then by the transaction's name. */
-  readonly #waiting: Map<PartitionId, Map<string, Waiting>> = new Map();
+  readonly #waiting: Map<PartitionId, Map<string, HeldTransaction>> = new Map();
   /** Supplies the client ID. The sequence numbers continue when it changes. */
-  readonly #ids: OwnIds;
+  readonly #ids: InternalCommandIds;
   #sequence = 0;
   #lookedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partitions: readonly Participant[], passing: Passing, places: Whereabouts) {
+  constructor(partitions: readonly Participant[], passing: TransactionRelay, places: PartitionLocator) {
     this.#partitions = partitions;
     this.#passing = passing;
     this.#places = places;
-    this.#ids = new OwnIds(partitions[0] as Participant);
+    this.#ids = new InternalCommandIds(partitions[0] as Participant);
   }
 
   flush(): void {
@@ -74,16 +74,18 @@ export class Arriving {
     // A partition stays awake while it holds back a part.
     for (const id of schedule.active) {
       if (!schedule.isAwake(id)) continue;
-      for (const whole of (this.#partitions[id] as Participant).state.regions.arrivals.takeNews()) this.#look(whole);
+      for (const whole of (this.#partitions[id] as Participant).state.regions.arrivals.takeNewlyUnblocked())
+        this.#onPartReady(whole);
     }
-    if (monoMs - this.#lookedMs < lookEveryMs && this.#waiting.size === 0) return;
-    const isDue = monoMs - this.#lookedMs >= lookEveryMs;
+    if (monoMs - this.#lookedMs < checkEveryMs && this.#waiting.size === 0) return;
+    const isDue = monoMs - this.#lookedMs >= checkEveryMs;
     if (isDue) this.#lookedMs = monoMs;
     for (const id of this.#waiting.keys()) if (!this.#leadsArrivals(id)) this.#waiting.delete(id);
     for (const id of schedule.active) {
       if (!schedule.isAwake(id) || !this.#leadsArrivals(id)) continue;
       const partition = this.#partitions[id] as Participant;
-      if (isDue) for (const whole of partition.state.regions.arrivals.first()) this.#try(partition, whole);
+      if (isDue)
+        for (const whole of partition.state.regions.arrivals.unblockedTransactions()) this.#try(partition, whole);
       else this.#tryAgain(partition);
     }
   }
@@ -93,28 +95,28 @@ export class Arriving {
     return isLeader && !state.regions.arrivals.isEmpty;
   }
 
-  get #slices(): Slices {
+  get #slices(): HashRanges {
     return (this.#partitions[0] as Participant).turn.slices;
   }
 
   /** Called when a part has arrived, or is no longer blocked by earlier entries. */
-  #look(whole: Whole): void {
+  #onPartReady(whole: TxnWriteSet): void {
     const first = this.#partitions[this.#firstOf(whole) ?? -1];
-    if (first?.isLeader === true && first.state.regions.arrivals.isKept(whole.name)) this.#try(first, whole);
+    if (first?.isLeader === true && first.state.regions.arrivals.isHeldBack(whole.name)) this.#try(first, whole);
   }
 
   #tryAgain(partition: Participant): void {
     const { monoMs } = partition.turn.now;
     for (const [name, { whole, attempt }] of this.#waiting.get(partition.id) ?? []) {
-      if (!partition.state.regions.arrivals.isKept(name)) this.#waiting.get(partition.id)?.delete(name);
+      if (!partition.state.regions.arrivals.isHeldBack(name)) this.#waiting.get(partition.id)?.delete(name);
       else if (attempt !== null && attempt.againMs <= monoMs) this.#try(partition, whole);
     }
   }
 
-  #try(partition: Participant, given: Whole): void {
+  #try(partition: Participant, given: TxnWriteSet): void {
     const whole = mayLackParts(partition, given) ? withAllPartsRequired(given) : given;
     const { monoMs } = partition.turn.now;
-    const all = this.#waiting.get(partition.id) ?? new Map<string, Waiting>();
+    const all = this.#waiting.get(partition.id) ?? new Map<string, HeldTransaction>();
     this.#waiting.set(partition.id, all);
     const waiting = all.get(whole.name) ?? { whole: given, sinceMs: monoMs, attempt: null };
     all.set(whole.name, waiting);
@@ -126,28 +128,28 @@ export class Arriving {
       return;
     const isKnown = places.every((id) => !this.#places.isAway(id));
     const isLate = monoMs - waiting.sinceMs > lateAfterMs;
-    if (!whole.writes.every((written) => this.#mayBeHere(whole.name, written, isLate))) return;
+    if (!whole.writes.every((written) => this.#mayHaveArrived(whole.name, written, isLate))) return;
     const { forwardRetryMs } = partition.turn.options.timing;
     // A new attempt supersedes the previous one, so allow that one a commit and a network hop for each partition.
-    const waitMsMax = Math.max(askAgainMsMax, new Set(places).size * partition.turn.roundTrips.patienceMs(0));
-    const waitMs = Math.min(waitMsMax, 2 * (waiting.attempt?.waitMs ?? (isKnown ? forwardRetryMs : askAgainMs)));
+    const waitMsMax = Math.max(retryMsMax, new Set(places).size * partition.turn.roundTrips.attemptTimeoutMs(0));
+    const waitMs = Math.min(waitMsMax, 2 * (waiting.attempt?.waitMs ?? (isKnown ? forwardRetryMs : retryMsMin)));
     waiting.attempt = { sequence: ++this.#sequence, waitMs, againMs: monoMs + waitMs };
     this.#begin(whole, places, isLate);
   }
 
-  #mayBeHere(name: string, written: Whole['writes'][number], isLate: boolean): boolean {
+  #mayHaveArrived(name: string, written: TxnWriteSet['writes'][number], isLate: boolean): boolean {
     const id = this.#slices.partitionOf(written.key);
     const { state } = this.#partitions[id] as Participant;
     return this.#places.isAway(id) || state.regions.arrivals.has(name, written, isLate);
   }
 
-  #begin({ name, writes }: Whole, places: readonly PartitionId[], isLate: boolean): void {
+  #begin({ name, writes }: TxnWriteSet, places: readonly PartitionId[], isLate: boolean): void {
     const sorted = Array.from(writes, (written, i) => ({ written, place: places[i] as PartitionId })).sort(
       (a, b) => a.place - b.place,
     );
     const home = (sorted[0] as (typeof sorted)[number]).place;
-    const txn: SpanningTxn = {
-      id: { client: this.#ids.next().client, sequence: this.#sequence, answeredBelow: this.#oldest() },
+    const txn: CrossPartitionTxn = {
+      id: { client: this.#ids.next().client, sequence: this.#sequence, answeredBelow: this.#oldestOpenSequence() },
       home,
       plan: planOf(places, this.#slices.roots),
       compares: [],
@@ -156,13 +158,13 @@ export class Arriving {
       places: sorted.map(({ place }) => place),
       readBytesMax: 0,
     };
-    if (this.#partitions[0]?.state.header.features.has(abroadFeature) === false)
+    if (this.#partitions[0]?.state.header.features.has(remoteTxnFeature) === false)
       this.#passing.send(0 as PartitionId, { kind: 'txnAbroad' });
     this.#passing.send(home, { kind: 'txnPrepare', id: idAt(txn, home), txn, votes: [] });
   }
 
   /** The lowest sequence number still in use. The partitions may discard the results of earlier attempts. */
-  #oldest(): number {
+  #oldestOpenSequence(): number {
     const sequences = [...this.#waiting.values()].flatMap((all) =>
       Array.from(all.values(), ({ attempt }) => attempt?.sequence ?? this.#sequence),
     );
@@ -173,30 +175,33 @@ export class Arriving {
    * The partition that starts the local transaction: the lowest one that may be holding back a part, as far as this
    * node knows. A partition that received its values through anti-entropy holds back nothing.
    */
-  #firstOf(whole: Whole): PartitionId | undefined {
+  #firstOf(whole: TxnWriteSet): PartitionId | undefined {
     const mayWait = (id: PartitionId): boolean =>
-      this.#places.isAway(id) || this.#partitions[id]?.state.regions.arrivals.isKept(whole.name) === true;
+      this.#places.isAway(id) || this.#partitions[id]?.state.regions.arrivals.isHeldBack(whole.name) === true;
     return this.#partitionsOf(whole)
       .filter(mayWait)
       .sort((a, b) => a - b)[0];
   }
 
-  #partitionsOf({ writes }: Whole): readonly PartitionId[] {
+  #partitionsOf({ writes }: TxnWriteSet): readonly PartitionId[] {
     return writes.map(({ key }) => this.#slices.partitionOf(key));
   }
 }
 
 /** True if the sender is lost, and no reachable region has applied the transaction. A region applies it only when it has all parts. */
-function mayLackParts({ state: { header, regions }, links: { heard } }: Participant, { name }: Whole): boolean {
+function mayLackParts(
+  { state: { header, regions }, links: { heartbeats } }: Participant,
+  { name }: TxnWriteSet,
+): boolean {
   const place = regions.arrivals.placeOf(name);
   const sender = place === null ? undefined : header.origins.get(place.origin)?.region;
   if (place === null || sender === undefined) return false;
   const { origin, sequence } = place;
-  if (!regions.isEnded(origin, sender) && heard.isFresh(sender)) return false;
+  if (!regions.isEnded(origin, sender) && heartbeats.isFresh(sender)) return false;
   // A heartbeat that still reports a replaced log is stale, because it comes from disks that no longer exist.
   const isLate = (region: RegionId): boolean =>
-    heard.of(region)?.heartbeat.origin === origin && isReplaced(origin, { header, region: regions.own });
-  return heard.regionsWith(origin, sequence).every((region) => regions.isOut(region) || isLate(region));
+    heartbeats.of(region)?.heartbeat.origin === origin && isReplaced(origin, { header, region: regions.own });
+  return heartbeats.regionsWith(origin, sequence).every((region) => regions.isEvicted(region) || isLate(region));
 }
 
 /**
@@ -204,7 +209,7 @@ function mayLackParts({ state: { header, regions }, links: { heard } }: Particip
  * region continue from the values that they see, and their writes must not reveal the other parts. This function
  * therefore sets a timestamp that no value can reach.
  */
-function withAllPartsRequired({ name, writes }: Whole): Whole {
+function withAllPartsRequired({ name, writes }: TxnWriteSet): TxnWriteSet {
   return {
     name,
     writes: writes.map(({ key, stamp }) => ({ key, deleted: false, stamp: { ...stamp, wallMs: stampWallMsMax } })),

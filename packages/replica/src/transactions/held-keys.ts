@@ -24,17 +24,17 @@ export class HeldKeys {
   }
 
   /**
-   * Runs a consistent read of the keys that `isMeant` selects, once this node has applied everything committed so far
+   * Runs a consistent read of the keys that `matchesKey` selects, once this node has applied everything committed so far
    * and no transaction locks them.
    */
-  whenReadable(isMeant: (key: string) => boolean, wait: Omit<Wait, 'left'>): void {
-    this.#partition.linearize({ isOpen: wait.isOpen, serve: () => this.#whenFree(isMeant, wait) });
+  whenReadable(matchesKey: (key: string) => boolean, wait: Omit<Wait, 'left'>): void {
+    this.#partition.linearize({ isOpen: wait.isOpen, serve: () => this.#whenFree(matchesKey, wait) });
   }
 
   /** Later transactions do not matter, because the read can be ordered before them. */
-  #whenFree(isMeant: (key: string) => boolean, { run, isOpen }: Omit<Wait, 'left'>): void {
+  #whenFree(matchesKey: (key: string) => boolean, { run, isOpen }: Omit<Wait, 'left'>): void {
     const { spanning } = this.#partition.state;
-    const left = spanning.prepared.size === 0 ? [] : spanning.writersOf(isMeant);
+    const left = spanning.prepared.size === 0 ? [] : spanning.writersOf(matchesKey);
     if (left.length === 0) run();
     else this.#waits.push({ left, run, isOpen });
   }

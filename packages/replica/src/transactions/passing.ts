@@ -1,25 +1,25 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import { commandBytes, type Command } from '../state/command.ts';
 import { idAt, participantsOf } from '../state/transactions/spanning-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 
 /** Locates and reads the partitions that this node does not host. */
-export interface Whereabouts {
+export interface PartitionLocator {
   /** True if other nodes serve the partition instead of this one. */
   isAway(partition: PartitionId): boolean;
   /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null;
   /** Reads a key of such a partition consistently. Later reads through this node see at least that state. */
-  look(key: string, asking: Asking): void;
+  look(key: string, responder: Responder): void;
 }
 
 /** The retransmission state of one partition's leader. */
-interface Said {
+interface RetransmitState {
   /** When each message was last sent, by its topic. */
   atMs: Map<string, number>;
-  /** The value of `Spanning.changes` at the last pass. */
+  /** The value of `CrossPartitionState.changes` at the last pass. */
   changes: number;
   /** When to check for retransmissions again. */
   dueMs: number;
@@ -31,14 +31,14 @@ interface Said {
  * own partition. The messages derive from replicated state, so a new leader resumes them, and duplicates have no
  * effect.
  */
-export class Passing {
+export class TransactionRelay {
   readonly #partitions: readonly PartitionCore[];
-  readonly #places: Whereabouts;
-  readonly #said: Said[] = [];
+  readonly #places: PartitionLocator;
+  readonly #retransmits: RetransmitState[] = [];
   /** The partitions that this node leads and that have received a command since the last flush. */
-  #told: Set<PartitionCore> = new Set();
+  #withNewCommands: Set<PartitionCore> = new Set();
 
-  constructor(partitions: readonly PartitionCore[], places: Whereabouts) {
+  constructor(partitions: readonly PartitionCore[], places: PartitionLocator) {
     this.#partitions = partitions;
     this.#places = places;
   }
@@ -54,7 +54,7 @@ export class Passing {
     const { isLeader, proposals, turn } = partition;
     const bytes = commandBytes(command);
     if (isLeader) {
-      this.#told.add(partition);
+      this.#withNewCommands.add(partition);
       return proposals.add(bytes, null);
     }
     const leader = this.#connectedLeader(to);
@@ -89,14 +89,14 @@ export class Passing {
   /** Sends the messages that are due. Returns the local partitions that have new commands to propose as a result. */
   flush(): Iterable<PartitionCore> {
     const { schedule } = (this.#partitions[0] as PartitionCore).turn;
-    for (const id of schedule.active) if (schedule.isAwake(id)) this.#pass(this.#partitions[id] as PartitionCore);
-    const told = this.#told;
-    if (told.size > 0) this.#told = new Set();
+    for (const id of schedule.active) if (schedule.isAwake(id)) this.#sendDue(this.#partitions[id] as PartitionCore);
+    const told = this.#withNewCommands;
+    if (told.size > 0) this.#withNewCommands = new Set();
     return told;
   }
 
-  #pass(partition: PartitionCore): void {
-    const said = (this.#said[partition.id] ??= { atMs: new Map(), changes: -1, dueMs: 0 });
+  #sendDue(partition: PartitionCore): void {
+    const said = (this.#retransmits[partition.id] ??= { atMs: new Map(), changes: -1, dueMs: 0 });
     const { spanning } = partition.state;
     if (!partition.isLeader || (spanning.prepared.size === 0 && spanning.decisions.size === 0)) {
       said.changes = -1;
@@ -107,8 +107,8 @@ export class Passing {
     if (said.changes === spanning.changes && now.monoMs < said.dueMs) return;
     const before = said.atMs;
     const againMs = options.timing.forwardRetryMs;
-    const atMs: Said['atMs'] = new Map();
-    const say = (topic: string, to: PartitionId, run: (isAgain: boolean) => boolean): void => {
+    const atMs: RetransmitState['atMs'] = new Map();
+    const sendIfDue = (topic: string, to: PartitionId, run: (isAgain: boolean) => boolean): void => {
       // A message that was relayed during an election is lost, so a separate topic makes it due again as soon as there
       // is a leader.
       const what = this.#connectedLeader(to) === null ? `${topic} relayed` : topic;
@@ -120,7 +120,7 @@ export class Passing {
       const { txn, votes } = preparation;
       const participants = participantsOf(txn);
       const next = participants.find((one) => votes.every((vote) => vote.partition !== one));
-      say(`prepared ${text}`, next ?? txn.home, (isAgain) => {
+      sendIfDue(`prepared ${text}`, next ?? txn.home, (isAgain) => {
         // On a retransmission, also query the home partition. The transaction may have been aborted, so that some
         // participant ignores it.
         if (isAgain && txn.plan === 0) this.send(txn.home, { kind: 'txnAsk', id: txn.id, holders: participants });
@@ -131,7 +131,7 @@ export class Passing {
     }
     for (const [text, { name, end, left, whole }] of spanning.decisions)
       for (const to of left)
-        say(`decided ${text} ${to}`, to, () => {
+        sendIfDue(`decided ${text} ${to}`, to, () => {
           const ended = { id: idAt(name, to), name, end };
           return this.send(
             to,

@@ -1,13 +1,13 @@
 import type { PartitionId } from '@skerry/base';
 import type { WaitingRead } from '../group/reads.ts';
 import type { CommandId } from '../state/command.ts';
-import { tell, type Asker, type WriteEnd } from '../writes/waiting-writes.ts';
+import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
 import type { HeldKeys } from './held-keys.ts';
-import type { Whereabouts } from './passing.ts';
+import type { PartitionLocator } from './passing.ts';
 import type { Participant } from './spanning-calls.ts';
-import { OnBehalf } from '../writes/on-behalf.ts';
+import { ProxyWaiter } from '../writes/on-behalf.ts';
 
-const againMs = 50;
+const retryDelayMs = 50;
 
 /** The parts of a partition that a consistent read needs. */
 export interface ReadParticipant extends Participant {
@@ -24,9 +24,9 @@ interface Part {
 }
 
 /** A result that is withheld until all of `parts` have been read. */
-interface Late {
-  readonly asker: Asker;
-  readonly end: WriteEnd;
+interface WithheldResult {
+  readonly waiter: WriteWaiter;
+  readonly end: WriteOutcome;
   readonly parts: Set<Part>;
 }
 
@@ -35,45 +35,49 @@ interface Late {
  * applied their writes. This node therefore first reads the transaction's keys consistently in those partitions, and
  * only then reports the result, so that later reads through this node see all of the writes.
  */
-export class Resolved {
+export class TicketResolver {
   readonly #partitions: readonly ReadParticipant[];
-  readonly #places: Whereabouts;
-  #late: Late[] = [];
+  readonly #places: PartitionLocator;
+  #withheld: WithheldResult[] = [];
 
-  constructor(partitions: readonly ReadParticipant[], places: Whereabouts) {
+  constructor(partitions: readonly ReadParticipant[], places: PartitionLocator) {
     this.#partitions = partitions;
     this.#places = places;
   }
 
-  resolve(id: CommandId, home: PartitionId, asker: Asker, timeoutMs: number | null): void {
-    (this.#partitions[home] as ReadParticipant).writes.resolve(id, this.before(asker, home, timeoutMs), timeoutMs);
+  resolve(id: CommandId, home: PartitionId, waiter: WriteWaiter, timeoutMs: number | null): void {
+    (this.#partitions[home] as ReadParticipant).writes.resolve(
+      id,
+      this.afterVisible(waiter, home, timeoutMs),
+      timeoutMs,
+    );
   }
 
   /**
-   * Wraps `asker`. The wrapper takes the home partition's result, and passes it on once the writes are visible through
+   * Wraps `waiter`. The wrapper takes the home partition's result, and passes it on once the writes are visible through
    * this node.
    */
-  before(asker: Asker, home: PartitionId, timeoutMs: number | null): Asker {
+  afterVisible(waiter: WriteWaiter, home: PartitionId, timeoutMs: number | null): WriteWaiter {
     const { turn } = this.#partitions[home] as ReadParticipant;
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs + turn.options.timing.fenceGraceMs;
-    return new OnBehalf(
-      () => asker.open,
-      (end) => this.#ended(end, { home, asker, deadlineMs }),
+    return new ProxyWaiter(
+      () => waiter.open,
+      (end) => this.#ended(end, { home, waiter, deadlineMs }),
     );
   }
 
   /** Restarts local reads on other nodes if their partition has moved off this node. */
   flush(): void {
-    if (this.#late.length === 0) return;
-    this.#late = this.#late.filter(({ asker }) => asker.open);
-    for (const late of this.#late)
+    if (this.#withheld.length === 0) return;
+    this.#withheld = this.#withheld.filter(({ waiter }) => waiter.open);
+    for (const late of this.#withheld)
       for (const part of late.parts)
         if (part.way === 'here' && this.#places.isAway(part.id)) this.#readElsewhere(late, part);
   }
 
   #ended(
-    end: WriteEnd,
-    { home, asker, deadlineMs }: { home: PartitionId; asker: Asker; deadlineMs: number | null },
+    end: WriteOutcome,
+    { home, waiter, deadlineMs }: { home: PartitionId; waiter: WriteWaiter; deadlineMs: number | null },
   ): void {
     const { turn } = this.#partitions[home] as ReadParticipant;
     const keysOf: Map<PartitionId, Set<string>> = new Map();
@@ -82,41 +86,41 @@ export class Resolved {
       if (id !== home) keysOf.set(id, (keysOf.get(id) ?? new Set()).add(key));
     }
     const parts = Array.from(keysOf, ([id, keys]): Part => ({ id, keys, way: 'here' }));
-    const late: Late = { asker, end, parts: new Set(parts) };
-    if (parts.length === 0) return tell(asker, end);
-    this.#late.push(late);
-    if (deadlineMs !== null) turn.at(deadlineMs, () => tell(asker, { kind: 'undecided' }));
+    const late: WithheldResult = { waiter, end, parts: new Set(parts) };
+    if (parts.length === 0) return tell(waiter, end);
+    this.#withheld.push(late);
+    if (deadlineMs !== null) turn.at(deadlineMs, () => tell(waiter, { kind: 'undecided' }));
     for (const part of parts)
       if (this.#places.isAway(part.id)) this.#readElsewhere(late, part);
       else this.#readHere(late, part);
   }
 
-  #readHere(late: Late, part: Part): void {
+  #readHere(late: WithheldResult, part: Part): void {
     const partition = this.#partitions[part.id] as ReadParticipant;
-    const isOpen = (): boolean => late.asker.open && part.way === 'here';
-    const run = (): void => this.#shown(late, part);
+    const isOpen = (): boolean => late.waiter.open && part.way === 'here';
+    const run = (): void => this.#markVisible(late, part);
     partition.heldKeys.whenReadable((key) => part.keys.has(key), { run, isOpen });
   }
 
-  #readElsewhere(late: Late, part: Part): void {
+  #readElsewhere(late: WithheldResult, part: Part): void {
     const { turn } = this.#partitions[part.id] as ReadParticipant;
     part.way = 'elsewhere';
     const left = new Set(part.keys);
     const look = (key: string): void =>
       this.#places.look(key, {
-        isOpen: () => late.asker.open && left.has(key),
+        isOpen: () => late.waiter.open && left.has(key),
         answer: (answer) => {
           if (answer.kind === 'error' && answer.code === 'OVERLOADED')
-            return turn.at(turn.now.monoMs + againMs, () => look(key));
+            return turn.at(turn.now.monoMs + retryDelayMs, () => look(key));
           left.delete(key);
-          if (left.size === 0) this.#shown(late, part);
+          if (left.size === 0) this.#markVisible(late, part);
         },
       });
     for (const key of part.keys) look(key);
   }
 
-  #shown(late: Late, part: Part): void {
+  #markVisible(late: WithheldResult, part: Part): void {
     late.parts.delete(part);
-    if (late.parts.size === 0) tell(late.asker, late.end);
+    if (late.parts.size === 0) tell(late.waiter, late.end);
   }
 }

@@ -1,39 +1,39 @@
 import type { PartitionId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
-import { abroadFeature, spanningFeature } from '../state/features.ts';
-import type { Heard } from '../regions/heard.ts';
+import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/features.ts';
+import type { RegionHeartbeats } from '../regions/heard.ts';
 import type { OfflineCore } from '../offline/core.ts';
 import {
   idAt,
   participantsOf,
   partOf,
   textOfName,
-  touchOfTxn,
-  type SpanningTxn,
+  locksOfTxn,
+  type CrossPartitionTxn,
 } from '../state/transactions/spanning-txn.ts';
-import { tell, type Asker, type WriteEnd } from '../writes/waiting-writes.ts';
+import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Writes } from '../writes/writes.ts';
-import type { Passing, Whereabouts } from './passing.ts';
+import type { TransactionRelay, PartitionLocator } from './passing.ts';
 
 /** The parts of a partition that a transaction needs. */
 export interface Participant extends OfflineCore {
   readonly writes: Writes;
-  readonly links: { readonly heard: Heard };
+  readonly links: { readonly heartbeats: RegionHeartbeats };
 }
 
 interface Submission {
   readonly retry: boolean;
   readonly timeoutMs: number | null;
-  readonly asker: Asker;
-  /** If true, the result is reported immediately, because `asker` itself waits until the writes are visible. */
+  readonly waiter: WriteWaiter;
+  /** If true, the result is reported immediately, because `waiter` itself waits until the writes are visible. */
   readonly tellsAtOnce: boolean;
 }
 
 interface Call {
-  readonly txn: SpanningTxn;
-  readonly asker: Asker;
+  readonly txn: CrossPartitionTxn;
+  readonly waiter: WriteWaiter;
   /** Receives the result from the home partition's log. */
-  readonly ofHome: Asker;
+  readonly ofHome: WriteWaiter;
   readonly home: Participant;
   /** Null for a blocking call. */
   readonly deadlineMs: number | null;
@@ -46,9 +46,9 @@ interface Call {
 }
 
 /** A result that is withheld until its writes are visible through this node. */
-interface Late {
+interface WithheldResult {
   readonly call: Call;
-  readonly end: Extract<WriteEnd, { kind: 'txn' }>;
+  readonly end: Extract<WriteOutcome, { kind: 'txn' }>;
   /** The state of the confirming read for each partition on other nodes: sent (`asked`) or completed (`heard`). */
   readonly looked: Map<PartitionId, 'asked' | 'heard'>;
 }
@@ -57,12 +57,12 @@ interface Late {
  * True if other regions exist and the transaction may write to several partitions, so that those regions must apply it
  * atomically.
  */
-export function isAbroad(txn: SpanningTxn, partitions: readonly Participant[]): boolean {
+export function needsAtomicReplication(txn: CrossPartitionTxn, partitions: readonly Participant[]): boolean {
   // Check the options too, because the configured regions may not be recorded in every partition yet.
   const isAlone = ({ state, turn }: Participant): boolean =>
     state.header.regions.size === 0 && turn.options.regions.every(({ region }) => region === turn.options.region);
   if (partitions.every(isAlone)) return false;
-  return participantsOf(txn).filter((id) => touchOfTxn(partOf(txn, id)).writes.length > 0).length > 1;
+  return participantsOf(txn).filter((id) => locksOfTxn(partOf(txn, id)).writes.length > 0).length > 1;
 }
 
 /**
@@ -71,29 +71,29 @@ export function isAbroad(txn: SpanningTxn, partitions: readonly Participant[]): 
  * home partition's log. As with any other write, the client gets it only when all of its writes are visible through
  * this node.
  */
-export class SpanningCalls {
+export class CrossPartitionCalls {
   readonly #partitions: readonly Participant[];
-  readonly #passing: Passing;
-  readonly #places: Whereabouts;
+  readonly #passing: TransactionRelay;
+  readonly #places: PartitionLocator;
   #calls: Call[] = [];
-  #late: Late[] = [];
+  #withheld: WithheldResult[] = [];
   /** When `txnAbroad` was last sent to each home partition. */
-  readonly #agreedMs: Map<PartitionId, number> = new Map();
+  readonly #featureRequestedMs: Map<PartitionId, number> = new Map();
 
-  constructor(partitions: readonly Participant[], passing: Passing, places: Whereabouts) {
+  constructor(partitions: readonly Participant[], passing: TransactionRelay, places: PartitionLocator) {
     this.#partitions = partitions;
     this.#passing = passing;
     this.#places = places;
   }
 
-  submit(txn: SpanningTxn, { retry, timeoutMs, asker, tellsAtOnce }: Submission): void {
+  submit(txn: CrossPartitionTxn, { retry, timeoutMs, waiter, tellsAtOnce }: Submission): void {
     const home = this.#partitions[txn.home] as Participant;
     const { turn } = home;
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs;
     const call: Call = {
       txn,
-      asker,
-      ofHome: { open: true, tell: (end) => (tellsAtOnce ? tell(asker, end) : this.#ended(call, end)) },
+      waiter,
+      ofHome: { open: true, tell: (end) => (tellsAtOnce ? tell(waiter, end) : this.#ended(call, end)) },
       home,
       deadlineMs,
       gated: new Set(participantsOf(txn)),
@@ -105,30 +105,31 @@ export class SpanningCalls {
     if (retry) this.#begin(call);
     for (const id of [...call.gated]) {
       const { pending, gates } = this.#partitions[id] as Participant;
-      const { writes, reads } = touchOfTxn(partOf(txn, id));
+      const { writes, reads } = locksOfTxn(partOf(txn, id));
       gates.wait(
         [...writes, ...reads].flatMap((key) => pending.ofKey(key)),
         () => call.gated.delete(id),
-        () => asker.open,
+        () => waiter.open,
       );
     }
     if (deadlineMs === null) return;
     turn.at(deadlineMs, () => {
-      if (!call.begun) tell(asker, { kind: 'timedOut' });
+      if (!call.begun) tell(waiter, { kind: 'timedOut' });
     });
   }
 
   /** Starts the transactions that are ready, and retransmits those that may have been lost. */
   flush(): void {
     if (this.#calls.length === 0) return;
-    this.#calls = this.#calls.filter(({ asker, ofHome }) => {
-      if (!asker.open) ofHome.open = false;
+    this.#calls = this.#calls.filter(({ waiter, ofHome }) => {
+      if (!waiter.open) ofHome.open = false;
       return ofHome.open;
     });
     for (const call of this.#calls) {
       const { now, options } = call.home.turn;
       if (now.monoMs - call.toldMs < options.timing.forwardRetryMs || this.#isGated(call)) continue;
-      if (!participantsOf(call.txn).every((id) => this.#passing.canReach(id)) || !this.#isAgreed(call)) continue;
+      if (!participantsOf(call.txn).every((id) => this.#passing.canReach(id)) || !this.#ensureReplicationFeature(call))
+        continue;
       if (!call.begun) this.#begin(call);
       // The result was already known, and `#begin` has delivered it.
       if (!call.ofHome.open) continue;
@@ -143,12 +144,12 @@ export class SpanningCalls {
    * True if the home partition has the feature for atomic replication to other regions, or does not need it. Otherwise
    * requests the feature, which the home needs before it decides and then keeps permanently.
    */
-  #isAgreed({ txn, home }: Call): boolean {
-    if (home.state.header.features.has(abroadFeature) || !isAbroad(txn, this.#partitions)) return true;
+  #ensureReplicationFeature({ txn, home }: Call): boolean {
+    if (home.state.header.features.has(remoteTxnFeature) || !needsAtomicReplication(txn, this.#partitions)) return true;
     const { now, options } = home.turn;
-    const toldMs = this.#agreedMs.get(txn.home) ?? Number.NEGATIVE_INFINITY;
+    const toldMs = this.#featureRequestedMs.get(txn.home) ?? Number.NEGATIVE_INFINITY;
     if (now.monoMs - toldMs < options.timing.forwardRetryMs) return false;
-    this.#agreedMs.set(txn.home, now.monoMs);
+    this.#featureRequestedMs.set(txn.home, now.monoMs);
     for (const id of new Set([0 as PartitionId, txn.home])) this.#passing.send(id, { kind: 'txnAbroad' });
     return false;
   }
@@ -156,35 +157,36 @@ export class SpanningCalls {
   /**
    * Reports the withheld results that have become visible. Called after the partitions have done their work of a turn.
    */
-  tellLate(): void {
-    if (this.#late.length === 0) return;
-    this.#late = this.#late.filter((late) => {
-      const { asker } = late.call;
-      if (asker.open && this.#isShown(late)) tell(asker, late.end);
-      return asker.open;
+  reportVisible(): void {
+    if (this.#withheld.length === 0) return;
+    this.#withheld = this.#withheld.filter((late) => {
+      const { waiter } = late.call;
+      if (waiter.open && this.#isVisible(late)) tell(waiter, late.end);
+      return waiter.open;
     });
   }
 
-  #ended(call: Call, end: WriteEnd): void {
-    const { asker, home, deadlineMs } = call;
-    if (end.kind !== 'txn') return tell(asker, end);
-    const late: Late = { call, end, looked: new Map() };
-    if (this.#isShown(late)) return tell(asker, end);
-    this.#late.push(late);
+  #ended(call: Call, end: WriteOutcome): void {
+    const { waiter, home, deadlineMs } = call;
+    if (end.kind !== 'txn') return tell(waiter, end);
+    const late: WithheldResult = { call, end, looked: new Map() };
+    if (this.#isVisible(late)) return tell(waiter, end);
+    this.#withheld.push(late);
     const { turn } = home;
     if (deadlineMs !== null)
-      turn.at(deadlineMs + turn.options.timing.fenceGraceMs, () => tell(asker, { kind: 'undecided' }));
+      turn.at(deadlineMs + turn.options.timing.fenceGraceMs, () => tell(waiter, { kind: 'undecided' }));
   }
 
   /**
    * True if, for readers at this node, every participant has applied its part, or has prepared a part that only reads.
    */
-  #isShown(late: Late): boolean {
+  #isVisible(late: WithheldResult): boolean {
     const { txn } = late.call;
     const branch = late.end.succeeded ? 'then' : 'otherwise';
     const others = participantsOf(txn).filter((id) => id !== txn.home);
     // `filter` does not stop early, so the reads of all partitions on other nodes start concurrently.
-    const isAllHeard = others.filter((id) => this.#places.isAway(id) && !this.#isHeard(late, id)).length === 0;
+    const isAllHeard =
+      others.filter((id) => this.#places.isAway(id) && !this.#isConfirmedRemotely(late, id)).length === 0;
     return others.every((id) => {
       if (this.#places.isAway(id)) return isAllHeard;
       const { sessions, spanning } = (this.#partitions[id] as Participant).state;
@@ -194,14 +196,14 @@ export class SpanningCalls {
     });
   }
 
-  #isHeard({ call, end, looked }: Late, id: PartitionId): boolean {
+  #isConfirmedRemotely({ call, end, looked }: WithheldResult, id: PartitionId): boolean {
     if (!looked.has(id)) {
       looked.set(id, 'asked');
       const { compares, then, otherwise } = partOf(call.txn, id);
       const written = (end.succeeded ? then : otherwise).find(({ kind }) => kind !== 'get');
       const { key } = written ?? ([...compares, ...then, ...otherwise][0] as { key: string });
       this.#places.look(key, {
-        isOpen: () => call.asker.open,
+        isOpen: () => call.waiter.open,
         answer: (answer) => {
           if (answer.kind === 'error' && answer.code === 'OVERLOADED') looked.delete(id);
           else looked.set(id, 'heard');
@@ -224,7 +226,7 @@ export class SpanningCalls {
   #begin(call: Call): void {
     const { txn, ofHome, home, deadlineMs } = call;
     call.begun = true;
-    if (this.#partitions[0]?.state.header.features.has(spanningFeature) === false)
+    if (this.#partitions[0]?.state.header.features.has(crossPartitionTxnFeature) === false)
       this.#passing.send(0 as PartitionId, { kind: 'txnInUse' });
     const { monoMs } = home.turn.now;
     const id: CommandId = txn.id;
@@ -233,7 +235,7 @@ export class SpanningCalls {
       keys: [],
       retry: true,
       timeoutMs: deadlineMs === null ? null : Math.max(0, deadlineMs - monoMs),
-      asker: ofHome,
+      waiter: ofHome,
     });
   }
 }

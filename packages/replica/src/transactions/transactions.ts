@@ -3,13 +3,13 @@ import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import type { CommandId } from '../state/command.ts';
-import { planOf, type SpanningTxn } from '../state/transactions/spanning-txn.ts';
+import { planOf, type CrossPartitionTxn } from '../state/transactions/spanning-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
-import type { Asker } from '../writes/waiting-writes.ts';
-import { Arriving } from './arriving.ts';
-import { Passing, type Whereabouts } from './passing.ts';
-import { Resolved, type ReadParticipant } from './resolved.ts';
-import { SpanningCalls } from './spanning-calls.ts';
+import type { WriteWaiter } from '../writes/waiting-writes.ts';
+import { RemoteTransactions } from './arriving.ts';
+import { TransactionRelay, type PartitionLocator } from './passing.ts';
+import { TicketResolver, type ReadParticipant } from './resolved.ts';
+import { CrossPartitionCalls } from './spanning-calls.ts';
 
 /**
  * The entry point for a node's work on cross-partition transactions: client calls, tickets, two-phase commit messages,
@@ -17,65 +17,69 @@ import { SpanningCalls } from './spanning-calls.ts';
  */
 export class Transactions {
   readonly #partitions: readonly ReadParticipant[];
-  readonly #passing: Passing;
-  readonly #calls: SpanningCalls;
-  readonly #resolved: Resolved;
-  readonly #arriving: Arriving;
+  readonly #relay: TransactionRelay;
+  readonly #calls: CrossPartitionCalls;
+  readonly #resolver: TicketResolver;
+  readonly #remote: RemoteTransactions;
 
-  constructor(partitions: readonly ReadParticipant[], places: Whereabouts) {
+  constructor(partitions: readonly ReadParticipant[], places: PartitionLocator) {
     this.#partitions = partitions;
-    this.#passing = new Passing(partitions, places);
-    this.#calls = new SpanningCalls(partitions, this.#passing, places);
-    this.#resolved = new Resolved(partitions, places);
-    this.#arriving = new Arriving(partitions, this.#passing, places);
+    this.#relay = new TransactionRelay(partitions, places);
+    this.#calls = new CrossPartitionCalls(partitions, this.#relay, places);
+    this.#resolver = new TicketResolver(partitions, places);
+    this.#remote = new RemoteTransactions(partitions, this.#relay, places);
   }
 
   /**
    * Reports the outcome of the write `id` once it is known and visible through this node. `home` is the partition under
    * which the client numbered the write.
    */
-  resolve(id: CommandId, home: PartitionId, asker: Asker, timeoutMs: number | null): void {
-    this.#resolved.resolve(id, home, asker, timeoutMs);
+  resolve(id: CommandId, home: PartitionId, waiter: WriteWaiter, timeoutMs: number | null): void {
+    this.#resolver.resolve(id, home, waiter, timeoutMs);
   }
 
   /** Returns false, and does nothing, if the operation is not a cross-partition transaction. */
   submit(
     operation: WriteOperation,
-    { id, timeoutMs, asker }: { readonly id: WriteId; readonly timeoutMs: number | null; readonly asker: Asker },
+    {
+      id,
+      timeoutMs,
+      waiter,
+    }: { readonly id: WriteId; readonly timeoutMs: number | null; readonly waiter: WriteWaiter },
   ): boolean {
-    const txn = this.#spanning(operation, id);
+    const txn = this.#toCrossPartition(operation, id);
     if (txn === null) return false;
     if (id.retry && this.#partitions[0]?.turn.slices.isSplit === true) {
       // The first attempt may have been decided before a split, with different participants. The current ones would
       // never learn of it.
-      const shown = this.#resolved.before(asker, txn.home, timeoutMs);
-      this.#calls.submit(txn, { retry: true, timeoutMs, asker: shown, tellsAtOnce: true });
-    } else this.#calls.submit(txn, { retry: id.retry, timeoutMs, asker, tellsAtOnce: false });
+      const shown = this.#resolver.afterVisible(waiter, txn.home, timeoutMs);
+      this.#calls.submit(txn, { retry: true, timeoutMs, waiter: shown, tellsAtOnce: true });
+    } else this.#calls.submit(txn, { retry: id.retry, timeoutMs, waiter, tellsAtOnce: false });
     return true;
   }
 
   applied(partition: PartitionCore, batch: AppliedBatch): void {
-    this.#passing.applied(partition, batch);
+    this.#relay.applied(partition, batch);
   }
 
   /** Called in each turn before the partitions do their work. */
-  begin(): void {
-    this.#resolved.flush();
+  beginTurn(): void {
+    this.#resolver.flush();
     this.#calls.flush();
-    this.#arriving.flush();
+    this.#remote.flush();
   }
 
   /**
    * Called in each turn after the partitions have done their work. Returns the partitions that have new commands to
    * propose.
    */
-  passOn(): Iterable<PartitionCore> {
-    this.#calls.tellLate();
-    return this.#passing.flush();
+  finishTurn(): Iterable<PartitionCore> {
+    this.#calls.reportVisible();
+    return this.#relay.flush();
   }
 
   /** Builds the cross-partition transaction, or returns null if the operation does not span several partitions. */
-  #spanning(operation: ClientRequest['operation'], id: WriteId): SpanningTxn | null {
+  #toCrossPartition(operation: ClientRequest['operation'], id: WriteId): CrossPartitionTxn | null {
     if (operation.kind !== 'txn') return null;
     const { compares, then, otherwise } = operation;
     const { slices, options } = (this.#partitions[0] as ReadParticipant).turn;

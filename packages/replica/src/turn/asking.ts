@@ -2,7 +2,7 @@ import type { Answer } from '@skerry/api';
 import type { Turn } from './turn.ts';
 
 /** A handle through which a component responds to a client's open request. */
-export interface Asking {
+export interface Responder {
   /** False once the request has a response or was canceled. Any state kept for it can then be dropped. */
   readonly isOpen: () => boolean;
   /** Sends the response. Has no effect if the request is no longer open. */
@@ -13,6 +13,6 @@ export interface Asking {
  * The number of the first request that this node sends to a peer. It exceeds the numbers used before a restart, whose
  * responses may still be in flight (etcd #20418), unless the wall clock was set back across the restart.
  */
-export function firstAsk({ clocks }: Turn): number {
+export function firstRequestNumber({ clocks }: Turn): number {
   return Math.max(0, Math.floor(clocks.wallMs())) * 1_000 + 1;
 }

@@ -1,5 +1,5 @@
 /** A policy for how long ready work waits so that more can join its batch. */
-export interface Batching {
+export interface BatchPolicy {
   /** The longest wait, measured from the previous batch. */
   readonly waitMsMax: number;
   /** A batch that reaches this count or `bytesMax` is sent immediately. Absent means no limit. */
@@ -13,7 +13,9 @@ export interface Batching {
  * The policies of all places where a node delays work to form batches, following Nagle's algorithm (RFC 896). Each
  * batch has a fixed cost in turns, messages or syncs. Work that arrives after an idle period is sent immediately.
  */
-export const batchings: Readonly<Record<'forward' | 'promotions' | 'entry' | 'toRegion' | 'fromRegion', Batching>> = {
+export const batchPolicies: Readonly<
+  Record<'forward' | 'promotions' | 'entry' | 'toRegion' | 'fromRegion', BatchPolicy>
+> = {
   /** Consistent writes from a follower to the leader, while earlier ones await their results. */
   forward: { waitMsMax: 5, openMin: 8 },
   /** Pending writes from their node to the leader, while earlier ones await promotion. */
@@ -30,10 +32,10 @@ export const batchings: Readonly<Record<'forward' | 'promotions' | 'entry' | 'to
  * A batch is sent once it has this fraction of the open calls. Clients that await each response before their next call
  * cannot add much more, so waiting would only add latency.
  */
-const enoughOfOpen = 0.75;
+const openFractionEnough = 0.75;
 
 /** The work that is ready to be sent. */
-export interface Ready {
+export interface ReadyWork {
   readonly count?: number;
   readonly bytes?: number;
   /** The number of open calls, whether ready or in flight. */
@@ -44,16 +46,16 @@ export interface Ready {
 
 /** Decides whether a batch should wait. It buffers nothing itself, so its owner must check again in a later turn. */
 export class Batcher {
-  readonly #batching: Required<Batching>;
+  readonly #batching: Required<BatchPolicy>;
   #sentMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ waitMsMax, countMax = Infinity, bytesMax = Infinity, openMin = 0 }: Batching) {
+  constructor({ waitMsMax, countMax = Infinity, bytesMax = Infinity, openMin = 0 }: BatchPolicy) {
     this.#batching = { waitMsMax, countMax, bytesMax, openMin };
   }
 
-  waits(nowMs: number, { count = 0, bytes = 0, open = Infinity, waitMs = Infinity }: Ready): boolean {
+  shouldWait(nowMs: number, { count = 0, bytes = 0, open = Infinity, waitMs = Infinity }: ReadyWork): boolean {
     const { waitMsMax, countMax, bytesMax, openMin } = this.#batching;
-    if (count >= countMax || bytes >= bytesMax || open < openMin || count >= open * enoughOfOpen) return false;
+    if (count >= countMax || bytes >= bytesMax || open < openMin || count >= open * openFractionEnough) return false;
     return nowMs - this.#sentMs < Math.min(waitMs, waitMsMax);
   }
 

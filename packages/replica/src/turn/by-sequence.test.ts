@@ -1,10 +1,10 @@
 import type { ClientId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { BySequence } from './by-sequence.ts';
+import { ClientSequenceMap } from './by-sequence.ts';
 
 it('is a map by both: counts each pair once, and forgets a client with its last sequence', () => {
   const [a, b] = ['a', 'b'] as ClientId[] as [ClientId, ClientId];
-  const map = new BySequence<{ readonly name: string }>();
+  const map = new ClientSequenceMap<{ readonly name: string }>();
   map.set({ client: a, sequence: 2 }, { name: 'a2' });
   map.set({ client: a, sequence: 1 }, { name: 'a1' });
   map.set({ client: a, sequence: 1 }, { name: 'A1' });

@@ -6,7 +6,7 @@ interface Id {
 }
 
 /** A map keyed by client and sequence number. It uses two lookups, to avoid allocating a combined key. */
-export class BySequence<T extends object | number | true> {
+export class ClientSequenceMap<T extends object | number | true> {
   readonly #clients: Map<ClientId, NumberTable<T>> = new Map();
   /** The empty table of the last removed client, which the next client reuses with its capacity. */
   #spare: NumberTable<T> | null = null;

@@ -38,7 +38,7 @@ export class Clocks {
   /**
    * The cached median for one clock reading, as an offset from the monotonic clock. Null if the samples have changed.
    */
-  #known: { readonly now: Now; readonly middleMs: number } | null = null;
+  #cachedMedian: { readonly now: Now; readonly middleMs: number } | null = null;
 
   constructor(turn: ClockTurn) {
     this.#turn = turn;
@@ -47,7 +47,7 @@ export class Clocks {
   /** This node's wall clock minus the median, or 0 if fewer than three clocks are known. */
   offsetMs(): number {
     const { now } = this.#turn;
-    return now.wallMs - now.monoMs - this.#middle();
+    return now.wallMs - now.monoMs - this.#median();
   }
 
   /** True if this node's clock differs from the median by more than `maxClockSkewMs`. */
@@ -58,7 +58,7 @@ export class Clocks {
   /** The wall-clock time to use for timestamps. */
   wallMs(): number {
     const { now } = this.#turn;
-    return this.isSkewed ? now.monoMs + this.#middle() : now.wallMs;
+    return this.isSkewed ? now.monoMs + this.#median() : now.wallMs;
   }
 
   tick(): void {
@@ -67,14 +67,14 @@ export class Clocks {
     this.#askedMs = now.monoMs;
     for (const peer of connected) this.#turn.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });
     for (const [peer, { atMs }] of this.#samples) if (now.monoMs - atMs > forgetAfterMs) this.#samples.delete(peer);
-    this.#known = null;
+    this.#cachedMedian = null;
   }
 
-  asked(from: NodeId, sentMs: number): void {
+  onRequest(from: NodeId, sentMs: number): void {
     this.#turn.send(from, { kind: 'clock', sentMs, wallMs: Math.max(0, Math.floor(this.#turn.now.wallMs)) });
   }
 
-  told(from: NodeId, { sentMs, wallMs }: { readonly sentMs: number; readonly wallMs: number }): void {
+  onResponse(from: NodeId, { sentMs, wallMs }: { readonly sentMs: number; readonly wallMs: number }): void {
     const { monoMs } = this.#turn.now;
     const roundTripMs = monoMs - sentMs;
     // Ignore a response to a request from before this process restarted, or one with an invented `sentMs`.
@@ -87,17 +87,17 @@ export class Clocks {
     const isBetter =
       known === undefined || roundTripMs <= known.roundTripMs || monoMs - known.atMs > bestForMs || moved > roundTripMs;
     if (isBetter) this.#samples.set(from, sample);
-    this.#known = null;
+    this.#cachedMedian = null;
   }
 
   /** Computes the median once per clock reading, so that all writes of a turn share it. */
-  #middle(): number {
+  #median(): number {
     const { now } = this.#turn;
-    if (this.#known?.now !== now) this.#known = { now, middleMs: this.#middleAt(now) };
-    return this.#known.middleMs;
+    if (this.#cachedMedian?.now !== now) this.#cachedMedian = { now, middleMs: this.#medianAt(now) };
+    return this.#cachedMedian.middleMs;
   }
 
-  #middleAt(now: Now): number {
+  #medianAt(now: Now): number {
     const own = now.wallMs - now.monoMs;
     const all = [own, ...Array.from(this.#samples.values(), ({ wallLessMonoMs }) => wallLessMonoMs)].sort(
       (a, b) => a - b,

@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { LogBatch } from '../ports/link.ts';
 import type { LinkEffects } from './replica-api.ts';
-import { Pace } from './pace.ts';
+import { CongestionWindow } from './pace.ts';
 
 type Collected = { readonly [Name in keyof LinkEffects]: LinkEffects[Name][number][] };
 
@@ -9,19 +9,19 @@ type Collected = { readonly [Name in keyof LinkEffects]: LinkEffects[Name][numbe
 export class LinkOutbox {
   #effects: Collected | null = null;
   /** One congestion window per region, because all partitions of a node share the connection to it. */
-  readonly #paces: Map<RegionId, Pace> = new Map();
+  readonly #windows: Map<RegionId, CongestionWindow> = new Map();
 
-  pace(region: RegionId): Pace {
-    const known = this.#paces.get(region);
+  windowOf(region: RegionId): CongestionWindow {
+    const known = this.#windows.get(region);
     if (known !== undefined) return known;
-    const pace = new Pace();
-    this.#paces.set(region, pace);
+    const pace = new CongestionWindow();
+    this.#windows.set(region, pace);
     return pace;
   }
 
   /** Discards the measurements for a region, because the next connection may take a different network path. */
   regionGone(region: RegionId): void {
-    this.#paces.delete(region);
+    this.#windows.delete(region);
   }
 
   send(region: RegionId, frame: Uint8Array): void {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Lane, usualLines, type LineQuality } from '../../../../test/lib/lane.ts';
-import { Pace, type Flow } from './pace.ts';
+import { CongestionWindow, type Flow } from './pace.ts';
 
 interface Sender {
   readonly flow: Flow;
@@ -11,8 +11,8 @@ interface Sender {
 }
 
 /** Simulates flows over one network link in virtual time. The receiver acknowledges at most every 50 ms. */
-class Road {
-  readonly pace = new Pace();
+class SimulatedLink {
+  readonly pace = new CongestionWindow();
   readonly senders: Sender[];
   readonly lane: Lane;
   nowMs = 0;
@@ -64,7 +64,7 @@ class Road {
     }
     while ((this.#answers[0]?.atMs ?? Infinity) <= this.nowMs) {
       const { sender, number } = this.#answers.shift()!;
-      sender.flow.arrived(number, this.nowMs);
+      sender.flow.acknowledged(number, this.nowMs);
     }
   }
 
@@ -77,7 +77,7 @@ describe('the pace of what is sent to a region', () => {
   test.each(usualLines.filter(({ lossPercent }) => lossPercent === 0))(
     'fills a line of $mbitPerSecond Mbit/s and $roundTripMs ms, and lets little wait in front of it',
     (quality) => {
-      const road = new Road(quality);
+      const road = new SimulatedLink(quality);
       road.run(3_000);
       const before = road.bytes;
       road.waitedMsMax = 0;
@@ -88,7 +88,7 @@ describe('the pace of what is sent to a region', () => {
   );
 
   test('is shared evenly by the partitions', () => {
-    const road = new Road({ mbitPerSecond: 20, roundTripMs: 80 }, 4);
+    const road = new SimulatedLink({ mbitPerSecond: 20, roundTripMs: 80 }, 4);
     road.run(20_000);
     const shares = road.senders.map(({ bytes }) => bytes / road.bytes);
     expect(Math.min(...shares)).toBeGreaterThan(0.15);
@@ -96,7 +96,7 @@ describe('the pace of what is sent to a region', () => {
   });
 
   test('finds the way that has become longer', () => {
-    const road = new Road({ mbitPerSecond: 20, roundTripMs: 1 });
+    const road = new SimulatedLink({ mbitPerSecond: 20, roundTripMs: 1 });
     road.run(20_000);
     road.lane.quality = { ...road.lane.quality, roundTripMs: 250 };
     road.run(30_000);
@@ -106,7 +106,7 @@ describe('the pace of what is sent to a region', () => {
   });
 
   test('does not forget the line while there is little to say', () => {
-    const road = new Road({ mbitPerSecond: 50, roundTripMs: 80 });
+    const road = new SimulatedLink({ mbitPerSecond: 50, roundTripMs: 80 });
     road.run(5_000);
     const { windowBytes } = road.pace;
     // Send one message per second.
@@ -116,11 +116,11 @@ describe('the pace of what is sent to a region', () => {
   });
 
   test('takes for lost what is away for much longer than it should', () => {
-    const pace = new Pace();
+    const pace = new CongestionWindow();
     const flow = pace.flow();
     flow.sent(1, 1_000, 0);
     expect([flow.isLost(800), flow.isLost(1_000)]).toEqual([false, true]);
-    flow.arrived(1, 100);
+    flow.acknowledged(1, 100);
     flow.sent(2, 1_000, 200);
     expect([flow.isLost(600), flow.isLost(800)]).toEqual([false, true]);
     // A large message may take longer.

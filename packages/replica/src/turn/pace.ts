@@ -6,7 +6,7 @@ const windowBytesMax = 8 * 1_024 * 1_024;
  * The default target for queueing delay: enough to keep the connection busy, without delaying its other traffic for
  * long.
  */
-const queueMsUsual = 150;
+const queueMsDefault = 150;
 /** One message should occupy the connection for at most this long. */
 const pieceMs = 50;
 const pieceBytesMin = 16 * 1_024;
@@ -26,7 +26,7 @@ const baseKeptMs = 10_000;
 /** How long the highest measured rate remains valid. */
 const rateKeptMs = 4_000;
 /** A message counts as lost after this multiple of its expected delivery time. */
-const patience = 2;
+const lossTimeoutFactor = 2;
 /** The assumed base delay before the first measurement. */
 const baseMsStart = 300;
 /**
@@ -36,7 +36,7 @@ const baseMsStart = 300;
 const rateMin = 62;
 
 /** A message that was sent and is not yet acknowledged. */
-export interface Shipment {
+export interface SentMessage {
   readonly bytes: number;
   readonly sentMs: number;
   /** The total bytes acknowledged when the message was sent, and the time of the last acknowledgment before it. */
@@ -49,7 +49,7 @@ export interface Shipment {
  * queue. Bandwidth and delay are estimated from acknowledgments, as in BBR (Cardwell et al., "BBR: congestion-based
  * congestion control", 2016). Active flows share the window equally.
  */
-export class Pace {
+export class CongestionWindow {
   readonly #flows: Set<Flow> = new Set();
   #deliveredBytes = 0;
   #deliveredMs = 0;
@@ -62,7 +62,7 @@ export class Pace {
   readonly #queueMs: number;
 
   /** `queueMs` is the target queueing delay. It must exceed the time by which the receiver delays acknowledgments. */
-  constructor(queueMs: number = queueMsUsual) {
+  constructor(queueMs: number = queueMsDefault) {
     this.#queueMs = queueMs;
   }
 
@@ -91,13 +91,15 @@ export class Pace {
   }
 
   /** The time after which an unacknowledged message counts as lost. */
-  get patienceMs(): number {
+  get lossTimeoutMs(): number {
     let bytes = 0;
     for (const flow of this.#flows) bytes += flow.bytes;
-    return patience * ((this.#base?.delayMs ?? baseMsStart) + this.#queueMs + bytes / Math.max(rateMin, this.#rate));
+    return (
+      lossTimeoutFactor * ((this.#base?.delayMs ?? baseMsStart) + this.#queueMs + bytes / Math.max(rateMin, this.#rate))
+    );
   }
 
-  ship(bytes: number, nowMs: number): Shipment {
+  recordSend(bytes: number, nowMs: number): SentMessage {
     // Exclude idle time from the delivery rate.
     if (this.#flows.size === 0) this.#deliveredMs = nowMs;
     return { bytes, sentMs: nowMs, deliveredBytes: this.#deliveredBytes, deliveredMs: this.#deliveredMs };
@@ -107,7 +109,7 @@ export class Pace {
    * Records an acknowledgment. `isFull` means that the window limited the sender, so the sample measures the
    * connection's capacity instead of a low sending rate.
    */
-  arrived(shipment: Shipment, isFull: boolean, nowMs: number): void {
+  acknowledged(shipment: SentMessage, isFull: boolean, nowMs: number): void {
     const delayMs = Math.max(1, nowMs - shipment.sentMs);
     this.#deliveredBytes += shipment.bytes;
     this.#deliveredMs = nowMs;
@@ -118,7 +120,7 @@ export class Pace {
     this.#rates.now = Math.max(this.#rates.now, rate);
   }
 
-  #measureBase({ sentMs }: Shipment, delayMs: number, nowMs: number): void {
+  #measureBase({ sentMs }: SentMessage, delayMs: number, nowMs: number): void {
     const base = this.#base;
     const isDrained = this.#drainingSinceMs !== null && sentMs - this.#drainingSinceMs > this.#queueMs;
     if (base === null || delayMs <= base.delayMs || isDrained) {
@@ -130,14 +132,14 @@ export class Pace {
 
 /** One sender's use of a congestion window. The window is divided equally among the flows that have bytes in flight. */
 export class Flow {
-  readonly #pace: Pace;
+  readonly #window: CongestionWindow;
   readonly #flows: Set<Flow>;
-  readonly #shipments: (Shipment & { readonly last: number })[] = [];
+  readonly #inFlight: (SentMessage & { readonly last: number })[] = [];
   #bytes = 0;
   #wasFull = false;
 
-  constructor(pace: Pace, flows: Set<Flow>) {
-    this.#pace = pace;
+  constructor(pace: CongestionWindow, flows: Set<Flow>) {
+    this.#window = pace;
     this.#flows = flows;
   }
 
@@ -148,42 +150,42 @@ export class Flow {
 
   get hasRoom(): boolean {
     const sharers = this.#flows.size + (this.#flows.has(this) ? 0 : 1);
-    const hasRoom = this.#bytes < this.#pace.windowBytes / sharers;
+    const hasRoom = this.#bytes < this.#window.windowBytes / sharers;
     this.#wasFull ||= !hasRoom;
     return hasRoom;
   }
 
-  /** Records a sent message. `last` is an increasing number that identifies it in {@link arrived}. */
+  /** Records a sent message. `last` is an increasing number that identifies it in {@link acknowledged}. */
   sent(last: number, bytes: number, nowMs: number): void {
-    this.#shipments.push({ ...this.#pace.ship(bytes, nowMs), last });
+    this.#inFlight.push({ ...this.#window.recordSend(bytes, nowMs), last });
     this.#bytes += bytes;
     this.#flows.add(this);
   }
 
   /** Acknowledges all messages up to `last`. */
-  arrived(last: number, nowMs: number): void {
-    while (this.#shipments.length > 0 && (this.#shipments[0] as { last: number }).last <= last) {
-      const shipment = this.#shipments.shift() as Shipment;
+  acknowledged(last: number, nowMs: number): void {
+    while (this.#inFlight.length > 0 && (this.#inFlight[0] as { last: number }).last <= last) {
+      const shipment = this.#inFlight.shift() as SentMessage;
       this.#bytes -= shipment.bytes;
-      this.#pace.arrived(shipment, this.#wasFull, nowMs);
+      this.#window.acknowledged(shipment, this.#wasFull, nowMs);
     }
     this.#wasFull = false;
-    if (this.#shipments.length === 0) this.#flows.delete(this);
+    if (this.#inFlight.length === 0) this.#flows.delete(this);
   }
 
   /** True if the oldest unacknowledged message has timed out. */
   isLost(nowMs: number): boolean {
-    return this.#shipments.length > 0 && !this.isOnItsWay(nowMs);
+    return this.#inFlight.length > 0 && !this.isInFlight(nowMs);
   }
 
-  isOnItsWay(nowMs: number): boolean {
-    const oldest = this.#shipments[0];
-    return oldest !== undefined && nowMs - oldest.sentMs <= this.#pace.patienceMs;
+  isInFlight(nowMs: number): boolean {
+    const oldest = this.#inFlight[0];
+    return oldest !== undefined && nowMs - oldest.sentMs <= this.#window.lossTimeoutMs;
   }
 
   /** Abandons all messages in flight. */
   end(): void {
-    this.#shipments.length = 0;
+    this.#inFlight.length = 0;
     this.#bytes = 0;
     this.#flows.delete(this);
   }

@@ -23,7 +23,7 @@ import {
   type Field,
 } from '../state/record.ts';
 import { positionsLayout } from '../state/regions/region-record.ts';
-import type { KeyCopy, PeerMessage } from './peer-message.ts';
+import type { ReplicaValue, PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
 import { progressMessages } from './progress-message.ts';
 import { announcementLayout } from './announcement.ts';
@@ -40,7 +40,7 @@ const value: Field<Value> = {
   read: (r) => decoded(keyValue, r.bytes()),
 };
 
-const copy = record<KeyCopy>({ value: optional(value), applied: count, positions: positionsLayout });
+const copy = record<ReplicaValue>({ value: optional(value), applied: count, positions: positionsLayout });
 
 const layout: Field<readonly PeerMessage[]> = list(
   union<PeerMessage>('kind of peer message', {

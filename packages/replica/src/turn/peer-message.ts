@@ -9,7 +9,7 @@ import type { ProgressMessage } from './progress-message.ts';
 import type { Announcement } from './announcement.ts';
 
 /** A key's committed value at one replica. */
-export interface KeyCopy {
+export interface ReplicaValue {
   readonly value: Value | null;
   /** The Raft index up to which that replica had applied. */
   readonly applied: number;
@@ -77,7 +77,7 @@ export type PeerMessage =
       readonly partition: PartitionId;
       readonly ask: number;
       readonly writes: readonly PendingWrite[];
-      readonly copy: KeyCopy;
+      readonly copy: ReplicaValue;
     }
   /** Read repair. Follows a stale `replicaView`, and a `push` of the pending writes that the replica lacked. */
   | {
@@ -85,7 +85,7 @@ export type PeerMessage =
       readonly partition: PartitionId;
       readonly ask: number;
       readonly key: string;
-      readonly copy: KeyCopy;
+      readonly copy: ReplicaValue;
     }
   | { readonly kind: 'repaired'; readonly partition: PartitionId; readonly ask: number }
   /**
@@ -154,7 +154,7 @@ export type PeerMessage =
  * The messages that address a Raft group, whatever keys it owns. In all others, `partition` identifies a hash range;
  * see `numberOf`.
  */
-const ofGroup: ReadonlySet<PeerMessage['kind']> = new Set([
+const raftGroupKinds: ReadonlySet<PeerMessage['kind']> = new Set([
   'raft',
   'raftOf',
   'chunk',
@@ -164,6 +164,6 @@ const ofGroup: ReadonlySet<PeerMessage['kind']> = new Set([
   'transfer',
 ]);
 
-export function isOfGroup({ kind }: PeerMessage): boolean {
-  return ofGroup.has(kind);
+export function isRaftGroupMessage({ kind }: PeerMessage): boolean {
+  return raftGroupKinds.has(kind);
 }

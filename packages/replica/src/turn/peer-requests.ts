@@ -1,5 +1,5 @@
 import type { NodeId } from '@skerry/base';
-import { firstAsk } from './asking.ts';
+import { firstRequestNumber } from './asking.ts';
 import type { PeerMessage } from './peer-message.ts';
 import type { Turn } from './turn.ts';
 
@@ -25,7 +25,7 @@ export class PeerRequests {
 
   constructor(turn: Turn) {
     this.#turn = turn;
-    this.#next = firstAsk(turn);
+    this.#next = firstRequestNumber(turn);
   }
 
   /** Returns the request's number. */

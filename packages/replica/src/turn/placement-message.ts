@@ -1,5 +1,5 @@
 import { partitionId, type NodeId, type PartitionId } from '@skerry/base';
-import { plainBytes, plainOf } from './plain.ts';
+import { encodePlain, decodePlain } from './plain.ts';
 import { bool, count, list, node, record, type Alternatives, type Field } from '../state/record.ts';
 
 /** The membership of a partition's Raft group, as its leader reports it. */
@@ -37,7 +37,7 @@ export type PlacementMessage =
   | { readonly kind: 'told'; readonly ask: number; readonly answer: unknown };
 
 export const partition: Field<PartitionId> = { write: (w, id) => w.u16(id), read: (r) => partitionId(r.u16()) };
-const plain: Field<unknown> = { write: (w, value) => w.bytes(plainBytes(value)), read: (r) => plainOf(r.bytes()) };
+const plain: Field<unknown> = { write: (w, value) => w.bytes(encodePlain(value)), read: (r) => decodePlain(r.bytes()) };
 
 export const groupsLayout: Field<readonly GroupFacts[]> = list(
   record<GroupFacts>({ partition, term: count, isChanging: bool, voters: list(node), learners: list(node) }),

@@ -1,6 +1,6 @@
 import { DecodeError } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { plainBytes, plainOf } from './plain.ts';
+import { encodePlain, decodePlain } from './plain.ts';
 
 describe('plain data', () => {
   it.each([
@@ -15,16 +15,16 @@ describe('plain data', () => {
     [1, [2, { three: null }]],
     { operation: { kind: 'set', key: 'k', value: Uint8Array.of(1), consistent: true }, timeoutMs: null },
   ])('comes back as it was: %j', (value) => {
-    expect(plainOf(plainBytes(value))).toEqual(value);
+    expect(decodePlain(encodePlain(value))).toEqual(value);
   });
 
   it('leaves out what is not there', () => {
-    expect(Object.keys(plainOf(plainBytes({ a: undefined, b: 1 })) as object)).toEqual(['b']);
+    expect(Object.keys(decodePlain(encodePlain({ a: undefined, b: 1 })) as object)).toEqual(['b']);
   });
 
   it('gives copies, as frames are used again', () => {
-    const bytes = plainBytes({ value: Uint8Array.of(1, 2) });
-    const { value } = plainOf(bytes) as { value: Uint8Array };
+    const bytes = encodePlain({ value: Uint8Array.of(1, 2) });
+    const { value } = decodePlain(bytes) as { value: Uint8Array };
     bytes.fill(0);
     expect(value).toEqual(Uint8Array.of(1, 2));
   });
@@ -32,7 +32,7 @@ describe('plain data', () => {
   it('refuses what it did not make', () => {
     let deep: unknown = null;
     for (let i = 0; i < 20; i++) deep = [deep];
-    for (const bytes of [Uint8Array.of(), Uint8Array.of(99), Uint8Array.of(0, 0), plainBytes(deep)])
-      expect(() => plainOf(bytes)).toThrow(DecodeError);
+    for (const bytes of [Uint8Array.of(), Uint8Array.of(99), Uint8Array.of(0, 0), encodePlain(deep)])
+      expect(() => decodePlain(bytes)).toThrow(DecodeError);
   });
 });

@@ -10,17 +10,17 @@ const tags = { null: 0, false: 1, true: 2, count: 3, number: 4, text: 5, bytes: 
 /** Exceeds the nesting depth of every request and response. */
 const depthMax = 16;
 
-export function plainBytes(value: unknown): Uint8Array {
+export function encodePlain(value: unknown): Uint8Array {
   const writer = new ByteWriter(512);
   write(writer, value);
   return writer.finish();
 }
 
 /**
- * Throws `DecodeError` for input that {@link plainBytes} could not have produced. The result shares no memory with
+ * Throws `DecodeError` for input that {@link encodePlain} could not have produced. The result shares no memory with
  * `bytes`.
  */
-export function plainOf(bytes: Uint8Array): unknown {
+export function decodePlain(bytes: Uint8Array): unknown {
   const reader = new ByteReader(bytes);
   const value = read(reader, depthMax);
   reader.end();

@@ -16,7 +16,7 @@ export function refusalOfKey(key: string, limits: ReplicaLimits): Refusal | null
   if (key.length === 0) return { code: 'KEY_EMPTY', detail: 'a key must have at least 1 byte' };
   const bytes = key.length * 3 <= limits.keyBytesMax ? key.length : utf8Length(key);
   if (bytes > limits.keyBytesMax)
-    return { code: 'KEY_TOO_LONG', detail: beyond(`the key has ${bytes} bytes`, 'keyBytesMax', limits) };
+    return { code: 'KEY_TOO_LONG', detail: limitExceededMessage(`the key has ${bytes} bytes`, 'keyBytesMax', limits) };
   return isWellFormed(key) ? null : { code: 'KEY_NOT_UTF8', detail: 'the key contains a lone surrogate' };
 }
 
@@ -24,12 +24,12 @@ export function refusalOfValue(value: Uint8Array | null, limits: ReplicaLimits):
   if (value === null || value.length <= limits.valueBytesMax) return null;
   return {
     code: 'VALUE_TOO_LARGE',
-    detail: beyond(`the value has ${value.length} bytes`, 'valueBytesMax', limits),
+    detail: limitExceededMessage(`the value has ${value.length} bytes`, 'valueBytesMax', limits),
   };
 }
 
 /** Formats the message for an exceeded limit: the actual value, the limit, and the node setting that raises it. */
-export function beyond<Limit extends keyof ReplicaLimits>(
+export function limitExceededMessage<Limit extends keyof ReplicaLimits>(
   what: string,
   limit: Limit,
   limits: Pick<ReplicaLimits, Limit>,

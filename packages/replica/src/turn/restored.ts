@@ -26,7 +26,7 @@ export function randomWriter(random: Random): ReplicaId {
  * log numbers than the data directory shows, and other regions may have them. The node therefore takes a new writer ID,
  * and the stored region logs end.
  */
-export class Restored {
+export class RecoveryRecord {
   /** The writer ID in the dots of this node's quorum-less writes. */
   writer: ReplicaId;
   readonly #store: StagedStore;
@@ -43,7 +43,7 @@ export class Restored {
   }
 
   /** Records a recovery, with the new writer ID and the logs and terms found on disk. */
-  note(writer: ReplicaId, logs: readonly LogOnDisk[], terms: readonly number[]): void {
+  record(writer: ReplicaId, logs: readonly LogOnDisk[], terms: readonly number[]): void {
     this.writer = writer;
     this.#terms = terms;
     this.#save(logs);

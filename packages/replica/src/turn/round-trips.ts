@@ -54,7 +54,7 @@ export class RoundTrips {
   }
 
   /** The timeout for one attempt: `leastMs`, or longer on slow links. */
-  patienceMs(leastMs: number): number {
+  attemptTimeoutMs(leastMs: number): number {
     return Math.max(leastMs, roundTripsPerAttempt * this.#slowestMs);
   }
 

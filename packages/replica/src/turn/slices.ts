@@ -13,7 +13,7 @@ interface Stored {
 const layout = record<Stored>({ roots: count, moduli: list(count), unharmed: list(count) });
 
 /** The number of initial partitions, or null if this node knows of no split. */
-export function storedRoots(storage: StorageReader): number | null {
+export function storedInitialPartitionCount(storage: StorageReader): number | null {
   return decoded(layout, storage.get(slicesKey))?.roots ?? null;
 }
 
@@ -21,7 +21,7 @@ export function storedRoots(storage: StorageReader): number | null {
  * Maps partitions to hash ranges, as far as this node knows. A partition owns the keys whose hash, modulo its modulus,
  * equals its ID. Partitions split one at a time, and nodes learn of each split at different times.
  */
-export class Slices {
+export class HashRanges {
   /** The number of initial partitions, which are the only ones that clients know. */
   readonly roots: number;
   /** The modulus of each partition, or 0 if the partition does not exist yet. */
@@ -70,7 +70,7 @@ export class Slices {
   }
 
   /** The initial partition from which `id` descends, and all of its descendants. */
-  familyOf(id: number): PartitionId[] {
+  descendantsOf(id: number): PartitionId[] {
     const family: PartitionId[] = [];
     for (let one = id % this.roots; one < this.count; one += this.roots)
       if (this.has(one)) family.push(partitionId(one));
@@ -89,7 +89,7 @@ export class Slices {
     return this.#moduli[id] === modulus ? id : null;
   }
 
-  isUnharmed(id: PartitionId): boolean {
+  mayVoteWhileEmpty(id: PartitionId): boolean {
     return this.#unharmed.has(id);
   }
 

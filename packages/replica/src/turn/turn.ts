@@ -1,7 +1,7 @@
 import { assert, Latency, type NodeId } from '@skerry/base';
 import { Clocks } from './clocks.ts';
 import { Epoch } from './epoch.ts';
-import { isOfGroup, type PeerMessage } from './peer-message.ts';
+import { isRaftGroupMessage, type PeerMessage } from './peer-message.ts';
 import type { Now, ReplicaOptions, RequestHandle } from './replica-api.ts';
 import type { Answer } from '@skerry/api';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
@@ -9,10 +9,10 @@ import { HistoryDefault } from './history-default.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { OtherWriters } from './other-writers.ts';
-import { Restored } from './restored.ts';
+import { RecoveryRecord } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
 import { Schedule } from './schedule.ts';
-import { Slices } from './slices.ts';
+import { HashRanges } from './slices.ts';
 import { RegionVersions } from './region-versions.ts';
 import { Versions } from './versions.ts';
 
@@ -42,9 +42,9 @@ interface Waiting {
 export class Turn {
   readonly options: ReplicaOptions;
   readonly store: StagedStore;
-  readonly slices: Slices;
+  readonly slices: HashRanges;
   readonly schedule: Schedule;
-  readonly restored: Restored;
+  readonly restored: RecoveryRecord;
   readonly epoch: Epoch;
   readonly historyDefault: HistoryDefault;
   readonly versions: Versions;
@@ -55,7 +55,7 @@ export class Turn {
   /** True if some partition has applied an entry in this turn. The others may then have to wait for the next turn. */
   hasApplied = false;
   /** True if a snapshot chunk was sent in this turn. Further chunks may then have to wait for the next turn. */
-  hasSentState = false;
+  hasSentSnapshotChunk = false;
   /** The peers to which this node is connected. */
   readonly connected: Set<NodeId> = new Set();
   /** The features that each connected peer announced in its handshake. */
@@ -90,9 +90,9 @@ export class Turn {
   constructor(options: ReplicaOptions, store: StagedStore, now: Now) {
     this.options = options;
     this.store = store;
-    this.slices = new Slices(options.partitionCount, store);
+    this.slices = new HashRanges(options.partitionCount, store);
     this.schedule = new Schedule(options.timing);
-    this.restored = new Restored(options.replica, store);
+    this.restored = new RecoveryRecord(options.replica, store);
     this.historyDefault = new HistoryDefault(options, store);
     this.versions = new Versions(options, store);
     this.regionVersions = new RegionVersions(this.versions);
@@ -105,7 +105,7 @@ export class Turn {
     this.now = now;
     this.hasTime = hasTime;
     this.hasApplied = false;
-    this.hasSentState = false;
+    this.hasSentSnapshotChunk = false;
     this.#responseBytes = 0;
   }
 
@@ -120,7 +120,7 @@ export class Turn {
   }
 
   send(to: NodeId, said: PeerMessage): void {
-    const isOfSlice = this.slices.isSplit && 'partition' in said && !isOfGroup(said);
+    const isOfSlice = this.slices.isSplit && 'partition' in said && !isRaftGroupMessage(said);
     const message = isOfSlice ? { ...said, partition: this.slices.numberOf(said.partition) } : said;
     const messages = this.#messages.get(to);
     if (messages === undefined) this.#messages.set(to, [message]);

@@ -2,7 +2,14 @@ import { isWellFormed, utf8Length } from '@skerry/base';
 import { addressFields, addressProblem } from './addresses.ts';
 import { refusalOfIntervalOperation, usesSelectFields } from './validate-intervals.ts';
 import { grantProblem, leasesProblem } from './validate-leases.ts';
-import { badRequest, beyond, refusalOfKey, refusalOfLease, refusalOfValue, type Refusal } from './refusals.ts';
+import {
+  badRequest,
+  limitExceededMessage,
+  refusalOfKey,
+  refusalOfLease,
+  refusalOfValue,
+  type Refusal,
+} from './refusals.ts';
 import type { ReplicaLimits } from './replica-api.ts';
 import { refusalOfProgram } from './validate-program.ts';
 import { needsQuorum } from '@skerry/crdt';
@@ -21,7 +28,7 @@ import {
 } from '@skerry/api';
 import { isVersion } from '../state/transactions/txn-layout.ts';
 
-export { beyond, refusalOfLease, type Refusal };
+export { limitExceededMessage, refusalOfLease, type Refusal };
 
 /** Validates an operation's fields against the limits. Returns the error, or null if the operation is valid. */
 export function refusalOf(operation: Operation | ControlOperation, limits: ReplicaLimits): Refusal | null {
@@ -198,7 +205,7 @@ function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: Re
   if (all.length > limits.txnOperationsMax)
     return {
       code: 'TXN_TOO_LARGE',
-      detail: beyond(`the transaction has ${all.length} operations`, 'txnOperationsMax', limits),
+      detail: limitExceededMessage(`the transaction has ${all.length} operations`, 'txnOperationsMax', limits),
     };
   if (all.length === 0) return { code: 'BAD_REQUEST', detail: 'the transaction is empty' };
   for (const one of all) {

@@ -14,7 +14,7 @@ export interface Delivery<Message extends VoterMessage = VoterMessage> {
  * Carries voter messages to the node that needs them, in this region or another: a request for positions to the partition's leader, a
  * report to the node that requested it, and a voter record to every node. Messages may be lost.
  */
-export class Messenger {
+export class VoterMessenger {
   readonly #turn: Turn;
   readonly #places: Places;
   readonly #deliver: (delivery: Delivery) => void;

@@ -3,7 +3,7 @@ import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
 import type { Turn } from '../turn/turn.ts';
 import { isCounting } from './agreement.ts';
-import type { Delivery, Messenger } from './messenger.ts';
+import type { Delivery, VoterMessenger } from './messenger.ts';
 import type { VoterView } from './voter-view.ts';
 
 type Ask = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
@@ -23,7 +23,7 @@ const confirmMsMax = 10_000;
 interface PositionReportsParts {
   readonly partitions: readonly Partition[];
   readonly view: VoterView;
-  readonly messenger: Messenger;
+  readonly messenger: VoterMessenger;
 }
 
 export function positionsOf({ state }: Partition): LogPosition[] {
@@ -96,14 +96,14 @@ export class PositionReports {
     const { from, slice, message } = ask;
     const { region } = this.#turn.options;
     const { own } = view;
-    const counts = own.set.version === message.version && isCounting(region, own) && !partition.proposals.isLogOver;
+    const counts = own.set.version === message.version && isCounting(region, own) && !partition.proposals.isLogRestored;
     const untilMs = this.#turn.now.monoMs + confirmMsMax;
     const isOpen = (): boolean => this.#turn.now.monoMs < untilMs && linkNumberOf(partition) === slice;
     const run = (): void => {
       const { node, round, purpose } = message;
       const report = { kind: 'positions', node, round, purpose, counts, positions: positionsOf(partition) } as const;
       const serve = (): void => messenger.send(from, slice, { ...report, version: view.set.version });
-      view.first.linearize({ serve, isOpen });
+      view.firstPartition.linearize({ serve, isOpen });
       this.isBehind = true;
     };
     // Applied positions are committed. Only a report that must include all earlier commits needs the partition's quorum.

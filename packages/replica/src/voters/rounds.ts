@@ -3,10 +3,10 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import type { LogPosition, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
-import { firstAsk } from '../turn/asking.ts';
+import { firstRequestNumber } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { compareSets } from './agreement.ts';
-import type { Delivery, Messenger } from './messenger.ts';
+import type { Delivery, VoterMessenger } from './messenger.ts';
 import { covers, positionsOf } from './position-reports.ts';
 import type { VoterView } from './voter-view.ts';
 
@@ -35,7 +35,7 @@ interface Round {
 }
 
 /** The open rounds of one partition and purpose. One request serves all of them. */
-interface Lane {
+interface RoundGroup {
   readonly partition: PartitionId;
   readonly slice: PartitionId;
   readonly purpose: RoundPurpose;
@@ -56,7 +56,7 @@ interface RoundsParts {
   readonly partitions: readonly Partition[];
   readonly places: Places;
   readonly view: VoterView;
-  readonly messenger: Messenger;
+  readonly messenger: VoterMessenger;
 }
 
 /**
@@ -64,12 +64,12 @@ interface RoundsParts {
  * local region is queried like any other, through the partition's leader, so it does not matter which nodes host the
  * partition.
  */
-export class Rounds {
+export class PositionRounds {
   readonly #turn: Turn;
   readonly #parts: RoundsParts;
   readonly #waits: Map<RegionWait, readonly Round[]> = new Map();
-  readonly #lanes: Map<string, Lane> = new Map();
-  /** The voter set and the number of partitions for which `#lanes` was built. */
+  readonly #groups: Map<string, RoundGroup> = new Map();
+  /** The voter set and the number of partitions for which `#groups` was built. */
   #basis: { readonly set: VoterSet; readonly partitionCount: number } | null = null;
   /** Waits that are complete. Their callers continue at the start of a turn, not inside a partition's flush. */
   readonly #done: { readonly wait: RegionWait; readonly regions: readonly RegionId[] }[] = [];
@@ -95,7 +95,7 @@ export class Rounds {
   /** Starts a wait. `onDone` is called at most once, and never synchronously. */
   begin(wait: RegionWait): void {
     const { slices } = this.#turn;
-    if (this.#nextNumber === 0) this.#nextNumber = firstAsk(this.#turn);
+    if (this.#nextNumber === 0) this.#nextNumber = firstRequestNumber(this.#turn);
     const partitions = wait.keys === null ? slices.all() : new Set(wait.keys.map((key) => slices.partitionOf(key)));
     const rounds = Array.from(partitions, (partition) => this.#nextRound(partition, wait.kind));
     for (const round of rounds) round.waits.add(wait);
@@ -112,7 +112,7 @@ export class Rounds {
 
   receive({ from, slice, message }: Delivery<Extract<VoterMessage, { kind: 'positions' }>>): void {
     this.#restartIfChanged();
-    const lane = this.#lanes.get(`${slice} ${message.purpose}`);
+    const lane = this.#groups.get(`${slice} ${message.purpose}`);
     if (lane === undefined || message.round < lane.firstNumber || message.round >= this.#nextNumber) return;
     // A region with a newer voter set also sends its voter record, which restarts the waits.
     if (message.version !== this.#parts.view.set.version) return;
@@ -126,7 +126,7 @@ export class Rounds {
         if (round.target !== null && covers(message.positions, round.target)) this.#confirm(round, from);
       } else if (isFresh && !round.reported.has(from)) {
         round.reported.set(from, message.positions);
-        if (this.#parts.places.isAway(lane.partition)) lane.isOwnDue = this.isBehind = true;
+        if (this.#parts.places.isRemote(lane.partition)) lane.isOwnDue = this.isBehind = true;
       }
     }
     if (isOwn) this.#confirmApplied(lane, message.positions);
@@ -135,9 +135,9 @@ export class Rounds {
 
   /** Completes the reads whose positions this node has applied. */
   applied(): void {
-    if (this.#lanes.size === 0) return;
+    if (this.#groups.size === 0) return;
     this.#restartIfChanged();
-    for (const lane of this.#lanes.values()) this.#confirmAppliedHere(lane);
+    for (const lane of this.#groups.values()) this.#confirmAppliedHere(lane);
   }
 
   flush(): void {
@@ -145,28 +145,28 @@ export class Rounds {
     for (const { wait, regions } of this.#done.splice(0)) if (wait.isOpen()) wait.onDone(regions);
     this.#restartIfChanged();
     this.isBehind = false;
-    for (const lane of this.#lanes.values()) if (lane.isOwnDue || lane.areOthersDue) this.#ask(lane);
+    for (const lane of this.#groups.values()) if (lane.isOwnDue || lane.areOthersDue) this.#ask(lane);
   }
 
   tick(): void {
-    if (this.#lanes.size === 0) return;
+    if (this.#groups.size === 0) return;
     this.#restartIfChanged();
     const { now, options } = this.#turn;
-    for (const [name, lane] of this.#lanes) {
+    for (const [name, lane] of this.#groups) {
       if (now.monoMs - lane.retriedMs >= options.timing.linkHeartbeatMs) {
         lane.retriedMs = now.monoMs;
         for (const { waits } of lane.rounds) for (const wait of waits) if (!wait.isOpen()) this.#end(wait);
         lane.isOwnDue = lane.areOthersDue = this.isBehind = true;
       }
       lane.rounds = lane.rounds.filter(({ waits }) => waits.size > 0);
-      if (lane.rounds.length === 0) this.#lanes.delete(name);
+      if (lane.rounds.length === 0) this.#groups.delete(name);
     }
   }
 
   #nextRound(partition: PartitionId, purpose: RoundPurpose): Round {
     const slice = this.#turn.slices.numberOf(partition);
     const name = `${slice} ${purpose}`;
-    const lane = this.#lanes.get(name) ?? {
+    const lane = this.#groups.get(name) ?? {
       partition,
       slice,
       purpose,
@@ -176,7 +176,7 @@ export class Rounds {
       areOthersDue: false,
       retriedMs: this.#turn.now.monoMs,
     };
-    this.#lanes.set(name, lane);
+    this.#groups.set(name, lane);
     lane.isOwnDue = true;
     lane.areOthersDue ||= purpose === 'read';
     const last = lane.rounds.at(-1);
@@ -203,11 +203,11 @@ export class Rounds {
     this.#basis = { set, partitionCount };
     const waits = [...this.#waits.keys()];
     this.#waits.clear();
-    this.#lanes.clear();
+    this.#groups.clear();
     for (const wait of waits) this.begin(wait);
   }
 
-  #ask(lane: Lane): void {
+  #ask(lane: RoundGroup): void {
     const { view, messenger } = this.#parts;
     const { region: own, node } = this.#turn.options;
     const { slice, purpose, isOwnDue, areOthersDue } = lane;
@@ -233,7 +233,7 @@ export class Rounds {
     }
   }
 
-  #takeOwnReport(lane: Lane, round: Round, report: Extract<VoterMessage, { kind: 'positions' }>): void {
+  #takeOwnReport(lane: RoundGroup, round: Round, report: Extract<VoterMessage, { kind: 'positions' }>): void {
     const { region } = this.#turn.options;
     if (lane.purpose !== 'read' && round.target === null) {
       round.target = report.positions.filter((one) => lane.purpose === 'everything' || one.region === region);
@@ -244,9 +244,9 @@ export class Rounds {
     this.#finish(round);
   }
 
-  #confirmAppliedHere(lane: Lane): void {
+  #confirmAppliedHere(lane: RoundGroup): void {
     const partition = this.#parts.partitions[lane.partition];
-    if (partition === undefined || this.#parts.places.isAway(lane.partition)) return;
+    if (partition === undefined || this.#parts.places.isRemote(lane.partition)) return;
     if (lane.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(lane, positionsOf(partition));
   }
 
@@ -254,7 +254,7 @@ export class Rounds {
    * Checks each region's report separately, because a region may be permanently lost together with entries that it has
    * just reported.
    */
-  #confirmApplied(lane: Lane, applied: readonly LogPosition[]): void {
+  #confirmApplied(lane: RoundGroup, applied: readonly LogPosition[]): void {
     for (const round of lane.rounds) {
       for (const [region, positions] of round.reported) {
         // A read needs only applied entries: a transaction that the other region still holds back has not been

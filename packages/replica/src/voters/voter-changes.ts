@@ -3,8 +3,8 @@ import { stampZero } from '@skerry/crdt';
 import { noVoterRecord, voterRecordLayout, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } from './agreement.ts';
-import type { Messenger } from './messenger.ts';
-import type { Rounds } from './rounds.ts';
+import type { VoterMessenger } from './messenger.ts';
+import type { PositionRounds } from './rounds.ts';
 import type { VoterView } from './voter-view.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
@@ -17,12 +17,12 @@ const driftFactor = 1.1;
 
 interface VoterChangesParts {
   readonly view: VoterView;
-  readonly rounds: Rounds;
-  readonly messenger: Messenger;
+  readonly rounds: PositionRounds;
+  readonly messenger: VoterMessenger;
 }
 
 /** State that a leader keeps in memory for one term. */
-interface Leading {
+interface LeaderState {
   readonly term: number;
   /** The record that was proposed and is not applied yet, encoded. */
   proposed: Uint8Array | null;
@@ -43,7 +43,7 @@ interface Leading {
 export class VoterChanges {
   readonly #turn: Turn;
   readonly #parts: VoterChangesParts;
-  #leading: Leading | null = null;
+  #leading: LeaderState | null = null;
   #steppedMs = Number.NEGATIVE_INFINITY;
 
   constructor(turn: Turn, parts: VoterChangesParts) {
@@ -64,7 +64,7 @@ export class VoterChanges {
     if (monoMs - this.#steppedMs < stepEveryMs) return;
     this.#steppedMs = monoMs;
     const { view } = this.#parts;
-    const leading = this.#lead();
+    const leading = this.#leaderState();
     if (leading === null || view.own.origin === 0) return;
     if (leading.proposed !== null && !equalBytes(leading.proposed, encoded(voterRecordLayout, view.stored))) return;
     leading.proposed = null;
@@ -81,7 +81,7 @@ export class VoterChanges {
    * Adds the region that remembers this one to the region list. If this region considered itself the only voter, the
    * same entry withdraws that set. The region then abstains, and adopts the cluster's set whatever its version.
    */
-  #rejoins(leading: Leading): boolean {
+  #rejoins(leading: LeaderState): boolean {
     const { view } = this.#parts;
     const { rememberedBy: region } = leading;
     leading.rememberedBy = null;
@@ -94,17 +94,18 @@ export class VoterChanges {
     return true;
   }
 
-  #propose(next: VoterRecord, leading: Leading, others: readonly Command[] = []): void {
+  #propose(next: VoterRecord, leading: LeaderState, others: readonly Command[] = []): void {
     const { view } = this.#parts;
-    const command: Command = isFinalized(view.first.state.header.clusterVersion)
+    const command: Command = isFinalized(view.firstPartition.state.header.clusterVersion)
       ? { kind: 'voterRecord', record: next }
       : { kind: 'memberTraits', traits: voterRecordTraits(next) };
-    if (view.first.proposals.proposeTogether([command, ...others])) leading.proposed = encoded(voterRecordLayout, next);
+    if (view.firstPartition.proposals.proposeTogether([command, ...others]))
+      leading.proposed = encoded(voterRecordLayout, next);
   }
 
   /** Returns null unless this node is the leader and has applied everything that earlier leaders committed. */
-  #lead(): Leading | null {
-    const { isLeader, currentTerm: term, state } = this.#parts.view.first;
+  #leaderState(): LeaderState | null {
+    const { isLeader, currentTerm: term, state } = this.#parts.view.firstPartition;
     if (!isLeader || state.header.term !== term) this.#leading = null;
     else if (this.#leading?.term !== term)
       this.#leading = {
@@ -120,7 +121,7 @@ export class VoterChanges {
     return this.#leading;
   }
 
-  #next(own: VoterRecord, leading: Leading): VoterRecord {
+  #next(own: VoterRecord, leading: LeaderState): VoterRecord {
     const { view } = this.#parts;
     const { now, options } = this.#turn;
     const { region } = options;
@@ -139,7 +140,7 @@ export class VoterChanges {
    * Returns a set that needs no ballot, if one is due: the first set, a forced set, or the next set of a sole region
    * that has lost its data.
    */
-  #withoutBallot(own: VoterRecord, leading: Leading): VoterSet | null {
+  #withoutBallot(own: VoterRecord, leading: LeaderState): VoterSet | null {
     const { view } = this.#parts;
     const { imposed } = leading;
     leading.imposed = null;
@@ -178,7 +179,7 @@ export class VoterChanges {
   /**
    * Under each new set, a voter first reads all partitions from a majority, and then waits for the longest lock TTL.
    */
-  #catchUp(own: VoterRecord, leading: Leading): VoterRecord {
+  #catchUp(own: VoterRecord, leading: LeaderState): VoterRecord {
     const { now, options } = this.#turn;
     const { set } = own;
     if (voterIn(set, options.region)?.incarnation !== own.incarnation || own.aged >= set.version) return own;
@@ -202,7 +203,7 @@ export class VoterChanges {
     return now.monoMs - doneMs < driftFactor * options.timing.globalLockTtlMsMax ? own : { ...own, aged: set.version };
   }
 
-  #broadcast(own: VoterRecord, leading: Leading): void {
+  #broadcast(own: VoterRecord, leading: LeaderState): void {
     const { view, messenger } = this.#parts;
     const { now, options } = this.#turn;
     const recipients = view.otherRegions;

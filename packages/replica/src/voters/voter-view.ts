@@ -24,12 +24,12 @@ export class VoterView {
   }
 
   /** Partition 0, which every node hosts. */
-  get first(): Partition {
+  get firstPartition(): Partition {
     return this.#partitions[0] as Partition;
   }
 
   get stored(): VoterRecord {
-    const { state } = this.first;
+    const { state } = this.firstPartition;
     if (state.header.voters !== undefined) return state.header.voters;
     if (this.#cache?.state !== state || this.#cache.applied !== state.applied)
       this.#cache = { state, applied: state.applied, record: voterRecordInSlot(state.placement) ?? noVoterRecord };
@@ -42,7 +42,7 @@ export class VoterView {
    */
   get own(): VoterRecord {
     const { stored } = this;
-    const current = this.first.state.header.origin;
+    const current = this.firstPartition.state.header.origin;
     const origin = this.#turn.restored.has(current) ? unknown : current;
     return stored.origin === origin ? stored : { ...noVoterRecord, origin, incarnation: origin, set: stored.set };
   }
@@ -53,7 +53,7 @@ export class VoterView {
 
   /** All other regions that are known or configured, evicted ones included. */
   get otherRegions(): RegionId[] {
-    return this.first.regionState.otherRegions({ withEvicted: true }).sort(compareText);
+    return this.firstPartition.regionState.otherRegions({ withEvicted: true }).sort(compareText);
   }
 
   /**
@@ -70,7 +70,8 @@ export class VoterView {
   }
 
   receive(from: RegionId, record: VoterRecord): void {
-    if (this.first.state.header.regions.has(from)) this.#received.set(from, { record, atMs: this.#turn.now.monoMs });
+    if (this.firstPartition.state.header.regions.has(from))
+      this.#received.set(from, { record, atMs: this.#turn.now.monoMs });
   }
 
   /** The records that other regions have sent recently. */
@@ -199,12 +200,12 @@ export class VoterView {
   }
 
   #isEvicted(region: RegionId): boolean {
-    return this.first.state.header.regions.get(region)?.evicted === true;
+    return this.firstPartition.state.header.regions.get(region)?.evicted === true;
   }
 
   /** True if a voter has evicted the region. That voter would remove it again immediately. */
   #isEvictedElsewhere(region: RegionId): boolean {
-    const { heard } = this.first.links;
+    const { heartbeats: heard } = this.firstPartition.links;
     return this.set.voters.some(
       (voter) =>
         heard.isFresh(voter.region) &&

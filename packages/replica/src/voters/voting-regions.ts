@@ -4,13 +4,13 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { currentRelease } from '../state/cluster-version.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { compareSets } from './agreement.ts';
-import { Messenger, type Delivery } from './messenger.ts';
+import { VoterMessenger, type Delivery } from './messenger.ts';
 import { PositionReports } from './position-reports.ts';
-import { Rounds } from './rounds.ts';
+import { PositionRounds } from './rounds.ts';
 import { VoterChanges } from './voter-changes.ts';
 import { VoterView } from './voter-view.ts';
 import type { Refusal } from '../turn/validate.ts';
@@ -27,17 +27,17 @@ interface VotingRegionsParts {
 
 /** A node's entry point to the voting regions: the set itself, and the rounds in which its members report their positions. */
 export class VotingRegions {
-  readonly messenger: Messenger;
+  readonly messenger: VoterMessenger;
   readonly view: VoterView;
-  readonly rounds: Rounds;
+  readonly rounds: PositionRounds;
   readonly #turn: Turn;
   readonly #reports: PositionReports;
   readonly #changes: VoterChanges;
 
   constructor(turn: Turn, { partitions, places }: VotingRegionsParts) {
     const view = new VoterView(turn, partitions);
-    const messenger = new Messenger(turn, places, (delivery) => this.#deliver(delivery));
-    const rounds = new Rounds(turn, { partitions, places, view, messenger });
+    const messenger = new VoterMessenger(turn, places, (delivery) => this.#deliver(delivery));
+    const rounds = new PositionRounds(turn, { partitions, places, view, messenger });
     this.#turn = turn;
     this.view = view;
     this.messenger = messenger;
@@ -62,13 +62,14 @@ export class VotingRegions {
     return this.view.status();
   }
 
-  request(operation: VotersOperation, timeoutMs: number | null, asking: Asking): Refusal | null {
-    const { isOpen, answer } = asking;
-    if (operation.kind === 'voters') this.view.first.linearize({ isOpen, serve: () => answer(this.view.status()) });
+  request(operation: VotersOperation, timeoutMs: number | null, responder: Responder): Refusal | null {
+    const { isOpen, answer } = responder;
+    if (operation.kind === 'voters')
+      this.view.firstPartition.linearize({ isOpen, serve: () => answer(this.view.status()) });
     else {
       const refusal = this.#refusalOf(operation);
       if (refusal !== null) return refusal;
-      this.#force(operation, asking);
+      this.#force(operation, responder);
     }
     if (timeoutMs !== null)
       this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
@@ -82,7 +83,7 @@ export class VotingRegions {
    * forwards the news to the leader of partition 0. If it is lost, the other region repeats the contact.
    */
   rememberedBy(region: RegionId): void {
-    const { isLeader, leader } = this.view.first;
+    const { isLeader, leader } = this.view.firstPartition;
     if (isLeader) this.rejoin(region);
     else if (leader !== null && (this.#turn.versions.releaseOf(leader) ?? 0) >= currentRelease)
       this.#turn.send(leader, { kind: 'announcement', fields: { rememberedBy: region } });
@@ -137,16 +138,16 @@ export class VotingRegions {
     return null;
   }
 
-  #force({ region, voting }: ForcedChange, asking: Asking): void {
+  #force({ region, voting }: ForcedChange, responder: Responder): void {
     const { view } = this;
     let set: VoterSet | null = null;
     const step = (): void => {
-      if (!asking.isOpen()) return;
-      if (set !== null && compareSets(view.set, set) === 0) return asking.answer({ kind: 'done' });
+      if (!responder.isOpen()) return;
+      if (set !== null && compareSets(view.set, set) === 0) return responder.answer({ kind: 'done' });
       if (set === null || view.set.version >= set.version) set = view.forced(region, voting);
       this.#impose(set);
       this.#turn.at(this.#turn.now.monoMs + imposeEveryMs, step);
     };
-    view.first.linearize({ isOpen: asking.isOpen, serve: step });
+    view.firstPartition.linearize({ isOpen: responder.isOpen, serve: step });
   }
 }

@@ -12,7 +12,7 @@ import type {
 import { subjectOf } from '../state/result.ts';
 import type { KeyedAnswer } from '../turn/replica-api.ts';
 import { viewOf } from '../state/values/view.ts';
-import type { WriteEnd } from './waiting-writes.ts';
+import type { WriteOutcome } from './waiting-writes.ts';
 
 type WriteKind = WriteOperation['kind'] | 'program' | 'resolve';
 
@@ -40,16 +40,16 @@ export function readAnswer(value: Value | null, type: ValueType | null): Answer 
   if (actual !== (type ?? 'register')) return errorAnswer('WRONG_TYPE', `the key is a ${actual}`);
   const version = versionOf(valueStamp(value));
   if (type === null) return { kind: 'key', valid: true, timeout: false, value: registerValue(value), version };
-  return { kind: 'key', valid: true, timeout: false, value: null, version, ...shown(value) };
+  return { kind: 'key', valid: true, timeout: false, value: null, version, ...viewField(value) };
 }
 
-function shown(value: Value | null): { view?: ValueView } {
+function viewField(value: Value | null): { view?: ValueView } {
   const view = viewOf(value);
   return view === null ? {} : { view };
 }
 
 /** Marks a response that may be older than what the session has seen, unless it reveals nothing about the stored state. */
-export function behindOf(answer: Answer): Answer {
+export function markBehind(answer: Answer): Answer {
   switch (answer.kind) {
     case 'key':
       if (answer.timeout || (answer.outcome === 'applied' && answer.view === undefined)) return answer;
@@ -87,7 +87,7 @@ export const keyReused: Answer = errorAnswer(
 );
 
 /** True if `end` contains values that `operation` did not request. */
-export function isOfOtherWrite(operation: WriteOperation | ProgramOperation, end: WriteEnd): boolean {
+export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperation, end: WriteOutcome): boolean {
   switch (end.kind) {
     case 'txn': {
       if (operation.kind !== 'txn') return true;
@@ -112,7 +112,7 @@ export function isOfOtherWrite(operation: WriteOperation | ProgramOperation, end
  * Builds the response to a consistent write from its outcome. If the outcome is undecided, the response carries
  * `ticket` for `resolve`.
  */
-export function writeAnswer(operation: WriteKind, ticket: string, end: WriteEnd): Answer {
+export function writeAnswer(operation: WriteKind, ticket: string, end: WriteOutcome): Answer {
   switch (end.kind) {
     case 'timedOut':
     case 'notApplied':
@@ -137,9 +137,9 @@ export function writeAnswer(operation: WriteKind, ticket: string, end: WriteEnd)
     case 'applied':
       return keyAnswer(end.stamp, 'applied');
     case 'updated':
-      return Object.assign(keyAnswer(end.stamp, 'applied'), shown(end.value));
+      return Object.assign(keyAnswer(end.stamp, 'applied'), viewField(end.value));
     case 'declined':
-      return Object.assign(keyAnswer(end.stamp, 'refused'), shown(end.value));
+      return Object.assign(keyAnswer(end.stamp, 'refused'), viewField(end.value));
     case 'promoted':
       return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(end.stamp) };
     case 'refused':
@@ -171,14 +171,14 @@ export function writeAnswer(operation: WriteKind, ticket: string, end: WriteEnd)
   }
 }
 
-function compactAnswer({ verdict, revision }: Extract<WriteEnd, { kind: 'compact' }>): Answer {
+function compactAnswer({ verdict, revision }: Extract<WriteOutcome, { kind: 'compact' }>): Answer {
   if (verdict === 'applied') return { kind: 'compact', timeout: false, outcome: 'applied', revision };
   return verdict === 'compacted'
     ? errorAnswer('HISTORY_TRIMMED', 'the revision is compacted already')
     : errorAnswer('REVISION_UNKNOWN', `the revision does not exist yet; the latest one is ${revision}`);
 }
 
-function programAnswer({ revision, term, results, failures }: Extract<WriteEnd, { kind: 'program' }>): Answer {
+function programAnswer({ revision, term, results, failures }: Extract<WriteOutcome, { kind: 'program' }>): Answer {
   const outcome = failures.length === 0 ? 'applied' : 'refused';
   return { kind: 'program', timeout: false, outcome, revision, term, results, failures };
 }

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { Gathering } from './gathering.ts';
+import { ProposalBatching } from './gathering.ts';
 
 /**
  * A leader whose entries are applied `roundMs` after they are proposed. Virtual time advances in steps of one
  * millisecond.
  */
 class Leader {
-  readonly #gathering = new Gathering();
+  readonly #gathering = new ProposalBatching();
   readonly #roundMs: number;
   #nowMs = 0;
   #waiting = 0;
@@ -86,7 +86,7 @@ describe('the leader', () => {
   });
 
   test('does not wait for what an earlier term had under way', () => {
-    const gathering = new Gathering();
+    const gathering = new ProposalBatching();
     gathering.proposed(1, 200, 0);
     expect(gathering.isWorthWaiting(50, 0)).toBe(false); // No commit latency has been measured yet.
     gathering.applied(1, 10);

@@ -1,12 +1,12 @@
 import { Fifo } from '@skerry/base';
-import { Batcher, batchings } from '../turn/batcher.ts';
+import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
 /** The longest wait, as a multiple of the average commit latency. */
-const gatherCommits = 3;
+const commitLatenciesMax = 3;
 /** The weight of each new sample in the moving average of the commit latency. */
 const commitMsWeight = 1 / 8;
 /** The fraction by which the peak number of open operations decays with each entry. */
-const forgetWeight = 1 / 16;
+const peakDecay = 1 / 16;
 
 interface Proposed {
   readonly index: number;
@@ -21,20 +21,20 @@ interface Proposed {
  * This matches the other limit of `Batcher`, three quarters of the open operations: at arrival rate r and commit
  * latency w, r(3w + w) operations are open, and three quarters of them arrive in 3w.
  */
-export class Gathering {
+export class ProposalBatching {
   readonly #proposed: Fifo<Proposed> = new Fifo();
   /** The number of operations that this node has proposed but not yet applied. */
-  #underWay = 0;
+  #inFlight = 0;
   /** The peak number of open operations, whether queued or proposed. It decays slowly. */
-  #openMost = 0;
+  #openPeak = 0;
   /** The moving average of the time from proposing an entry to applying it. */
   #commitMs = 0;
-  readonly #batcher: Batcher = new Batcher(batchings.entry);
+  readonly #batcher: Batcher = new Batcher(batchPolicies.entry);
 
   proposed(index: number, operations: number, nowMs: number): void {
     this.#proposed.push({ index, operations, sinceMs: nowMs });
-    this.#underWay += operations;
-    this.#openMost -= this.#openMost * forgetWeight;
+    this.#inFlight += operations;
+    this.#openPeak -= this.#openPeak * peakDecay;
     this.#batcher.sent(nowMs);
   }
 
@@ -53,7 +53,7 @@ export class Gathering {
         tookMs = nowMs - first.sinceMs;
         this.#commitMs += (tookMs - this.#commitMs) * commitMsWeight;
       }
-      this.#underWay -= first.operations;
+      this.#inFlight -= first.operations;
       this.#proposed.shift();
     }
     return tookMs;
@@ -62,14 +62,14 @@ export class Gathering {
   /** Called when leadership begins or ends, because the outcome of entries proposed earlier will not be reported. */
   reset(): void {
     this.#proposed.clear();
-    this.#underWay = 0;
-    this.#openMost = 0;
+    this.#inFlight = 0;
+    this.#openPeak = 0;
   }
 
   /** True if the queued operations, of which there are `operations`, should wait for more. */
   isWorthWaiting(operations: number, nowMs: number): boolean {
-    this.#openMost = Math.max(this.#openMost, operations + this.#underWay);
-    const waitMs = gatherCommits * this.#commitMs;
-    return this.#batcher.waits(nowMs, { count: operations, open: this.#openMost, waitMs });
+    this.#openPeak = Math.max(this.#openPeak, operations + this.#inFlight);
+    const waitMs = commitLatenciesMax * this.#commitMs;
+    return this.#batcher.shouldWait(nowMs, { count: operations, open: this.#openPeak, waitMs });
   }
 }

@@ -1,20 +1,20 @@
 import { ByteReader, clientId, type ClientId } from '@skerry/base';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import { ExactDeletes } from './exact-deletes.ts';
-import { ownClient } from './own-client.ts';
+import { newInternalClientId } from './own-client.ts';
 import type { PartitionCore } from '../group/core.ts';
-import { sessionBirthMs } from '../state/sessions.ts';
+import { sessionCreatedMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
-import { lockOfLease, touchOfLease } from '../state/transactions/locks.ts';
+import { lockOfLease, locksToEndLease } from '../state/transactions/locks.ts';
 import { endsPerStepMax as stepMax } from '../state/leases/ending.ts';
 import { orderIn } from '../state/leases/lease-order.ts';
 import { noteMark } from '../state/leases/leases.ts';
 
 /**
- * The TTL of a note (see {@link LeaseEnds}). After this time a leftover note is useless, because the client's session
+ * The TTL of a note (see {@link LeaseExpiry}). After this time a leftover note is useless, because the client's session
  * has expired.
  */
-const noteMs = 48 * 3_600_000;
+const noteTtlMs = 48 * 3_600_000;
 
 /** A revocation of a lease that has too many keys for one turn. */
 interface Revocation {
@@ -38,7 +38,7 @@ interface Revocation {
  * keyless lease is the exception: the state machine deletes its keys exactly, with one revision per step
  * (`state/leases/ending.ts`).
  */
-export class LeaseEnds {
+export class LeaseExpiry {
   readonly #partition: PartitionCore;
   /** Leases that had expired by this cluster time are being removed. Null if no expiry is in progress. */
   #untilMs: number | null = null;
@@ -54,7 +54,7 @@ export class LeaseEnds {
   readonly #revoked: Map<string, Revocation> = new Map();
   /** The notes to remove once their revocation is applied, keyed by {@link nameOf}. */
   readonly #notes: Map<string, string> = new Map();
-  #isNew = false;
+  #isRecovering = false;
   #client: ClientId | null = null;
   #sequence = 0;
   #deletes: ExactDeletes | null = null;
@@ -70,19 +70,19 @@ export class LeaseEnds {
   }
 
   /** True from the election until this leader knows which revocations earlier leaders had begun. */
-  get isNew(): boolean {
-    return this.#isNew;
+  get isRecovering(): boolean {
+    return this.#isRecovering;
   }
 
   elected(): void {
-    this.#isNew = true;
+    this.#isRecovering = true;
   }
 
   /**
    * Resumes the revocations that earlier leaders had begun. Returns false if it must be retried: their entries are not
    * all applied yet, or the proposal queue is full.
    */
-  catchUp(): boolean {
+  resumeRevocations(): boolean {
     const { currentTerm, proposals, state } = this.#partition;
     if (state.header.term !== currentTerm) return false;
     for (const note of state.leases.namesFrom(noteMark)) {
@@ -93,12 +93,12 @@ export class LeaseEnds {
       if (!proposals.add(commandBytes({ kind: 'leaseRevoke', id, lease }), null) && state.header.reseeding === null)
         return false;
     }
-    this.#isNew = false;
+    this.#isRecovering = false;
     return true;
   }
 
   stop(): void {
-    this.#isNew = false;
+    this.#isRecovering = false;
     this.#untilMs = null;
     this.#revoked.clear();
     this.#notes.clear();
@@ -135,7 +135,7 @@ export class LeaseEnds {
         continue;
       }
       if (!revocation.isNoted) {
-        revocation.isNoted = this.#propose((id) => ({ kind: 'leaseGrant', id, lease: note, ttlMs: noteMs }));
+        revocation.isNoted = this.#propose((id) => ({ kind: 'leaseGrant', id, lease: note, ttlMs: noteTtlMs }));
         return true;
       }
       const keys = state.leases.keysOf(lease, 2 * stepMax).slice(stepMax);
@@ -173,10 +173,10 @@ export class LeaseEnds {
   /**
    * True if the command must wait. That applies to a grant, renewal or revocation of a lease that is being expired, and
    * to a revocation of a lease with too many keys for one turn, which this call starts. It also applies to a fence
-   * while `isNew`, because the fence could mark a revocation that has already begun as not applied.
+   * while `isRecovering`, because the fence could mark a revocation that has already begun as not applied.
    */
   holdsBack(command: Uint8Array, kind: Command['kind'] | undefined): boolean {
-    if (kind === 'fence') return this.#isNew;
+    if (kind === 'fence') return this.#isRecovering;
     const isRevoked = kind === 'leaseRevoke';
     const isExtended = kind === 'leaseGrant' || kind === 'leaseOpen' || kind === 'leaseKeepAlive';
     if (!isRevoked && (this.#untilMs === null || !isExtended)) return false;
@@ -214,7 +214,7 @@ export class LeaseEnds {
   }
 
   /** Reuses the sequence numbers of the last `count` exact deletes, which were not proposed. */
-  takeBack(count: number): void {
+  undoDeletes(count: number): void {
     if (this.#deletes !== null) this.#deletes.sequence -= count;
   }
 
@@ -222,7 +222,8 @@ export class LeaseEnds {
   #isLocked(lease: string): boolean {
     const { leases, spanning } = this.#partition.state;
     if (spanning.isIdle) return false;
-    if (leases.keysOf(lease, stepMax + 1).length <= stepMax) return spanning.keepsOut(touchOfLease(leases, lease));
+    if (leases.keysOf(lease, stepMax + 1).length <= stepMax)
+      return spanning.conflictsWith(locksToEndLease(leases, lease));
     // This runs in every step, so avoid listing the keys of a large lease.
     return spanning.lockedKeys().some((key) => key === lockOfLease(lease) || leases.hasKey(lease, key));
   }
@@ -245,7 +246,7 @@ export class LeaseEnds {
     if (!this.#isReplicated) return keys.forEach((key) => this.#delete(key));
     for (const key of keys) {
       const command = this.#exactDelete(key);
-      if (command !== null && !this.#partition.proposals.add(command, null)) this.takeBack(1);
+      if (command !== null && !this.#partition.proposals.add(command, null)) this.undoDeletes(1);
     }
     // The next step begins when this fence is applied.
     if (keys.length > 0) this.#propose((id) => ({ kind: 'fence', id }));
@@ -260,7 +261,7 @@ export class LeaseEnds {
     const { header, sessions } = state;
     if (idempotency !== undefined && state.idempotency.has(idempotency)) return false;
     const session = sessions.find(client);
-    if (session === null) return sessionBirthMs(client) >= header.sessionHorizonMs;
+    if (session === null) return sessionCreatedMs(client) >= header.sessionHorizonMs;
     return !session.revived && !session.done.has(sequence) && sequence >= session.answeredBelow;
   }
 
@@ -280,7 +281,7 @@ export class LeaseEnds {
 
   /** Returns false if the proposal queue rejects the command. */
   #propose(commandOf: (id: CommandId) => Command): boolean {
-    this.#client ??= ownClient(this.#partition);
+    this.#client ??= newInternalClientId(this.#partition);
     const sequence = this.#sequence + 1;
     // The results of this internal client are never requested, so none needs to be kept.
     const id = { client: this.#client, sequence, answeredBelow: sequence };

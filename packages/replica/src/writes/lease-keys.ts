@@ -4,10 +4,10 @@ import { leasesPerRequestMax, noKey, type Answer, type ClientRequest } from '@sk
 import type { PartitionCore } from '../group/core.ts';
 import type { WaitingRead } from '../group/reads.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { Asking } from '../turn/asking.ts';
+import type { Responder } from '../turn/asking.ts';
 import { refusalOfLease } from '../turn/validate.ts';
-import { OnBehalf } from './on-behalf.ts';
-import { tell, type Asker, type WriteEnd } from './waiting-writes.ts';
+import { ProxyWaiter } from './on-behalf.ts';
+import { tell, type WriteWaiter, type WriteOutcome } from './waiting-writes.ts';
 import type { Writes } from './writes.ts';
 
 /*
@@ -100,7 +100,7 @@ export function leaseViewerOf({ leaseViewer }: LeaseRequest): LeaseUser | null {
 export function serveLeaseQuery(
   partition: Partition,
   { leaseQuery, timeoutMs }: LeaseRequest,
-  asking: Asking,
+  responder: Responder,
 ): boolean {
   if (leaseQuery === undefined) return false;
   const { turn } = partition;
@@ -110,25 +110,25 @@ export function serveLeaseQuery(
     const { state } = partition;
     const existing = leases.filter((lease) => state.leases.find(lease) !== null);
     const found = existing.map((lease) => leaseKeysOf(state, lease, leaseQuery.prefixes));
-    asking.answer(withLeaseKeys({ kind: 'renewed', ended: [], timeout: false }, found));
+    responder.answer(withLeaseKeys({ kind: 'renewed', ended: [], timeout: false }, found));
   };
-  partition.linearize({ isOpen: asking.isOpen, serve });
+  partition.linearize({ isOpen: responder.isOpen, serve });
   if (timeoutMs !== null)
-    turn.at(turn.now.monoMs + timeoutMs, () => asking.answer({ kind: 'renewed', ended: [], timeout: true }));
+    turn.at(turn.now.monoMs + timeoutMs, () => responder.answer({ kind: 'renewed', ended: [], timeout: true }));
   return true;
 }
 
 /** Wraps the caller of a write, so that a grant that must record its key responds only after the record is written. */
-export function afterGrantRecord(partition: Partition, request: LeaseRequest, asker: Asker): Asker {
+export function afterGrantRecord(partition: Partition, request: LeaseRequest, waiter: WriteWaiter): WriteWaiter {
   const { operation, recordsGrantKey, timeoutMs } = request;
-  if (recordsGrantKey !== true || operation.kind !== 'leaseGrant' || operation.key === noKey) return asker;
+  if (recordsGrantKey !== true || operation.kind !== 'leaseGrant' || operation.key === noKey) return waiter;
   const { lease } = operation;
   const { turn, writes } = partition;
   const startMs = turn.now.monoMs;
-  const isWanted = (): boolean => asker.open;
-  const record = (granted: WriteEnd): void => {
+  const isWanted = (): boolean => waiter.open;
+  const record = (granted: WriteOutcome): void => {
     const { state } = partition;
-    if (grantKeyOf(state, lease) !== null) return tell(asker, granted);
+    if (grantKeyOf(state, lease) !== null) return tell(waiter, granted);
     const key = recordKey(partition, lease);
     // Use a swap, because a retry of an old grant must not replace the record of a later lease of the same name.
     const values = { oldValue: registerValue(state.read(key)?.value ?? null), newValue: utf8Encode(operation.key) };
@@ -137,16 +137,16 @@ export function afterGrantRecord(partition: Partition, request: LeaseRequest, as
       keys: [],
       retry: true,
       timeoutMs: timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - turn.now.monoMs),
-      asker: new OnBehalf(isWanted, (end) => (isOvertaken(end) ? record(granted) : tell(asker, granted))),
+      waiter: new ProxyWaiter(isWanted, (end) => (isOvertaken(end) ? record(granted) : tell(waiter, granted))),
     });
   };
-  return new OnBehalf(isWanted, (end) =>
-    end.kind === 'lease' || end.kind === 'leaseOrder' ? record(end) : tell(asker, end),
+  return new ProxyWaiter(isWanted, (end) =>
+    end.kind === 'lease' || end.kind === 'leaseOrder' ? record(end) : tell(waiter, end),
   );
 }
 
-/** True if a later command of the same internal client reached the log first (see `OwnIds`). */
-function isOvertaken(end: WriteEnd): boolean {
+/** True if a later command of the same internal client reached the log first (see `InternalCommandIds`). */
+function isOvertaken(end: WriteOutcome): boolean {
   return end.kind === 'error' && end.code === 'SEQUENCE_ANSWERED';
 }
 

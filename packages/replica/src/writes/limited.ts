@@ -15,7 +15,7 @@ export function limitDetail({ message, limit }: LimitError): string {
  * Adds the sizes to a `LIMIT_EXCEEDED` response. The log stores only the error code, so the write is prepared again on
  * the current value. If it no longer exceeds the limit, the response is unchanged.
  */
-export function withLimit(
+export function withLimitDetail(
   answer: Answer,
   operation: WriteOperation,
   { read, replica, limits }: { readonly read: (key: string) => Value | null } & LimitSource,

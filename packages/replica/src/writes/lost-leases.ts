@@ -10,8 +10,8 @@ import { isFinalized } from '../state/cluster-version.ts';
  * The maximum number of records that one tick scans, and of keys that it deletes. Together they take a few milliseconds
  * at most.
  */
-const looksMax = 512;
-const endsMax = 64;
+const scannedPerTickMax = 512;
+const deletesPerTickMax = 64;
 /**
  * Matches the votes of global locks (`recipes/src/global/keys.ts`), which only their own lease may delete. Eviction is
  * unilateral, so the evicted region may still vote, and a delete that reached it would let it vote for a second holder
@@ -29,7 +29,7 @@ export class LostLeases {
   readonly #partition: PartitionCore;
   #deletes: ExactDeletes | null = null;
   /** The result of `#lostLogs`, as text, for the current or last scan. A different result restarts the scan. */
-  #looked = '';
+  #scannedLogs = '';
   /** The storage key at which the scan continues, or null if no scan is running. */
   #from: string | null = null;
 
@@ -37,13 +37,13 @@ export class LostLeases {
     this.#partition = partition;
   }
 
-  get isLooking(): boolean {
+  get isScanning(): boolean {
     return this.#from !== null;
   }
 
   /** Restarts the scan, because the progress of the previous leader is unknown. */
   elected(): void {
-    this.#looked = '';
+    this.#scannedLogs = '';
     this.#from = null;
     this.#deletes = null;
   }
@@ -55,8 +55,8 @@ export class LostLeases {
     if (header.reseeding !== null) return;
     const lost = this.#lostLogs();
     const looked = Array.from(lost, ([origin, progress]) => `${origin} ${progress}`).join();
-    if (looked !== this.#looked) {
-      this.#looked = looked;
+    if (looked !== this.#scannedLogs) {
+      this.#scannedLogs = looked;
       this.#from = lost.size === 0 ? null : keys.userFrom;
     }
     if (this.#from === null) return;
@@ -65,18 +65,23 @@ export class LostLeases {
     for (const { key: place, value: record } of state.keyRecords({
       from: this.#from,
       to: keys.userTo,
-      limit: looksMax,
+      limit: scannedPerTickMax,
     })) {
       if (mayBeLeased(record)) {
         const stored = viewKeyRecord(record);
         const key = place.slice(keys.userFrom.length);
         const origin = stored.lease !== null || globalVoteKey.test(key) ? null : leasedBy(key, stored);
-        if (origin !== null && lost.has(origin) && (ends++ === endsMax || !this.#end(key, stored.value))) return;
+        if (
+          origin !== null &&
+          lost.has(origin) &&
+          (ends++ === deletesPerTickMax || !this.#proposeDelete(key, stored.value))
+        )
+          return;
       }
       this.#from = `${place}\0`;
       looks++;
     }
-    if (looks < looksMax) this.#from = null;
+    if (looks < scannedPerTickMax) this.#from = null;
   }
 
   /**
@@ -91,7 +96,7 @@ export class LostLeases {
     const lost: Map<ReplicaId, string> = new Map();
     for (const [origin, { region, applied, ended, endedAt }] of header.origins) {
       if (origin === header.origin) continue;
-      if (regions.isOut(region)) lost.set(origin, 'evicted');
+      if (regions.isEvicted(region)) lost.set(origin, 'evicted');
       else if (region === turn.options.region) lost.set(origin, String(applied));
       else if (endsForOthers && (ended || endedAt !== null)) lost.set(origin, 'ended');
     }
@@ -99,7 +104,7 @@ export class LostLeases {
   }
 
   /** Proposes the delete. Returns false if the proposal queue rejects it. */
-  #end(key: string, value: Value): boolean {
+  #proposeDelete(key: string, value: Value): boolean {
     const deletes = (this.#deletes ??= new ExactDeletes(this.#partition));
     const command = deletes.command(key, value);
     if (command === null || this.#partition.proposals.add(command, null)) return true;

@@ -1,12 +1,12 @@
-import type { Asker, WriteEnd } from './waiting-writes.ts';
+import type { WriteWaiter, WriteOutcome } from './waiting-writes.ts';
 
 /** Waits for an internal write on behalf of another caller, and stops waiting when that caller does. */
-export class OnBehalf implements Asker {
+export class ProxyWaiter implements WriteWaiter {
   readonly #isWanted: () => boolean;
-  readonly tell: (end: WriteEnd) => void;
+  readonly tell: (end: WriteOutcome) => void;
   #open = true;
 
-  constructor(isWanted: () => boolean, tell: (end: WriteEnd) => void) {
+  constructor(isWanted: () => boolean, tell: (end: WriteOutcome) => void) {
     this.#isWanted = isWanted;
     this.tell = tell;
   }

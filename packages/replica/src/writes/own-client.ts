@@ -6,7 +6,7 @@ import type { PartitionCore } from '../group/core.ts';
 export type IdSource = Pick<PartitionCore, 'turn' | 'regionState'>;
 
 /** A new client ID for commands that a node issues itself. Like any client ID, it starts with its creation time. */
-export function ownClient({ turn, regionState }: IdSource): ClientId {
+export function newInternalClientId({ turn, regionState }: IdSource): ClientId {
   return clientId(hex(Math.floor(regionState.clusterMs()), 12) + randomHex(turn.options.random, 10));
 }
 
@@ -14,7 +14,7 @@ export function ownClient({ turn, regionState }: IdSource): ClientId {
 const ageMsMax = 3_600_000;
 
 /** Generates IDs for the internal commands that this node adds to one partition while it serves a client's request. */
-export class OwnIds {
+export class InternalCommandIds {
   #client: { readonly id: ClientId; readonly bornMs: number; last: number } | null = null;
   readonly #partition: IdSource;
 
@@ -26,7 +26,7 @@ export class OwnIds {
   next(): CommandId {
     const { turn } = this.#partition;
     if (this.#client === null || turn.now.monoMs - this.#client.bornMs > ageMsMax)
-      this.#client = { id: ownClient(this.#partition), bornMs: turn.now.monoMs, last: 0 };
+      this.#client = { id: newInternalClientId(this.#partition), bornMs: turn.now.monoMs, last: 0 };
     const sequence = ++this.#client.last;
     return { client: this.#client.id, sequence, answeredBelow: sequence };
   }

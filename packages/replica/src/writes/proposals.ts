@@ -1,13 +1,13 @@
 import { ByteReader, type ClientId, type NodeId, type ReplicaId } from '@skerry/base';
-import { BySequence } from '../turn/by-sequence.ts';
-import { Gathering } from './gathering.ts';
+import { ClientSequenceMap } from '../turn/by-sequence.ts';
+import { ProposalBatching } from './gathering.ts';
 import { HistoryUpkeep } from './history-upkeep.ts';
-import { LeaseEnds } from './lease-ends.ts';
+import { LeaseExpiry } from './lease-ends.ts';
 import { LostLeases } from './lost-leases.ts';
 import type { PartitionCore, ProposalQueue } from '../group/core.ts';
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
-import { Decoding, deletesToDecode, keysToDecode, readsToDecode } from '../state/decoding.ts';
+import { DecodeBudget, deletesToDecode, keysToDecode, readsToDecode } from '../state/decoding.ts';
 import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
 import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
 import { originOf } from '../state/regions/region-log.ts';
@@ -30,7 +30,7 @@ interface Item {
   readonly operations: number;
   /**
    * The cost of applying the command: the bytes that nodes must decode, apart from the values of `keys` (see
-   * {@link Decoding}).
+   * {@link DecodeBudget}).
    */
   readonly decodes: number;
   readonly keys: readonly string[];
@@ -55,7 +55,7 @@ export class Proposals implements ProposalQueue {
    * The IDs of commands that are in the outbox or the log and not yet applied, by command kind. Used to drop
    * duplicates.
    */
-  readonly #named: Map<Command['kind'], BySequence<true>> = new Map();
+  readonly #pendingIds: Map<Command['kind'], ClientSequenceMap<true>> = new Map();
   #lastExpireMs = 0;
   /** When to continue with the records that the last `expire` command left, or null if it left none. */
   #backlogAtMs: number | null = null;
@@ -64,11 +64,11 @@ export class Proposals implements ProposalQueue {
   /** In the state at index `applied`, nothing expires up to the cluster time `untilMs`. */
   #unexpired = { applied: -1, untilMs: 0 };
   #outboxOperations = 0;
-  readonly #gathering = new Gathering();
+  readonly #batching = new ProposalBatching();
   readonly #lostLeases: LostLeases;
-  readonly #leaseEnds: LeaseEnds;
+  readonly #leaseExpiry: LeaseExpiry;
   readonly #history: HistoryUpkeep;
-  /** Commands that `LeaseEnds` holds back until their leases are gone. They count toward `#outboxBytes`. */
+  /** Commands that `LeaseExpiry` holds back until their leases are gone. They count toward `#outboxBytes`. */
   #heldBack: Item[] = [];
   /** The latest cluster version that this leader has put into the log. */
   #proposedVersion: ClusterVersion = initialVersion;
@@ -76,21 +76,21 @@ export class Proposals implements ProposalQueue {
   constructor(partition: PartitionCore) {
     this.#partition = partition;
     this.#lostLeases = new LostLeases(partition);
-    this.#leaseEnds = new LeaseEnds(partition);
+    this.#leaseExpiry = new LeaseExpiry(partition);
     this.#history = new HistoryUpkeep(partition, (command) => this.proposeTogether([command]));
   }
 
   /** True while commands wait to be proposed, or lease or expiry work is in progress. */
   get isWaiting(): boolean {
-    const { isNew, isRunning } = this.#leaseEnds;
-    return this.#outbox.length > 0 || this.#lostLeases.isLooking || this.#backlogAtMs !== null || isRunning || isNew;
+    const { isRecovering: isNew, isRunning } = this.#leaseExpiry;
+    return this.#outbox.length > 0 || this.#lostLeases.isScanning || this.#backlogAtMs !== null || isRunning || isNew;
   }
 
   /**
    * True if the region log was restored from a backup and must not be continued: a new write would reuse the number and
    * the dot of a write made after the backup. Membership changes are still allowed.
    */
-  get isLogOver(): boolean {
+  get isLogRestored(): boolean {
     const { turn, state } = this.#partition;
     return turn.restored.has(state.header.origin);
   }
@@ -104,7 +104,7 @@ export class Proposals implements ProposalQueue {
     write: { sends: number } | null,
     { operations = 1, decodes = 0 }: Partial<Pick<Item, 'operations' | 'decodes'>> = {},
   ): boolean {
-    return this.#put({ command, forward: 0, from: null, write, operations, decodes });
+    return this.#enqueue({ command, forward: 0, from: null, write, operations, decodes });
   }
 
   /** Queues commands that a peer forwarded, and reports the rejected ones to it. */
@@ -119,7 +119,7 @@ export class Proposals implements ProposalQueue {
     // log.
     const news = commands.filter((command) => !this.#isSettled(command));
     const refused = news.filter(
-      (command) => !takes || !this.#put({ command, forward: number, from, write: null, operations: 1, decodes: 0 }),
+      (command) => !takes || !this.#enqueue({ command, forward: number, from, write: null, operations: 1, decodes: 0 }),
     );
     if (refused.length > 0) this.#refuse(from, number, refused);
   }
@@ -138,15 +138,15 @@ export class Proposals implements ProposalQueue {
   /** Called when the entry at `index` was applied. Commands with the same IDs may then be proposed again. */
   applied(index: number, commands: readonly Command[]): void {
     const { turn, state } = this.#partition;
-    const tookMs = this.#gathering.applied(index, turn.now.monoMs);
+    const tookMs = this.#batching.applied(index, turn.now.monoMs);
     if (tookMs !== null) turn.commitLatency.observe(tookMs);
     for (const command of commands) {
-      if (command.kind === 'expire' && this.#isAnythingOver(state.header.clusterMs))
+      if (command.kind === 'expire' && this.#isAnythingExpired(state.header.clusterMs))
         this.#backlogAtMs = turn.now.monoMs + expireBacklogPauseMs;
       if (command.kind === 'historySwitch' || command.kind === 'historyUpkeep') this.#history.applied();
       if (!('id' in command)) continue;
-      this.#named.get(command.kind)?.delete(command.id);
-      this.#leaseEnds.applied(command.id);
+      this.#pendingIds.get(command.kind)?.delete(command.id);
+      this.#leaseExpiry.applied(command.id);
     }
   }
 
@@ -154,15 +154,15 @@ export class Proposals implements ProposalQueue {
     this.#partition.turn.electionsWon++;
     this.#proposedVersion = initialVersion;
     this.#lostLeases.elected();
-    this.#leaseEnds.elected();
-    this.#named.clear();
-    this.#gathering.reset();
+    this.#leaseExpiry.elected();
+    this.#pendingIds.clear();
+    this.#batching.reset();
   }
 
   /** Called when this node loses leadership. Returns the commands that were not proposed to their senders. */
   resigned(): void {
     for (const { command, head, from, forward, write } of [...this.#outbox, ...this.#heldBack]) {
-      // A revocation may have begun to take effect (see `LeaseEnds`), so it must not be reported as never applied.
+      // A revocation may have begun to take effect (see `LeaseExpiry`), so it must not be reported as never applied.
       if (head?.kind === 'leaseRevoke') continue;
       if (write !== null) write.sends--;
       if (from !== null) this.#refuse(from, forward, [command]);
@@ -173,9 +173,9 @@ export class Proposals implements ProposalQueue {
     this.#outboxOperations = 0;
     this.#backlogAtMs = null;
     this.#postponedMs = null;
-    this.#leaseEnds.stop();
-    this.#named.clear();
-    this.#gathering.reset();
+    this.#leaseExpiry.stop();
+    this.#pendingIds.clear();
+    this.#batching.reset();
   }
 
   /** Proposes the commands in the outbox. Commands that Raft does not accept stay for a later turn. */
@@ -185,12 +185,12 @@ export class Proposals implements ProposalQueue {
       this.#finalizeIfDue();
       this.#history.proposeIfDue();
     }
-    const ends = this.#leaseEnds;
-    if (ends.isNew && ends.catchUp()) this.#releaseFences();
-    if (ends.isRunning && !ends.isNew && !ends.step()) this.#releaseHeldBack();
+    const ends = this.#leaseExpiry;
+    if (ends.isRecovering && ends.resumeRevocations()) this.#releaseFences();
+    if (ends.isRunning && !ends.isRecovering && !ends.step()) this.#releaseHeldBack();
     // Until this term has committed an entry, a later leader may commit entries of earlier terms under the dots that this term skips.
     if (state.header.dotTerm !== undefined && state.header.term < this.#partition.currentTerm) return;
-    if (this.#outbox.length === 0 || this.#gathering.isWorthWaiting(this.#outboxOperations, turn.now.monoMs)) return;
+    if (this.#outbox.length === 0 || this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs)) return;
     const { batchBytesMax, batchCommandsMax } = turn.options.limits;
     let at = 0;
     while (at < this.#outbox.length && this.#partition.isLeader) {
@@ -200,11 +200,11 @@ export class Proposals implements ProposalQueue {
       let count = 0;
       let deleteBytes = 0;
       const { leased } = this.#outbox[at] as Item;
-      const decoding = new Decoding(state.values.records);
+      const decoding = new DecodeBudget(state.values.records);
       while (at + count < this.#outbox.length && commands.length < batchCommandsMax) {
         const item = this.#outbox[at + count] as Item;
         if (count > 0 && bytes + deleteBytes + item.command.length > batchBytesMax) break;
-        if (!isSameLeased(item.leased, leased) || !decoding.hasRoomFor(item.keys, item.decodes)) break;
+        if (!isSameLeased(item.leased, leased) || !decoding.tryCharge(item.keys, item.decodes)) break;
         if (item.head?.kind === 'leaseRevoke') deleteBytes += this.#addDeletes(commands, item.command, item.head);
         commands.push(item.command);
         count++;
@@ -213,13 +213,13 @@ export class Proposals implements ProposalQueue {
       }
       const proposed = raft.propose(encodeBatch(this.#header(leased), commands));
       if (!proposed.ok) {
-        ends.takeBack(commands.length - count);
+        ends.undoDeletes(commands.length - count);
         break;
       }
       at += count;
       this.#outboxBytes -= bytes;
       this.#outboxOperations -= operations;
-      this.#gathering.proposed(proposed.index, operations, turn.now.monoMs);
+      this.#batching.proposed(proposed.index, operations, turn.now.monoMs);
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
   }
@@ -234,7 +234,7 @@ export class Proposals implements ProposalQueue {
 
   /** Appends the exact deletes that precede a revocation to `commands`, and returns their size in bytes. */
   #addDeletes(commands: Uint8Array[], revocation: Uint8Array, head: Head): number {
-    const deletes = this.#leaseEnds.deletesBefore(revocation, this.#named.get('fence')?.get(head) === true);
+    const deletes = this.#leaseExpiry.deletesBefore(revocation, this.#pendingIds.get('fence')?.get(head) === true);
     commands.push(...deletes);
     return deletes.reduce((sum, { length }) => sum + length, 0);
   }
@@ -312,9 +312,9 @@ export class Proposals implements ProposalQueue {
 
   /** Runs on the leader in every tick, and proposes the removal of expired leases and records. */
   expireIfDue(): void {
-    if (this.isLogOver) return;
+    if (this.isLogRestored) return;
     this.#lostLeases.tick();
-    if (this.#leaseEnds.isRunning || this.#leaseEnds.isNew) return;
+    if (this.#leaseExpiry.isRunning || this.#leaseExpiry.isRecovering) return;
     const { turn, state } = this.#partition;
     const sinceMs = turn.now.monoMs - this.#lastExpireMs;
     const leaseDue = sinceMs >= 50 && state.leases.isAnyDue(this.clusterMs());
@@ -325,7 +325,7 @@ export class Proposals implements ProposalQueue {
     if (!leaseDue && !this.#isExpireDue(this.clusterMs())) return;
     const expire = { kind: 'expire', retention: this.#retention() } as const;
     if (state.header.regions.size > 0) return this.#expireReplicated(expire);
-    if (!leaseDue || !this.#leaseEnds.begin(this.clusterMs())) this.proposeOwn(expire);
+    if (!leaseDue || !this.#leaseExpiry.begin(this.clusterMs())) this.proposeOwn(expire);
   }
 
   /**
@@ -338,8 +338,8 @@ export class Proposals implements ProposalQueue {
     const clusterMs = this.clusterMs();
     const isStarved = turn.now.monoMs - (this.#postponedMs ?? turn.now.monoMs) > expirePostponedMsMax;
     if (state.leases.isAnyDue(clusterMs) && !isStarved) {
-      if (this.#isAnythingOver(clusterMs)) this.#postponedMs ??= turn.now.monoMs;
-      this.#leaseEnds.begin(clusterMs);
+      if (this.#isAnythingExpired(clusterMs)) this.#postponedMs ??= turn.now.monoMs;
+      this.#leaseExpiry.begin(clusterMs);
       this.#backlogAtMs = this.#postponedMs;
     } else {
       this.#postponedMs = null;
@@ -360,25 +360,25 @@ export class Proposals implements ProposalQueue {
   }
 
   /**
-   * Like {@link #isAnythingOver}, which scans the storage, but caches the result so that an idle partition rarely
+   * Like {@link #isAnythingExpired}, which scans the storage, but caches the result so that an idle partition rarely
    * scans.
    */
   #isExpireDue(clusterMs: number): boolean {
     const { applied } = this.#partition.state;
     if (applied !== this.#unexpired.applied) this.#unexpired = { applied, untilMs: Number.NEGATIVE_INFINITY };
-    else if (clusterMs > this.#unexpired.untilMs && !this.#isAnythingOver(clusterMs + expireLookAheadMs))
+    else if (clusterMs > this.#unexpired.untilMs && !this.#isAnythingExpired(clusterMs + expireLookAheadMs))
       this.#unexpired.untilMs = clusterMs + expireLookAheadMs;
-    return clusterMs > this.#unexpired.untilMs && this.#isAnythingOver(clusterMs);
+    return clusterMs > this.#unexpired.untilMs && this.#isAnythingExpired(clusterMs);
   }
 
-  #isAnythingOver(clusterMs: number): boolean {
+  #isAnythingExpired(clusterMs: number): boolean {
     const { state, turn } = this.#partition;
     const { limits, timing } = turn.options;
     const { conflicts } = state.header;
     return (
       state.idempotency.isAnyDue(clusterMs) ||
       state.leases.lockDelays.isAnyOver(clusterMs) ||
-      state.receipts.isOver(limits.receiptCountMax) ||
+      state.receipts.canTrim(limits.receiptCountMax) ||
       conflicts.next - conflicts.first > limits.ledgerCountMax ||
       state.regions.canCollect(clusterMs - timing.tombstoneKeepMs) ||
       state.oldestConflictMs() < clusterMs - limits.ledgerAgeMs ||
@@ -390,17 +390,17 @@ export class Proposals implements ProposalQueue {
    * Queues a command, and returns false if it is rejected. A duplicate of a command in the outbox or the log counts as
    * accepted, and is dropped.
    */
-  #put(given: Omit<Item, 'head' | 'leased' | 'keys'>): boolean {
+  #enqueue(given: Omit<Item, 'head' | 'leased' | 'keys'>): boolean {
     const head = commandHead(given.command);
-    if (head !== null && this.#named.get(head.kind)?.get(head) === true) return true;
+    if (head !== null && this.#pendingIds.get(head.kind)?.get(head) === true) return true;
     if (head === null && needsSafeEviction(this.#partition, given.command)) this.proposeOwn({ kind: 'safeEviction' });
     const { reseeding, split, clusterVersion } = this.#partition.state.header;
-    if (head !== null && this.isLogOver) return false;
+    if (head !== null && this.isLogRestored) return false;
     // Reseeding blocks writes, except for transaction steps while a split closes: reseeding waits for the split, and
     // the split for them.
     if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;
     if (this.#outboxBytes + given.command.length > this.#partition.turn.options.limits.queuedBytesMax) return false;
-    if (head !== null) this.#namedOf(head.kind).set(head, true);
+    if (head !== null) this.#pendingIdsOf(head.kind).set(head, true);
     if (head?.kind === 'fence') this.#releaseRevocation(head);
     const keys = keysToDecode(given.command, head?.kind);
     const { records, history } = this.#partition.state.values;
@@ -423,7 +423,7 @@ export class Proposals implements ProposalQueue {
     };
     this.#outboxBytes += item.command.length;
     this.#partition.turn.schedule.wake(this.#partition.id);
-    if (this.#leaseEnds.holdsBack(item.command, head?.kind)) {
+    if (this.#leaseExpiry.holdsBack(item.command, head?.kind)) {
       this.#heldBack.push(item);
       return true;
     }
@@ -432,9 +432,9 @@ export class Proposals implements ProposalQueue {
     return true;
   }
 
-  #namedOf(kind: Command['kind']): BySequence<true> {
-    let named = this.#named.get(kind);
-    if (named === undefined) this.#named.set(kind, (named = new BySequence()));
+  #pendingIdsOf(kind: Command['kind']): ClientSequenceMap<true> {
+    let named = this.#pendingIds.get(kind);
+    if (named === undefined) this.#pendingIds.set(kind, (named = new ClientSequenceMap()));
     return named;
   }
 

@@ -1,4 +1,4 @@
-import { BySequence } from '../turn/by-sequence.ts';
+import { ClientSequenceMap } from '../turn/by-sequence.ts';
 import type { Command, CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
 
@@ -7,7 +7,7 @@ export interface WaitingWrite {
   readonly id: CommandId;
   /** The command, encoded for the log. For a ticket that is being resolved, this is its fence. */
   readonly command: Uint8Array;
-  readonly askers: Asker[];
+  readonly waiters: WriteWaiter[];
   /** True while the write waits for the pending writes of its keys to be promoted. */
   gated: boolean;
   /**
@@ -32,25 +32,25 @@ export interface WriteRequest {
   readonly keys: readonly string[];
   readonly retry: boolean;
   readonly timeoutMs: number | null;
-  readonly asker: Asker;
+  readonly waiter: WriteWaiter;
 }
 
 /** A caller that waits for the outcome of a write. */
-export interface Asker {
+export interface WriteWaiter {
   /** Receives the outcome of the write. It is called at most once, and only while `open` is true. */
-  tell: (end: WriteEnd) => void;
+  tell: (end: WriteOutcome) => void;
   open: boolean;
 }
 
 /** Delivers the outcome to a caller. Only the first outcome is delivered. */
-export function tell(asker: Asker, end: WriteEnd): void {
-  if (!asker.open) return;
-  asker.open = false;
-  asker.tell(end);
+export function tell(waiter: WriteWaiter, end: WriteOutcome): void {
+  if (!waiter.open) return;
+  waiter.open = false;
+  waiter.tell(end);
 }
 
 /** The outcome of a write, as reported to its callers. */
-export type WriteEnd =
+export type WriteOutcome =
   | CommandResult
   /** The write never reached a log, and never will. */
   | { readonly kind: 'timedOut' }
@@ -61,7 +61,7 @@ export type WriteEnd =
 
 /** Open writes of one partition, by (client, sequence). */
 export class WaitingWrites {
-  readonly #byId: BySequence<WaitingWrite> = new BySequence();
+  readonly #byId: ClientSequenceMap<WaitingWrite> = new ClientSequenceMap();
   /** The writes that are ready to be sent, in order. Gated writes are not included. */
   #queue: WaitingWrite[] = [];
   #bytesInFlight = 0;
@@ -99,13 +99,13 @@ export class WaitingWrites {
   }
 
   /** Removes the write, and returns its callers so that they can be notified. */
-  end(write: WaitingWrite): readonly Asker[] {
+  end(write: WaitingWrite): readonly WriteWaiter[] {
     this.remove(write);
-    return write.askers;
+    return write.waiters;
   }
 
   remove(write: WaitingWrite): void {
-    this.landed(write);
+    this.clearInFlight(write);
     if (this.#byId.get(write.id) === write) this.#byId.delete(write.id);
   }
 
@@ -113,7 +113,7 @@ export class WaitingWrites {
    * Marks the write as in flight. Returns false if that would take the bytes in flight above `bytesMax`; a sole write
    * is always allowed.
    */
-  launch(write: WaitingWrite, bytesMax: number): boolean {
+  tryMarkInFlight(write: WaitingWrite, bytesMax: number): boolean {
     if (write.inFlight) return true;
     if (this.#bytesInFlight > 0 && this.#bytesInFlight + write.command.length > bytesMax) return false;
     write.inFlight = true;
@@ -121,7 +121,7 @@ export class WaitingWrites {
     return true;
   }
 
-  landed(write: WaitingWrite): void {
+  clearInFlight(write: WaitingWrite): void {
     if (!write.inFlight) return;
     write.inFlight = false;
     this.#bytesInFlight -= write.command.length;

@@ -1,17 +1,17 @@
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
-import { OwnIds } from './own-client.ts';
+import { InternalCommandIds } from './own-client.ts';
 import { Renewals } from './renewals.ts';
 import {
   tell,
   WaitingWrites,
-  type Asker,
+  type WriteWaiter,
   type WaitingWrite,
-  type WriteEnd,
+  type WriteOutcome,
   type WriteRequest,
 } from './waiting-writes.ts';
-import { Batcher, batchings } from '../turn/batcher.ts';
+import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
 /** The pending quorum-less writes on this node. A consistent write waits until those for its keys are promoted. */
 export interface HeldWrites {
@@ -22,7 +22,7 @@ export interface HeldWrites {
   readonly wait: (keys: readonly string[], run: () => void, isOpen: () => boolean) => void;
 }
 
-const isClosed = ({ open }: Asker): boolean => !open;
+const isClosed = ({ open }: WriteWaiter): boolean => !open;
 
 const checkEveryMs = 100;
 /**
@@ -38,7 +38,7 @@ const bytesInFlightMax = 8 * 1_024 * 1_024;
  * that acknowledged it.
  */
 export class Writes {
-  readonly ownIds: OwnIds;
+  readonly ownIds: InternalCommandIds;
   readonly renewals: Renewals;
   readonly #partition: PartitionCore;
   readonly #held: HeldWrites;
@@ -46,12 +46,12 @@ export class Writes {
   #fences: WaitingWrite[] = [];
   #lastCheckMs = 0;
   #forwards = 0;
-  readonly #batcher: Batcher = new Batcher(batchings.forward);
+  readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
 
   constructor(partition: PartitionCore, held: HeldWrites) {
     this.#partition = partition;
     this.#held = held;
-    this.ownIds = new OwnIds(partition);
+    this.ownIds = new InternalCommandIds(partition);
     this.renewals = new Renewals(this.ownIds, (write) => this.submit(write));
   }
 
@@ -59,16 +59,16 @@ export class Writes {
     return this.#waiting.size;
   }
 
-  submit({ command, keys, retry, timeoutMs, asker }: WriteRequest): void {
+  submit({ command, keys, retry, timeoutMs, waiter }: WriteRequest): void {
     const { id } = command;
     const known = this.#knownResult(id);
     if (known !== null) {
-      tell(asker, known);
+      tell(waiter, known);
       return;
     }
     let write = this.#waiting.find(id);
     const isRetry = retry || write?.retry === true;
-    if (write !== null && write.gated && write.askers.every(isClosed)) {
+    if (write !== null && write.gated && write.waiters.every(isClosed)) {
       // All earlier callers stopped waiting, so `HeldWrites` may have dropped the callback that releases this write.
       this.#waiting.remove(write);
       write = null;
@@ -77,7 +77,7 @@ export class Writes {
       write = {
         id,
         command: commandBytes(command),
-        askers: [asker],
+        waiters: [waiter],
         gated: true,
         sends: 0,
         retry: isRetry,
@@ -91,17 +91,17 @@ export class Writes {
       if (this.#held.isEmpty()) this.#release(write);
       else this.#gate(write, keys);
     } else {
-      write.askers.push(asker);
+      write.waiters.push(waiter);
       write.retry = isRetry;
     }
-    if (timeoutMs !== null) this.#giveUpAfter(write, asker, timeoutMs);
+    if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);
   }
 
   #gate(write: WaitingWrite, keys: readonly string[]): void {
     this.#held.wait(
       keys,
       () => this.#release(write),
-      () => !write.askers.every(isClosed),
+      () => !write.waiters.every(isClosed),
     );
   }
 
@@ -111,8 +111,8 @@ export class Writes {
   }
 
   /** Determines the outcome of the write `id` by proposing its fence. Whichever of the two is applied first decides. */
-  resolve(id: CommandId, asker: Asker, timeoutMs: number | null): void {
-    this.submit({ command: { kind: 'fence', id }, keys: [], retry: true, timeoutMs, asker });
+  resolve(id: CommandId, waiter: WriteWaiter, timeoutMs: number | null): void {
+    this.submit({ command: { kind: 'fence', id }, keys: [], retry: true, timeoutMs, waiter });
   }
 
   /** Called when this node has applied a command. */
@@ -137,7 +137,7 @@ export class Writes {
    * Drops the writes that no caller waits for, because a later request with the same ID may carry a different command.
    */
   dropUnwanted(): void {
-    for (const write of [...this.#waiting.all()]) if (write.askers.every(isClosed)) this.#waiting.remove(write);
+    for (const write of [...this.#waiting.all()]) if (write.waiters.every(isClosed)) this.#waiting.remove(write);
   }
 
   /** Requeues the writes that the receiver of a `forward` message rejected. */
@@ -154,7 +154,7 @@ export class Writes {
       if (write === null || write.lastForward !== number || number === 0) continue;
       write.lastForward = 0;
       write.sends--;
-      this.#waiting.landed(write);
+      this.#waiting.clearInFlight(write);
       if (!write.gated) this.#waiting.enqueue(write);
     }
   }
@@ -163,7 +163,7 @@ export class Writes {
     this.#waiting.takeQueue();
     this.#fences = [];
     for (const write of this.#waiting.all()) {
-      this.#waiting.landed(write);
+      this.#waiting.clearInFlight(write);
       if (!write.gated) this.#waiting.enqueue(write);
       if (write.fencing) this.#fences.push(write);
     }
@@ -174,13 +174,13 @@ export class Writes {
     if ((this.#waiting.queuedCount === 0 && this.#fences.length === 0) || !this.#partition.canPropose) return;
     // A restored region accepts writes once its leader has started a new region log, which it does right after its
     // election.
-    if (this.#gathers() || (this.#partition.isLeader && this.#partition.proposals.isLogOver)) return;
+    if (this.#waitsForBatch() || (this.#partition.isLeader && this.#partition.proposals.isLogRestored)) return;
     const commands: Uint8Array[] = [];
     const { turn, proposals, isLeader } = this.#partition;
     const number = ++this.#forwards;
     for (const write of this.#waiting.takeQueue()) {
-      if (write.fencing && write.sends === 0 && write.askers.every(isClosed)) continue;
-      if (!this.#waiting.launch(write, bytesInFlightMax)) {
+      if (write.fencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
+      if (!this.#waiting.tryMarkInFlight(write, bytesInFlightMax)) {
         this.#waiting.enqueue(write);
         continue;
       }
@@ -211,7 +211,7 @@ export class Writes {
     const before = turn.now.monoMs - turn.options.timing.forwardRetryMs;
     for (const write of [...this.#waiting.all()]) {
       // No caller is waiting. The write may still be applied if it was sent, and never will be otherwise.
-      if (write.askers.every(isClosed)) {
+      if (write.waiters.every(isClosed)) {
         this.#waiting.remove(write);
         continue;
       }
@@ -222,10 +222,10 @@ export class Writes {
     }
   }
 
-  #gathers(): boolean {
+  #waitsForBatch(): boolean {
     const { isLeader, turn } = this.#partition;
     if (isLeader || !this.#waiting.isAnyInFlight) return false;
-    return this.#batcher.waits(turn.now.monoMs, { count: this.#waiting.queuedCount, open: this.#waiting.size });
+    return this.#batcher.shouldWait(turn.now.monoMs, { count: this.#waiting.queuedCount, open: this.#waiting.size });
   }
 
   #forward(number: number, commands: readonly Uint8Array[]): void {
@@ -240,7 +240,7 @@ export class Writes {
    * reached a log.
    */
   #overloaded(write: WaitingWrite): void {
-    this.#waiting.landed(write);
+    this.#waiting.clearInFlight(write);
     if (write.sends > 0 || write.retry) {
       this.#waiting.enqueue(write);
       return;
@@ -248,15 +248,15 @@ export class Writes {
     this.#answer(this.#waiting.end(write), { kind: 'overloaded' });
   }
 
-  #giveUpAfter(write: WaitingWrite, asker: Asker, timeoutMs: number): void {
+  #giveUpAfter(write: WaitingWrite, waiter: WriteWaiter, timeoutMs: number): void {
     const { turn } = this.#partition;
     const { fenceGraceMs } = turn.options.timing;
     turn.at(turn.now.monoMs + timeoutMs, () => {
-      if (!asker.open) return;
-      const isAlone = write.askers.every((other) => other === asker || !other.open);
+      if (!waiter.open) return;
+      const isAlone = write.waiters.every((other) => other === waiter || !other.open);
       if (write.sends === 0 && !write.retry && isAlone) {
         this.#waiting.remove(write);
-        tell(asker, { kind: 'timedOut' });
+        tell(waiter, { kind: 'timedOut' });
         return;
       }
       if (!write.fencing) {
@@ -264,9 +264,9 @@ export class Writes {
         this.#fences.push(write);
       }
       turn.at(turn.now.monoMs + fenceGraceMs, () => {
-        if (!asker.open) return;
-        tell(asker, { kind: 'undecided' });
-        if (write.askers.every(isClosed)) this.#waiting.remove(write);
+        if (!waiter.open) return;
+        tell(waiter, { kind: 'undecided' });
+        if (write.waiters.every(isClosed)) this.#waiting.remove(write);
       });
     });
   }
@@ -278,7 +278,7 @@ export class Writes {
     return state.resultOf(session, id) ?? { kind: 'error', code: 'SEQUENCE_ANSWERED' };
   }
 
-  #answer(askers: readonly Asker[], end: WriteEnd): void {
-    for (const asker of askers) tell(asker, end);
+  #answer(waiters: readonly WriteWaiter[], end: WriteOutcome): void {
+    for (const waiter of waiters) tell(waiter, end);
   }
 }

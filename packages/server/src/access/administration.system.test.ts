@@ -18,7 +18,7 @@ afterAll(() => secure.region.stop());
 
 /** The audit lines that `act` causes. */
 async function audited(act: () => Promise<unknown>): Promise<Record<string, unknown>[]> {
-  const { said } = secure.region;
+  const { logLines: said } = secure.region;
   const from = said.length;
   await act();
   const lines = said.slice(from).map((line) => JSON.parse(line) as Record<string, unknown>);
@@ -154,7 +154,7 @@ describe('a warning', () => {
     const settings = { partitions: 1, bootstrapToken: '${ADMIN_TOKEN_OF_SHOP}', auditPrefixes: ['secrets/*'] };
     const region = await TestRegion.start(['a'], settings);
     onTestFinished(() => region.stop());
-    const log = region.said.join();
+    const log = region.logLines.join();
     expect(log).toContain('bootstrapToken looks like an unexpanded variable');
     expect(log).toContain('* is not a wildcard');
     expect(log).not.toContain('ADMIN_TOKEN_OF_SHOP');

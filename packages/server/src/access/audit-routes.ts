@@ -53,7 +53,7 @@ export function auditRoutes(app: FastifyInstance, audit: Audit, path: string): v
     recorded.add(raw);
     const isShown = Buffer.isBuffer(body) && !secretBodies.test(routeOptions.url);
     const given = isShown ? { body: body.toString('utf8', 0, detailLengthMax) } : {};
-    audit.tell(senderOf(raw), what, { url: url.slice(0, detailLengthMax), ...given, ...outcome });
+    audit.write(senderOf(raw), what, { url: url.slice(0, detailLengthMax), ...given, ...outcome });
   };
   app.addHook('onError', async (request, _reply, error) => record(request, failureOf(error)));
   app.addHook('onSend', async (request, reply, payload) => {
@@ -70,7 +70,7 @@ export function auditUnauthenticated(app: FastifyInstance, audit: Audit): void {
     const single = (params as Readonly<Record<string, unknown>>)['*'] ?? key;
     const named = String(single ?? prefix).slice(0, detailLengthMax);
     if (audit.covers(named, single === undefined))
-      audit.tell(senderOf(raw), `${method} ${url}`, { keys: [named], refused: error.message });
+      audit.write(senderOf(raw), `${method} ${url}`, { keys: [named], refused: error.message });
   });
 }
 

@@ -24,28 +24,28 @@ export class Audit {
   #prefixes: readonly string[];
 
   constructor(log: Logger, prefixes: readonly string[]) {
-    this.#log = loudly(log);
+    this.#log = auditLogger(log);
     this.#prefixes = prefixes;
   }
 
   /** Applies reloaded settings, which may include the log level. */
   configure(log: Logger, prefixes: readonly string[]): void {
-    this.#log = loudly(log);
+    this.#log = auditLogger(log);
     this.#prefixes = prefixes;
   }
 
   /**
    * Records an access decision. `refused` is the reason for a rejection, or null if the request was allowed. An allowed
-   * administrative request is recorded later, by {@link ended}.
+   * administrative request is recorded later, by {@link recordResult}.
    */
-  note(who: string, { operation }: Pick<ClientRequest, 'operation'>, refused: string | null): void {
+  recordDecision(who: string, { operation }: Pick<ClientRequest, 'operation'>, refused: string | null): void {
     if (isAdministration(operation)) {
       const { kind, ...details } = operation;
-      if (refused !== null) this.tell(who, kind, { ...details, refused });
+      if (refused !== null) this.write(who, kind, { ...details, refused });
       return;
     }
     // A purge destroys evidence, so it is recorded for every key.
-    if (operation.kind === 'purge') return this.tell(who, operation.kind, { keys: [operation.key], refused });
+    if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
     if ('skipSchema' in operation)
       return this.#noteKeys(who, `${operation.kind} without schemas`, { keys: keysNamedBy(operation), refused });
     if (this.#prefixes.length === 0) return;
@@ -53,10 +53,10 @@ export class Audit {
     // lease.
     const lease = 'lease' in operation ? { lease: operation.lease } : {};
     if (operation.kind === 'leaseRevoke')
-      return this.tell(who, operation.kind, { keys: [operation.key], ...lease, refused });
+      return this.write(who, operation.kind, { keys: [operation.key], ...lease, refused });
     if ((operation.kind === 'range' || operation.kind === 'changes') && operation.end !== undefined) {
       const { key, end } = operation;
-      if (this.overlaps(operation)) this.tell(who, operation.kind, { keys: [key], end, refused });
+      if (this.overlaps(operation)) this.write(who, operation.kind, { keys: [key], end, refused });
       return;
     }
     if (operation.kind === 'program') return this.#noteProgram(who, operation, refused);
@@ -68,7 +68,7 @@ export class Audit {
   #noteKeys(who: string, what: string, details: { readonly keys: readonly string[] } & Record<string, unknown>): void {
     const { keys } = details;
     for (let at = 0; at < keys.length; at += keysPerLine)
-      this.tell(who, what, { ...details, keys: keys.slice(at, at + keysPerLine) });
+      this.write(who, what, { ...details, keys: keys.slice(at, at + keysPerLine) });
   }
 
   /** Lists what any branch may write or read, because the branch that runs is not known yet. */
@@ -79,26 +79,26 @@ export class Audit {
       const keys = [...new Set(intervals.filter(({ end }) => end === undefined).map(({ key }) => key))];
       this.#noteKeys(who, kind, { action, keys, refused });
       for (const { key, end } of intervals)
-        if (end !== undefined) this.tell(who, kind, { action, keys: [key], end, refused });
+        if (end !== undefined) this.write(who, kind, { action, keys: [key], end, refused });
     }
   }
 
   /**
    * Records the result of an administrative request. `answer` is null if the caller disconnected before the response.
    */
-  ended(who: string, { kind, ...details }: Operation, answer: NodeAnswer | null): void {
-    if (answer === null) return this.tell(who, kind, { ...details, unknown: 'the caller stopped waiting' });
-    if (answer.kind !== 'error') return this.tell(who, kind, details);
+  recordResult(who: string, { kind, ...details }: Operation, answer: NodeAnswer | null): void {
+    if (answer === null) return this.write(who, kind, { ...details, unknown: 'the caller stopped waiting' });
+    if (answer.kind !== 'error') return this.write(who, kind, details);
     // A change that timed out without a leader may already be in the log.
     const isRefused = errorEntry(answer.code).definite && answer.code !== 'NO_LEADER';
-    this.tell(who, kind, { ...details, [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` });
+    this.write(who, kind, { ...details, [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` });
   }
 
   /**
    * Writes one audit entry. The detail `refused` is the reason for a rejection, and `unknown` the reason why the
    * outcome is unknown.
    */
-  tell(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
+  write(who: string, what: string, { refused = null, ...details }: Readonly<Record<string, unknown>> = {}): void {
     const outcome = refused !== null ? ' refused' : 'unknown' in details ? ', outcome unknown' : '';
     this.#log.info({ who, what, ...details, ...(refused === null ? {} : { refused }) }, `${who}: ${what}${outcome}`);
   }
@@ -114,7 +114,7 @@ export class Audit {
   }
 }
 
-function loudly(log: Logger): Logger {
+function auditLogger(log: Logger): Logger {
   // The level `silent` disables the audit log too.
   return log.child({ audit: true }, log.level === 'silent' ? {} : { level: 'info' });
 }

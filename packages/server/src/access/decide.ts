@@ -3,9 +3,9 @@ import { filterList, parseRecordKey, programAccesses } from '@skerry/protocol';
 import type { Answer, ClientRequest, Narrowed, NodeAnswer } from '@skerry/replica';
 import { namesRecord } from './delivery-records.ts';
 import { allowedPartOf, type IntervalOperation } from './intervals.ts';
-import { showOutcome, usesReservedId } from './outcomes.ts';
+import { filterOutcome, usesReservedId } from './outcomes.ts';
 import { programRefusal } from './programs.ts';
-import { allRights, isOwnKey, ownPrefix, type KeyAction, type Rights } from './rights.ts';
+import { allRights, isSystemKey, systemPrefix, type KeyAction, type Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
 type ListOperation = Extract<Operation, { kind: 'list' }>;
@@ -15,11 +15,11 @@ export const needsOperate = 'this operation requires a role that allows "operate
 const needsWrite = 'a lease requires a role that allows "write" on some prefix';
 
 /** Removes from a response everything that its caller may not see. Returns null if nothing is left to send. */
-export type Show = (answer: NodeAnswer, rights: Rights) => NodeAnswer | null;
+export type ResponseFilter = (answer: NodeAnswer, rights: Rights) => NodeAnswer | null;
 
 export type Decision =
   /** Pass `request` to the replica. If `show` is null, the response is returned unfiltered. */
-  | { readonly kind: 'pass'; readonly request: ClientRequest; readonly show: Show | null }
+  | { readonly kind: 'pass'; readonly request: ClientRequest; readonly show: ResponseFilter | null }
   /** Respond directly, without the replica. */
   | { readonly kind: 'answer'; readonly answer: Answer }
   /** Reject the request. `why` is shown to the caller. */
@@ -62,58 +62,58 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'renewLeases':
     case 'leaseRevoke':
       // Access to the lease itself is checked in `leases.ts`.
-      if (operation.key !== '') return named(request, rights, [['write', operation.key]]);
-      return rights.under('write', '').length > 0 ? pass(request) : { kind: 'refuse', why: needsWrite };
+      if (operation.key !== '') return requireKeys(request, rights, [['write', operation.key]]);
+      return rights.allowedPrefixes('write', '').length > 0 ? pass(request) : { kind: 'refuse', why: needsWrite };
     // The replica omits the leases and keys that the caller may not read (see `withViewer`).
     case 'leases':
       return pass(request);
     // A failed swap returns the current value, so it needs read access too.
     case 'swap':
-      return named(request, rights, [
+      return requireKeys(request, rights, [
         ['read', operation.key],
         ['write', operation.key],
       ]);
     case 'txn':
-      return named(request, rights, keysOf(operation));
+      return requireKeys(request, rights, keysOf(operation));
     case 'program': {
       const why = programRefusal(operation, rights);
-      return why === null ? pass(request, rights === allRights ? null : showOutcome) : { kind: 'refuse', why };
+      return why === null ? pass(request, rights === allRights ? null : filterOutcome) : { kind: 'refuse', why };
     }
     case 'list':
       return decideList(request, operation, rights);
     case 'watch':
       if (!operation.prefix && !rights.may('watch', operation.key))
-        return named(request, rights, [['watch', operation.key]]);
+        return requireKeys(request, rights, [['watch', operation.key]]);
       // Rights can change while the watch is open, so filter its events unless no rules apply.
       return pass(
         narrowed(request, operation.key, allowedUnder(rights, 'watch', operation.key)),
-        rights === allRights && isOthers(operation.key) ? null : showWatch,
+        rights === allRights && excludesSystemKeys(operation.key) ? null : filterWatch,
       );
     case 'conflicts':
-      return pass(narrowed(request, operation.prefix, allowedUnder(rights, 'read', operation.prefix)), showReadable);
+      return pass(narrowed(request, operation.prefix, allowedUnder(rights, 'read', operation.prefix)), filterReadable);
     case 'history':
-      if (!operation.prefix) return named(request, rights, [['read', operation.key]]);
-      return pass(narrowed(request, operation.key, allowedUnder(rights, 'read', operation.key)), showReadable);
+      if (!operation.prefix) return requireKeys(request, rights, [['read', operation.key]]);
+      return pass(narrowed(request, operation.key, allowedUnder(rights, 'read', operation.key)), filterReadable);
     // Rules for a prefix cover all keys under it. A diff or rollback that silently left out some keys would mislead.
     case 'range':
       if (operation.select !== undefined) return decideInterval(request, operation, rights);
-      return named(request, rights, [['read', operation.key]]);
+      return requireKeys(request, rights, [['read', operation.key]]);
     case 'changes':
       return decideInterval(request, operation, rights);
     case 'purge':
     case 'compact':
-      return named(request, rights, [['write', operation.key]]);
+      return requireKeys(request, rights, [['write', operation.key]]);
     case 'validate':
-      return named(
+      return requireKeys(
         request,
         rights,
         operation.entries.map(({ key }) => ['read', key]),
       );
     case 'lockRegions':
-      return pass(request, showLockRegions);
+      return pass(request, filterLockRegions);
     case 'receipt':
     case 'resolve':
-      return { kind: 'pass', request, show: showOutcome };
+      return { kind: 'pass', request, show: filterOutcome };
     case 'status':
     case 'regions':
     case 'voters':
@@ -134,7 +134,11 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
   }
 }
 
-function named(request: ClientRequest, rights: Rights, wanted: readonly (readonly [KeyAction, string])[]): Decision {
+function requireKeys(
+  request: ClientRequest,
+  rights: Rights,
+  wanted: readonly (readonly [KeyAction, string])[],
+): Decision {
   const missing = wanted.find(([action, key]) => !rights.may(action, key));
   return missing === undefined ? pass(request) : refuse(...missing);
 }
@@ -156,10 +160,10 @@ function narrowed(request: ClientRequest, prefix: string, within: readonly strin
 }
 
 function allowedUnder(rights: Rights, action: KeyAction, prefix: string): readonly string[] {
-  return rights.hides(prefix) ? [] : rights.under(action, prefix);
+  return rights.hides(prefix) ? [] : rights.allowedPrefixes(action, prefix);
 }
 
-function pass(request: ClientRequest, show: Show | null = null): Decision {
+function pass(request: ClientRequest, show: ResponseFilter | null = null): Decision {
   return { kind: 'pass', request, show };
 }
 
@@ -170,7 +174,7 @@ function refuse(action: KeyAction, key: string): Decision {
     const why = `no access rule allows this caller to ${verb} all keys under ${JSON.stringify(record.prefix)}`;
     return { kind: 'refuse', why };
   }
-  const why = isOwnKey(key)
+  const why = isSystemKey(key)
     ? 'system keys can be changed only with `skerry access`'
     : `no access rule allows this caller to ${action} ${JSON.stringify(key)}`;
   return { kind: 'refuse', why };
@@ -218,11 +222,11 @@ function keysOf({ compares, then, otherwise }: TxnOperation): (readonly [KeyActi
 }
 
 /** True if no system key can start with `prefix`. */
-function isOthers(prefix: string): boolean {
-  return !ownPrefix.startsWith(prefix) && !isOwnKey(prefix);
+function excludesSystemKeys(prefix: string): boolean {
+  return !systemPrefix.startsWith(prefix) && !isSystemKey(prefix);
 }
 
-const showWatch: Show = (answer, rights) => {
+const filterWatch: ResponseFilter = (answer, rights) => {
   if (answer.kind !== 'watch') return answer;
   const events = filterList(answer.events, ({ key }) => rights.may('watch', key));
   if (events === answer.events) return answer;
@@ -231,17 +235,17 @@ const showWatch: Show = (answer, rights) => {
   return isNeeded ? { ...answer, events } : null;
 };
 
-const showReadable: Show = (answer, rights) => {
+const filterReadable: ResponseFilter = (answer, rights) => {
   const isReadable = ({ key }: { readonly key: string }): boolean => rights.may('read', key);
   if (answer.kind === 'history') return { ...answer, entries: answer.entries.filter(isReadable) };
   return answer.kind === 'conflicts' ? { ...answer, entries: answer.entries.filter(isReadable) } : answer;
 };
 
 /** A prefix is part of key names, so a caller sees only the rules that concern keys which it may use. */
-const showLockRegions: Show = (answer, rights) => {
+const filterLockRegions: ResponseFilter = (answer, rights) => {
   if (answer.kind !== 'lockRegions' || rights.mayOperate) return answer;
   const concerns = (prefix: string): boolean =>
-    [...rights.under('read', prefix), ...rights.under('write', prefix)].length > 0;
+    [...rights.allowedPrefixes('read', prefix), ...rights.allowedPrefixes('write', prefix)].length > 0;
   return { ...answer, rules: answer.rules.filter(({ prefix }) => concerns(prefix)) };
 };
 
@@ -249,7 +253,7 @@ const showLockRegions: Show = (answer, rights) => {
  * A marker in a page's `next` that sorts after all system keys. The next page starts at the prefix that follows the
  * marker. No real key has this form.
  */
-const jump = `${ownPrefix}~`;
+const jumpMarker = `${systemPrefix}~`;
 
 /**
  * Lists the readable prefixes (*parts*) one after another, so that neither an entry nor `next` reveals the keys between
@@ -262,28 +266,29 @@ function decideList(request: ClientRequest, operation: ListOperation, rights: Ri
   const part = parts[at];
   if (part === undefined) return { kind: 'answer', answer: { kind: 'list', entries: [], next: null, timeout: false } };
   const following = parts[at + 1] ?? null;
-  if (part === prefix && isOthers(prefix)) return { kind: 'pass', request, show: null };
-  // A `jump` to this part starts at the part's beginning, unless the part contains the system keys, which the marker
+  if (part === prefix && excludesSystemKeys(prefix)) return { kind: 'pass', request, show: null };
+  // A `jumpMarker` to this part starts at the part's beginning, unless the part contains the system keys, which the marker
   // then skips.
-  const isWithin = after.startsWith(part) && (ownPrefix.startsWith(part) || !after.startsWith(jump));
+  const isWithin = after.startsWith(part) && (systemPrefix.startsWith(part) || !after.startsWith(jumpMarker));
   // A page that began among the system's keys would reveal whether one follows.
-  const asked = { ...operation, prefix: part, after: !isWithin ? '' : rights.hides(after) ? jump : after };
+  const asked = { ...operation, prefix: part, after: !isWithin ? '' : rights.hides(after) ? jumpMarker : after };
   return {
     kind: 'pass',
     request: { ...request, operation: asked },
-    show: (answer) => showList(answer, following, rights),
+    show: (answer) => filterListPage(answer, following, rights),
   };
 }
 
 /** True if all keys under `part` sort before `after`. */
 function isDone(part: string, after: string): boolean {
-  const place = after.startsWith(jump) ? after.slice(jump.length) : after;
+  const place = after.startsWith(jumpMarker) ? after.slice(jumpMarker.length) : after;
   return !place.startsWith(part) && compareText(part, place) < 0;
 }
 
-function showList(answer: NodeAnswer, following: string | null, rights: Rights): NodeAnswer {
+function filterListPage(answer: NodeAnswer, following: string | null, rights: Rights): NodeAnswer {
   if (answer.kind !== 'list' || answer.timeout) return answer;
   const entries = filterList(answer.entries, ({ key }) => !rights.hides(key));
-  const next = answer.next === null ? following && jump + following : rights.hides(answer.next) ? jump : answer.next;
+  const next =
+    answer.next === null ? following && jumpMarker + following : rights.hides(answer.next) ? jumpMarker : answer.next;
   return { ...answer, entries, next };
 }

@@ -17,7 +17,7 @@ export interface DelaysHost<R> {
 }
 
 /** Requests that wait for room in their caller's rate limit, in the order of their arrival. */
-export class Delays<R extends Delayed> {
+export class RateLimitDelays<R extends Delayed> {
   readonly #host: DelaysHost<R>;
   /** A meter has a queue exactly while a timer is set for it. */
   readonly #queues = new Map<Meter, Set<R>>();

@@ -3,13 +3,13 @@ import type { WatchPage } from '@skerry/replica';
 import { expect, it } from 'vitest';
 import { OpenRequests } from '../requests.ts';
 import { RulesFeed } from './feed.ts';
-import { KeptRules } from './kept-rules.ts';
+import { RulesCache } from './kept-rules.ts';
 import { roleKey, schemaPrefix } from './records.ts';
 
 /** Starts a node's feed on this disk. `known` contains the rules that the feed has applied. */
 function start(disk: Map<string, Uint8Array>) {
   const written: string[] = [];
-  const kept = new KeptRules({
+  const kept = new RulesCache({
     get: (key) => disk.get(key),
     scan: ({ from, to }) =>
       [...disk].filter(([key]) => from <= key && key < to).map(([key, value]) => ({ key, value })),

@@ -1,7 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
-import type { KeptRules } from './kept-rules.ts';
+import type { RulesCache } from './kept-rules.ts';
 import { accessPrefix, type RuleChange } from './records.ts';
 
 const retryDelayMs = 200;
@@ -15,7 +15,7 @@ export class RulesFeed implements RequestOwner {
   readonly hasKeptRules: boolean;
   readonly #requests: OpenRequests;
   readonly #apply: (changes: readonly RuleChange[]) => void;
-  readonly #kept: KeptRules;
+  readonly #kept: RulesCache;
   readonly #records: Map<string, Uint8Array>;
   /** The keys that changed since the records were last saved. */
   readonly #unsaved = new Set<string>();
@@ -26,7 +26,7 @@ export class RulesFeed implements RequestOwner {
   #timer: NodeJS.Timeout | undefined;
   #onLoaded: (() => void)[] = [];
 
-  constructor(requests: OpenRequests, kept: KeptRules, apply: (changes: readonly RuleChange[]) => void) {
+  constructor(requests: OpenRequests, kept: RulesCache, apply: (changes: readonly RuleChange[]) => void) {
     this.#requests = requests;
     this.#apply = apply;
     this.#kept = kept;

@@ -1,6 +1,6 @@
 import { withGrantRecord, type Answer, type ClientRequest } from '@skerry/replica';
 import type { Audit } from './audit.ts';
-import { decide, type Decision, type Show } from './decide.ts';
+import { decide, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { bytesIn, overLimitOf } from './rate-limit.ts';
@@ -20,14 +20,16 @@ export interface RequestAccess {
 }
 
 /** The result of authorization: either a request to pass to the replica, or an immediate response. */
-export type Judgement = { readonly request: ClientRequest; readonly show: Show | null } | { readonly answer: Answer };
+export type AccessResult =
+  | { readonly request: ClientRequest; readonly show: ResponseFilter | null }
+  | { readonly answer: Answer };
 
 /**
  * An authorization that first needs the replica's responses to `queries`. `conclude` receives them in the same order.
  */
-export interface Inquiry {
+export interface PendingAccessCheck {
   readonly queries: readonly ClientRequest[];
-  readonly conclude: (answers: readonly Answer[]) => Judgement;
+  readonly conclude: (answers: readonly Answer[]) => AccessResult;
 }
 
 export interface Sender {
@@ -43,11 +45,11 @@ export function needsFinalization(what: string): string {
 /**
  * Authenticates, rate-limits, authorizes and audits a request. Every request except the node's own passes through here.
  */
-export function judge(
+export function checkAccess(
   request: ClientRequest,
   { caller, isNative }: Sender,
   access: RequestAccess,
-): Judgement | Inquiry {
+): AccessResult | PendingAccessCheck {
   const { audit, isKnown, nowMs } = access;
   if (!isKnown) return { answer: { kind: 'error', code: 'NO_LEADER', detail: 'the node is not ready yet' } };
   const rights = caller.rights();
@@ -55,25 +57,26 @@ export function judge(
   // Count the request before authorizing it, so that forbidden requests also count against the rate limit.
   const tooMuch = count(request, caller, nowMs);
   if (tooMuch !== null) {
-    audit?.note(caller.name, request, tooMuch);
+    audit?.recordDecision(caller.name, request, tooMuch);
     return { answer: { kind: 'error', code: 'RATE_LIMITED', detail: `${caller.name}: ${tooMuch}` } };
   }
   const isRecorded = request.operation.kind === 'leaseGrant' && access.isOn === true;
-  const signed = request.id === undefined ? withViewer(request, leaseOwner(caller), rights) : sign(request, caller);
+  const signed =
+    request.id === undefined ? withViewer(request, leaseOwner(caller), rights) : withAuthor(request, caller);
   const decision = decide(isRecorded ? withGrantRecord(signed) : signed, rights);
   const asked = { request, caller, audit };
   const isOfRecords = namesRecord(request.operation);
   if (isOfRecords && !isNative)
-    return announce({ kind: 'refuse', why: 'this API has no access to system keys' }, asked);
-  if (decision.kind !== 'pass') return announce(decision, asked);
+    return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, asked);
+  if (decision.kind !== 'pass') return auditDecision(decision, asked);
   if (isOfRecords && access.isFinalized?.() === false)
     return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization('plan, apply and rollouts') } };
   const queries = leaseQueries(request, rights);
-  const judged = queries === null ? announce(decision, asked) : inquire(decision, queries, asked);
+  const judged = queries === null ? auditDecision(decision, asked) : checkLeases(decision, queries, asked);
   return isOfRecords ? after(recordCheck(request), judged) : judged;
 }
 
-function sign(request: ClientRequest, { author = null, login = null }: Caller): ClientRequest {
+function withAuthor(request: ClientRequest, { author = null, login = null }: Caller): ClientRequest {
   if (author === null) return request;
   const hasOwner = login !== null && request.operation.kind === 'leaseGrant';
   return hasOwner ? { ...request, author, owner: login.identity } : { ...request, author };
@@ -84,15 +87,18 @@ export function unauthenticated(caller: Caller): Extract<Answer, { kind: 'error'
   return { kind: 'error', code: 'UNAUTHENTICATED', detail: caller.problem() ?? 'the access token is no longer valid' };
 }
 
-function refuseToken({ request, caller, audit }: Asked): Judgement {
+function refuseToken({ request, caller, audit }: AuditedRequest): AccessResult {
   const answer = unauthenticated(caller);
-  audit?.note(caller.name, request, answer.detail);
+  audit?.recordDecision(caller.name, request, answer.detail);
   return { answer };
 }
 
-function after(check: RecordCheck | null, judged: Judgement | Inquiry): Judgement | Inquiry {
+function after(
+  check: RecordCheck | null,
+  judged: AccessResult | PendingAccessCheck,
+): AccessResult | PendingAccessCheck {
   if (check === null) return judged;
-  const { queries, conclude } = asInquiry(judged);
+  const { queries, conclude } = asPendingCheck(judged);
   return {
     queries: [...queries, ...check.queries],
     conclude: (answers) => {
@@ -102,22 +108,22 @@ function after(check: RecordCheck | null, judged: Judgement | Inquiry): Judgemen
   };
 }
 
-export function asInquiry(judged: Judgement | Inquiry): Inquiry {
+export function asPendingCheck(judged: AccessResult | PendingAccessCheck): PendingAccessCheck {
   return 'queries' in judged ? judged : { queries: [], conclude: () => judged };
 }
 
-function inquire(
+function checkLeases(
   decision: Extract<Decision, { kind: 'pass' }>,
   queries: readonly ClientRequest[],
-  asked: Asked,
-): Inquiry {
+  asked: AuditedRequest,
+): PendingAccessCheck {
   const { caller } = asked;
-  const conclude = (answers: readonly Answer[]): Judgement => {
+  const conclude = (answers: readonly Answer[]): AccessResult => {
     const rights = caller.rights();
     if (rights === null) return refuseToken(asked);
     const final = decideLeases(decision.request, answers, { name: leaseOwner(caller), rights });
     const shown = final.kind === 'pass' ? { ...final, show: final.show ?? decision.show } : final;
-    return announce(shown, asked);
+    return auditDecision(shown, asked);
   };
   return { queries, conclude };
 }
@@ -126,20 +132,20 @@ function inquire(
  * Authorizes a watch that the node restarts. It is not rate-limited, because a client that had to retry would resume
  * from its cursor and miss the state.
  */
-export function authorize(request: ClientRequest, caller: Caller, { audit }: RequestAccess): Judgement {
+export function reauthorizeWatch(request: ClientRequest, caller: Caller, { audit }: RequestAccess): AccessResult {
   const rights = caller.rights();
   const asked = { request, caller, audit };
-  return rights === null ? refuseToken(asked) : announce(decide(request, rights), asked);
+  return rights === null ? refuseToken(asked) : auditDecision(decide(request, rights), asked);
 }
 
-interface Asked {
+interface AuditedRequest {
   readonly request: ClientRequest;
   readonly caller: Caller;
   readonly audit: Audit | null;
 }
 
-function announce(decision: Decision, { request, caller, audit }: Asked): Judgement {
-  audit?.note(caller.name, request, decision.kind === 'refuse' ? decision.why : null);
+function auditDecision(decision: Decision, { request, caller, audit }: AuditedRequest): AccessResult {
+  audit?.recordDecision(caller.name, request, decision.kind === 'refuse' ? decision.why : null);
   if (decision.kind !== 'refuse') return decision;
   return { answer: { kind: 'error', code: 'FORBIDDEN', detail: `${caller.name}: ${decision.why}` } };
 }
@@ -149,10 +155,10 @@ function count({ operation }: ClientRequest, caller: Caller, nowMs: () => number
   const meter = caller.meter();
   if (meter === null) return null;
   const overLimit = caller.overLimit ?? overLimitOf(operation);
-  // A delayed request was already counted when `Delays` released it.
+  // A delayed request was already counted when `RateLimitDelays` released it.
   if (overLimit === 'delay') return null;
   const bytes = meter.countsBytes ? bytesIn(operation) : 0;
-  if (overLimit === 'refuse') return meter.enter(bytes, nowMs());
+  if (overLimit === 'refuse') return meter.takeOrReject(bytes, nowMs());
   // Renewals leave no debt, which could grow without bound and lock their caller out.
   if (!meter.hasDelayed) meter.take(bytes, nowMs());
   return null;

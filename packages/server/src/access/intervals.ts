@@ -21,7 +21,7 @@ export function allowedPartOf<T extends IntervalOperation>(operation: T, rights:
     return missing === undefined ? operation : intervalRefusal(missing, interval);
   }
   const within: string[] = [];
-  for (const prefix of rights.under('read', '')) {
+  for (const prefix of rights.allowedPrefixes('read', '')) {
     const part = intersection(interval, prefixInterval(prefix));
     if (part === null) continue;
     // A watch that left out readable keys would never report their changes.

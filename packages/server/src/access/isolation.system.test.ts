@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { assertPresent, nodeId, regionId, utf8Encode } from '@skerry/base';
 import { consulRoutes } from '@skerry/consul';
 import {
-  httpFaces,
+  httpValueRoutes,
   parseTicket,
   ticketText,
   type Answer,
@@ -178,7 +178,7 @@ const routes: Readonly<Record<string, Route>> = {
   'GET /v1/kv': { status: 200, rest: '?prefix=' },
   'DELETE /v1/kv': { status: 200, rest: '?prefix=secret/' },
   ...Object.fromEntries(
-    httpFaces.flatMap(({ path, method }) => [
+    httpValueRoutes.flatMap(({ path, method }) => [
       [`GET /v1/${path}/*`, { status: 403, rest: key }],
       [`${method.toUpperCase()} /v1/${path}/*`, { status: 403, rest: key, body: changes[path] ?? {} }],
     ]),

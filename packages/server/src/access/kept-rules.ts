@@ -12,7 +12,7 @@ export type RuleRecords = ReadonlyMap<string, Uint8Array>;
  * Caches the latest access rules and schemas on this node's disk. Their partitions may be hosted only on other nodes,
  * which can be unreachable when this node starts.
  */
-export class KeptRules {
+export class RulesCache {
   readonly #storage: Pick<Storage, 'get' | 'scan' | 'submit'>;
   /** The stored access rules. */
   #text: string | null;

@@ -27,7 +27,7 @@ interface User {
  */
 export function withViewer(request: ClientRequest, name: string | null, rights: Rights): ClientRequest {
   if (request.operation.kind !== 'leases' || rights.may('read', '')) return request;
-  return withLeaseViewer(request, { name, prefixes: rights.under('read', '') });
+  return withLeaseViewer(request, { name, prefixes: rights.allowedPrefixes('read', '') });
 }
 
 /**
@@ -39,8 +39,8 @@ export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Ri
   if (rights.may('write', '')) return null;
   const uses = usesOf(operation);
   if (uses.length === 0) return null;
-  const reports = rights.withRecords.under('write', recordsUnder('report', ''));
-  const prefixes = withoutNested([...rights.under('write', ''), ...reports]);
+  const reports = rights.withRecords.allowedPrefixes('write', recordsUnder('report', ''));
+  const prefixes = withoutNested([...rights.allowedPrefixes('write', ''), ...reports]);
   return uses.map(({ key, leases }) => leaseQueryRequest(key, { leases, prefixes }, timeoutMs));
 }
 
@@ -81,7 +81,7 @@ function foreignLeases(reports: readonly LeaseKeys[], { name, rights }: User): r
   const recorded = new Set(reports.filter(({ grantKey }) => grantKey !== null).map(({ lease }) => lease));
   const isForeign = (report: LeaseKeys): boolean =>
     (report.grantKey !== null || !recorded.has(report.lease)) &&
-    isForeignLease(report, { name, prefixes: rightsOver(report.grantKey ?? '', rights).under('write', '') });
+    isForeignLease(report, { name, prefixes: rightsOver(report.grantKey ?? '', rights).allowedPrefixes('write', '') });
   return reports.filter(isForeign).map(({ lease }) => lease);
 }
 

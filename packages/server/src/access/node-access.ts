@@ -13,9 +13,9 @@ import { RulesFeed } from './feed.ts';
 import { fetchKeys } from './jwt/discovery.ts';
 import { Issuers } from './jwt/issuers.ts';
 import { JwtCallers } from './jwt/jwt-callers.ts';
-import { KeptKeys } from './jwt/kept-keys.ts';
+import { SigningKeyCache } from './jwt/kept-keys.ts';
 import type { BindingRecord, IssuerRecord } from './jwt/records.ts';
-import { KeptRules } from './kept-rules.ts';
+import { RulesCache } from './kept-rules.ts';
 import { isSchemaKey, type RoleRecord, type RuleChange, type TokenRecord } from './records.ts';
 import type { RequestAccess } from './guard.ts';
 import { AccessTable, type Caller } from './table.ts';
@@ -30,7 +30,7 @@ type AccessSettings = Pick<
  * How long to wait for the current rules before using the cached ones. If this node hosts the rules, they arrive much
  * sooner.
  */
-const keptAfterMs = 2_000;
+const cachedRulesAfterMs = 2_000;
 
 /** The access rules and schemas that one node enforces, from its settings and from the store. */
 export class NodeAccess implements RequestAccess {
@@ -41,7 +41,7 @@ export class NodeAccess implements RequestAccess {
   readonly isFinalized: () => boolean;
   readonly #cluster: string;
   #log: Logger;
-  #keptKeys: KeptKeys | null = null;
+  #keptKeys: SigningKeyCache | null = null;
   #feed: RulesFeed | null = null;
   #isKnown = false;
 
@@ -85,10 +85,12 @@ export class NodeAccess implements RequestAccess {
    * no replica of the rules is reachable, the rules cached on this node apply.
    */
   async load(requests: OpenRequests, storage: Storage): Promise<void> {
-    this.#keptKeys ??= new KeptKeys(storage);
-    this.#feed ??= new RulesFeed(requests, new KeptRules(storage), (changes) => this.#apply(changes));
+    this.#keptKeys ??= new SigningKeyCache(storage);
+    this.#feed ??= new RulesFeed(requests, new RulesCache(storage), (changes) => this.#apply(changes));
     const waiting = new AbortController();
-    const patience = this.#feed.hasKeptRules ? [pause(keptAfterMs, null, { signal: waiting.signal, ref: false })] : [];
+    const patience = this.#feed.hasKeptRules
+      ? [pause(cachedRulesAfterMs, null, { signal: waiting.signal, ref: false })]
+      : [];
     await Promise.race([this.#feed.load(), ...patience]);
     waiting.abort();
     this.#isKnown = true;

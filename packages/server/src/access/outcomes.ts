@@ -18,7 +18,7 @@ export function usesReservedId({ operation, id }: ClientRequest): boolean {
  * to the key. Version 0.2 did not store the key, so for its writes only a caller that may read every key receives
  * values and versions.
  */
-export function showOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
+export function filterOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
   const { subject, ...rest } = given as Partial<KeyedAnswer>;
   const answer = rest as NodeAnswer;
   const may = (action: 'read' | 'write', key: string): boolean => rightsOver(key, rights).may(action, key);

@@ -66,7 +66,7 @@ it('the audit log names the audited keys of a program, and each range that inclu
     { kind: 'delete', interval: { key: 'a', end: 'c' }, report: 'previous' },
     { kind: 'read', read: { key: 'c', end: '' } },
   ];
-  audit.note('ann', requestOf({ kind: 'branch', conditions: [], then: [], otherwise }), null);
+  audit.recordDecision('ann', requestOf({ kind: 'branch', conditions: [], then: [], otherwise }), null);
   expect(lines).toMatchObject([
     { who: 'ann', what: 'program', action: 'write', keys: ['billing/1'] },
     { who: 'ann', what: 'program', action: 'write', keys: ['a'], end: 'c' },

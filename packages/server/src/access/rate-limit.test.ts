@@ -1,8 +1,8 @@
 import type { ClientRequest } from '@skerry/replica';
 import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { judge } from './guard.ts';
-import { newToken, onKey, roleKey, tokenKey } from './records.ts';
+import { checkAccess } from './guard.ts';
+import { newToken, accessEnabledKey, roleKey, tokenKey } from './records.ts';
 import { bytesIn, largestLimit, Meter } from './rate-limit.ts';
 import { AccessTable, type Caller } from './table.ts';
 import { utf8Encode } from '@skerry/base';
@@ -23,7 +23,7 @@ test('in no span of time does more pass than what it allows, and one second more
       const passedAtMs: number[] = [];
       for (const [pauseMs, requests] of times) {
         nowMs += pauseMs;
-        for (let i = 0; i < requests; i++) if (meter.enter(0, nowMs) === null) passedAtMs.push(nowMs);
+        for (let i = 0; i < requests; i++) if (meter.takeOrReject(0, nowMs) === null) passedAtMs.push(nowMs);
       }
       for (const [i, fromMs] of passedAtMs.entries())
         for (const [j, toMs] of passedAtMs.entries())
@@ -34,17 +34,17 @@ test('in no span of time does more pass than what it allows, and one second more
 
 test('who waits as long as it is told passes', () => {
   const meter = meterOf({ requestsPerSecond: 7 }, 0);
-  for (let i = 0; i < 7; i++) expect(meter.enter(0, 0)).toBeNull();
-  expect(meter.enter(0, 0)).toBe('the rate limit is 7 requests per second on each node; retry in 143 ms');
-  expect([meter.enter(0, 142), meter.enter(0, 143)]).toEqual([expect.any(String), null]);
+  for (let i = 0; i < 7; i++) expect(meter.takeOrReject(0, 0)).toBeNull();
+  expect(meter.takeOrReject(0, 0)).toBe('the rate limit is 7 requests per second on each node; retry in 143 ms');
+  expect([meter.takeOrReject(0, 142), meter.takeOrReject(0, 143)]).toEqual([expect.any(String), null]);
   expect(meter.refused).toBe(2);
 });
 
 test('a value larger than a second allows passes, and so does what was read; both are paid for after', () => {
   const meter = meterOf({ bytesPerSecond: 100 }, 0);
-  expect(meter.enter(250, 0)).toBeNull();
-  expect(meter.enter(1, 1_500)).toContain('100 bytes per second on each node; retry in 10 ms');
-  expect(meter.enter(1, 1_510)).toBeNull();
+  expect(meter.takeOrReject(250, 0)).toBeNull();
+  expect(meter.takeOrReject(1, 1_500)).toContain('100 bytes per second on each node; retry in 10 ms');
+  expect(meter.takeOrReject(1, 1_510)).toBeNull();
   meter.spend(500);
   expect(meter.waitMs(1_510)).toBe(5_010);
 });
@@ -70,7 +70,7 @@ describe('tokens of a role with a limit', () => {
     table.apply([{ key, value: utf8Encode(JSON.stringify(record)) }]);
   const get: ClientRequest['operation'] = { kind: 'get', key: 'k', consistent: true };
   const ask = (caller: Caller, operation: ClientRequest['operation'] = get): string => {
-    const judged = judge(
+    const judged = checkAccess(
       { operation, timeoutMs: null },
       { caller, isNative: true },
       { audit: null, isKnown: true, nowMs: () => nowMs },
@@ -88,7 +88,7 @@ describe('tokens of a role with a limit', () => {
       always: false,
       nowMs: () => nowMs,
     });
-    store(onKey, {});
+    store(accessEnabledKey, {});
     setRole({ requestsPerSecond: 2 });
     for (const { id, hash } of [one, two])
       store(tokenKey(id), { name: 'shop', hash, roles: ['app'], endMs: null, madeMs: 0 });
@@ -136,7 +136,7 @@ test('where there are no rules, all callers share the limit of the settings', ()
     openLimit: { requestsPerSecond: 1 },
   });
   const meters = [null, 'anything'].map((token) => table.callerOf(token).meter());
-  expect(meters.map((meter) => meter?.enter(0, 0) ?? null)).toEqual([null, expect.any(String)]);
+  expect(meters.map((meter) => meter?.takeOrReject(0, 0) ?? null)).toEqual([null, expect.any(String)]);
   table.configure({ bootstrapToken: null });
   expect(table.callerOf(null).meter()).toBeNull();
 });

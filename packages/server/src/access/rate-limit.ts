@@ -89,7 +89,7 @@ export class Meter {
   }
 
   /** Counts a request that may be refused. Returns the reason for the refusal, or null. */
-  enter(bytes: number, nowMs: number): string | null {
+  takeOrReject(bytes: number, nowMs: number): string | null {
     const waitMs = this.hasDelayed ? Math.max(1, this.waitMs(nowMs, bytes)) : this.take(bytes, nowMs);
     if (waitMs === 0) return null;
     this.refused++;

@@ -4,18 +4,18 @@ import { z } from 'zod';
 import { bindingSchema, issuerSchema, type BindingRecord, type IssuerRecord } from './jwt/records.ts';
 import { nameSchema as name } from './name-schema.ts';
 import { rateLimitSchema, type RateLimit } from './rate-limit.ts';
-import { accessActions, ownPrefix, type AccessRule } from './rights.ts';
+import { accessActions, systemPrefix, type AccessRule } from './rights.ts';
 
 /*
  * Roles, tokens, issuers and bindings are registers under a prefix that no client call reaches. They are as durable as other keys, and
  * replicate like them.
  */
 
-export const accessPrefix: string = `${ownPrefix}access/`;
+export const accessPrefix: string = `${systemPrefix}access/`;
 /** Schemas are stored among the access rules, so that one watch keeps all rules of the admit stage current. */
 export const schemaPrefix: string = `${accessPrefix}schema/`;
 /** If this key exists, access control is enforced on all nodes, even while there are no tokens. */
-export const onKey: string = `${accessPrefix}on`;
+export const accessEnabledKey: string = `${accessPrefix}on`;
 
 /** A change of a record under `accessPrefix`. A null value deletes it. */
 export interface RuleChange {
@@ -54,7 +54,7 @@ export const roleSchema: z.ZodType<RoleRecord> = z.strictObject({
   rules: z.array(rule).min(1, 'a role needs at least one rule').max(256),
   limit: rateLimitSchema.optional(),
 });
-export const tokenOrderSchema: z.ZodType<Pick<TokenRecord, 'name' | 'roles' | 'endMs'>> = z.strictObject({
+export const tokenRequestSchema: z.ZodType<Pick<TokenRecord, 'name' | 'roles' | 'endMs'>> = z.strictObject({
   name,
   roles: z.array(name).min(1, 'a token needs at least one role').max(64),
   endMs: z.int().min(0).nullable(),

@@ -25,10 +25,10 @@ export interface AccessRule {
 }
 
 /** The prefix of the system keys. Clients can use only the delivery records among them. */
-export const ownPrefix = '\u0000skerry/';
+export const systemPrefix = '\u0000skerry/';
 
-export function isOwnKey(key: string): boolean {
-  return key.startsWith(ownPrefix);
+export function isSystemKey(key: string): boolean {
+  return key.startsWith(systemPrefix);
 }
 
 /** The union of a caller's rules. Rules only allow; there are no deny rules. */
@@ -66,7 +66,7 @@ export class Rights {
 
   /** True if `key` is a system key that no rule can allow. */
   hides(key: string): boolean {
-    return isOwnKey(key) && !(this.#includesRecords && key.startsWith(deliveryPrefix));
+    return isSystemKey(key) && !(this.#includesRecords && key.startsWith(deliveryPrefix));
   }
 
   may(action: KeyAction, key: string): boolean {
@@ -92,7 +92,7 @@ export class Rights {
    * The allowed part of the keys under `prefix`, as sorted prefixes of which none contains another. Returns `[prefix]`
    * if all of it is allowed.
    */
-  under(action: KeyAction, prefix: string): readonly string[] {
+  allowedPrefixes(action: KeyAction, prefix: string): readonly string[] {
     const allowed = this.#prefixes[action];
     return isCovered(prefix, allowed) ? [prefix] : allowed.filter((each) => each.startsWith(prefix));
   }

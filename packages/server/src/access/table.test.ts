@@ -1,7 +1,7 @@
 import { utf8Encode } from '@skerry/base';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { TestIssuers } from '../testing/test-issuers.ts';
-import { accessPrefix, newToken, onKey, roleKey, tokenKey } from './records.ts';
+import { accessPrefix, newToken, accessEnabledKey, roleKey, tokenKey } from './records.ts';
 import { allRights } from './rights.ts';
 import { AccessTable } from './table.ts';
 
@@ -36,7 +36,7 @@ test('without rules everybody may do all, with a token or without', () => {
 
 describe('with rules', () => {
   beforeEach(() => {
-    store(onKey, {});
+    store(accessEnabledKey, {});
     store(roleKey('app'), { rules: [{ prefix: 'app/', allow: ['read'] }] });
     storeToken();
   });

@@ -7,7 +7,7 @@ import {
   accessPrefix,
   hashOf,
   isSameHash,
-  onKey,
+  accessEnabledKey,
   parseToken,
   readRecord,
   type RoleRecord,
@@ -66,7 +66,7 @@ export interface Grant {
 }
 
 /** The name, rights and validity of a static token under one version of the rules. */
-interface Standing extends Grant {
+interface TokenState extends Grant {
   readonly name: string;
   readonly author?: string;
   readonly problem: string | null;
@@ -138,7 +138,7 @@ export class AccessTable {
   /** Applies changes of the stored records. */
   apply(events: readonly RuleChange[]): void {
     for (const { key, value } of events) {
-      if (key === onKey) this.#isStoredOn = value !== null;
+      if (key === accessEnabledKey) this.#isStoredOn = value !== null;
       const found = key.startsWith(accessPrefix) ? readRecord(key, value) : null;
       if (found?.kind === 'role') put(this.#roles, found.name, found.record);
       else if (found?.kind === 'token') {
@@ -153,15 +153,15 @@ export class AccessTable {
   /** The caller with a static token, valid or not, or with none. */
   callerOf(text: string | null): Caller {
     const given = text === null ? null : parseToken(text);
-    let standing: Standing | null = null;
+    let tokenState: TokenState | null = null;
     let version = -1;
-    const look = (): Standing => {
-      if (standing !== null && version === this.#version) return standing;
+    const look = (): TokenState => {
+      if (tokenState !== null && version === this.#version) return tokenState;
       version = this.#version;
-      standing = this.isBootstrap(text) ? bootstrap : this.#standingOf(given, text !== null);
-      return standing;
+      tokenState = this.isBootstrap(text) ? bootstrap : this.#tokenStateOf(given, text !== null);
+      return tokenState;
     };
-    const hasEnded = ({ endMs }: Standing): boolean => endMs !== null && endMs <= this.#options.nowMs();
+    const hasExpired = ({ endMs }: TokenState): boolean => endMs !== null && endMs <= this.#options.nowMs();
     return {
       get name() {
         return look().name;
@@ -171,11 +171,11 @@ export class AccessTable {
       },
       rights: () => {
         const found = look();
-        return found.problem !== null || hasEnded(found) ? null : found.rights;
+        return found.problem !== null || hasExpired(found) ? null : found.rights;
       },
       problem: () => {
         const found = look();
-        return hasEnded(found) ? `the access token ${found.name} has expired` : found.problem;
+        return hasExpired(found) ? `the access token ${found.name} has expired` : found.problem;
       },
       meter: () => look().meter,
     };
@@ -191,7 +191,7 @@ export class AccessTable {
     return text !== null && hash !== null && tokenReadings(text).some((token) => isSameHash(hashOf(token), hash));
   }
 
-  #standingOf(given: ReturnType<typeof parseToken>, isGiven: boolean): Standing {
+  #tokenStateOf(given: ReturnType<typeof parseToken>, isGiven: boolean): TokenState {
     if (!this.isOn) {
       const meter = this.#meters.of({ id: '', label: anyone.name }, this.#openLimit, this.#options.nowMs());
       return { name: anyone.name, rights: allRights, problem: null, endMs: null, meter };
@@ -214,7 +214,7 @@ export class AccessTable {
   }
 }
 
-const bootstrap: Standing = {
+const bootstrap: TokenState = {
   name: 'the bootstrap token',
   author: 'bootstrap',
   rights: allRights,

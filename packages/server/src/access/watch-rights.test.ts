@@ -2,7 +2,7 @@ import type { ClientRequest, NodeAnswer, RequestHandle, WatchPage } from '@skerr
 import { describe, expect, it } from 'vitest';
 import { OpenRequests } from '../requests.ts';
 import { RulesFeed } from './feed.ts';
-import { KeptRules } from './kept-rules.ts';
+import { RulesCache } from './kept-rules.ts';
 import { accessPrefix, roleKey } from './records.ts';
 import { Rights } from './rights.ts';
 import { AccessTable, anyone } from './table.ts';
@@ -23,7 +23,7 @@ function watching(key: string, prefix: boolean) {
     always: true,
     nowMs: () => 0,
   });
-  const kept = new KeptRules({ get: () => undefined, scan: () => [], submit: () => Promise.resolve() });
+  const kept = new RulesCache({ get: () => undefined, scan: () => [], submit: () => Promise.resolve() });
   void new RulesFeed(requests, kept, (changes) => table.apply(changes)).load();
   const [feed] = [...open].find(([, operation]) => 'key' in operation && operation.key === accessPrefix)!;
   open.clear();

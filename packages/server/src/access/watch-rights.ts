@@ -118,6 +118,6 @@ export class WatchRights {
 function tagOf(operation: WatchOperation, given: Rights): string {
   const { key, prefix } = operation;
   const rights = rightsFor(operation, given);
-  const visible = prefix ? rights.under('watch', key) : rights.may('watch', key) ? [key] : [];
+  const visible = prefix ? rights.allowedPrefixes('watch', key) : rights.may('watch', key) ? [key] : [];
   return visible[0] === key ? '' : `~${hashText(JSON.stringify(visible)).toString(36)}`;
 }

@@ -8,7 +8,7 @@ import {
   type StoredPartition,
 } from '@skerry/replica';
 import { accessPrefix, readRecord, schemaPrefix } from '../access/records.ts';
-import { isOwnKey } from '../access/rights.ts';
+import { isSystemKey } from '../access/rights.ts';
 import { conflictBody, entryBody } from '../http/bodies.ts';
 import { readSchema } from '../schemas/schema-table.ts';
 
@@ -19,7 +19,7 @@ import { readSchema } from '../schemas/schema-table.ts';
 const formats = { whole: 1, part: 2 } as const;
 
 /** The fields of a backup's header line. */
-export interface BackupOrigin {
+export interface BackupHeader {
   readonly cluster: string;
   readonly region: string;
   readonly node: string;
@@ -35,7 +35,7 @@ export interface BackupOrigin {
 /** The approximate length of one piece of text. The event loop runs between pieces. */
 const pieceLength = 128 * 1_024;
 /** A checksum line follows after this much text, so that corruption can be located. */
-const sumEvery = 1_024 * 1_024;
+const checksumEveryLength = 1_024 * 1_024;
 
 /**
  * Generates a backup as JSON Lines, in pieces. Each key has the same form as in HTTP responses, with its version, flags
@@ -45,7 +45,7 @@ const sumEvery = 1_024 * 1_024;
 export function* backupPieces(
   view: StorageReader,
   partitions: readonly StoredPartition[],
-  origin: BackupOrigin,
+  origin: BackupHeader,
 ): Generator<string, void, undefined> {
   const hash = createHash('sha256');
   const counts = { keys: 0, conflicts: 0 };
@@ -65,7 +65,7 @@ export function* backupPieces(
   function* full(): Generator<string, void, undefined> {
     if (text.length < pieceLength) return;
     yield take();
-    if (sinceSum < sumEvery) return;
+    if (sinceSum < checksumEveryLength) return;
     add({ skerry: 'sum', sha256: sum() });
     sinceSum = 0;
   }
@@ -73,7 +73,7 @@ export function* backupPieces(
   for (const partition of partitions) {
     add({ skerry: 'partition', partition: partition.partition, applied: partition.applied });
     for (const { lease, flags, ...entry } of storedEntries(view, partition, origin.prefix)) {
-      if (isOwnKey(entry.key)) continue;
+      if (isSystemKey(entry.key)) continue;
       add({ ...entryBody(entry), flags, lease: lease ?? undefined });
       counts.keys++;
       yield* full();
@@ -83,7 +83,7 @@ export function* backupPieces(
       yield* full();
     }
     for (const conflict of storedConflicts(view, partition, origin.prefix)) {
-      if (isOwnKey(conflict.key)) continue;
+      if (isSystemKey(conflict.key)) continue;
       add({ skerry: 'conflict', ...conflictBody(conflict) });
       counts.conflicts++;
       yield* full();
@@ -98,7 +98,7 @@ export function* backupPieces(
 function* systemLines(
   view: StorageReader,
   partition: StoredPartition,
-  { prefix, access }: BackupOrigin,
+  { prefix, access }: BackupHeader,
 ): Generator<object, void, undefined> {
   for (const rule of storedLockRules(view, partition, prefix)) yield { skerry: 'lockRegion', ...rule };
   // Include access records only on request, because restoring them revives tokens that were revoked since.

@@ -5,7 +5,7 @@ import { expectAnswer, requireInTime } from '../http/bodies.ts';
 import { HttpError } from '../http/problem.ts';
 import type { ReplicaLike } from '../replica-like.ts';
 import type { OpenRequests } from '../requests.ts';
-import type { BackupOrigin } from './backup-lines.ts';
+import type { BackupHeader } from './backup-lines.ts';
 
 export interface BackupParts {
   readonly requests: OpenRequests;
@@ -15,7 +15,7 @@ export interface BackupParts {
   readonly save: () => void;
   /** Null until the node has started. */
   readonly replica: () => Pick<ReplicaLike, 'stored' | 'record'> | null;
-  readonly origin: Pick<BackupOrigin, 'cluster' | 'region' | 'node'>;
+  readonly origin: Pick<BackupHeader, 'cluster' | 'region' | 'node'>;
 }
 
 const quorumTimeoutMs = 10_000;

@@ -4,7 +4,7 @@ import { TestRegion } from '../testing/region.ts';
 test('a backup without a quorum has what the node has just acknowledged', async () => {
   const region = await TestRegion.start(['a'], {});
   onTestFinished(() => region.stop());
-  await region.untilLed();
+  await region.untilLeader();
   for (let round = 0; round < 5; round++) {
     await region.set('a', `key-${round}`, 'v');
     const backup = await fetch(`${region.node('a').server?.adminUrl}/admin/backup?consistent=false`);

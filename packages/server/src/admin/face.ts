@@ -9,7 +9,7 @@ import { auditRoutes, markAudited } from '../access/audit-routes.ts';
 import { callerOf, requireOperate } from '../access/callers.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import type { ServerConfig } from '../config.ts';
-import type { Absence } from '../folder/absence.ts';
+import type { NotReadyReason } from '../folder/absence.ts';
 import { expectAnswer } from '../http/bodies.ts';
 import { makeApp } from '../http/app.ts';
 import { addLoginRoute } from '../http/issuer-routes.ts';
@@ -57,13 +57,13 @@ export interface AdminApiOptions {
   /** True from the start of a graceful shutdown. */
   readonly stopping: () => boolean;
   /** The reason why the node does not serve clients, or null if it does. */
-  readonly absence: () => Absence | null;
+  readonly notReadyReason: () => NotReadyReason | null;
   /** Why a rolling restart must wait for this node; null if it need not. */
-  readonly whyNotRolled: () => string | null;
+  readonly rollingNotReadyReason: () => string | null;
 }
 
 /** The default timeout of administrative operations, such as a membership change or a leadership transfer. */
-const orderTimeoutMs = 10_000;
+const adminTimeoutMs = 10_000;
 
 const name = z
   .string()
@@ -186,12 +186,12 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     if (mode !== 'consistent' && mode !== 'local' && mode !== 'rolling' && mode !== 'synced')
       throw new HttpError('BAD_REQUEST', 'mode: must be consistent, local, rolling or synced');
     if (stopping()) throw new HttpError('STOPPING', 'the node is shutting down');
-    const absence = options.absence();
-    if (absence !== null) throw new HttpError(absence.code, absence.detail);
-    const unrolled = mode === 'rolling' ? options.whyNotRolled() : null;
+    const notReadyReason = options.notReadyReason();
+    if (notReadyReason !== null) throw new HttpError(notReadyReason.code, notReadyReason.detail);
+    const unrolled = mode === 'rolling' ? options.rollingNotReadyReason() : null;
     if (unrolled !== null) throw new HttpError('NO_LEADER', unrolled);
     const needsQuorum = mode === 'consistent' || mode === 'synced';
-    if (needsQuorum) requireLeaders(status(), started()?.mesh.strangers() ?? []);
+    if (needsQuorum) requireLeaders(status(), started()?.mesh.peersWithLostData() ?? []);
     const why = notSynchronized(options.regions());
     if (mode === 'synced' && why !== null) throw new HttpError('NOT_SYNCHRONIZED', why);
     if (needsQuorum) requireAnnounced(config.node, options.regions());
@@ -233,7 +233,7 @@ async function administer(requests: OpenRequests, { raw }: FastifyRequest, reque
 function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminApiOptions): void {
   app.get('/admin/members', async () => ({ members: members() }));
   app.post('/admin/members', async (request) => {
-    const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
+    const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     const { add, remove } = readJson(request.headers['content-type'], request.body, membersSchema);
     if (add.length + remove.length === 0)
       throw new HttpError('BAD_REQUEST', 'specify at least one member in add or remove');
@@ -246,7 +246,7 @@ function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminApiOp
     return { members: members() };
   });
   app.post('/admin/transfer', async (request) => {
-    const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
+    const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     const { partition, to } = readJson(request.headers['content-type'], request.body, transferSchema);
     const operation = { kind: 'transferLeadership', partition, to } as const;
     await administer(requests, request, { operation, timeoutMs: timeout });
@@ -255,7 +255,7 @@ function addMemberRoutes(app: FastifyInstance, { requests, members }: AdminApiOp
 }
 
 function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
-  const { requests, regions, status, absence, started } = options;
+  const { requests, regions, status, notReadyReason, started } = options;
   app.get('/admin/regions', async () => ({ regions: regions().map(withLagKnown) }));
   app.get<{ Params: { region: string } }>('/admin/regions/:region/leased-keys', async ({ raw, params }) => {
     // The response contains key names, regardless of the caller's read rights.
@@ -266,11 +266,11 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     return collectLeasedKeys(started()?.replica.leasedKeys(known.region) ?? [], hostsAll);
   });
   app.post('/admin/regions', async (request) => {
-    const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
+    const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     const order = readJson(request.headers['content-type'], request.body, regionSchema);
     if ('first' in order) {
       markAudited(request.raw);
-      const absent = absence();
+      const absent = notReadyReason();
       if (absent !== null) throw new HttpError(absent.code, absent.detail);
       started()?.loop.declareFirstRegion();
       return { regions: regions().map(withLagKnown) };
@@ -284,9 +284,9 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   });
 }
 
-function addHistoryRoutes(app: FastifyInstance, { requests, started, absence }: AdminApiOptions): void {
+function addHistoryRoutes(app: FastifyInstance, { requests, started, notReadyReason }: AdminApiOptions): void {
   const status = async (request: FastifyRequest, operation: ClientRequest['operation']): Promise<HistoryStatus> => {
-    const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
+    const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     const { answer } = requests.ask({ operation, timeoutMs: timeout }, callerOf(request.raw));
     return historyStatusOf(expectAnswer(await answer, 'historyStatus'));
   };
@@ -298,23 +298,23 @@ function addHistoryRoutes(app: FastifyInstance, { requests, started, absence }: 
   });
   app.post('/admin/backup/restore', async (request) => {
     const { savedAtMs } = readJson(request.headers['content-type'], request.body, restoreSchema);
-    const [loop, absent] = [started()?.loop, absence()];
+    const [loop, absent] = [started()?.loop, notReadyReason()];
     if (loop === undefined || absent !== null)
       throw new HttpError('NO_LEADER', absent?.detail ?? 'the node is starting');
-    expectAnswer(await loop.prepareRestore(savedAtMs, orderTimeoutMs), 'done');
+    expectAnswer(await loop.prepareRestore(savedAtMs, adminTimeoutMs), 'done');
     return {};
   });
 }
 
-function addUpgradeRoutes(app: FastifyInstance, { requests, started, absence }: AdminApiOptions): void {
+function addUpgradeRoutes(app: FastifyInstance, { requests, started, notReadyReason }: AdminApiOptions): void {
   const status = (): UpgradeStatus => {
     const replica = started()?.replica;
-    if (replica === undefined) throw new HttpError('NO_LEADER', absence()?.detail ?? 'the node is starting');
+    if (replica === undefined) throw new HttpError('NO_LEADER', notReadyReason()?.detail ?? 'the node is starting');
     return replica.upgradeStatus();
   };
   app.get('/admin/upgrade', async () => status());
   app.post('/admin/upgrade', async (request) => {
-    const { timeout = orderTimeoutMs } = readParameters(request.url, ['timeout']);
+    const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
     readJson(request.headers['content-type'], request.body, upgradeSchema);
     await administer(requests, request, { operation: { kind: 'finalizeUpgrade' }, timeoutMs: timeout });
     return status();

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { newsOf } from './news.ts';
+import { statusChanges } from './news.ts';
 
 const partition = (change = {}) => ({
   partition: 0,
@@ -25,7 +25,7 @@ const facts = ({ partitions = [partition()], regions = {}, diskWaitsMs = 0, conf
     conflictsDropped,
   }) as never;
 
-const told = (before: never, now: never) => newsOf(before, now).map(({ level, text }) => `${level}: ${text}`);
+const told = (before: never, now: never) => statusChanges(before, now).map(({ level, text }) => `${level}: ${text}`);
 
 describe('the log tells', () => {
   test('nothing while nothing changes', () => {

@@ -1,7 +1,7 @@
 import type { NodeStatus, RegionStatus } from '@skerry/replica';
 
 /** The state of a node whose changes are logged for the operator. */
-export interface Facts {
+export interface StatusSnapshot {
   readonly status: NodeStatus;
   readonly regions: readonly RegionStatus[];
   /** The age of the oldest write that is not durable yet. */
@@ -11,7 +11,7 @@ export interface Facts {
 }
 
 /** A log message about a change. */
-export interface News {
+export interface StatusChange {
   readonly level: 'info' | 'warn';
   readonly text: string;
 }
@@ -20,23 +20,23 @@ export interface News {
 export const slowDiskMs = 1_000;
 
 /** The messages for the changes since `before`, in the order in which to log them. */
-export function newsOf(before: Facts, now: Facts): News[] {
+export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): StatusChange[] {
   return [
-    ...diskNews(before.diskWaitsMs, now.diskWaitsMs),
-    ...quorumNews(before.status, now.status),
-    ...leaderNews(before.status, now.status),
-    ...memberNews(before.status, now.status),
-    ...regionNews(before.regions, now.regions),
-    ...ledgerNews(now.conflictsDropped - before.conflictsDropped),
+    ...diskChanges(before.diskWaitsMs, now.diskWaitsMs),
+    ...quorumChanges(before.status, now.status),
+    ...leaderChanges(before.status, now.status),
+    ...memberChanges(before.status, now.status),
+    ...regionChanges(before.regions, now.regions),
+    ...ledgerChanges(now.conflictsDropped - before.conflictsDropped),
   ];
 }
 
-function ledgerNews(dropped: number): News[] {
+function ledgerChanges(dropped: number): StatusChange[] {
   const text = `the conflict ledger is full and dropped ${dropped} of its oldest records: raise limits.ledgerCountMax to keep more`;
   return dropped > 0 ? [{ level: 'warn', text }] : [];
 }
 
-function diskNews(beforeMs: number, nowMs: number): News[] {
+function diskChanges(beforeMs: number, nowMs: number): StatusChange[] {
   if (beforeMs < slowDiskMs && nowMs >= slowDiskMs)
     return [{ level: 'warn', text: `slow disk: a write has been pending for ${(nowMs / 1_000).toFixed(1)} s` }];
   return beforeMs >= slowDiskMs && nowMs < slowDiskMs
@@ -44,13 +44,13 @@ function diskNews(beforeMs: number, nowMs: number): News[] {
     : [];
 }
 
-function quorumNews(before: NodeStatus, now: NodeStatus): News[] {
+function quorumChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   const changed = (to: boolean): readonly number[] =>
     now.partitions
       .filter(({ quorum }, index) => quorum === to && before.partitions[index]?.quorum === !to)
       .map(({ partition }) => partition);
   const [lost, regained] = [changed(false), changed(true)];
-  const news: News[] = [];
+  const news: StatusChange[] = [];
   if (lost.length > 0)
     news.push({
       level: 'warn',
@@ -60,7 +60,7 @@ function quorumNews(before: NodeStatus, now: NodeStatus): News[] {
   return news;
 }
 
-function leaderNews(before: NodeStatus, now: NodeStatus): News[] {
+function leaderChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   const led = new Map<string, number[]>();
   let term = 0;
   now.partitions.forEach((partition, index) => {
@@ -75,7 +75,7 @@ function leaderNews(before: NodeStatus, now: NodeStatus): News[] {
   }));
 }
 
-function memberNews(before: NodeStatus, now: NodeStatus): News[] {
+function memberChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   const textOf = ({ partitions: [first] }: NodeStatus): string => {
     if (first === undefined || first.voters.length === 0) return '';
     const learners = first.learners.length === 0 ? '' : `; learners: ${first.learners.join(', ')}`;
@@ -85,8 +85,8 @@ function memberNews(before: NodeStatus, now: NodeStatus): News[] {
   return text === '' || text === textOf(before) ? [] : [{ level: 'info', text: `region members: ${text}` }];
 }
 
-function regionNews(before: readonly RegionStatus[], now: readonly RegionStatus[]): News[] {
-  return now.flatMap(({ region, state }): News[] => {
+function regionChanges(before: readonly RegionStatus[], now: readonly RegionStatus[]): StatusChange[] {
+  return now.flatMap(({ region, state }): StatusChange[] => {
     const known = before.find((one) => one.region === region)?.state ?? null;
     if (known === state || state === 'self') return [];
     switch (state) {

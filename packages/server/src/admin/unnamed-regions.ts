@@ -12,7 +12,7 @@ export function configuredRegions({ region: own, regions }: Settings): string[] 
  * Warns if the cluster has other regions but the node's settings list none. Until another region contacts a rebuilt
  * region, only its settings show that other regions exist (I19, I20).
  */
-export function unnamedRegionWarnings(
+export function unconfiguredRegionWarnings(
   settings: Settings,
   regions: readonly Pick<RegionStatus, 'region' | 'state'>[],
 ): { readonly title: string; readonly what: string; readonly todo: string }[] {

@@ -38,7 +38,7 @@ const twoByteLength = 126;
  * Frames short messages for the sockets of one node. `ws` frames a message for each socket, and writes header and
  * payload as two buffers. When one change goes to thousands of sockets, that is the largest cost after the system call.
  */
-export class ShortMessages {
+export class ShortMessageFramer {
   #data: Uint8Array | null = null;
   #frame: Buffer = Buffer.alloc(0);
 

@@ -36,7 +36,7 @@ beforeEach(() => {
     ended: () => {},
   };
   connection = new ClientConnection(socket, host, () => heardBytes);
-  socket.tell('message', encodeFrame([{ kind: 'hello', protocolVersion, cluster: null }]), true);
+  socket.emit('message', encodeFrame([{ kind: 'hello', protocolVersion, cluster: null }]), true);
   socket.pass();
 });
 

@@ -70,7 +70,7 @@ export interface ConnectionHost extends InboxHost {
 export class ClientConnection implements RequestOwner {
   readonly #socket: ClientSocket;
   /** Returns the total bytes received, including those of incomplete messages. */
-  readonly #heardBytes: () => number;
+  readonly #receivedBytes: () => number;
   readonly #host: ConnectionHost;
   readonly #caller: Caller;
   readonly #inbox: Inbox;
@@ -89,18 +89,23 @@ export class ClientConnection implements RequestOwner {
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
   #stopping = false;
-  #heardAtMs: number;
-  /** The value of `#heardBytes` at the last check. */
+  #lastActivityAtMs: number;
+  /** The value of `#receivedBytes` at the last check. */
   #bytesSeen = 0;
   #pinged = false;
 
-  constructor(socket: ClientSocket, host: ConnectionHost, heardBytes: () => number = () => 0, caller: Caller = anyone) {
+  constructor(
+    socket: ClientSocket,
+    host: ConnectionHost,
+    receivedBytes: () => number = () => 0,
+    caller: Caller = anyone,
+  ) {
     this.#caller = caller.login == null ? caller : new RenewableCaller(caller);
     this.#source = new RequestSource(this, this.#caller);
     this.#socket = socket;
     this.#host = host;
-    this.#heardBytes = heardBytes;
-    this.#heardAtMs = host.nowMs();
+    this.#receivedBytes = receivedBytes;
+    this.#lastActivityAtMs = host.nowMs();
     this.#outbox = new Outbox(socket, {
       limits: host.limits,
       nowMs: () => host.nowMs(),
@@ -116,7 +121,7 @@ export class ClientConnection implements RequestOwner {
       handle: (message, nowMs) => this.#handle(message, nowMs),
     });
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
-    socket.on('pong', () => this.#heard());
+    socket.on('pong', () => this.#recordActivity());
     socket.on('close', () => this.#end());
     // The client sent an invalid or far oversized frame. `ws` has already closed the socket with the matching RFC 6455
     // code.
@@ -132,7 +137,7 @@ export class ClientConnection implements RequestOwner {
   }
 
   onAnswer(requestId: RequestId, answer: NodeAnswer): void {
-    if (answer.kind === 'watch' && this.#sendsAtOnce(requestId, answer)) return;
+    if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
     if (answer.kind === 'changes') {
       if (answer.events.length > 0) this.#paging.add(requestId);
     } else if (answer.kind !== 'watch') this.#forget(requestId);
@@ -142,7 +147,7 @@ export class ClientConnection implements RequestOwner {
       return;
     }
     if (answer.kind === 'error') this.#host.countError(answer.code);
-    this.#tellSeen();
+    this.#sendAppliedPositions();
     if (answer === rejection && this.#knowsAddedFields) this.#outbox.push({ kind: 'rejected', requestId });
     else this.#outbox.push({ kind: 'answer', requestId, answer: this.#readable(answer) });
     this.#host.touched(this);
@@ -159,12 +164,12 @@ export class ClientConnection implements RequestOwner {
    * Sends watch events immediately if it can, and returns whether it did. A connection with few open requests is
    * unlikely to get another response in this turn, so batching would gain nothing.
    */
-  #sendsAtOnce(requestId: RequestId, answer: WatchPage): boolean {
+  #trySendImmediately(requestId: RequestId, answer: WatchPage): boolean {
     if (answer.reset !== undefined || answer.more === true || answer.events.length === 0) return false;
     if (!this.#knowsAddedFields || this.#source.open.size > fewRequests) return false;
     const version = this.#host.seenVersion();
     const seen = version === this.#seenVersion ? null : this.#host.seenSince(this.#seenVersion);
-    if (!this.#outbox.sendAtOnce(seen, { kind: 'answer', requestId, answer })) return false;
+    if (!this.#outbox.trySendImmediately(seen, { kind: 'answer', requestId, answer })) return false;
     this.#seenVersion = version;
     return true;
   }
@@ -173,7 +178,7 @@ export class ClientConnection implements RequestOwner {
   flush(): void {
     this.#outbox.flush();
     if (this.#paging.size > 0 && this.#outbox.low) this.#askForPage();
-    if (this.#stopping) this.#leaveIfIdle();
+    if (this.#stopping) this.#closeIfIdle();
   }
 
   /** Sends the node's features if the client can read them and has older ones. */
@@ -202,11 +207,11 @@ export class ClientConnection implements RequestOwner {
       return;
     }
     if (this.#paging.size > 0 && this.#outbox.low) this.#askForPage();
-    const bytes = this.#heardBytes();
+    const bytes = this.#receivedBytes();
     // Part of a large frame counts as activity, because the full frame may take long to arrive.
-    if (bytes !== this.#bytesSeen) this.#heard();
+    if (bytes !== this.#bytesSeen) this.#recordActivity();
     this.#bytesSeen = bytes;
-    const silentMs = nowMs - this.#heardAtMs;
+    const silentMs = nowMs - this.#lastActivityAtMs;
     const problem = this.#caller.problem();
     if (problem !== null) this.goodbye('UNAUTHENTICATED', problem);
     else if (!this.#greeted && silentMs > handshakeMs)
@@ -221,7 +226,7 @@ export class ClientConnection implements RequestOwner {
   /** Open requests still get their responses, unless {@link goodbye} comes first. */
   stop(): void {
     this.#stopping = true;
-    this.#leaveIfIdle();
+    this.#closeIfIdle();
   }
 
   /** Sends the last message and closes the connection. */
@@ -257,7 +262,7 @@ export class ClientConnection implements RequestOwner {
 
   #receive(data: unknown, isBinary: boolean): void {
     if (this.#ended) return;
-    this.#heard();
+    this.#recordActivity();
     if (!isBinary || !(data instanceof Uint8Array)) {
       this.goodbye('MALFORMED_FRAME', 'frames must be binary');
       return;
@@ -287,7 +292,7 @@ export class ClientConnection implements RequestOwner {
         this.#refuse(message.requestId, message.code, message.detail);
         return;
       case 'cancel':
-        if (message.requestId === knowsLaterTypes.requestId) this.#outbox.isEarlier = false;
+        if (message.requestId === knowsLaterTypes.requestId) this.#outbox.isLegacyClient = false;
         else if (message.requestId === knowsAddedFields.requestId) this.#announceFeatures();
         else this.#cancel(message.requestId);
         return;
@@ -295,7 +300,7 @@ export class ClientConnection implements RequestOwner {
         // This message replaces the two special `cancel` messages above, with which earlier clients announce their
         // capabilities.
         this.#knowsSchemas = message.features.includes(schemasFeature);
-        this.#outbox.isEarlier = false;
+        this.#outbox.isLegacyClient = false;
         this.#announceFeatures();
         return;
       case 'dropped':
@@ -326,7 +331,7 @@ export class ClientConnection implements RequestOwner {
     } else {
       this.#greeted = true;
       this.#outbox.push(this.#host.welcome());
-      this.#tellSeen();
+      this.#sendAppliedPositions();
       // Sent at the end of the turn, so that the features arrive in the same frame.
       this.#host.touched(this);
     }
@@ -376,7 +381,7 @@ export class ClientConnection implements RequestOwner {
    * Sends the node's applied positions if they changed. They precede a response, so that the client knows which
    * positions the response reflects.
    */
-  #tellSeen(): void {
+  #sendAppliedPositions(): void {
     const version = this.#host.seenVersion();
     if (version === this.#seenVersion) return;
     this.#outbox.push(this.#host.seenSince(this.#seenVersion));
@@ -416,13 +421,13 @@ export class ClientConnection implements RequestOwner {
     return this.#source.open.size - this.#watches.size;
   }
 
-  #leaveIfIdle(): void {
+  #closeIfIdle(): void {
     // A watch resumes on another node from its cursor.
     if (this.#callCount === 0) this.goodbye('STOPPING', 'the node is shutting down');
   }
 
-  #heard(): void {
-    this.#heardAtMs = this.#host.nowMs();
+  #recordActivity(): void {
+    this.#lastActivityAtMs = this.#host.nowMs();
     this.#pinged = false;
   }
 

@@ -17,15 +17,15 @@ import { WebSocketServer } from 'ws';
 import { tokenOf } from '../access/callers.ts';
 import { anyone, type Caller } from '../access/table.ts';
 import type { ClientLimits } from '../limits.ts';
-import { foreignPage, Origins } from '../origins.ts';
+import { foreignOriginMessage, Origins } from '../origins.ts';
 import { untilDrained } from '../poll.ts';
 import { originForm, pathOf } from '../request-path.ts';
 import type { OpenRequests } from '../requests.ts';
-import { ShortMessages } from './client-socket.ts';
+import { ShortMessageFramer } from './client-socket.ts';
 import { Announcer } from './announcer.ts';
 import { ClientConnection, goodbyeCloseCode, type ConnectionHost } from './connection.ts';
 import { MembersView } from './members.ts';
-import { SeenView } from './seen.ts';
+import { AppliedPositionsTracker } from './seen.ts';
 
 export interface ClientGatewayOptions {
   readonly cluster: string;
@@ -56,7 +56,7 @@ const frameSlack = 2;
  * Thousands of clients can send a hello in one turn, and writing to all their sockets in that turn would delay
  * heartbeats.
  */
-const flushesAtOnce = 256;
+const flushesPerTurn = 256;
 const paths: ReadonlySet<string> = new Set(['/', '/v1/ws']);
 
 /** Accepts and manages all WebSocket client connections. */
@@ -69,21 +69,21 @@ export class ClientGateway implements ConnectionHost {
   readonly #members: MembersView;
   readonly #announcer = new Announcer((run) => this.nextTurn(run));
   readonly #origins: Origins;
-  readonly #short: ShortMessages = new ShortMessages();
-  readonly #seen: SeenView = new SeenView();
+  readonly #short: ShortMessageFramer = new ShortMessageFramer();
+  readonly #seen: AppliedPositionsTracker = new AppliedPositionsTracker();
   /** Runs only while connections exist, so that an idle node is not woken up. */
   #checker: NodeJS.Timeout | undefined;
   #checkedAtMs = 0;
   #checkCount = 0;
   #turn = 0;
   /** Whether an increment of `#turn` is scheduled. The counter advances only after a turn in which it was read. */
-  #turnEnds = false;
+  #isTurnEndScheduled = false;
   /** True until the node is ready, and again once it starts to shut down. */
   #refusing = true;
   /**
    * The goodbye message for clients that connect while the node is not ready. If null, the upgrade is refused instead.
    */
-  #absence: GoodbyeMessage | null = null;
+  #notReadyGoodbye: GoodbyeMessage | null = null;
   readonly backlog: ConnectionHost['backlog'] = new Set();
   /** Counts since startup: requests by operation, and error responses and goodbyes by code. */
   readonly requestCounts: Map<string, number> = new Map();
@@ -124,12 +124,12 @@ export class ClientGateway implements ConnectionHost {
 
   start(): void {
     this.#refusing = false;
-    this.#absence = null;
+    this.#notReadyGoodbye = null;
   }
 
   /** Drains the open connections, and rejects new ones with the given reason until {@link start} is called. */
-  turnAway(absence: Pick<GoodbyeMessage, 'code' | 'detail'>): void {
-    this.#absence = { kind: 'goodbye', ...absence };
+  rejectClients(notReadyReason: Pick<GoodbyeMessage, 'code' | 'detail'>): void {
+    this.#notReadyGoodbye = { kind: 'goodbye', ...notReadyReason };
     this.#refusing = true;
     for (const connection of this.#connections) connection.stop();
   }
@@ -140,9 +140,9 @@ export class ClientGateway implements ConnectionHost {
       refuseUpgrade(socket, 'NOT_FOUND');
       return;
     }
-    if (this.#origins.senderOf(request) === 'foreign') {
+    if (this.#origins.classify(request) === 'foreign') {
       this.countGoodbye('BAD_REQUEST');
-      refuseUpgrade(socket, 'BAD_REQUEST', foreignPage(request));
+      refuseUpgrade(socket, 'BAD_REQUEST', foreignOriginMessage(request));
       return;
     }
     const caller = this.#options.callerOf?.(tokenOf(request.headers)) ?? anyone;
@@ -154,7 +154,8 @@ export class ClientGateway implements ConnectionHost {
 
   #accept(caller: Caller, { request, socket, head }: IncomingUpgrade): void {
     const problem = caller.problem();
-    if (this.#refusing && this.#absence !== null) this.#sayGoodbye(this.#absence, { request, socket, head });
+    if (this.#refusing && this.#notReadyGoodbye !== null)
+      this.#sayGoodbye(this.#notReadyGoodbye, { request, socket, head });
     else if (this.#refusing) refuseUpgrade(socket, 'STOPPING');
     else if (problem !== null)
       this.#sayGoodbye({ kind: 'goodbye', code: 'UNAUTHENTICATED', detail: problem }, { request, socket, head });
@@ -175,7 +176,7 @@ export class ClientGateway implements ConnectionHost {
 
   /** Called after the turn's responses have been dispatched. Sends one frame to each connection that has responses. */
   endTurn(): void {
-    let left = Math.min(this.#touched.size, flushesAtOnce);
+    let left = Math.min(this.#touched.size, flushesPerTurn);
     for (const connection of this.#touched) {
       if (left-- === 0) return this.#flushSoon();
       this.#touched.delete(connection);
@@ -242,10 +243,10 @@ export class ClientGateway implements ConnectionHost {
   }
 
   turn(): number {
-    if (!this.#turnEnds) {
-      this.#turnEnds = true;
+    if (!this.#isTurnEndScheduled) {
+      this.#isTurnEndScheduled = true;
       setImmediate(() => {
-        this.#turnEnds = false;
+        this.#isTurnEndScheduled = false;
         this.#turn++;
       });
     }

@@ -86,7 +86,7 @@ describe('what a client is sent over a slow line', () => {
       answer: { kind: 'list', entries: [{ key: 'k', value: null, view, version: '1' }], next: null, timeout: false },
     };
     for (const isEarlier of [true, false]) {
-      outbox.isEarlier = isEarlier;
+      outbox.isLegacyClient = isEarlier;
       outbox.push(told);
       outbox.flush();
     }

@@ -46,7 +46,7 @@ export class Outbox {
    * True until the client announces that it supports all value types. Until then, messages are converted with
    * `forEarlierClient`.
    */
-  isEarlier = true;
+  isLegacyClient = true;
   #small: ServerMessage[] = [];
   #large: ServerMessage[] = [];
   /** Watches that have a response in `#large`. Their later responses must queue behind it. */
@@ -56,11 +56,11 @@ export class Outbox {
   /** Frames that are already encoded. They are sent before all queued messages. */
   #frames: Uint8Array[] = [];
   /** The partially sent frame, and the offset of its next fragment. */
-  #begun: { readonly bytes: Uint8Array; at: number } | null = null;
+  #partialFrame: { readonly bytes: Uint8Array; at: number } | null = null;
   /** When the socket last made progress while the backlog was too large. Null while the client keeps up. */
   #stuckSinceMs: number | null = null;
   /** The bytes written to the socket in the current turn. */
-  #given: { readonly turn: number; bytes: number } = { turn: Number.NaN, bytes: 0 };
+  #sentThisTurn: { readonly turn: number; bytes: number } = { turn: Number.NaN, bytes: 0 };
   #isDue = false;
 
   constructor(socket: ClientSocket, options: OutboxOptions) {
@@ -90,10 +90,11 @@ export class Outbox {
    * Sends a response and the `seen` before it immediately, if they are small and the queue is empty. This is the fast
    * path for a change that goes to thousands of connections. Returns false if the caller must `push` them instead.
    */
-  sendAtOnce(seen: ServerMessage | null, response: AnswerMessage): boolean {
+  trySendImmediately(seen: ServerMessage | null, response: AnswerMessage): boolean {
     const socket = this.#socket;
-    if (this.#waitingBytes > 0 || this.#small.length + this.#frames.length > 0 || this.#begun !== null) return false;
-    if (this.isEarlier || socket.sendShort === undefined || socket.readyState !== socket.OPEN) return false;
+    if (this.#waitingBytes > 0 || this.#small.length + this.#frames.length > 0 || this.#partialFrame !== null)
+      return false;
+    if (this.isLegacyClient || socket.sendShort === undefined || socket.readyState !== socket.OPEN) return false;
     const bytes = answerBytes(response.answer);
     if (bytes >= largeBytes || socket.bufferedAmount > 0) return false;
     const frame = encodeFrame(seen === null ? [response] : [seen, response], bytes);
@@ -145,37 +146,37 @@ export class Outbox {
     this.#small = [];
     this.#large = [];
     this.#frames = [];
-    this.#begun = null;
+    this.#partialFrame = null;
     this.#largeWatches.clear();
     this.#waitingBytes = 0;
   }
 
   get #unsentBytes(): number {
-    const begunBytes = this.#begun === null ? 0 : this.#begun.bytes.length - this.#begun.at;
+    const begunBytes = this.#partialFrame === null ? 0 : this.#partialFrame.bytes.length - this.#partialFrame.at;
     return this.#waitingBytes + begunBytes + this.#socket.bufferedAmount;
   }
 
   #send(bufferedMax: number, givenMax = turnBytes): void {
     const turn = this.#options.turn();
-    if (this.#given.turn !== turn) this.#given = { turn, bytes: 0 };
+    if (this.#sentThisTurn.turn !== turn) this.#sentThisTurn = { turn, bytes: 0 };
     while (this.#socket.readyState === this.#socket.OPEN && this.#socket.bufferedAmount <= bufferedMax) {
-      if (this.#given.bytes >= givenMax) {
-        this.#goOnLater();
+      if (this.#sentThisTurn.bytes >= givenMax) {
+        this.#sendNextTurn();
         return;
       }
-      const frame = (this.#begun ??= this.#nextFrame());
+      const frame = (this.#partialFrame ??= this.#nextFrame());
       if (frame === null) return;
       // Send in fragments, so that the socket's callback for each one shows the progress of a large message.
       const piece = frame.bytes.subarray(frame.at, frame.at + frameBytes);
       frame.at += piece.length;
-      this.#given.bytes += piece.length;
+      this.#sentThisTurn.bytes += piece.length;
       const fin = frame.at === frame.bytes.length;
-      if (fin) this.#begun = null;
-      this.#socket.send(piece, { binary: true, fin }, this.#onTaken);
+      if (fin) this.#partialFrame = null;
+      this.#socket.send(piece, { binary: true, fin }, this.#onWritten);
     }
   }
 
-  #goOnLater(): void {
+  #sendNextTurn(): void {
     if (this.#isDue) return;
     this.#isDue = true;
     this.#options.nextTurn(() => {
@@ -191,7 +192,7 @@ export class Outbox {
     const messages = this.#takeMessages();
     if (messages.length === 0) return null;
     const bytes = waitingBytes - this.#waitingBytes;
-    return { bytes: encodeFrame(this.isEarlier ? messages.map(forEarlierClient) : messages, bytes), at: 0 };
+    return { bytes: encodeFrame(this.isLegacyClient ? messages.map(forEarlierClient) : messages, bytes), at: 0 };
   }
 
   #takeMessages(): ServerMessage[] {
@@ -211,14 +212,14 @@ export class Outbox {
     return taken;
   }
 
-  readonly #onTaken = (): void => {
+  readonly #onWritten = (): void => {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
-    if (this.#stuckSinceMs !== null) this.#goOn();
+    if (this.#stuckSinceMs !== null) this.#resumeIfDrained();
     this.#send(windowBytes);
     if (this.low) this.#options.onLow();
   };
 
-  #goOn(): void {
+  #resumeIfDrained(): void {
     this.#stuckSinceMs = this.#options.nowMs();
     if (this.#unsentBytes > this.#options.limits.unreadBytesPause / 2) return;
     this.#stuckSinceMs = null;

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { TestClient } from '../testing/test-client.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 import { until } from '../testing/until.ts';
-import { SeenView } from './seen.ts';
+import { AppliedPositionsTracker } from './seen.ts';
 
 /** Builds a `Seen` with, for each partition, the applied entries of origin 5 and the promoted writes of replica 1. */
 function seen(version: number, ...partitions: readonly (readonly [applied: number, settled: number])[]): Seen {
@@ -33,8 +33,8 @@ function withPositions(
 }
 
 describe('what a client has not been told', () => {
-  const view = (...states: readonly Seen[]): SeenView => {
-    const made = new SeenView();
+  const view = (...states: readonly Seen[]): AppliedPositionsTracker => {
+    const made = new AppliedPositionsTracker();
     for (const state of states) made.set(state);
     return made;
   };

@@ -7,7 +7,7 @@ type SeenPartition = Seen['partitions'][number];
  * Tracks the node's applied positions, so that a client receives only the partitions that changed since its last `seen`
  * message. Clients that have the same version share one message.
  */
-export class SeenView {
+export class AppliedPositionsTracker {
   #version = -1;
   /** For each partition, its applied positions and the version in which they last changed. */
   readonly #partitions = new Map<number, { readonly seen: SeenPartition; readonly version: number }>();

@@ -3,10 +3,10 @@ import { parse } from 'lossless-json';
 import { DocumentError } from './jobs.ts';
 
 /** A JSON object. */
-export type Members = Record<string, unknown>;
+export type JsonObject = Record<string, unknown>;
 
 /** True for a JSON object, and false for lists and for Automerge's own values, such as dates and counters. */
-export function isMembers(value: unknown): value is Members {
+export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
@@ -25,7 +25,7 @@ export function parseContent(text: string): unknown {
 
 /** Rejects reserved names, and more than `depthMax` levels of lists and objects. */
 export function checkMembers(value: unknown, depthMax: number): void {
-  if (!Array.isArray(value) && !isMembers(value)) return;
+  if (!Array.isArray(value) && !isJsonObject(value)) return;
   if (depthMax <= 0)
     throw new DocumentError('BAD_REQUEST', `a document can be at most ${documentDepthMax} levels deep`);
   for (const [name, member] of Object.entries(value)) {
@@ -49,7 +49,7 @@ export function contentText(value: unknown): string {
   if (typeof value === 'bigint') return String(value);
   if (value instanceof Uint8Array) return `"${Buffer.from(value).toString('base64')}"`;
   if (Array.isArray(value)) return `[${Array.from(value, contentText).join(',')}]`;
-  if (!isMembers(value)) return typeof value === 'number' ? numberText(value) : JSON.stringify(value);
+  if (!isJsonObject(value)) return typeof value === 'number' ? numberText(value) : JSON.stringify(value);
   const names = Object.keys(value).sort();
   return `{${names.map((name) => `${JSON.stringify(name)}:${contentText(value[name])}`).join(',')}}`;
 }

@@ -1,5 +1,5 @@
 import { compareNumber, isInteger, isNumber, LosslessNumber, parse } from 'lossless-json';
-import { contentText, isMembers } from './content.ts';
+import { contentText, isJsonObject } from './content.ts';
 
 /*
  * Parses JSON with its exact digits and duplicate members, for the rules of RFC 6902 that depend on more than the
@@ -30,10 +30,10 @@ export function equalsLiteral(value: unknown, literal: unknown): boolean {
       value.length === literal.length &&
       literal.every((item, at) => equalsLiteral(value[at], item))
     );
-  if (!isMembers(literal)) return contentText(value) === contentText(literal);
+  if (!isJsonObject(literal)) return contentText(value) === contentText(literal);
   const names = Object.keys(literal);
   return (
-    isMembers(value) &&
+    isJsonObject(value) &&
     Object.keys(value).length === names.length &&
     names.every((name) => Object.hasOwn(value, name) && equalsLiteral(value[name], literal[name]))
   );

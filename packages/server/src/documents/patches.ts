@@ -1,5 +1,5 @@
 import { documentDepthMax } from '@skerry/crdt';
-import { checkMembers, checkName, contentText, isMembers, type Members } from './content.ts';
+import { checkMembers, checkName, contentText, isJsonObject, type JsonObject } from './content.ts';
 import { DocumentError } from './jobs.ts';
 import { equalsLiteral, Repeated } from './literals.ts';
 
@@ -9,26 +9,26 @@ import { equalsLiteral, Repeated } from './literals.ts';
  */
 
 /** RFC 7396. */
-export function applyMergePatch(draft: Members, patch: unknown): void {
-  if (!isMembers(patch)) throw invalid('a merge patch must be a JSON object');
+export function applyMergePatch(draft: JsonObject, patch: unknown): void {
+  if (!isJsonObject(patch)) throw invalid('a merge patch must be a JSON object');
   for (const [name, value] of Object.entries(patch)) {
     const exists = Object.hasOwn(draft, name);
     if (value === null) {
       if (exists) delete draft[name];
-    } else if (isMembers(value)) {
+    } else if (isJsonObject(value)) {
       // Editors that create the same empty object concurrently share it, and so keep each other's members.
-      if (!exists || !isMembers(draft[name])) draft[name] = {};
-      applyMergePatch(draft[name] as Members, value);
+      if (!exists || !isJsonObject(draft[name])) draft[name] = {};
+      applyMergePatch(draft[name] as JsonObject, value);
     } else if (!exists || contentText(draft[name]) !== contentText(value)) draft[name] = value;
   }
 }
 
 /** RFC 6902. `literals` is the same patch from `parseLiterals`. After an error, the caller discards the draft. */
-export function applyJsonPatch(draft: Members, patch: unknown, literals: unknown): void {
+export function applyJsonPatch(draft: JsonObject, patch: unknown, literals: unknown): void {
   if (!Array.isArray(patch)) throw invalid('a JSON Patch must be an array of operations');
   for (const [index, operation] of patch.entries()) {
     try {
-      applyOperation(draft, operation, (literals as readonly Members[])[index] as Members);
+      applyOperation(draft, operation, (literals as readonly JsonObject[])[index] as JsonObject);
     } catch (error) {
       throw error instanceof DocumentError
         ? new DocumentError(error.code, `operation ${index}: ${error.message}`)
@@ -43,8 +43,8 @@ interface Pointer {
   readonly steps: readonly string[];
 }
 
-function applyOperation(root: Members, operation: unknown, literal: Members): void {
-  if (!isMembers(operation)) throw invalid('must be an object');
+function applyOperation(root: JsonObject, operation: unknown, literal: JsonObject): void {
+  if (!isJsonObject(operation)) throw invalid('must be an object');
   // With a duplicate member the last value wins, which could silently turn a test into a write (RFC 6902, appendix
   // A.13).
   for (const name of ['op', 'path'])
@@ -71,11 +71,11 @@ function applyOperation(root: Members, operation: unknown, literal: Members): vo
   }
 }
 
-function test(root: Members, path: Pointer, literal: unknown): void {
+function test(root: JsonObject, path: Pointer, literal: unknown): void {
   if (!equalsLiteral(valueAt(root, path), literal)) throw conflict(`the test of ${JSON.stringify(path.text)} failed`);
 }
 
-function pointerIn(operation: Members, field: 'path' | 'from'): Pointer {
+function pointerIn(operation: JsonObject, field: 'path' | 'from'): Pointer {
   const text = operation[field];
   if (typeof text !== 'string' || (text !== '' && !text.startsWith('/')) || /~(?![01])/.test(text))
     throw invalid(`${field} must be a JSON Pointer, such as "/limits/0"`);
@@ -87,15 +87,15 @@ function pointerIn(operation: Members, field: 'path' | 'from'): Pointer {
   return { text, steps };
 }
 
-function valueIn(operation: Members): unknown {
+function valueIn(operation: JsonObject): unknown {
   if (!Object.hasOwn(operation, 'value')) throw invalid('value is required');
   return operation['value'];
 }
 
-function valueAt(root: Members, { text, steps }: Pointer): unknown {
+function valueAt(root: JsonObject, { text, steps }: Pointer): unknown {
   return steps.reduce<unknown>((parent, step) => {
     if (Array.isArray(parent) && indexOf(step) < parent.length) return parent[indexOf(step)];
-    if (isMembers(parent) && Object.hasOwn(parent, step)) return parent[step];
+    if (isJsonObject(parent) && Object.hasOwn(parent, step)) return parent[step];
     throw conflict(`the path ${JSON.stringify(text)} does not exist`);
   }, root);
 }
@@ -105,12 +105,12 @@ function indexOf(step: string): number {
   return /^(0|[1-9]\d*)$/.test(step) ? Number(step) : Number.POSITIVE_INFINITY;
 }
 
-function parentOf(root: Members, { text, steps }: Pointer): unknown {
+function parentOf(root: JsonObject, { text, steps }: Pointer): unknown {
   return valueAt(root, { text: text.slice(0, text.lastIndexOf('/')), steps: steps.slice(0, -1) });
 }
 
 function put(
-  root: Members,
+  root: JsonObject,
   path: Pointer,
   { value, inserts }: { readonly value: unknown; readonly inserts: boolean },
 ): void {
@@ -118,7 +118,7 @@ function put(
   const last = path.steps.at(-1);
   if (last === undefined) return replaceRoot(root, value);
   const parent = parentOf(root, path);
-  if (isMembers(parent)) parent[last] = value;
+  if (isJsonObject(parent)) parent[last] = value;
   else if (!Array.isArray(parent))
     throw conflict(`the parent of ${JSON.stringify(path.text)} is not an object or a list`);
   else {
@@ -130,23 +130,23 @@ function put(
   }
 }
 
-function replaceRoot(root: Members, value: unknown): void {
-  if (!isMembers(value)) throw invalid('a document must be a JSON object');
+function replaceRoot(root: JsonObject, value: unknown): void {
+  if (!isJsonObject(value)) throw invalid('a document must be a JSON object');
   for (const name of Object.keys(root)) if (!Object.hasOwn(value, name)) delete root[name];
   for (const [name, member] of Object.entries(value))
     if (!Object.hasOwn(root, name) || contentText(root[name]) !== contentText(member)) root[name] = member;
 }
 
-function remove(root: Members, path: Pointer): void {
+function remove(root: JsonObject, path: Pointer): void {
   const last = path.steps.at(-1);
   if (last === undefined) throw invalid('the whole document cannot be removed; use DELETE /v1/kv/<key>');
   valueAt(root, path);
   const parent = parentOf(root, path);
   if (Array.isArray(parent)) parent.splice(indexOf(last), 1);
-  else delete (parent as Members)[last];
+  else delete (parent as JsonObject)[last];
 }
 
-function move(root: Members, from: Pointer, to: Pointer): void {
+function move(root: JsonObject, from: Pointer, to: Pointer): void {
   if (to.text.startsWith(`${from.text}/`)) throw invalid('a value cannot be moved into itself');
   const value = copyOf(valueAt(root, from));
   if (to.text === from.text) return;
@@ -157,7 +157,7 @@ function move(root: Members, from: Pointer, to: Pointer): void {
 /** Makes a deep copy, because Automerge does not accept part of a draft as a value. */
 function copyOf(value: unknown): unknown {
   if (Array.isArray(value)) return Array.from(value, copyOf);
-  if (!isMembers(value)) return value;
+  if (!isJsonObject(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, copyOf(member)]));
 }
 

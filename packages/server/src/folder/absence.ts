@@ -2,16 +2,19 @@ import type { ErrorCode } from '@skerry/protocol';
 import type { ServerConfig } from '../config.ts';
 
 /** Why a running node does not serve requests, and how to fix it. Reported in `/readyz`, in the log and to clients. */
-export interface Absence {
+export interface NotReadyReason {
   readonly code: ErrorCode;
   readonly detail: string;
 }
 
 /** The reason until the data directory has been read. */
-export const starting: Absence = { code: 'STOPPING', detail: 'the node is starting' };
+export const starting: NotReadyReason = { code: 'STOPPING', detail: 'the node is starting' };
 
 /** The node has lost its data: the peer `knownBy` has seen it with a different data directory. */
-export function lostFolder({ node, autoJoin }: Pick<ServerConfig, 'node' | 'autoJoin'>, knownBy: string): Absence {
+export function lostDataDirectory(
+  { node, autoJoin }: Pick<ServerConfig, 'node' | 'autoJoin'>,
+  knownBy: string,
+): NotReadyReason {
   const remedy = autoJoin
     ? 'this happens automatically once every partition has a healthy majority, unless the directory holds outdated data, which needs --rebuild'
     : 'start it with --rebuild';
@@ -26,7 +29,7 @@ export function lostFolder({ node, autoJoin }: Pick<ServerConfig, 'node' | 'auto
 /**
  * The data directory is empty, and the voters in `waitsFor` have not yet reported whether the region already exists.
  */
-export function unmetVoters(node: string, waitsFor: readonly string[]): Absence {
+export function waitingForVoters(node: string, waitsFor: readonly string[]): NotReadyReason {
   return {
     code: 'NO_LEADER',
     detail:
@@ -37,7 +40,7 @@ export function unmetVoters(node: string, waitsFor: readonly string[]): Absence 
 }
 
 /** The data directory is empty, but the peer `knownBy` reports that the region already exists without this node. */
-export function noFounder(node: string, knownBy: string): Absence {
+export function regionAlreadyExists(node: string, knownBy: string): NotReadyReason {
   return {
     code: 'NO_LEADER',
     detail:
@@ -46,7 +49,7 @@ export function noFounder(node: string, knownBy: string): Absence {
   };
 }
 
-export function joining(node: string): Absence {
+export function joining(node: string): NotReadyReason {
   return {
     code: 'NO_LEADER',
     detail:
@@ -55,7 +58,7 @@ export function joining(node: string): Absence {
   };
 }
 
-export function removed(node: string): Absence {
+export function removed(node: string): NotReadyReason {
   return {
     code: 'NO_LEADER',
     detail: `${node} was removed from its region and serves no requests. Stop it, or add it again with skerry member add`,

@@ -2,7 +2,7 @@ import { handshakeWords } from '@skerry/replica';
 import { contactsOf, helloOf, type NodeServerParts } from '../node-parts.ts';
 import { BootstrapCheck, type BootstrapCheckEvents, type Contact } from '../peers/bootstrap-check.ts';
 import { cryptoRandom } from '../random.ts';
-import { lostFolder, noFounder, unmetVoters, type Absence } from './absence.ts';
+import { lostDataDirectory, regionAlreadyExists, waitingForVoters, type NotReadyReason } from './absence.ts';
 
 export type BootstrapEvents = Pick<BootstrapCheckEvents, 'agreed' | 'lost' | 'unknown'>;
 
@@ -13,12 +13,12 @@ export type BootstrapEvents = Pick<BootstrapCheckEvents, 'agreed' | 'lost' | 'un
 export function startBootstrapCheck(
   parts: NodeServerParts,
   events: BootstrapEvents,
-  { lostBy, reject }: { readonly lostBy: string | null; readonly reject: (absence: Absence) => void },
+  { lostBy, reject }: { readonly lostBy: string | null; readonly reject: (notReadyReason: NotReadyReason) => void },
 ): BootstrapCheck {
   const { config } = parts;
   const contacts = contactsOf(config);
   const isVoter = ({ node }: Contact): boolean => config.bootstrap.includes(node);
-  if (lostBy !== null) reject(lostFolder(config, lostBy));
+  if (lostBy !== null) reject(lostDataDirectory(config, lostBy));
   return new BootstrapCheck({
     ...parts,
     own: helloOf(parts),
@@ -31,14 +31,14 @@ export function startBootstrapCheck(
     events: {
       agreed: events.agreed,
       lost: (by) => {
-        reject(lostFolder(config, by));
+        reject(lostDataDirectory(config, by));
         events.lost(by);
       },
       unknown: (by) => {
-        if (!config.autoJoin) reject(noFounder(config.node, by));
+        if (!config.autoJoin) reject(regionAlreadyExists(config.node, by));
         events.unknown(by);
       },
-      waits: (whom) => reject(unmetVoters(config.node, whom)),
+      waits: (whom) => reject(waitingForVoters(config.node, whom)),
     },
   });
 }

@@ -3,21 +3,21 @@ import type { NodeId } from '@skerry/base';
 import type { NodeStatus, Storage } from '@skerry/replica';
 import type { Logger } from 'pino';
 import type { OpenRequests } from '../requests.ts';
-import { writeAlone } from './past.ts';
+import { setSoleSurvivorDone } from './past.ts';
 
 /** The retry delay for requests that the node sends to its own replica. */
-const askAgainMs = 100;
-const orderMs = 10_000;
+const retryDelayMs = 100;
+const memberChangeTimeoutMs = 10_000;
 
 /**
  * Resolves once this node has applied everything that was committed at the time of the call, because only then does a
  * consistent read of all partitions succeed. If the node is never admitted to the region, it resolves only when
  * `isStopped` returns true.
  */
-export async function untilWhole(requests: OpenRequests, isStopped = (): boolean => false): Promise<void> {
+export async function untilCaughtUp(requests: OpenRequests, isStopped = (): boolean => false): Promise<void> {
   const operation = { kind: 'list', prefix: '', after: '', limit: 1, consistent: true, keysOnly: true } as const;
   while (!isStopped() && (await requests.ask({ operation, timeoutMs: null }, null).answer).kind !== 'list')
-    await delay(askAgainMs);
+    await delay(retryDelayMs);
 }
 
 /** Returns false only if this node knows the region's membership and `node` is not part of it. */
@@ -35,7 +35,7 @@ export function mayBeMember(
  * Implements `--sole-survivor`: removes all other members. Their disks are lost, so a node that later uses one of their
  * names is a new member.
  */
-export async function goOnAlone(
+export async function continueAsSoleSurvivor(
   requests: OpenRequests,
   {
     node,
@@ -56,12 +56,15 @@ export async function goOnAlone(
     const remove = members().flatMap((member) => (member.node === node ? [] : [member.node]));
     // The member list is empty until the replica has run for one turn.
     if (remove.length === 0 && members().length > 0) {
-      await writeAlone(storage, true);
+      await setSoleSurvivorDone(storage, true);
       log.info('this node is now the only member: omit --sole-survivor from future starts');
       return;
     }
     if (remove.length > 0)
-      await requests.ask({ operation: { kind: 'changeMembers', add: [], remove }, timeoutMs: orderMs }, null).answer;
-    await delay(askAgainMs);
+      await requests.ask(
+        { operation: { kind: 'changeMembers', add: [], remove }, timeoutMs: memberChangeTimeoutMs },
+        null,
+      ).answer;
+    await delay(retryDelayMs);
   }
 }

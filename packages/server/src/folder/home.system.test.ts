@@ -17,7 +17,7 @@ afterEach(async () => {
 async function stoppedNode(options: Readonly<Record<string, unknown>> = {}): Promise<TestRegion> {
   const made = await TestRegion.start(['a'], { partitions: 2, ...options });
   region = made;
-  await made.untilLed();
+  await made.untilLeader();
   expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
   await made.kill('a');
   return made;
@@ -44,14 +44,14 @@ describe('a data folder', () => {
       message: expect.stringContaining(message) as string,
     });
     await made.startNode('a', { bootstrap: ['a'] });
-    await made.untilLed();
+    await made.untilLeader();
     expect(await made.get('a', 'k')).toBe('v');
   });
 
   test('of an older build is read though the disk is full at the first start', async () => {
     const made = await TestRegion.start(['a'], { partitions: 2 });
     region = made;
-    await made.untilLed();
+    await made.untilLeader();
     expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
     // Stop gracefully, so that all applied state is on disk before writes become impossible.
     await made.node('a').server?.stop();

@@ -6,48 +6,52 @@ import type { ServerConfig } from '../config.ts';
  * The settings that identify the owner of a data directory. Its records are meaningless, or mean something else, if any
  * of them changes.
  */
-type Home = Pick<ServerConfig, 'cluster' | 'region' | 'node' | 'partitions'>;
+type DirectoryOwner = Pick<ServerConfig, 'cluster' | 'region' | 'node' | 'partitions'>;
 
 const key = 'server/home';
-const fields = ['cluster', 'region', 'node', 'partitions'] as const satisfies readonly (keyof Home)[];
+const fields = ['cluster', 'region', 'node', 'partitions'] as const satisfies readonly (keyof DirectoryOwner)[];
 
 /** The settings differ from those that the data directory was created with. The directory is unchanged. */
-export class FolderSettingsError extends Error {
+export class DataDirectoryMismatchError extends Error {
   override readonly name = 'FolderSettingsError';
 }
 
-type Settings = Home & Pick<ServerConfig, 'dataFolder'> & Partial<Pick<ServerConfig, 'etcdPort' | 'consulPort'>>;
+type Settings = DirectoryOwner &
+  Pick<ServerConfig, 'dataFolder'> &
+  Partial<Pick<ServerConfig, 'etcdPort' | 'consulPort'>>;
 
 /**
- * Records this node as the owner of the data directory, or throws {@link FolderSettingsError} if it belongs to another
+ * Records this node as the owner of the data directory, or throws {@link DataDirectoryMismatchError} if it belongs to another
  * node. Earlier versions neither write nor read the owner record. For their directories, the owner is derived from the
  * stored data, with the settings as a fallback.
  */
-export function claimFolder(
+export function claimDataDirectory(
   config: Settings,
   storage: Pick<Storage, 'get' | 'scan' | 'submit'>,
   replica: ReplicaId,
 ): void {
   const written = storage.get(key);
-  const known = written === undefined ? learnedHome(storage, replica) : readHome(written);
+  const known = written === undefined ? inferOwner(storage, replica) : decodeOwner(written);
   const problems = fields.flatMap((field) => {
     const made = known[field];
     return made === undefined || made === config[field] ? [] : [describe(field, made, config)];
   });
-  if (problems.length > 0) throw new FolderSettingsError(problems.join(' '));
+  if (problems.length > 0) throw new DataDirectoryMismatchError(problems.join(' '));
   if (written !== undefined) return;
   const { cluster, region, node, partitions } = config;
-  const value = new TextEncoder().encode(JSON.stringify({ cluster, region, node, partitions } satisfies Home));
+  const value = new TextEncoder().encode(
+    JSON.stringify({ cluster, region, node, partitions } satisfies DirectoryOwner),
+  );
   // Do not await the write: on a full disk it would block startup, although reads still work. Later writes are ordered
   // after it, and report any storage failure.
   storage.submit([{ key, value }]).catch(() => {});
 }
 
-function readHome(bytes: Uint8Array): Partial<Home> {
-  return JSON.parse(new TextDecoder().decode(bytes)) as Partial<Home>;
+function decodeOwner(bytes: Uint8Array): Partial<DirectoryOwner> {
+  return JSON.parse(new TextDecoder().decode(bytes)) as Partial<DirectoryOwner>;
 }
 
-function learnedHome(storage: Pick<Storage, 'get' | 'scan'>, replica: ReplicaId): Partial<Home> {
+function inferOwner(storage: Pick<Storage, 'get' | 'scan'>, replica: ReplicaId): Partial<DirectoryOwner> {
   const { partitionCount, node, region } = storedFacts(storage, replica);
   return {
     ...(partitionCount === 0 ? {} : { partitions: partitionCount }),
@@ -56,7 +60,7 @@ function learnedHome(storage: Pick<Storage, 'get' | 'scan'>, replica: ReplicaId)
   };
 }
 
-function describe(field: keyof Home, made: string | number, config: Settings): string {
+function describe(field: keyof DirectoryOwner, made: string | number, config: Settings): string {
   const { dataFolder, etcdPort = null, consulPort = null } = config;
   if (field === 'partitions' && (etcdPort !== null || consulPort !== null)) {
     return (

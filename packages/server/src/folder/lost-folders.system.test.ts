@@ -17,7 +17,7 @@ afterEach(async () => {
 async function regionThatLost(lost: readonly string[]): Promise<TestRegion> {
   const made = await TestRegion.start(names);
   region = made;
-  await made.untilLed();
+  await made.untilLeader();
   expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
   // Make sure that every node has the key, not only a majority.
   for (const name of names) expect(await made.get(name, 'k')).toBe('v');
@@ -123,7 +123,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
       await untilNotReady(made, name, 'is joining the region');
       const { replica, peerUrl, clientUrl, adminUrl } = await made.adminStatus(name);
       const member = { node: name, peerUrl, clientUrl, adminUrl, replica };
-      expect(await made.order('a', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
+      expect(await made.adminPost('a', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
       await made.untilReady(name);
     }
     await until('three voters', () => made.node('b').server?.status().partitions[0]?.voters.length === 3, 10_000);
@@ -157,7 +157,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
     await made.startNode('b', { bootstrap: names }, 'soleSurvivor');
     await made.untilReady('b');
     expect(await made.get('b', 'k')).toBe('v');
-    await until('it is the only member', () => made.said.some((line) => line.includes('now the only member')));
+    await until('it is the only member', () => made.logLines.some((line) => line.includes('now the only member')));
     expect(await members(made, 'b')).toEqual(['b']);
     await made.kill('b');
     // A flag left in the start command would remove the members that joined later.
@@ -169,7 +169,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
     await made.startNode('a', { join: true });
     const { replica, peerUrl, clientUrl, adminUrl } = await made.adminStatus('a');
     const member = { node: 'a', peerUrl, clientUrl, adminUrl, replica };
-    expect(await made.order('b', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
+    expect(await made.adminPost('b', '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
     await made.untilReady('a');
     expect(await made.get('a', 'k')).toBe('later');
   });
@@ -185,7 +185,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
       await made.kill(name);
       await made.startNode(name, { bootstrap: names }, 'newRegion');
     }
-    await made.untilLed();
+    await made.untilLeader();
     expect(await made.set('a', 'k', 'v')).toMatchObject({ status: 200 });
     // The flag is needed for only one start, because its result is stored. No peer has seen the late node before, so it
     // becomes a voter immediately.

@@ -9,7 +9,9 @@ import { storedFacts, type Storage, type StorageWrite } from '@skerry/replica';
  * - `new`: the directory is empty, and only the peers know whether the region already has data.
  * - `lost`: the directory is empty, and the peer `knownBy` has seen this node with a different directory.
  */
-export type Past = { readonly kind: 'member' | 'joins' | 'new' } | { readonly kind: 'lost'; readonly knownBy: string };
+export type DirectoryState =
+  | { readonly kind: 'member' | 'joins' | 'new' }
+  | { readonly kind: 'lost'; readonly knownBy: string };
 
 const beganKey = 'server/began';
 const lostKey = 'server/lost';
@@ -25,10 +27,10 @@ const joins = Uint8Array.of(2);
 const aloneKey = 'server/alone';
 const yes = Uint8Array.of(1);
 
-type PastStorage = Pick<Storage, 'get' | 'scan' | 'submit'>;
+type DirectoryStateStorage = Pick<Storage, 'get' | 'scan' | 'submit'>;
 
 /** Reads the state of the data directory. `join` is true if the node is configured to join an existing region. */
-export function readPast(storage: PastStorage, replica: ReplicaId, join: boolean): Past {
+export function readDirectoryState(storage: DirectoryStateStorage, replica: ReplicaId, join: boolean): DirectoryState {
   const lost = storage.get(lostKey);
   if (lost !== undefined && !join) return { kind: 'lost', knownBy: new TextDecoder().decode(lost) };
   const { isWhole, isEmpty } = storedFacts(storage, replica);
@@ -39,39 +41,39 @@ export function readPast(storage: PastStorage, replica: ReplicaId, join: boolean
 }
 
 /** True if the node was ever configured to join a region, in which case it must not create one. */
-export function hasJoined(storage: PastStorage): boolean {
+export function hasJoined(storage: DirectoryStateStorage): boolean {
   return storage.get(joinedKey) !== undefined;
 }
 
 /** Records that the node is one of the region's initial voters. */
-export function writeBegan(storage: PastStorage): Promise<void> {
+export function markBootstrapped(storage: DirectoryStateStorage): Promise<void> {
   return write(storage, { [beganKey]: yes, [lostKey]: null, [joinedKey]: null });
 }
 
-export function writeLost(storage: PastStorage, knownBy: string): Promise<void> {
+export function markDataLost(storage: DirectoryStateStorage, knownBy: string): Promise<void> {
   return write(storage, { [lostKey]: new TextEncoder().encode(knownBy), [joinedKey]: joins });
 }
 
-export function writeJoins(storage: PastStorage): Promise<void> {
+export function markJoining(storage: DirectoryStateStorage): Promise<void> {
   return write(storage, { [joinedKey]: joins, [lostKey]: null });
 }
 
 /** Records that the node has caught up with everything that the region had committed. */
-export function writeWhole(storage: PastStorage): Promise<void> {
+export function markCaughtUp(storage: DirectoryStateStorage): Promise<void> {
   return write(storage, { [joinedKey]: joined });
 }
 
 /**
  * True if the last start with `--sole-survivor` completed, and the node has not been started without the flag since.
  */
-export function wentOnAlone(storage: PastStorage): boolean {
+export function isSoleSurvivorDone(storage: DirectoryStateStorage): boolean {
   return storage.get(aloneKey) !== undefined;
 }
 
-export function writeAlone(storage: PastStorage, isAlone: boolean): Promise<void> {
+export function setSoleSurvivorDone(storage: DirectoryStateStorage, isAlone: boolean): Promise<void> {
   return write(storage, { [aloneKey]: isAlone ? yes : null });
 }
 
-function write(storage: PastStorage, records: Readonly<Record<string, Uint8Array | null>>): Promise<void> {
+function write(storage: DirectoryStateStorage, records: Readonly<Record<string, Uint8Array | null>>): Promise<void> {
   return storage.submit(Object.entries(records).map(([key, value]): StorageWrite => ({ key, value })));
 }

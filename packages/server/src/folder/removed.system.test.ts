@@ -10,7 +10,7 @@ afterEach(async () => {
 
 async function started(): Promise<TestRegion> {
   region = await TestRegion.start(names);
-  await region.untilLed();
+  await region.untilLeader();
   await region.set('a', 'k', 'v');
   await region.untilReady('c');
   return region;
@@ -26,10 +26,10 @@ async function expectToBeRemoved(made: TestRegion): Promise<void> {
 
 test('a removed node is not ready and serves nothing until it is added again', async () => {
   const made = await started();
-  expect(await made.order('c', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
+  expect(await made.adminPost('c', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
   await expectToBeRemoved(made);
   const add = [{ node: 'c', peerUrl: `ws://127.0.0.1:${made.node('c').ports[1]}` }];
-  expect(await made.order('a', '/admin/members', { add })).toMatchObject({ status: 200 });
+  expect(await made.adminPost('a', '/admin/members', { add })).toMatchObject({ status: 200 });
   await made.untilReady('c');
   expect(await made.get('c', 'k')).toBe('v');
 });
@@ -37,7 +37,7 @@ test('a removed node is not ready and serves nothing until it is added again', a
 test('a node that was removed while it was down learns it from its peers', async () => {
   const made = await started();
   await made.kill('c');
-  expect(await made.order('a', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
+  expect(await made.adminPost('a', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
   await made.startNode('c', { bootstrap: names });
   await expectToBeRemoved(made);
 });

@@ -13,13 +13,13 @@ test('a node that was down during a rebuild forms a quorum with the rebuilt node
   const rebuilt = await region.startNode('c', { join: true });
   const { replica } = await region.adminStatus('c');
   const add = [{ node: 'c', peerUrl: rebuilt.peerUrl, replica }];
-  expect(await region.order('a', '/admin/members', { add })).toMatchObject({ status: 200 });
+  expect(await region.adminPost('a', '/admin/members', { add })).toMatchObject({ status: 200 });
   await region.untilReady('c');
   const votes = (): boolean => rebuilt.status().partitions.every(({ voters }) => voters.some((node) => node === 'c'));
   await until('c votes', votes, 10_000);
-  expect(await region.order('a', '/admin/transfer', { to: 'c' })).toMatchObject({ status: 200 });
+  expect(await region.adminPost('a', '/admin/transfer', { to: 'c' })).toMatchObject({ status: 200 });
   // Node a cannot reach b, so only c can lead the remaining majority and tell b of the replacement.
-  expect(await region.order('a', '/chaos/cut', { peers: ['b'] })).toMatchObject({ status: 200 });
+  expect(await region.adminPost('a', '/chaos/cut', { peers: ['b'] })).toMatchObject({ status: 200 });
   for (const name of ['d', 'e']) await region.kill(name);
   await region.startNode('b', { bootstrap: names });
   await region.untilReady('b');

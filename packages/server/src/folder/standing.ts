@@ -1,60 +1,60 @@
 import type { Logger } from 'pino';
-import { starting, type Absence } from './absence.ts';
+import { starting, type NotReadyReason } from './absence.ts';
 
 /** An API that serves clients, such as the WebSocket gateway or the HTTP API. */
-export interface Face {
+export interface ClientApi {
   /** Starts accepting requests. */
   start(): void;
   /** Rejects new requests with this reason until {@link start}. Open requests finish, and watches end. */
-  turnAway(absence: Absence): void;
+  rejectClients(reason: NotReadyReason): void;
 }
 
 /** Tracks whether the node is ready, and makes its client APIs accept requests or reject them with the reason. */
-export class Standing {
-  readonly #faces: readonly Face[];
+export class Readiness {
+  readonly #apis: readonly ClientApi[];
   readonly #log: Logger;
-  #absence: Absence | null = starting;
+  #startupReason: NotReadyReason | null = starting;
   /** Takes effect only once the node has begun to serve, because a joining node is not a member at first either. */
-  #removal: Absence | null = null;
+  #removal: NotReadyReason | null = null;
 
-  constructor(faces: readonly Face[], log: Logger) {
-    this.#faces = faces;
+  constructor(apis: readonly ClientApi[], log: Logger) {
+    this.#apis = apis;
     this.#log = log;
   }
 
   /** Why the node is not ready, or null if it is ready. */
-  get absence(): Absence | null {
-    return this.#absence ?? this.#removal;
+  get notReadyReason(): NotReadyReason | null {
+    return this.#startupReason ?? this.#removal;
   }
 
   serve(): void {
-    this.#absence = null;
-    this.#open();
+    this.#startupReason = null;
+    this.#updateApis();
   }
 
   /** Sets the reason for a removed node, or null if the node is a member. */
-  setRemoval(removal: Absence | null): void {
+  setRemoval(removal: NotReadyReason | null): void {
     if (removal?.detail === this.#removal?.detail) return;
     this.#removal = removal;
-    if (this.#absence === null) this.#open();
+    if (this.#startupReason === null) this.#updateApis();
   }
 
-  #open(): void {
+  #updateApis(): void {
     const removal = this.#removal;
     if (removal !== null) this.#log.warn({ code: removal.code }, `not ready: ${removal.detail}`);
-    for (const face of this.#faces) {
-      if (removal === null) face.start();
-      else face.turnAway(removal);
+    for (const api of this.#apis) {
+      if (removal === null) api.start();
+      else api.rejectClients(removal);
     }
   }
 
   /**
    * Reports why the node is not ready yet. Has no effect once the node serves, and logs a repeated reason only once.
    */
-  turnAway(absence: Absence): void {
-    if (this.#absence === null || this.#absence.detail === absence.detail) return;
-    this.#absence = absence;
-    this.#log.warn({ code: absence.code }, `not ready: ${absence.detail}`);
-    for (const face of this.#faces) face.turnAway(absence);
+  setNotReady(reason: NotReadyReason): void {
+    if (this.#startupReason === null || this.#startupReason.detail === reason.detail) return;
+    this.#startupReason = reason;
+    this.#log.warn({ code: reason.code }, `not ready: ${reason.detail}`);
+    for (const api of this.#apis) api.rejectClients(reason);
   }
 }

@@ -28,7 +28,7 @@ describe('a node with an empty folder that is no member of a region that exists'
   test('founds nothing with it, though its settings say so: as where a StatefulSet grows', async () => {
     const made = await TestRegion.start(names);
     region = made;
-    await made.untilLed();
+    await made.untilLeader();
     await made.set('a', 'k', 'v');
     await made.add('d');
     await made.startNode('d', { bootstrap: [...names, 'd'] });
@@ -38,9 +38,9 @@ describe('a node with an empty folder that is no member of a region that exists'
   test('founds nothing with it where it was removed before', async () => {
     const made = await TestRegion.start(names);
     region = made;
-    await made.untilLed();
+    await made.untilLeader();
     await made.set('a', 'k', 'v');
-    expect(await made.order('a', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
+    expect(await made.adminPost('a', '/admin/members', { remove: ['c'] })).toMatchObject({ status: 200 });
     await made.kill('c');
     removeTestDirectory(made.node('c').dataFolder);
     await made.startNode('c', { bootstrap: names });
@@ -50,13 +50,17 @@ describe('a node with an empty folder that is no member of a region that exists'
   test('elects nobody with another one of them, beside the only survivor of the region', async () => {
     const made = await TestRegion.start(names);
     region = made;
-    await made.untilLed();
+    await made.untilLeader();
     await made.set('a', 'k', 'v');
     for (const name of names) await made.kill(name);
     for (const name of ['b', 'c']) removeTestDirectory(made.node(name).dataFolder);
     await made.startNode('a', { bootstrap: names }, 'soleSurvivor');
     await made.untilReady('a');
-    await until('it is the only member', () => made.said.some((line) => line.includes('now the only member')), 10_000);
+    await until(
+      'it is the only member',
+      () => made.logLines.some((line) => line.includes('now the only member')),
+      10_000,
+    );
     for (const name of ['b', 'c']) await made.startNode(name, { bootstrap: names });
     for (const name of ['b', 'c']) await expectToBeNoFounder(made, name);
     expect(await made.get('a', 'k')).toBe('v');

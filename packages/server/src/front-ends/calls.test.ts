@@ -57,7 +57,7 @@ test('a watch stays open across pages, and ends with the reason when the node is
   call(watch);
   respond(0, page);
   expect(calls.watchCount).toBe(1);
-  calls.turnAway({ code: 'NO_LEADER', detail: 'removed' });
+  calls.rejectClients({ code: 'NO_LEADER', detail: 'removed' });
   expect(answers).toMatchObject([{ kind: 'watch' }, { code: 'NO_LEADER', detail: 'removed' }]);
   expect([calls.watchCount, requests.count]).toEqual([0, 0]);
 });

@@ -12,7 +12,7 @@ import {
 import type { RequestHandle } from '@skerry/replica';
 import { CallerView } from '../access/caller-view.ts';
 import { callerKey, type Caller } from '../access/table.ts';
-import { starting, type Absence } from '../folder/absence.ts';
+import { starting, type NotReadyReason } from '../folder/absence.ts';
 import { untilDrained } from '../poll.ts';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
 import { SessionPool, type PooledWrite } from '../session-pool.ts';
@@ -29,7 +29,7 @@ export interface FrontEndCallsOptions {
 /** etcd and Consul fail a call after this long without a quorum. */
 const quorumWaitMs = 7_000;
 
-const stopping: Absence = { code: 'STOPPING', detail: 'the node is shutting down' };
+const stopping: NotReadyReason = { code: 'STOPPING', detail: 'the node is shutting down' };
 
 /** Passes the calls of the etcd and Consul front ends to the request path, and ends them when the node stops serving. */
 export class FrontEndCalls {
@@ -37,7 +37,7 @@ export class FrontEndCalls {
   readonly #sessions: SessionPool;
   readonly #calls = new LinkedList<Call>();
   readonly #watches = new LinkedList<Call>();
-  #absence: Absence | null = starting;
+  #notReadyReason: NotReadyReason | null = starting;
   #refusesWatches = false;
 
   constructor(options: FrontEndCallsOptions) {
@@ -45,14 +45,15 @@ export class FrontEndCalls {
     this.#sessions = new SessionPool({
       clusterNowMs: options.clusterNowMs,
       acknowledge: (next) => {
-        if (this.#absence === null) options.requests.ask(acknowledgement({ ...next, region: options.region }), null);
+        if (this.#notReadyReason === null)
+          options.requests.ask(acknowledgement({ ...next, region: options.region }), null);
       },
     });
   }
 
   /** Why calls are refused; null while the node serves. */
-  get absence(): Absence | null {
-    return this.#absence;
+  get notReadyReason(): NotReadyReason | null {
+    return this.#notReadyReason;
   }
 
   get watchCount(): number {
@@ -70,12 +71,12 @@ export class FrontEndCalls {
   }
 
   start(): void {
-    if (this.#absence !== stopping) this.#absence = null;
+    if (this.#notReadyReason !== stopping) this.#notReadyReason = null;
   }
 
-  turnAway(absence: Absence): void {
-    if (this.#absence !== stopping) this.#absence = absence;
-    for (const watch of this.#watches.all()) watch.refuse(absence);
+  rejectClients(notReadyReason: NotReadyReason): void {
+    if (this.#notReadyReason !== stopping) this.#notReadyReason = notReadyReason;
+    for (const watch of this.#watches.all()) watch.refuse(notReadyReason);
   }
 
   /** Ends the calls that wait for a change, and refuses new ones. Other calls are served until {@link stop}. */
@@ -86,7 +87,7 @@ export class FrontEndCalls {
 
   /** Ends the watches, and the calls that are still open after `drainMs`. */
   async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
-    this.turnAway(stopping);
+    this.rejectClients(stopping);
     await untilDrained(() => this.#calls.size === 0, drainMs, isRemoved);
     for (const call of this.#calls.all()) call.refuse(stopping);
   }
@@ -96,9 +97,9 @@ export class FrontEndCalls {
     this.#options.countRequest(operation.kind);
     const call = new Call(this.#options, isWatch(operation) ? this.#watches : this.#calls, receiver);
     call.waitsForChange = isWatch(operation) || (operation.kind === 'leases' && operation.waitAbove !== undefined);
-    const absence = this.#refusesWatches && call.waitsForChange ? stopping : this.#absence;
-    const verification = absence === null ? caller.authenticate?.() : null;
-    if (absence !== null) queueMicrotask(() => call.refuse(absence));
+    const notReadyReason = this.#refusesWatches && call.waitsForChange ? stopping : this.#notReadyReason;
+    const verification = notReadyReason === null ? caller.authenticate?.() : null;
+    if (notReadyReason !== null) queueMicrotask(() => call.refuse(notReadyReason));
     else if (verification == null) this.#open(call, caller, request);
     else void verification.then(() => call.list && this.#open(call, caller, request));
     return call;
@@ -150,7 +151,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
     this.#deliver(answer);
   }
 
-  refuse({ code, detail }: Absence): void {
+  refuse({ code, detail }: NotReadyReason): void {
     if (this.list === null) return;
     this.cancel();
     this.#deliver({ kind: 'error', code, detail });

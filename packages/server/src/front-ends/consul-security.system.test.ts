@@ -108,7 +108,7 @@ test('a token over its rate limit can still monitor its lock and its semaphore',
 
 describe('the audit log', () => {
   async function linesOf(call: () => Promise<unknown>): Promise<unknown[]> {
-    const { said } = secure.region;
+    const { logLines: said } = secure.region;
     const first = said.length;
     await call();
     return said

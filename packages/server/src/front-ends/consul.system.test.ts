@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await region.stop();
-  expect(region.said.filter((line) => line.includes('a front end failed'))).toEqual([]);
+  expect(region.logLines.filter((line) => line.includes('a front end failed'))).toEqual([]);
 });
 
 const kv = (Verb: string, Key: string, more: object = {}): object => ({ KV: { Verb, Key, ...more } });

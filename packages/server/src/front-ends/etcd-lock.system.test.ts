@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(async () => {
   client.close();
   await region.stop();
-  expect(region.said.filter((line) => line.includes('a front end failed'))).toEqual([]);
+  expect(region.logLines.filter((line) => line.includes('a front end failed'))).toEqual([]);
 });
 
 async function keysOf(name: string): Promise<string[]> {

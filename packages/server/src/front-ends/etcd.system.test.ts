@@ -104,7 +104,7 @@ describe('with access rules, the etcd front end', () => {
       .send({ create_request: keyOf('own/watch') })
       .received(1);
     await client.call('Put', keyOf('other'), { token });
-    const lines = secure.region.said.map(
+    const lines = secure.region.logLines.map(
       (line) => JSON.parse(line) as { audit?: true; who?: string; keys?: string[]; refused?: string },
     );
     const own = lines.filter(({ audit, who }) => audit === true && who?.startsWith('clerk'));

@@ -3,10 +3,10 @@ import type { FrontEndHost, FrontEndRaft, RegionStatus, RunningFrontEnd } from '
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { NodeAccess } from '../access/node-access.ts';
-import type { Absence } from '../folder/absence.ts';
-import type { Face } from '../folder/standing.ts';
+import type { NotReadyReason } from '../folder/absence.ts';
+import type { ClientApi } from '../folder/standing.ts';
 import type { NodeServerParts } from '../node-parts.ts';
-import { foreignPage, type Asked, type Origins } from '../origins.ts';
+import { foreignOriginMessage, type OriginRequest, type Origins } from '../origins.ts';
 import { pollUntil, untilDrained } from '../poll.ts';
 import type { OpenRequests } from '../requests.ts';
 import { FrontEndCalls, type FrontEndCallsOptions } from './calls.ts';
@@ -33,7 +33,7 @@ const etcdWord = 'etcd=';
 const flushMsMax = 250;
 
 /** Runs the etcd and Consul front ends of a node. Without `etcdPort` and `consulPort` it does nothing. */
-export class FrontEnds implements Face {
+export class FrontEnds implements ClientApi {
   readonly #parts: NodeServerParts;
   readonly #sources: FrontEndSources;
   readonly #calls: FrontEndCalls;
@@ -55,13 +55,13 @@ export class FrontEnds implements Face {
   }
 
   /** The entries that this node adds to its features in the peer handshake. */
-  get words(): readonly string[] {
+  get handshakeFeatures(): readonly string[] {
     const { etcdUrl } = this.#urls;
     return etcdUrl === undefined ? [] : [etcdWord + Buffer.from(etcdUrl).toString('base64url')];
   }
 
   /** Records the etcd URL from a peer's handshake. */
-  met(node: NodeId, features: ReadonlySet<string>): void {
+  recordPeerHandshake(node: NodeId, features: ReadonlySet<string>): void {
     const word = [...features].find((feature) => feature.startsWith(etcdWord));
     if (word === undefined) this.#etcdUrls.delete(node);
     else this.#etcdUrls.set(node, Buffer.from(word.slice(etcdWord.length), 'base64url').toString());
@@ -93,8 +93,8 @@ export class FrontEnds implements Face {
     });
   }
 
-  turnAway(absence: Absence): void {
-    this.#calls.turnAway(absence);
+  rejectClients(notReadyReason: NotReadyReason): void {
+    this.#calls.rejectClients(notReadyReason);
   }
 
   async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
@@ -141,8 +141,10 @@ export class FrontEnds implements Face {
       isAccessControlled: () => access.isOn,
       callerOf: (token) => this.#calls.callerFor(access.callerOf(token)),
       foreignOrigin: (request) =>
-        origins.senderOf(request as Asked) === 'foreign' ? foreignPage(request as Asked) : null,
-      unavailable: () => this.#calls.absence?.detail ?? null,
+        origins.classify(request as OriginRequest) === 'foreign'
+          ? foreignOriginMessage(request as OriginRequest)
+          : null,
+      unavailable: () => this.#calls.notReadyReason?.detail ?? null,
       raft: () => raftOf(this.#sources.status()),
       leaderContact: () => ({
         hasLeader: raftOf(this.#sources.status()).leader !== null,

@@ -2,23 +2,23 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { markAudited } from '../access/audit-routes.ts';
 import { requireOperate, senderOf, setCaller } from '../access/callers.ts';
 import type { NodeAccess } from '../access/node-access.ts';
-import { onKey } from '../access/records.ts';
-import type { Asking } from './asking.ts';
+import { accessEnabledKey } from '../access/records.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { HttpError } from './problem.ts';
 import { writeSystemRecord } from './system-records.ts';
 
 /** The steps shared by all routes that administer access rules. */
 export class AccessAdmin {
   readonly access: NodeAccess;
-  readonly #asking: Asking;
+  readonly #dispatcher: HttpDispatcher;
 
-  constructor(asking: Asking, access: NodeAccess) {
-    this.#asking = asking;
+  constructor(dispatcher: HttpDispatcher, access: NodeAccess) {
+    this.#dispatcher = dispatcher;
     this.access = access;
   }
 
   /** Throws unless the caller has the `operate` right. The rest of the request runs with the node's own privileges. */
-  enter({ raw }: FastifyRequest): void {
+  authorize({ raw }: FastifyRequest): void {
     if (!this.access.isOn)
       throw new HttpError(
         'FORBIDDEN',
@@ -38,17 +38,17 @@ export class AccessAdmin {
    * token.
    */
   async store(reply: FastifyReply, key: string, record: object): Promise<void> {
-    await writeSystemRecord(this.#asking, reply, { key, record });
-    await writeSystemRecord(this.#asking, reply, { key: onKey, record: {} });
+    await writeSystemRecord(this.#dispatcher, reply, { key, record });
+    await writeSystemRecord(this.#dispatcher, reply, { key: accessEnabledKey, record: {} });
   }
 
   delete(reply: FastifyReply, key: string): Promise<void> {
-    return writeSystemRecord(this.#asking, reply, { key, record: null });
+    return writeSystemRecord(this.#dispatcher, reply, { key, record: null });
   }
 
   audit({ raw }: FastifyRequest, what: string, details: Readonly<Record<string, unknown>>): void {
     markAudited(raw);
-    this.access.audit.tell(senderOf(raw), what, details);
+    this.access.audit.write(senderOf(raw), what, details);
   }
 
   /** Logs the warnings, and returns them as a response field. */

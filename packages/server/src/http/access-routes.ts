@@ -9,12 +9,12 @@ import {
   roleSchema,
   savedTokenSchema,
   tokenKey,
-  tokenOrderSchema,
+  tokenRequestSchema,
   type TokenRecord,
 } from '../access/records.ts';
 import { lockoutWarnings, prefixWarnings } from '../access/warnings.ts';
 import { AccessAdmin } from './access-admin.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { addIssuerRoutes, addLoginRoute } from './issuer-routes.ts';
 import { readJson } from './json.ts';
 import { nameIn } from './parameters.ts';
@@ -23,9 +23,9 @@ import { HttpError } from './problem.ts';
 const [rolesPath, tokensPath] = ['/v1/access/roles/', '/v1/access/tokens/'];
 
 /** The routes under `/v1/access`. */
-export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: NodeAccess): void {
+export function addAccessRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, access: NodeAccess): void {
   const { table, audit } = access;
-  const admin = new AccessAdmin(asking, access);
+  const admin = new AccessAdmin(dispatcher, access);
   auditRoutes(app, audit, '/v1/access/');
   auditUnauthenticated(app, audit);
   addRoleRoutes(app, admin);
@@ -34,7 +34,7 @@ export function addAccessRoutes(app: FastifyInstance, asking: Asking, access: No
   addLoginRoute(app, access);
 
   app.get('/v1/access', async (request) => {
-    admin.enter(request);
+    admin.authorize(request);
     return { roles: access.roles(), tokens: access.tokens(), issuers: access.issuers(), bindings: access.bindings() };
   });
   // Any caller may query the rights of its own token.
@@ -55,7 +55,7 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
   const { access } = admin;
   const { table } = access;
   app.put(`${rolesPath}*`, async (request, reply) => {
-    admin.enter(request);
+    admin.authorize(request);
     const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
     // A node of 0.3 would ignore the whole role.
@@ -71,7 +71,7 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     return { name, ...record, ...admin.warn(warnings) };
   });
   app.delete(`${rolesPath}*`, async (request, reply) => {
-    admin.enter(request);
+    admin.authorize(request);
     const name = nameIn(request.url, rolesPath);
     if (!table.roles.has(name)) throw new HttpError('NOT_FOUND', `role ${name} does not exist`);
     const users = access.tokens().filter(({ roles }) => roles.includes(name));
@@ -95,8 +95,8 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
 function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
   const { table } = admin.access;
   app.post('/v1/access/tokens', async (request, reply) => {
-    admin.enter(request);
-    const order = readJson(request.headers['content-type'], request.body, tokenOrderSchema);
+    admin.authorize(request);
+    const order = readJson(request.headers['content-type'], request.body, tokenRequestSchema);
     const nowMs = Date.now();
     admin.requireRoles(order.roles);
     if (order.endMs !== null && order.endMs <= nowMs)
@@ -108,7 +108,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     return reply.code(201).send({ id, ...order, token: text });
   });
   app.put(`${tokensPath}*`, async (request, reply) => {
-    admin.enter(request);
+    admin.authorize(request);
     const id = nameIn(request.url, tokensPath);
     const record = readJson(request.headers['content-type'], request.body, savedTokenSchema);
     await admin.store(reply, tokenKey(id), record);
@@ -116,7 +116,7 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     return { id, name: record.name };
   });
   app.delete(`${tokensPath}*`, async (request, reply) => {
-    admin.enter(request);
+    admin.authorize(request);
     const [id, record] = findToken(table.tokens, nameIn(request.url, tokensPath));
     const tokens = new Map([...table.tokens].filter(([other]) => other !== id));
     const warnings = lockoutWarnings(table, { roles: table.roles, tokens }, Date.now());

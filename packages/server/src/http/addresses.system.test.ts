@@ -3,27 +3,27 @@ import { connect } from 'node:net';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { InjectOptions } from 'fastify';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Buffer.from('v'), version: '5' };
 const page: Answer = { kind: 'list', entries: [], next: null, timeout: false };
 
-let harness: FaceHarness;
+let harness: HttpApiHarness;
 beforeEach(() => {
-  harness = new FaceHarness(({ operation }) => (operation.kind === 'list' ? page : found));
+  harness = new HttpApiHarness(({ operation }) => (operation.kind === 'list' ? page : found));
 });
-afterEach(() => harness.face.terminate());
+afterEach(() => harness.api.terminate());
 
 /** Sends the request verbatim, because a URL library would normalize or reject it. */
 async function raw(lines: string): Promise<string> {
-  const url = new URL(await harness.face.app.listen({ host: '127.0.0.1', port: 0 }));
+  const url = new URL(await harness.api.app.listen({ host: '127.0.0.1', port: 0 }));
   const socket = connect(Number(url.port), url.hostname, () => socket.write(`${lines}\r\nConnection: close\r\n\r\n`));
   let text = '';
   socket.on('data', (data: Buffer) => (text += data.toString()));
   await once(socket, 'close');
   return text;
 }
-const inject = (call: InjectOptions) => harness.face.app.inject(call);
+const inject = (call: InjectOptions) => harness.api.app.inject(call);
 
 describe('the key of an address', () => {
   test.each([
@@ -34,7 +34,7 @@ describe('the key of an address', () => {
     ['/v1/kv/http://x/y', 'http://x/y'],
   ])('%s is %j', async (url, key) => {
     expect(await raw(`GET ${url} HTTP/1.1\r\nHost: x`)).toContain('HTTP/1.1 200');
-    expect(harness.asked[0]?.operation).toMatchObject({ kind: 'get', key });
+    expect(harness.requests[0]?.operation).toMatchObject({ kind: 'get', key });
   });
 
   test.each(['.', '..', 'a/../b', 'a/./b', './a', 'a/..', '%2e%2e', 'a?b#c', '100%'])(
@@ -50,15 +50,15 @@ describe('the key of an address', () => {
   test('a query that is not UTF-8, or says a thing twice, is refused rather than read as another', async () => {
     for (const query of ['prefix=%E9', 'prefix=a&prefix=b']) {
       expect((await inject({ url: `/v1/kv?${query}` })).statusCode).toBe(400);
-      expect(harness.asked).toEqual([]);
+      expect(harness.requests).toEqual([]);
     }
     await inject({ url: '/v1/kv?prefix=a+b%2B%C3%A9=c&limit=5' });
-    expect(harness.asked[0]?.operation).toMatchObject({ prefix: 'a b+é=c', limit: 5 });
+    expect(harness.requests[0]?.operation).toMatchObject({ prefix: 'a b+é=c', limit: 5 });
   });
 
   test('true and false may be written as Python does', async () => {
     await inject({ url: '/v1/kv/k?consistent=False&blocking=True' });
-    expect(harness.asked[0]).toMatchObject({ operation: { consistent: false }, timeoutMs: null });
+    expect(harness.requests[0]).toMatchObject({ operation: { consistent: false }, timeoutMs: null });
     expect((await inject({ url: '/v1/kv/k?consistent=no' })).statusCode).toBe(400);
   });
 });
@@ -120,8 +120,8 @@ describe('web pages', () => {
   const theirs = { origin: 'https://evil.example' };
 
   test('one that is listed may ask beforehand, and read the answer with its headers', async () => {
-    const face = new FaceHarness(() => found, {}, [ours.origin]);
-    const preflight = await face.face.app.inject({
+    const harness = new HttpApiHarness(() => found, {}, [ours.origin]);
+    const preflight = await harness.api.app.inject({
       method: 'OPTIONS',
       url: '/v1/kv/k',
       headers: { ...ours, 'access-control-request-method': 'PUT', 'access-control-request-headers': 'if-match' },
@@ -132,10 +132,10 @@ describe('web pages', () => {
       'access-control-allow-methods': 'GET, HEAD, PUT, DELETE',
       'access-control-allow-headers': 'if-match',
     });
-    const { headers } = await face.face.app.inject({ url: '/v1/kv/k', headers: ours });
+    const { headers } = await harness.api.app.inject({ url: '/v1/kv/k', headers: ours });
     expect(headers['access-control-allow-origin']).toBe(ours.origin);
     expect(headers['access-control-expose-headers']).toContain('Skerry-Session');
-    await face.face.terminate();
+    await harness.api.terminate();
   });
 
   test('a foreign one changes nothing and reads nothing, also without asking beforehand', async () => {
@@ -143,6 +143,6 @@ describe('web pages', () => {
       const response = await inject({ method, url: '/v1/kv/k', headers: theirs });
       expect([response.statusCode, response.headers['access-control-allow-origin']]).toEqual([400, undefined]);
     }
-    expect(harness.asked).toEqual([]);
+    expect(harness.requests).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { partitionOf } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 
 const keyIn = (partition: number): string =>
   Array.from({ length: 20 }, (_, at) => `k${at}`).find((name) => partitionOf(name, 4) === partition) ?? '';
@@ -18,11 +18,11 @@ const old: KeyAnswer = {
   behind: true,
 };
 
-let face: FaceHarness;
+let harness: HttpApiHarness;
 beforeEach(() => {
-  face = new FaceHarness(() => old);
+  harness = new HttpApiHarness(() => old);
 });
-afterEach(() => face.face.terminate());
+afterEach(() => harness.api.terminate());
 
 describe('a request with a session header', () => {
   const swap = { newValue: 'n', oldValue: 'o' };
@@ -37,34 +37,34 @@ describe('a request with a session header', () => {
     ['/v1/kv?prefix=a', 'GET', undefined, { kind: 'list', entries: [], next: null, timeout: false, behind: true }],
     ['/v1/conflicts', 'GET', undefined, { kind: 'conflicts', entries: [], next: null, behind: true }],
   ])('is one request with after, and its response passes behind on: %s (%s)', async (path, method, body, answer) => {
-    face.reply = () => answer;
-    const response = await face.call(method, path, { headers, ...(body !== undefined && { body }) });
+    harness.reply = () => answer;
+    const response = await harness.call(method, path, { headers, ...(body !== undefined && { body }) });
     expect(response.body).toMatchObject({ behind: true });
-    expect(face.asked).toMatchObject([{ after }]);
+    expect(harness.requests).toMatchObject([{ after }]);
   });
 
   test('waits until its own timeout if it reads a key', async () => {
-    await face.call('GET', `/v1/kv/${key}?timeout=5000`, { headers });
-    expect(face.asked.map((request) => [request.timeoutMs, request.after])).toEqual([
+    await harness.call('GET', `/v1/kv/${key}?timeout=5000`, { headers });
+    expect(harness.requests.map((request) => [request.timeoutMs, request.after])).toEqual([
       [5_000, { partitions, waitMs: null }],
     ]);
   });
 
   test('keeps its token, and gets behind in a header if it asked for bytes', async () => {
     const accept = { ...headers, accept: 'application/octet-stream' };
-    const response = await face.face.app.inject({ url: `/v1/kv/${key}`, headers: accept });
+    const response = await harness.api.app.inject({ url: `/v1/kv/${key}`, headers: accept });
     expect([response.body, response.headers['skerry-behind']]).toEqual(['v', 'true']);
     expect(response.headers['skerry-session']).toBe('2:a-8:');
   });
 
   test('does not wait for other partitions, or before a consistent set', async () => {
-    await face.call('GET', `/v1/kv/${other}`, { headers });
-    await face.call('PUT', `/v1/kv/${key}`, { headers, body: 'v' });
-    expect(face.asked.map((request) => request.after)).toEqual([undefined, undefined]);
+    await harness.call('GET', `/v1/kv/${other}`, { headers });
+    await harness.call('PUT', `/v1/kv/${key}`, { headers, body: 'v' });
+    expect(harness.requests.map((request) => request.after)).toEqual([undefined, undefined]);
   });
 
   test('is told if a precondition was checked against a value that may be stale', async () => {
-    face.reply = () => ({
+    harness.reply = () => ({
       kind: 'txn',
       timeout: false,
       outcome: 'applied',
@@ -72,7 +72,7 @@ describe('a request with a session header', () => {
       results: [],
       behind: true,
     });
-    const { status, body } = await face.call('PUT', `/v1/kv/${key}`, {
+    const { status, body } = await harness.call('PUT', `/v1/kv/${key}`, {
       headers: { ...headers, 'if-match': '"5"' },
       body: 'v',
     });
@@ -85,11 +85,11 @@ describe('a request with a session header', () => {
   test.each([`key=${key}&cursor=`, 'prefix=&cursor=', `key=${key}`])(
     'passes both on for the watch %s',
     async (query) => {
-      face.reply = () => ({ kind: 'watch', events: [], cursor: 'c', behind: true });
-      const url = await face.face.app.listen({ host: '127.0.0.1', port: 0 });
+      harness.reply = () => ({ kind: 'watch', events: [], cursor: 'c', behind: true });
+      const url = await harness.api.app.listen({ host: '127.0.0.1', port: 0 });
       const reader = (await fetch(`${url}/v1/watch?${query}`, { headers })).body!.getReader();
       expect(new TextDecoder().decode((await reader.read()).value)).toContain('"behind":true');
-      expect(face.asked).toMatchObject([{ after }]);
+      expect(harness.requests).toMatchObject([{ after }]);
       await reader.cancel();
     },
   );

@@ -8,8 +8,8 @@ import type { Caller } from '../access/table.ts';
 import { defaultClientLimits } from '../limits.ts';
 import { Origins } from '../origins.ts';
 import { originForm, pathOf } from '../request-path.ts';
-import { answerPreflight, letRead } from './cors.ts';
-import { Methods } from './methods.ts';
+import { answerPreflight, applyCors } from './cors.ts';
+import { AllowedMethods } from './methods.ts';
 import { HttpError, regionHeader } from './problem.ts';
 
 export interface AppOptions {
@@ -29,7 +29,7 @@ interface Problems {
   readonly log: Logger;
   readonly onError: (error: HttpError) => void;
   readonly region: string | null;
-  readonly methods: Methods;
+  readonly methods: AllowedMethods;
 }
 
 /**
@@ -64,16 +64,16 @@ export function makeApp(
       void sendProblem(reply as FastifyReply, error, problems);
     },
   });
-  const problems: Problems = { log, onError, region, methods: new Methods(app) };
+  const problems: Problems = { log, onError, region, methods: new AllowedMethods(app) };
   const pipelines = new Pipelines({ unreadMsMax, onCutOff: () => onError(new HttpError('SLOW_CONSUMER', '')) });
   app.addHook('onRequest', async ({ raw }, reply) => pipelines.enter(raw.socket, reply.raw));
   app.addHook('onRequest', async (request, reply) => {
     if (region !== null) reply.header(regionHeader, region);
     // Callers need the current state, so intermediate caches must not store responses.
     reply.header('cache-control', 'no-store').header('x-content-type-options', 'nosniff');
-    letRead(reply, origins.senderOf(request.raw));
+    applyCors(reply, origins.classify(request.raw));
     // Respond before the body is parsed, because the body of an unrouted request does not matter.
-    if (request.is404) return answerNowhere(request, reply, problems.methods);
+    if (request.is404) return handleUnrouted(request, reply, problems.methods);
     const caller = callerOf?.(tokenOf(request.headers));
     const verification = request.routeOptions.config.isPublic === true ? null : caller?.authenticate?.();
     if (verification != null) {
@@ -81,8 +81,8 @@ export function makeApp(
       // Later hooks and routes release their resources on `close`, which has already fired.
       if (reply.raw.destroyed) throw new HttpError('CONNECTION_LOST', 'the client has disconnected');
     }
-    if (caller !== undefined) letIn(request, caller);
-    requireWhole(request);
+    if (caller !== undefined) requireAuthenticated(request, caller);
+    requirePlainBody(request);
     return undefined;
   });
   app.removeAllContentTypeParsers();
@@ -94,7 +94,7 @@ export function makeApp(
 /**
  * Attaches the caller to the request. Throws {@link HttpError} if it has no valid token, unless the route is public.
  */
-function letIn({ raw, routeOptions }: FastifyRequest, caller: Caller): void {
+function requireAuthenticated({ raw, routeOptions }: FastifyRequest, caller: Caller): void {
   const problem = routeOptions.config.isPublic === true ? null : caller.problem();
   setCaller(raw, caller);
   if (problem !== null) throw new HttpError('UNAUTHENTICATED', problem);
@@ -104,7 +104,7 @@ function letIn({ raw, routeOptions }: FastifyRequest, caller: Caller): void {
  * Handles a request that matches no route. Responds to `OPTIONS` on a known path, and throws {@link HttpError}
  * otherwise.
  */
-function answerNowhere({ method, url }: FastifyRequest, reply: FastifyReply, methods: Methods): FastifyReply {
+function handleUnrouted({ method, url }: FastifyRequest, reply: FastifyReply, methods: AllowedMethods): FastifyReply {
   const path = pathOf(url);
   const taken = methods.at(path);
   if (taken.length === 0) throw new HttpError('NOT_FOUND', path);
@@ -116,7 +116,7 @@ function answerNowhere({ method, url }: FastifyRequest, reply: FastifyReply, met
  * Rejects partial and compressed bodies. Ignoring their headers would store a fragment or the compressed bytes as the
  * value.
  */
-function requireWhole({ method, headers }: FastifyRequest): void {
+function requirePlainBody({ method, headers }: FastifyRequest): void {
   if (method !== 'PUT' && method !== 'POST' && method !== 'PATCH') return;
   const encoding = headers['content-encoding'] ?? '';
   // Some applications put the charset in this header, which does not mean compression.
@@ -145,7 +145,7 @@ function unreadableDetail({ code }: NodeJS.ErrnoException): string {
 
 /** Responds and closes a connection whose request could not be parsed, so that Fastify has no reply object for it. */
 function refuseSocket(socket: Socket, refusal: HttpError, region: string | null): void {
-  const body = JSON.stringify(refusal.of(region));
+  const body = JSON.stringify(refusal.problemWithRegion(region));
   socket.end(
     `HTTP/1.1 400 Bad Request\r\nContent-Type: application/problem+json\r\n` +
       (region === null ? '' : `${regionHeader}: ${region}\r\n`) +
@@ -170,7 +170,7 @@ function sendProblem(
   reply.headers(retryAfter(reply.request.raw, known.problem.code));
   if (known.problem.code === 'METHOD_NOT_ALLOWED')
     reply.header('allow', methods.at(pathOf(reply.request.url)).join(', '));
-  return sendJson(reply, known.problem.status, known.of(region));
+  return sendJson(reply, known.problem.status, known.problemWithRegion(region));
 }
 
 function sendJson(reply: FastifyReply, status: number, problem: object): FastifyReply {

@@ -26,12 +26,12 @@ import type { OpenRequests } from '../requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 import { carrierOf, idempotencyOf } from './idempotency.ts';
-import { readParameters, patienceOf, type Parameters } from './parameters.ts';
+import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
 import { SessionPool } from '../session-pool.ts';
 import { HttpError } from './problem.ts';
 
-export interface AskingOptions {
+export interface HttpDispatcherOptions {
   /** This node's region, which is reported in every response. */
   readonly region: string;
   readonly requests: OpenRequests;
@@ -69,8 +69,8 @@ const stopping = { kind: 'error', code: 'STOPPING', detail: 'the node is shuttin
  * Submits the operations of HTTP requests to the replica, and handles write IDs and session tokens for them. If the
  * client disconnects, the operation is canceled and its promise never settles.
  */
-export class Asking {
-  readonly #options: AskingOptions;
+export class HttpDispatcher {
+  readonly #options: HttpDispatcherOptions;
   readonly #sessions: SessionPool;
   /** One callback for each pending operation, which fails it with `STOPPING`. */
   readonly #open = new Set<() => void>();
@@ -80,7 +80,7 @@ export class Asking {
   readonly #regions = new WeakMap<FastifyReply, RegionCount>();
   readonly #skipsSchemas = new WeakSet<FastifyReply>();
 
-  constructor(options: AskingOptions) {
+  constructor(options: HttpDispatcherOptions) {
     this.#options = options;
     this.#sessions = new SessionPool({
       clusterNowMs: options.clusterNowMs,
@@ -146,15 +146,15 @@ export class Asking {
   async readKey(reply: FastifyReply, target: KeyTarget, parameters: Parameters): Promise<KeyAnswer> {
     const { key } = target;
     const { consistent = true, r } = parameters;
-    const { timeoutMs, isDefault } = patienceOf(parameters);
-    const { after } = this.afterOf(reply, key);
+    const { timeoutMs, isDefault } = readTimeoutOf(parameters);
+    const { after } = this.sessionPositions(reply, key);
     const usesTimeout = after !== undefined && !isDefault && timeoutMs !== null;
     const given = await this.#ask(reply, {
       operation: { ...target, consistent, ...(r === undefined ? {} : { r }) },
       timeoutMs,
       ...(after && { after: usesTimeout ? { partitions: after.partitions, waitMs: null } : after }),
     });
-    this.#tell(reply, { keys: [key], answer: given });
+    this.#updateSessionToken(reply, { keys: [key], answer: given });
     const answer = expectAnswer(given, 'key');
     requireInTime(answer);
     requireFresh(reply, answer, parameters);
@@ -163,7 +163,7 @@ export class Asking {
 
   /** Reads all partitions. */
   list(reply: FastifyReply, operation: ListRead, timeoutMs: number | null): Promise<Answer> {
-    return this.#ask(reply, { operation, timeoutMs, ...this.afterOf(reply, null) });
+    return this.#ask(reply, { operation, timeoutMs, ...this.sessionPositions(reply, null) });
   }
 
   async write(
@@ -175,7 +175,11 @@ export class Asking {
     // A consistent set or delete neither shows nor depends on the current value.
     const isBlind = (operation.kind === 'set' || operation.kind === 'delete') && operation.consistent;
     const keys = operation.kind === 'txn' ? keysNamedBy(operation) : [key];
-    const request = { operation, timeoutMs, ...(isBlind ? {} : this.afterOf(reply, keys.length > 1 ? null : key)) };
+    const request = {
+      operation,
+      timeoutMs,
+      ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
+    };
     const attempt = { partition: this.partitionOf(key), idempotency };
     let answer = await this.#attempt(reply, request, attempt);
     // This was the only attempt, so nothing was applied.
@@ -183,7 +187,7 @@ export class Asking {
       answer = await this.#attempt(reply, request, attempt);
     if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && idempotency !== undefined)
       answer = await this.#unlessApplied(reply, answer, { key, timeoutMs, idempotency, operation });
-    this.#tell(reply, { keys, answer });
+    this.#updateSessionToken(reply, { keys, answer });
     return answer;
   }
 
@@ -207,7 +211,7 @@ export class Asking {
    * Returns the positions that the caller's session has seen in a key's partition, or in all partitions if `key` is
    * null. HTTP clients are stateless, so `once` makes the node remember failed waits.
    */
-  afterOf(reply: FastifyReply, key: string | null): { readonly after?: After } {
+  sessionPositions(reply: FastifyReply, key: string | null): { readonly after?: After } {
     const partitions = this.#token(reply).after(key === null ? null : partitionOf(key, this.#options.partitionCount));
     return partitions.length === 0 ? {} : { after: { partitions, waitMs: catchUpMs, once: true } };
   }
@@ -244,14 +248,14 @@ export class Asking {
    * Updates the session token header. The response depends on the node's applied positions, and possibly on the
    * caller's own pending write.
    */
-  #tell(reply: FastifyReply, { keys, answer }: { keys: readonly string[]; answer: Answer }): void {
+  #updateSessionToken(reply: FastifyReply, { keys, answer }: { keys: readonly string[]; answer: Answer }): void {
     const token = this.#token(reply);
     const roots = this.#options.partitionCount;
     const [key = ''] = keys;
     const partitions = keys.map((one) => partitionOf(one, roots));
-    if (answer.kind === 'key') token.wrote(answer);
+    if (answer.kind === 'key') token.recordWrite(answer);
     for (const seen of this.#options.seen().partitions)
-      if (partitions.includes(seen.partition)) token.fold(seen, answer.kind === 'key' ? { key, roots } : null);
+      if (partitions.includes(seen.partition)) token.mergeApplied(seen, answer.kind === 'key' ? { key, roots } : null);
     reply.header(sessionHeader, token.toString());
   }
 

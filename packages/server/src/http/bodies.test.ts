@@ -1,18 +1,18 @@
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { InjectOptions } from 'fastify';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 
 const written: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: null, version: '5', outcome: 'applied' };
 
-let harness: FaceHarness;
+let harness: HttpApiHarness;
 beforeEach(() => {
-  harness = new FaceHarness(() => written);
+  harness = new HttpApiHarness(() => written);
 });
-afterEach(() => harness.face.terminate());
+afterEach(() => harness.api.terminate());
 
 async function send(call: InjectOptions): Promise<[number, unknown]> {
-  const response = await harness.face.app.inject(call);
+  const response = await harness.api.app.inject(call);
   return [response.statusCode, response.json()];
 }
 
@@ -30,7 +30,7 @@ describe('the body of PUT is the value', () => {
   ])('as it is, also as %s', async (type) => {
     const payload = Buffer.from('\uFEFF{"port": 1.10}\r\n');
     expect((await put({ 'content-type': type }, payload))[0]).toBe(200);
-    expect(harness.asked[0]?.operation).toMatchObject({ kind: 'set', value: payload });
+    expect(harness.requests[0]?.operation).toMatchObject({ kind: 'set', value: payload });
   });
 
   test.each([
@@ -43,7 +43,7 @@ describe('the body of PUT is the value', () => {
     async (headers, status, word) => {
       const [code, problem] = await put(headers);
       expect([code, problem]).toMatchObject([status, { detail: expect.stringContaining(word) as string }]);
-      expect(harness.asked).toEqual([]);
+      expect(harness.requests).toEqual([]);
     },
   );
 
@@ -64,7 +64,7 @@ describe('JSON is read as people save it', () => {
   const add = (payload: Buffer, type = 'application/json') =>
     send({ method: 'POST', url: '/v1/set/k', payload, headers: { 'content-type': type } });
   const element = (): unknown => {
-    const operation = harness.asked[0]?.operation;
+    const operation = harness.requests[0]?.operation;
     return operation?.kind === 'update' && 'element' in operation.change
       ? Buffer.from(operation.change.element).toString()
       : null;
@@ -82,7 +82,7 @@ describe('JSON is read as people save it', () => {
   ])('%s is refused by its name, and no character is put in place of it', async (_, payload, word) => {
     const [status, problem] = await add(payload);
     expect([status, problem]).toMatchObject([400, { detail: expect.stringContaining(word) as string }]);
-    expect(harness.asked).toEqual([]);
+    expect(harness.requests).toEqual([]);
   });
 
   test('another encoding that is named is taken as far as it says the same', async () => {
@@ -112,7 +112,7 @@ describe('a swap with a precondition', () => {
       results: [{ key: 'k', value: null, version: '6' }],
     });
     expect(await swap({ 'if-match': '"5"' })).toMatchObject([200, { outcome: 'applied', version: '6' }]);
-    expect(harness.asked[0]?.operation).toMatchObject({
+    expect(harness.requests[0]?.operation).toMatchObject({
       kind: 'txn',
       compares: [
         { kind: 'version', key: 'k', relation: '=', version: '5' },

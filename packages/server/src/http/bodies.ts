@@ -98,7 +98,7 @@ export function listJson(answer: Of<'list'>, region: string): Buffer {
     ...(answer.behind && { behind: true }),
     ...(answer.stalenessMs !== undefined && { stalenessMs: answer.stalenessMs }),
   };
-  return around(answer.entries, '{"entries":', `,${JSON.stringify(rest).slice(1)}`);
+  return wrapEntries(answer.entries, '{"entries":', `,${JSON.stringify(rest).slice(1)}`);
 }
 
 /** The server-sent event whose data is an {@link HttpWatchEvent}. */
@@ -107,10 +107,10 @@ export function watchEvent({ events, cursor, reset, behind }: WatchAnswer): Buff
   // Pages of the initial state have no cursor. An empty ID would erase the event source's last ID, so it would resume
   // without the remaining pages.
   const id = cursor === '' ? '' : `id: ${cursor}\n`;
-  return around(events, `${id}data: {"events":`, `,${JSON.stringify(rest).slice(1)}\n\n`);
+  return wrapEntries(events, `${id}data: {"events":`, `,${JSON.stringify(rest).slice(1)}\n\n`);
 }
 
-function around(entries: readonly ListEntry[], before: string, after: string): Buffer {
+function wrapEntries(entries: readonly ListEntry[], before: string, after: string): Buffer {
   const list = encodingOf(entries, 'http', () => Buffer.from(JSON.stringify(entries.map(entryBody))));
   return Buffer.concat([Buffer.from(before), list, Buffer.from(after)]);
 }

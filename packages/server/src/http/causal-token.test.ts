@@ -2,7 +2,7 @@ import { partitionId, replicaId } from '@skerry/base';
 import { partitionOf } from '@skerry/protocol';
 import type { KeyAnswer, Seen } from '@skerry/replica';
 import { afterEach, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 
 type SeenPartition = Seen['partitions'][number];
@@ -30,16 +30,16 @@ const accepted = (dot: string, partition = 0): KeyAnswer => ({
 describe('what a caller has seen', () => {
   test('keeps the mark of a value that was ahead of its log until a node has reached that position', () => {
     const token = CausalToken.parse('0:a-5+70000000a-9:', 4);
-    token.fold(seen(0, [8, 1], 0));
+    token.mergeApplied(seen(0, [8, 1], 0));
     expect(token.toString()).toBe('0:a-8+70000000a-9+b-1:');
-    token.fold(seen(0, [9, 1], 0));
+    token.mergeApplied(seen(0, [9, 1], 0));
     expect(token.toString()).toBe('0:a-9+b-1:');
   });
 
   test('is the farthest position of each origin', () => {
     const token = CausalToken.parse('', 4);
-    token.fold(seen(0, [5, 300], 0));
-    token.fold(seen(0, [7, 200], 0));
+    token.mergeApplied(seen(0, [5, 300], 0));
+    token.mergeApplied(seen(0, [7, 200], 0));
     expect(token.toString()).toBe('0:a-7+b-300:');
     expect(token.after(0)[0]).toEqual({
       partition: 0,
@@ -54,12 +54,12 @@ describe('what a caller has seen', () => {
 
   test('has its own pending writes until a position covers them', () => {
     const token = CausalToken.parse('', 4);
-    token.fold(seen(0, [5, 0], 0));
-    for (const dot of ['000000000001-3', '000000000001-4', '000000000002-1']) token.wrote(accepted(dot));
+    token.mergeApplied(seen(0, [5, 0], 0));
+    for (const dot of ['000000000001-3', '000000000001-4', '000000000002-1']) token.recordWrite(accepted(dot));
     expect(token.toString()).toBe('0:a-5+b-0:1-3+1-4+2-1');
-    token.fold(seen(0, [6, 0], 3));
+    token.mergeApplied(seen(0, [6, 0], 3));
     expect(token.toString()).toBe('0:a-6+b-0:1-4+2-1');
-    token.wrote({ ...accepted(''), receipt: 'opaque' });
+    token.recordWrite({ ...accepted(''), receipt: 'opaque' });
     expect(token.after(0)[0]?.dots).toEqual([
       { replica: 1, sequence: 4 },
       { replica: 2, sequence: 1 },
@@ -70,7 +70,7 @@ describe('what a caller has seen', () => {
     const text = '3:a-1:ff-2/0:a-5+b-0:';
     const token = CausalToken.parse(text, 4);
     expect(token.toString()).toBe(text);
-    token.fold(seen(0, [6, 0], 9));
+    token.mergeApplied(seen(0, [6, 0], 9));
     expect(token.toString()).toBe('3:a-1:ff-2/0:a-6+b-0:');
     expect(CausalToken.parse(token.toString(), 4).after(3)[0]).toEqual({
       partition: 3,
@@ -81,7 +81,7 @@ describe('what a caller has seen', () => {
 
   test('stays short enough for a header, however many writes are pending', () => {
     const token = CausalToken.parse('', 4);
-    for (let sequence = 1; sequence <= 150; sequence++) token.wrote(accepted(`000000000001-${sequence}`));
+    for (let sequence = 1; sequence <= 150; sequence++) token.recordWrite(accepted(`000000000001-${sequence}`));
     expect(token.after(0)[0]?.dots.map(({ sequence }) => sequence)).toEqual(
       Array.from({ length: 100 }, (_, at) => at + 51),
     );
@@ -91,8 +91,8 @@ describe('what a caller has seen', () => {
     const token = CausalToken.parse('', 1_024);
     for (let round = 1; round <= 100; round++)
       for (let partition = 0; partition < 200; partition++) {
-        token.wrote(accepted(`ffffffffff01-${round}`, partition));
-        token.fold({ ...seen(partition, [1_000_000, 1_000_000], 0), partition: partitionId(partition) });
+        token.recordWrite(accepted(`ffffffffff01-${round}`, partition));
+        token.mergeApplied({ ...seen(partition, [1_000_000, 1_000_000], 0), partition: partitionId(partition) });
       }
     const text = token.toString();
     expect(text.length).toBeGreaterThan(2_000);
@@ -121,26 +121,26 @@ describe('what a caller has seen', () => {
 });
 
 describe('a session over HTTP', () => {
-  let face: FaceHarness;
-  afterEach(() => face.face.terminate());
+  let harness: HttpApiHarness;
+  afterEach(() => harness.api.terminate());
   const key = Array.from({ length: 20 }, (_, at) => `k${at}`).find((name) => partitionOf(name, 4) === 2) ?? '';
 
   test('is handed out with every answer about a key, and what it has seen goes with reads and not with plain writes', async () => {
-    face = new FaceHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
-    face.seen = { version: 1, partitions: [seen(0, [9, 9], 9), seen(2, [5, 300], 0)] };
-    const written = await face.call('PUT', `/v1/kv/${key}`, { body: 'v' });
+    harness = new HttpApiHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
+    harness.seen = { version: 1, partitions: [seen(0, [9, 9], 9), seen(2, [5, 300], 0)] };
+    const written = await harness.call('PUT', `/v1/kv/${key}`, { body: 'v' });
     expect(written.headers[sessionHeader]).toBe('2:a-5+b-300:');
     const headers = { [sessionHeader]: '2:c-8:1-3' };
     for (const path of ['kv', 'counter']) {
-      const { headers: told } = await face.call('GET', `/v1/${path}/${key}?timeout=70`, { headers });
+      const { headers: told } = await harness.call('GET', `/v1/${path}/${key}?timeout=70`, { headers });
       expect(told[sessionHeader]).toBe('2:c-8+a-5+b-300:1-3');
     }
-    await face.call('DELETE', `/v1/kv/${key}`, { headers });
+    await harness.call('DELETE', `/v1/kv/${key}`, { headers });
     const after = {
       partitions: [{ partition: 2, positions: [{ origin: 12, sequence: 8 }], dots: [{ replica: 1, sequence: 3 }] }],
       waitMs: null,
     };
-    expect(face.asked.map((request) => [request.operation.kind, request.after])).toEqual([
+    expect(harness.requests.map((request) => [request.operation.kind, request.after])).toEqual([
       ['set', undefined],
       ['get', after],
       ['read', after],
@@ -149,21 +149,21 @@ describe('a session over HTTP', () => {
   });
 
   test('names the pending write that was accepted', async () => {
-    face = new FaceHarness(() => accepted('000000000001-7', 2));
-    face.seen = { version: 1, partitions: [seen(2, [5, 0], 6)] };
-    const { headers } = await face.call('PUT', `/v1/flag/${key}?consistent=false`, { body: { enabled: true } });
+    harness = new HttpApiHarness(() => accepted('000000000001-7', 2));
+    harness.seen = { version: 1, partitions: [seen(2, [5, 0], 6)] };
+    const { headers } = await harness.call('PUT', `/v1/flag/${key}?consistent=false`, { body: { enabled: true } });
     expect(headers[sessionHeader]).toBe('2:a-5+b-0:1-7');
   });
 
   test('that is none of this cluster is refused', async () => {
-    face = new FaceHarness(() => ({ kind: 'done' }));
-    const response = await face.call('GET', '/v1/kv/k', { headers: { [sessionHeader]: '4:a-5:' } });
+    harness = new HttpApiHarness(() => ({ kind: 'done' }));
+    const response = await harness.call('GET', '/v1/kv/k', { headers: { [sessionHeader]: '4:a-5:' } });
     expect(response).toMatchObject({ status: 400, body: { code: 'BAD_REQUEST' } });
-    expect(face.asked).toEqual([]);
+    expect(harness.requests).toEqual([]);
   });
 
   test('whose node could not catch up in time is told so', async () => {
-    face = new FaceHarness(() => ({
+    harness = new HttpApiHarness(() => ({
       kind: 'key',
       valid: true,
       timeout: false,
@@ -172,7 +172,7 @@ describe('a session over HTTP', () => {
       behind: true,
     }));
     expect(
-      (await face.call('GET', '/v1/kv/k?timeout=5', { headers: { [sessionHeader]: '0:a-5:' } })).body,
+      (await harness.call('GET', '/v1/kv/k?timeout=5', { headers: { [sessionHeader]: '0:a-5:' } })).body,
     ).toMatchObject({ behind: true });
   });
 });
@@ -185,8 +185,11 @@ test('of a partition that has split, a token takes what is about the key alone',
   const key = ['a', 'b', 'c', 'd'].find((one) => partitionOf(one, 2) === 1)!;
   const token = new CausalToken();
   const [ofOther, ofKey] = [1, 2].map((rank) => rank * 2 ** 40 + 1);
-  for (const sequence of [ofOther, ofKey]) token.wrote(accepted(`000000000001-${sequence}`));
-  token.fold({ ...seen(0, [0, 0], ofKey!), positions: [shown(1, 7), shown(2, 9), shown(0, 7)] }, { key, roots: 1 });
+  for (const sequence of [ofOther, ofKey]) token.recordWrite(accepted(`000000000001-${sequence}`));
+  token.mergeApplied(
+    { ...seen(0, [0, 0], ofKey!), positions: [shown(1, 7), shown(2, 9), shown(0, 7)] },
+    { key, roots: 1 },
+  );
   expect(token.after(0)[0]).toEqual({
     partition: 0,
     positions: [shown(2, 9)],

@@ -70,7 +70,7 @@ export class CausalToken {
    * Merges the applied positions on which a response depends. If `only` is set, the response concerns one key, and the
    * positions of split partitions that do not hold the key are omitted to save space.
    */
-  fold({ partition, positions, promoted }: Seen['partitions'][number], only: OneKey | null = null): void {
+  mergeApplied({ partition, positions, promoted }: Seen['partitions'][number], only: OneKey | null = null): void {
     const known = this.#part(partition);
     for (const { origin, sequence } of only === null ? positions : positionsOfKey(positions, only.key, only.roots)) {
       known.positions.set(origin, Math.max(sequence, known.positions.get(origin) ?? 0));
@@ -86,7 +86,7 @@ export class CausalToken {
   }
 
   /** Records the dot of a quorum-less write, which is not in any log yet. Other responses have no effect. */
-  wrote({ receipt }: KeyAnswer): void {
+  recordWrite({ receipt }: KeyAnswer): void {
     const name = receipt === undefined ? null : parseReceipt(receipt);
     if (name === null) return;
     const known = this.#part(name.partition);

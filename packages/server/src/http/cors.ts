@@ -1,9 +1,9 @@
 import type { FastifyReply } from 'fastify';
-import { foreignPage, type Sender } from '../origins.ts';
+import { foreignOriginMessage, type OriginKind } from '../origins.ts';
 import { HttpError } from './problem.ts';
 
 /** The response headers that cross-origin pages may read. */
-const readable =
+const exposedHeaders =
   'Allow, ETag, Location, Skerry-Behind, Skerry-Idempotency, Skerry-Region, Skerry-Session, Skerry-Staleness-Ms';
 const preflightSecondsMax = '600';
 
@@ -11,12 +11,12 @@ const preflightSecondsMax = '600';
  * Adds the CORS headers for an allowed origin. Throws {@link HttpError} for any other foreign origin, because its page
  * could write even without reading the response.
  */
-export function letRead(reply: FastifyReply, sender: Sender): void {
+export function applyCors(reply: FastifyReply, sender: OriginKind): void {
   const { origin } = reply.request.headers;
   reply.header('vary', 'Origin');
-  if (sender === 'foreign') throw new HttpError('BAD_REQUEST', foreignPage(reply.request));
+  if (sender === 'foreign') throw new HttpError('BAD_REQUEST', foreignOriginMessage(reply.request));
   if (sender !== 'listed' || origin === undefined) return;
-  reply.header('access-control-allow-origin', origin).header('access-control-expose-headers', readable);
+  reply.header('access-control-allow-origin', origin).header('access-control-expose-headers', exposedHeaders);
 }
 
 /** Responds to a CORS preflight (`OPTIONS`) request. */

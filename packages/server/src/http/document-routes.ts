@@ -5,14 +5,14 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import { DocumentWorkers } from '../documents/document-workers.ts';
 import { DocumentError, type Chunk, type DocumentJob, type JobResults, type PatchFormat } from '../documents/jobs.ts';
 import type { ClientLimits } from '../limits.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, keyBody, problemOf, requireInTime } from './bodies.ts';
 import { failing } from './idempotency.ts';
 import { bodyText, readContentType } from './json.ts';
 import { countdown, pathRest, timeoutMsOf, type Parameters } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
 import { HttpError } from './problem.ts';
-import { sendKnown, sendWritten } from './replies.ts';
+import { sendIfNotModified, sendWritten } from './replies.ts';
 
 const prefix = '/v1/doc/';
 
@@ -36,7 +36,7 @@ const noChange = { type: 'document', action: 'change', bytes: new Uint8Array(0),
 type DocumentView = Extract<ValueView, { type: 'document' }>;
 
 /** A `PATCH` request, once the document has been read. */
-interface Patching {
+interface PatchContext {
   readonly reply: FastifyReply;
   readonly key: string;
   readonly view: DocumentView | null;
@@ -48,13 +48,13 @@ interface Patching {
 
 /** Documents as plain JSON. The node acts as a client would: it reads the chunks, runs Automerge, and writes the change. */
 export class DocumentRoutes {
-  readonly #asking: Asking;
+  readonly #dispatcher: HttpDispatcher;
   readonly #workers: DocumentWorkers;
   /** Keys that an open request is compacting. Concurrent compactions would each store a full copy of the document. */
   readonly #compacting = new Set<string>();
 
-  constructor(app: FastifyInstance, asking: Asking, limits: ClientLimits) {
-    this.#asking = asking;
+  constructor(app: FastifyInstance, dispatcher: HttpDispatcher, limits: ClientLimits) {
+    this.#dispatcher = dispatcher;
     this.#workers = new DocumentWorkers(limits);
     app.get(`${prefix}*`, (_request, reply) => this.#get(reply));
     app.patch(`${prefix}*`, { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) => this.#patch(reply));
@@ -66,7 +66,7 @@ export class DocumentRoutes {
 
   async #get(reply: FastifyReply): Promise<unknown> {
     const key = pathRest(reply.request.url, prefix);
-    const parameters = this.#asking.parameters(reply, [
+    const parameters = this.#dispatcher.parameters(reply, [
       'consistent',
       'blocking',
       'timeout',
@@ -75,11 +75,11 @@ export class DocumentRoutes {
       'raw',
     ]);
     const { raw = false } = parameters;
-    const answer = await this.#asking.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
-    if (sendKnown(reply, answer, raw ? 'text' : 'json')) return reply;
+    const answer = await this.#dispatcher.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
+    if (sendIfNotModified(reply, answer, raw ? 'text' : 'json')) return reply;
     const view = documentIn(answer);
     if (raw && view === null) throw new HttpError('NOT_FOUND', 'the key does not exist');
-    const body = keyBody(answer, this.#asking.region);
+    const body = keyBody(answer, this.#dispatcher.region);
     try {
       const content = view === null ? 'null' : await this.#workers.read(view).catch(throwAsProblem);
       // The content stays text, so the node neither parses it nor rounds its integers.
@@ -98,14 +98,14 @@ export class DocumentRoutes {
   }
 
   async #patch(reply: FastifyReply): Promise<unknown> {
-    const asking = this.#asking;
+    const dispatcher = this.#dispatcher;
     const key = pathRest(reply.request.url, prefix);
-    const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
+    const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
     rejectPreconditions(reply.request);
     const given = readPatch(reply);
-    const idempotency = asking.idempotency(reply, key);
+    const idempotency = dispatcher.idempotency(reply, key);
     const leftMs = countdown(timeoutMsOf(parameters));
-    const read = await asking.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
+    const read = await dispatcher.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
     const view = documentIn(read);
     const patching = { reply, key, view, parameters, idempotency, timeoutMs: leftMs() };
     const chunks = view?.chunks ?? [];
@@ -117,14 +117,14 @@ export class DocumentRoutes {
       // A patch that an earlier attempt applied may no longer fit the document.
       const earlier = error instanceof HttpError ? await this.#failed(patching, error) : null;
       if (earlier === null) throw error;
-      return sendWritten(reply, earlier, asking.region);
+      return sendWritten(reply, earlier, dispatcher.region);
     }
     const written =
       change === null ? await this.#unchanged(patching, read) : await this.#write(patching, change, compacts);
-    return sendWritten(reply, read.behind === undefined ? written : { ...written, behind: true }, asking.region);
+    return sendWritten(reply, read.behind === undefined ? written : { ...written, behind: true }, dispatcher.region);
   }
 
-  async #write(patching: Patching, change: Chunk, compacts: boolean): Promise<KeyAnswer> {
+  async #write(patching: PatchContext, change: Chunk, compacts: boolean): Promise<KeyAnswer> {
     const write = (): Promise<Answer> => this.#update(patching, { type: 'document', action: 'change', ...change });
     if (compacts) await this.#compact(patching);
     const answer = await write();
@@ -134,7 +134,7 @@ export class DocumentRoutes {
     return expectAnswer(await write(), 'key');
   }
 
-  async #unchanged(patching: Patching, { version }: KeyAnswer): Promise<KeyAnswer> {
+  async #unchanged(patching: PatchContext, { version }: KeyAnswer): Promise<KeyAnswer> {
     const { reply, parameters, timeoutMs } = patching;
     const earlier = await this.#earlierAttempt(inMode(patching, 'mark'));
     if (earlier !== null) return { ...earlier, version: earlier.version ?? version };
@@ -142,7 +142,7 @@ export class DocumentRoutes {
     if ((parameters.regions ?? 1) === 1) return answer;
     // The write that made the patch a no-op may not have reached the other regions yet.
     const { replicatedTo, timeout } = expectAnswer(
-      await this.#asking.read(reply, { kind: 'replicated' }, timeoutMs),
+      await this.#dispatcher.read(reply, { kind: 'replicated' }, timeoutMs),
       'replicated',
     );
     return { ...answer, replicatedTo, timeout };
@@ -152,7 +152,7 @@ export class DocumentRoutes {
    * Records a conflict, so that a retry returns it even if the patch would apply by then. Returns the result of an
    * earlier attempt, or null.
    */
-  async #failed(patching: Patching, { problem: { code, detail } }: HttpError): Promise<KeyAnswer | null> {
+  async #failed(patching: PatchContext, { problem: { code, detail } }: HttpError): Promise<KeyAnswer | null> {
     const { idempotency, parameters, timeoutMs } = patching;
     if (idempotency === undefined || code !== 'PATCH_CONFLICT') return this.#earlierAttempt(inMode(patching, 'lookup'));
     const recording = { ...patching, idempotency: failing(idempotency, { code, detail }) };
@@ -167,14 +167,14 @@ export class DocumentRoutes {
   }
 
   /** The result that the region has for the request's idempotency key, or null. A recorded conflict is thrown. */
-  async #earlierAttempt(patching: Patching): Promise<KeyAnswer | null> {
+  async #earlierAttempt(patching: PatchContext): Promise<KeyAnswer | null> {
     if (patching.idempotency === undefined) return null;
     const answer = expectAnswer(await this.#update(patching, noChange), 'key');
     requireInTime(answer);
     return answer.outcome === 'refused' ? null : answer;
   }
 
-  #mayCompact({ reply, key, view }: Patching): boolean {
+  #mayCompact({ reply, key, view }: PatchContext): boolean {
     if (view === null || view.chunks.length < 2 || this.#compacting.has(key) || reply.raw.destroyed) return false;
     this.#compacting.add(key);
     reply.raw.once('close', () => this.#compacting.delete(key));
@@ -185,7 +185,7 @@ export class DocumentRoutes {
    * Compacts the document on a best-effort basis. The patch does not depend on the outcome, and a later patch tries
    * again.
    */
-  async #compact(patching: Patching): Promise<void> {
+  async #compact(patching: PatchContext): Promise<void> {
     const { reply, view, timeoutMs } = patching;
     if (view === null) return;
     const compacted = await this.#run(reply, view, { kind: 'compact', chunks: view.chunks }).catch(() => null);
@@ -196,10 +196,10 @@ export class DocumentRoutes {
     );
   }
 
-  #update({ reply, key, parameters, idempotency, timeoutMs }: Patching, change: ValueChange): Promise<Answer> {
+  #update({ reply, key, parameters, idempotency, timeoutMs }: PatchContext, change: ValueChange): Promise<Answer> {
     const { consistent = true, w } = parameters;
     const operation = { kind: 'update', key, change, consistent, ...(w === undefined ? {} : { w }) } as const;
-    return this.#asking.write(reply, operation, { key, timeoutMs, idempotency });
+    return this.#dispatcher.write(reply, operation, { key, timeoutMs, idempotency });
   }
 
   #run<Job extends DocumentJob>(
@@ -212,7 +212,7 @@ export class DocumentRoutes {
   }
 }
 
-function inMode(patching: Patching, mode: 'lookup' | 'mark'): Patching {
+function inMode(patching: PatchContext, mode: 'lookup' | 'mark'): PatchContext {
   const { idempotency } = patching;
   return { ...patching, idempotency: idempotency && { ...idempotency, mode } };
 }

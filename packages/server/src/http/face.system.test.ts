@@ -26,7 +26,7 @@ let clusterMs: number;
 /** Produces the replica's response, or null for none. */
 let reply: (request: ClientRequest) => Answer | null;
 let requests: OpenRequests;
-let face: HttpApi;
+let api: HttpApi;
 
 beforeEach(() => {
   asked = [];
@@ -50,7 +50,7 @@ beforeEach(() => {
       onReady(handle);
     },
   });
-  face = new HttpApi({
+  api = new HttpApi({
     version: '1.2.3',
     region: 'north',
     partitionCount: 4,
@@ -64,9 +64,9 @@ beforeEach(() => {
     countRequest: () => {},
     countError: (code) => codes.push(code),
   });
-  face.start();
+  api.start();
 });
-afterEach(() => face.terminate());
+afterEach(() => api.terminate());
 
 interface Call {
   readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH';
@@ -74,7 +74,7 @@ interface Call {
   readonly headers?: Record<string, string>;
   readonly payload?: string | Buffer | object;
 }
-const inject = (call: Call) => face.app.inject(call);
+const inject = (call: Call) => api.app.inject(call);
 
 async function problem(call: Call): Promise<HttpProblem> {
   const response = await inject(call);
@@ -387,7 +387,7 @@ describe('bad input gets a problem', () => {
 
 describe('over a socket', () => {
   async function listen(): Promise<string> {
-    return face.app.listen({ host: '127.0.0.1', port: 0 });
+    return api.app.listen({ host: '127.0.0.1', port: 0 });
   }
 
   test('a caller that goes away has its request cancelled', async () => {
@@ -466,7 +466,7 @@ describe('over a socket', () => {
     const watching = fetch(`${url}/v1/watch?key=k`);
     const reading = fetch(`${url}/v1/kv/k`);
     await until('both', () => asked.length === 2);
-    const stopping = face.stop(5_000);
+    const stopping = api.stop(5_000);
     expect((await problem({ url: '/v1/kv/k' })).code).toBe('STOPPING');
     const read = asked.find(({ request }) => request.operation.kind === 'get');
     requests.deliver([{ handle: read?.handle ?? -1, answer: found }]);

@@ -17,7 +17,7 @@ import { pollUntil, untilDrained } from '../poll.ts';
 import { pathOf } from '../request-path.ts';
 import { addAccessRoutes } from './access-routes.ts';
 import { makeApp } from './app.ts';
-import { Asking, type AskingOptions } from './asking.ts';
+import { HttpDispatcher, type HttpDispatcherOptions } from './asking.ts';
 import { conflictsBody, expectAnswer, keyAnswerOfTxn, keyBody, receiptBody, requireInTime, txnBody } from './bodies.ts';
 import { DocumentRoutes } from './document-routes.ts';
 import { addHistoryRoutes, type RollbackLimits } from './history-routes.ts';
@@ -28,10 +28,10 @@ import { pathRest, readParameters, timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
 import { runTransaction } from './txn-route.ts';
 import { addValueRoutes } from './value-routes.ts';
-import { isForLater, sendForLater, WatchStreams } from './watch-route.ts';
+import { isRetryableStreamError, sendRetryEvent, WatchStreams } from './watch-route.ts';
 import { SchemaRoutes } from './schema-routes.ts';
 
-export interface HttpApiOptions extends AskingOptions {
+export interface HttpApiOptions extends HttpDispatcherOptions {
   readonly version: string;
   /** By default, connections are unencrypted. */
   readonly tls?: ServerTls | null;
@@ -49,14 +49,14 @@ export interface HttpApiOptions extends AskingOptions {
 
 const stopping = ['STOPPING', 'the node is starting or shutting down'] as const;
 /** How long the `STOPPING` responses at the end of the drain period may take to reach their clients. */
-const lastWordsMs = 250;
+const finalFlushMs = 250;
 
 /** The HTTP API (docs/http.md), on the port where clients also connect by WebSocket. */
 export class HttpApi {
   readonly app: FastifyInstance;
   readonly #region: string;
   readonly #countError: HttpApiOptions['countError'];
-  readonly #asking: Asking;
+  readonly #dispatcher: HttpDispatcher;
   readonly #watches: WatchStreams;
   readonly #documents: DocumentRoutes;
   /** The number of requests in progress, excluding watches. */
@@ -67,11 +67,11 @@ export class HttpApi {
 
   constructor(options: HttpApiOptions) {
     const { region, limits, countRequest, access, valueBytesMax } = options;
-    const asking = new Asking(options);
+    const dispatcher = new HttpDispatcher(options);
     this.#region = region;
     this.#countError = options.countError;
-    this.#asking = asking;
-    this.#watches = new WatchStreams({ region, asking, limits, countError: options.countError });
+    this.#dispatcher = dispatcher;
+    this.#watches = new WatchStreams({ region, dispatcher, limits, countError: options.countError });
     this.app = makeApp(options.log, (error) => options.countError(error.problem.code), {
       region,
       unreadMsMax: limits.httpUnreadMs,
@@ -83,17 +83,17 @@ export class HttpApi {
     this.app.addHook('onSend', async (_request, reply) => {
       if (this.#refusing) reply.header('connection', 'close');
     });
-    addKeyRoutes(this.app, asking, { ...limits, valueBytesMax });
-    this.#documents = new DocumentRoutes(this.app, asking, limits);
-    addValueRoutes(this.app, asking, limits);
-    addHistoryRoutes(this.app, asking, options.rollbackLimits);
-    addLeaseRoutes(this.app, asking, limits);
+    addKeyRoutes(this.app, dispatcher, { ...limits, valueBytesMax });
+    this.#documents = new DocumentRoutes(this.app, dispatcher, limits);
+    addValueRoutes(this.app, dispatcher, limits);
+    addHistoryRoutes(this.app, dispatcher, options.rollbackLimits);
+    addLeaseRoutes(this.app, dispatcher, limits);
     this.app.post('/v1/txn', { bodyLimit: limits.httpJsonBytesMax }, (_request, reply) =>
-      runTransaction(asking, reply),
+      runTransaction(dispatcher, reply),
     );
     if (access !== undefined) {
-      addAccessRoutes(this.app, asking, access);
-      new SchemaRoutes({ ...limits, asking, access, schemas: access.schemas, valueBytesMax }).addTo(this.app);
+      addAccessRoutes(this.app, dispatcher, access);
+      new SchemaRoutes({ ...limits, dispatcher, access, schemas: access.schemas, valueBytesMax }).addTo(this.app);
     }
     const document = openApiDocument({ version: options.version });
     this.app.get('/openapi.json', async () => document);
@@ -101,17 +101,17 @@ export class HttpApi {
       countRequest('watch');
       this.#watches.start(request, reply);
     });
-    this.app.get('/v1/receipts/*', (request, reply) => getReceipt(asking, request, reply));
-    this.app.get('/v1/tickets/*', (request, reply) => resolveTicket(asking, request, reply));
+    this.app.get('/v1/receipts/*', (request, reply) => getReceipt(dispatcher, request, reply));
+    this.app.get('/v1/tickets/*', (request, reply) => resolveTicket(dispatcher, request, reply));
     this.app.get('/v1/regions', async (request, reply): Promise<HttpRegionsResponse> => {
       const timeoutMs = timeoutMsOf(readParameters(request.url, ['blocking', 'timeout']));
-      const { regions } = expectAnswer(await asking.read(reply, { kind: 'regions' }, timeoutMs), 'regions');
+      const { regions } = expectAnswer(await dispatcher.read(reply, { kind: 'regions' }, timeoutMs), 'regions');
       return { regions: regions.map(withLagKnown) };
     });
-    this.app.get('/v1/conflicts', (request, reply) => listConflicts(asking, request, reply));
+    this.app.get('/v1/conflicts', (request, reply) => listConflicts(dispatcher, request, reply));
     this.app.get('/v1/status', async (request, reply) => {
       readParameters(request.url, []);
-      return expectAnswer(await asking.read(reply, { kind: 'status' }, null), 'status');
+      return expectAnswer(await dispatcher.read(reply, { kind: 'status' }, null), 'status');
     });
   }
 
@@ -125,7 +125,7 @@ export class HttpApi {
   }
 
   /** Ends the watches, and rejects new requests with the given reason until {@link start} is called. */
-  turnAway({ code, detail }: { readonly code: ErrorCode; readonly detail: string }): void {
+  rejectClients({ code, detail }: { readonly code: ErrorCode; readonly detail: string }): void {
     this.#refusal = [code, detail];
     this.#refusing = true;
     this.#watches.stop();
@@ -136,9 +136,9 @@ export class HttpApi {
     this.#refusing = true;
     this.#watches.stop();
     await untilDrained(() => this.#open === 0, drainMs, isRemoved);
-    this.#asking.stop();
+    this.#dispatcher.stop();
     this.#documents.stop();
-    await pollUntil(() => this.#open === 0, lastWordsMs);
+    await pollUntil(() => this.#open === 0, finalFlushMs);
     await this.terminate();
   }
 
@@ -159,29 +159,29 @@ export class HttpApi {
     }
     if (!this.#refusing) return undefined;
     const error = new HttpError(...this.#refusal);
-    if (!isWatch || !isForLater(request, error)) throw error;
+    if (!isWatch || !isRetryableStreamError(request, error)) throw error;
     this.#countError(error.problem.code);
-    return sendForLater(reply, error, this.#region);
+    return sendRetryEvent(reply, error, this.#region);
   }
 }
 
-async function getReceipt(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+async function getReceipt(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const receipt = pathRest(request.url, '/v1/receipts/');
-  requireOwn('RECEIPT_UNKNOWN', parseReceipt(receipt), asking);
-  const { wait = false, timeout } = asking.parameters(reply, ['wait', 'timeout']);
+  requireOwnRegion('RECEIPT_UNKNOWN', parseReceipt(receipt), dispatcher);
+  const { wait = false, timeout } = dispatcher.parameters(reply, ['wait', 'timeout']);
   const timeoutMs = timeoutMsOf({ timeout });
-  const answer = await asking.read(reply, { kind: 'receipt', receipt, wait }, timeoutMs);
-  return receiptBody(expectAnswer(answer, 'receipt'), asking.region);
+  const answer = await dispatcher.read(reply, { kind: 'receipt', receipt, wait }, timeoutMs);
+  return receiptBody(expectAnswer(answer, 'receipt'), dispatcher.region);
 }
 
 /**
  * Rejects a receipt or ticket from another region. A region knows only its own writes, so reporting "unknown" would be
  * misleading.
  */
-function requireOwn(
+function requireOwnRegion(
   code: 'RECEIPT_UNKNOWN' | 'TICKET_UNKNOWN',
   write: { readonly region: string } | null,
-  { region }: Asking,
+  { region }: HttpDispatcher,
 ): void {
   if (write === null || write.region === region) return;
   throw new HttpError(
@@ -190,23 +190,33 @@ function requireOwn(
   );
 }
 
-async function listConflicts(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+async function listConflicts(
+  dispatcher: HttpDispatcher,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<unknown> {
   const parameters = readParameters(request.url, ['prefix', 'limit', 'before', 'blocking', 'timeout']);
   const { prefix = '', limit = 100, before } = parameters;
   const operation = { kind: 'conflicts', prefix, limit, ...(before === undefined ? {} : { before }) } as const;
-  return conflictsBody(expectAnswer(await asking.list(reply, operation, timeoutMsOf(parameters)), 'conflicts'));
+  return conflictsBody(expectAnswer(await dispatcher.list(reply, operation, timeoutMsOf(parameters)), 'conflicts'));
 }
 
-async function resolveTicket(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+async function resolveTicket(
+  dispatcher: HttpDispatcher,
+  request: FastifyRequest,
+  reply: FastifyReply,
+): Promise<unknown> {
   const ticket = pathRest(request.url, '/v1/tickets/');
-  requireOwn('TICKET_UNKNOWN', parseTicket(ticket), asking);
+  requireOwnRegion('TICKET_UNKNOWN', parseTicket(ticket), dispatcher);
   const { timeout } = readParameters(request.url, ['timeout']);
-  const answer = await asking.read(reply, { kind: 'resolve', ticket }, timeoutMsOf({ timeout }));
+  const answer = await dispatcher.read(reply, { kind: 'resolve', ticket }, timeoutMsOf({ timeout }));
   const key = keyAnswerOf(answer);
   requireInTime(key);
   if (key.version !== null) reply.header('etag', `"${key.version}"`);
-  const body = keyBody(key, asking.region);
-  return answer.kind === 'txn' ? sendLongList(reply, { ...body, ...txnBody(answer, asking.region) }, 'results') : body;
+  const body = keyBody(key, dispatcher.region);
+  return answer.kind === 'txn'
+    ? sendLongList(reply, { ...body, ...txnBody(answer, dispatcher.region) }, 'results')
+    : body;
 }
 
 function keyAnswerOf(answer: Answer): KeyAnswer {

@@ -1,21 +1,21 @@
 import type { KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Buffer.from('1.10'), version: '5' };
 const json = 'application/json; charset=utf-8';
 const text = 'text/plain; charset=utf-8';
 const bytes = 'application/octet-stream';
 
-let harness: FaceHarness;
+let harness: HttpApiHarness;
 beforeEach(() => {
-  harness = new FaceHarness(() => found);
+  harness = new HttpApiHarness(() => found);
 });
-afterEach(() => harness.face.terminate());
+afterEach(() => harness.api.terminate());
 
 async function get(accept: string | null, query = '') {
   const headers = accept === null ? {} : { accept };
-  return harness.face.app.inject({ url: `/v1/kv/k${query}`, headers });
+  return harness.api.app.inject({ url: `/v1/kv/k${query}`, headers });
 }
 
 test.each([
@@ -74,7 +74,7 @@ test('each form has a tag of its own, which any write takes', async () => {
   expect(inJson).toBe('"5"');
   expect(new Set([inJson, asText, asBytes]).size).toBe(3);
   const known = async (accept: string, tag = '') =>
-    (await harness.face.app.inject({ url: '/v1/kv/k', headers: { accept, 'if-none-match': tag } })).statusCode;
+    (await harness.api.app.inject({ url: '/v1/kv/k', headers: { accept, 'if-none-match': tag } })).statusCode;
   expect(await known('text/plain', asText)).toBe(304);
   expect(await known('text/plain', inJson)).toBe(200);
   expect(await known('application/json', asBytes)).toBe(200);
@@ -82,7 +82,7 @@ test('each form has a tag of its own, which any write takes', async () => {
   harness.reply = () => ({ kind: 'txn', timeout: false, outcome: 'applied', succeeded: true, results: [] });
   for (const tag of [inJson, asText, asBytes, '"5-gzip"', 'W/"5"']) {
     const put = { method: 'PUT', url: '/v1/kv/k', payload: 'v', headers: { 'if-match': tag } } as const;
-    expect((await harness.face.app.inject(put)).statusCode).toBe(200);
-    expect(harness.asked.at(-1)?.operation).toMatchObject({ compares: [{ relation: '=', version: '5' }] });
+    expect((await harness.api.app.inject(put)).statusCode).toBe(200);
+    expect(harness.requests.at(-1)?.operation).toMatchObject({ compares: [{ relation: '=', version: '5' }] });
   }
 });

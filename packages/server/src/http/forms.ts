@@ -1,7 +1,7 @@
 /** The representation of a value in a response: JSON with its version, or the bare value as bytes or text. */
-export type Form = 'json' | 'bytes' | 'text';
+export type Representation = 'json' | 'bytes' | 'text';
 
-const mediaTypes: Readonly<Record<Form, string>> = {
+const mediaTypes: Readonly<Record<Representation, string>> = {
   json: 'application/json',
   bytes: 'application/octet-stream',
   text: 'text/plain',
@@ -17,18 +17,18 @@ interface Range {
  * specificity and then by position, so the defaults of browsers and axios get JSON. JSON is also the fallback if
  * nothing matches. With `isRaw`, JSON is excluded and the fallback is bytes.
  */
-export function formOf(accept: string | undefined, isRaw: boolean): Form {
+export function negotiateRepresentation(accept: string | undefined, isRaw: boolean): Representation {
   const ranges = readRanges(accept ?? '');
-  const forms: readonly Form[] = isRaw ? ['bytes', 'text'] : ['json', 'bytes', 'text'];
+  const forms: readonly Representation[] = isRaw ? ['bytes', 'text'] : ['json', 'bytes', 'text'];
   const liked = forms
-    .map((form) => ({ form, ...likingOf(mediaTypes[form], ranges) }))
+    .map((form) => ({ form, ...preferenceOf(mediaTypes[form], ranges) }))
     .filter(({ weight }) => weight > 0)
     .sort((a, b) => b.weight - a.weight || b.exactness - a.exactness || a.place - b.place);
   return liked[0]?.form ?? forms[0] ?? 'json';
 }
 
 /** Returns the preference for `type` from the most specific media range that covers it. */
-function likingOf(
+function preferenceOf(
   type: string,
   ranges: readonly Range[],
 ): { readonly weight: number; readonly exactness: number; readonly place: number } {

@@ -11,11 +11,11 @@ import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
 import { rollbackBytesMax } from '../heap.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
 import { sendLongList, type WithLongList } from './long-list.ts';
 import { MultiStepRequest } from './multi-step.ts';
-import { countdown, pathRest, patienceOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
+import { countdown, pathRest, readTimeoutOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
 import { preconditionOf } from './preconditions.ts';
 import { HttpError } from './problem.ts';
 import { sendWritten } from './replies.ts';
@@ -34,21 +34,33 @@ type RollbackBody = WithLongList<HttpRollbackResponse, 'changes'>;
 const listNames = ['since', 'limit', 'before', 'consistent', 'blocking', 'timeout'] as const;
 const rollbackNames = ['revision', 'time', 'dryRun', 'message', 'skipSchema', 'blocking', 'timeout'] as const;
 
-export function addHistoryRoutes(app: FastifyInstance, asking: Asking, limitsOf: () => RollbackLimits): void {
-  app.get('/v1/history/*', ({ url }, reply) => listChanges(asking, reply, pathRest(url, '/v1/history/')));
-  app.get('/v1/history', (_request, reply) => listChanges(asking, reply, null));
+export function addHistoryRoutes(
+  app: FastifyInstance,
+  dispatcher: HttpDispatcher,
+  limitsOf: () => RollbackLimits,
+): void {
+  app.get('/v1/history/*', ({ url }, reply) => listChanges(dispatcher, reply, pathRest(url, '/v1/history/')));
+  app.get('/v1/history', (_request, reply) => listChanges(dispatcher, reply, null));
   const memory = new RollbackMemory(rollbackBytesMax());
   const serveRollback = async (reply: FastifyReply, target: Target): Promise<FastifyReply> => {
-    const body = await rollBack(asking, reply, { ...target, limits: limitsOf(), reserve: memory.reserverFor(reply) });
+    const body = await rollBack(dispatcher, reply, {
+      ...target,
+      limits: limitsOf(),
+      reserve: memory.reserverFor(reply),
+    });
     return sendLongList(reply, body, 'changes');
   };
-  app.post('/v1/rollback/*', (_request, reply) => serveRollback(reply, keyTarget(asking, reply)));
-  app.post('/v1/rollback', (_request, reply) => serveRollback(reply, prefixTarget(asking, reply)));
-  app.post('/v1/purge/*', (request, reply) => purge(asking, request, reply));
+  app.post('/v1/rollback/*', (_request, reply) => serveRollback(reply, keyTarget(dispatcher, reply)));
+  app.post('/v1/rollback', (_request, reply) => serveRollback(reply, prefixTarget(dispatcher, reply)));
+  app.post('/v1/purge/*', (request, reply) => purge(dispatcher, request, reply));
 }
 
 /** With a null `key`, the query names a prefix. */
-async function listChanges(asking: Asking, reply: FastifyReply, key: string | null): Promise<HttpHistoryResponse> {
+async function listChanges(
+  dispatcher: HttpDispatcher,
+  reply: FastifyReply,
+  key: string | null,
+): Promise<HttpHistoryResponse> {
   const parameters = readParameters(reply.request.url, key === null ? ['prefix', ...listNames] : listNames);
   const { prefix = '', since, limit = 100, before, consistent = true } = parameters;
   const operation = {
@@ -60,10 +72,10 @@ async function listChanges(asking: Asking, reply: FastifyReply, key: string | nu
     ...(since !== undefined && { sinceMs: since }),
     ...(before !== undefined && { before }),
   } as const;
-  const answer = expectAnswer(await asking.list(reply, operation, patienceOf(parameters).timeoutMs), 'history');
+  const answer = expectAnswer(await dispatcher.list(reply, operation, readTimeoutOf(parameters).timeoutMs), 'history');
   requireInTime(answer);
   const { entries, next, conflicts, behind } = answer;
-  return { entries: entries.map(changeBody), next, conflicts, ...(behind && { behind }), region: asking.region };
+  return { entries: entries.map(changeBody), next, conflicts, ...(behind && { behind }), region: dispatcher.region };
 }
 
 function changeBody(entry: HistoryEntry): HttpChange {
@@ -88,7 +100,7 @@ function changeBody(entry: HistoryEntry): HttpChange {
 
 /** Responds as a `get` would have at `parameters.revision`. */
 export async function readAtRevision(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   reply: FastifyReply,
   { key, revision, parameters }: { readonly key: string; readonly revision: number; readonly parameters: Parameters },
 ): Promise<KeyAnswer> {
@@ -105,24 +117,24 @@ export async function readAtRevision(
     consistent,
     changedOnly: false,
   } as const;
-  const answer = expectAnswer(await asking.list(reply, operation, patienceOf(parameters).timeoutMs), 'range');
+  const answer = expectAnswer(await dispatcher.list(reply, operation, readTimeoutOf(parameters).timeoutMs), 'range');
   requireInTime(answer);
   const { value = null, version = null, purged = false } = answer.entries[0] ?? {};
   if (purged) throw new HttpError('HISTORY_TRIMMED', `the value at revision ${revision} was purged`);
   return { kind: 'key', valid: true, timeout: false, value, version, ...(answer.behind && { behind: answer.behind }) };
 }
 
-function keyTarget(asking: Asking, reply: FastifyReply): Target {
+function keyTarget(dispatcher: HttpDispatcher, reply: FastifyReply): Target {
   const key = pathRest(reply.request.url, '/v1/rollback/');
   const compare = preconditionOf(reply.request, key);
   if (compare?.relation === '>')
     throw new HttpError('BAD_REQUEST', 'If-Match must be one quoted version on a rollback');
   const scope = { key, prefix: false, ...(compare && { ifVersion: compare.version }) };
-  return { scope, parameters: asking.parameters(reply, rollbackNames) };
+  return { scope, parameters: dispatcher.parameters(reply, rollbackNames) };
 }
 
-function prefixTarget(asking: Asking, reply: FastifyReply): Target {
-  const parameters = asking.parameters(reply, ['prefix', 'all', 'atomic', ...rollbackNames]);
+function prefixTarget(dispatcher: HttpDispatcher, reply: FastifyReply): Target {
+  const parameters = dispatcher.parameters(reply, ['prefix', 'all', 'atomic', ...rollbackNames]);
   const { prefix, all = false, dryRun = false } = parameters;
   if (prefix === undefined)
     throw new HttpError('BAD_REQUEST', 'prefix: is required; for one key, use /v1/rollback/<key>');
@@ -135,21 +147,21 @@ function prefixTarget(asking: Asking, reply: FastifyReply): Target {
 }
 
 async function rollBack(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   reply: FastifyReply,
   { scope, parameters, limits, reserve }: Target & Pick<RollbackRequest, 'limits' | 'reserve'>,
 ): Promise<RollbackBody> {
   requireNoBody(reply.request);
   const { revision, time, dryRun = false, atomic = true, message } = parameters;
   const leftMs = countdown(timeoutMsOf(parameters));
-  const steps = dryRun ? null : new MultiStepRequest(asking, reply, { scope, leftMs });
+  const steps = dryRun ? null : new MultiStepRequest(dispatcher, reply, { scope, leftMs });
   const earlier = (await steps?.lookup()) ?? null;
   if (earlier !== null) {
     if ((parameters.regions ?? 1) !== 1) {
-      const confirmed = expectAnswer(await asking.read(reply, { kind: 'replicated' }, leftMs()), 'replicated');
+      const confirmed = expectAnswer(await dispatcher.read(reply, { kind: 'replicated' }, leftMs()), 'replicated');
       requireInTime({ ...confirmed, outcome: 'applied' });
     }
-    return rollbackBody(repeatedRollback(earlier, scope.key), asking.region);
+    return rollbackBody(repeatedRollback(earlier, scope.key), dispatcher.region);
   }
   // Undoing a key twice would redo it, so its one transaction carries the idempotency key. A prefix rollback has a
   // fixed target, and can resume.
@@ -157,12 +169,12 @@ async function rollBack(
   const answer = await rollback(
     (operation) =>
       operation.kind === 'txn'
-        ? asking.write(reply, operation, {
+        ? dispatcher.write(reply, operation, {
             key: keysNamedBy(operation)[0] ?? scope.key,
             timeoutMs: leftMs(),
             idempotency,
           })
-        : asking.read(reply, operation, leftMs()),
+        : dispatcher.read(reply, operation, leftMs()),
     {
       ...scope,
       dryRun,
@@ -177,9 +189,9 @@ async function rollBack(
   if (answer.kind === 'error') throw problemOf(answer);
   if (!scope.prefix && answer.outcome === 'refused') {
     const first = (await steps?.fail({ code: 'PRECONDITION_FAILED', detail: refusalDetail(answer) })) ?? null;
-    if (first !== null) return rollbackBody(repeatedRollback(first, scope.key), asking.region);
+    if (first !== null) return rollbackBody(repeatedRollback(first, scope.key), dispatcher.region);
   }
-  const body = rollbackBody(answer, asking.region);
+  const body = rollbackBody(answer, dispatcher.region);
   if (scope.prefix || answer.applied === 0) await steps?.complete();
   return body;
 }
@@ -223,16 +235,16 @@ function* changeBodies(changes: RollbackResult['changes']): RollbackBody['change
   }
 }
 
-async function purge(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+async function purge(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const key = pathRest(request.url, '/v1/purge/');
-  const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout']));
+  const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout']));
   requireNoBody(request);
-  const idempotency = asking.idempotency(reply, key);
-  const answer = await asking.write(reply, { kind: 'purge', key }, { key, timeoutMs, idempotency });
-  const body = sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
+  const idempotency = dispatcher.idempotency(reply, key);
+  const answer = await dispatcher.write(reply, { kind: 'purge', key }, { key, timeoutMs, idempotency });
+  const body = sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
   // The purge has happened, so a read that fails, for example without read access, must not fail the request.
   const query = { kind: 'history', key, prefix: false, limit: 1, consistent: false } as const;
-  const page = await asking.read(reply, query, timeoutMs).catch(() => null);
+  const page = await dispatcher.read(reply, query, timeoutMs).catch(() => null);
   return page?.kind === 'history' && page.conflicts ? { ...body, conflicts: true } : body;
 }
 

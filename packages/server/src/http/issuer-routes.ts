@@ -40,7 +40,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     return { name, ...record, ...warnings };
   });
   app.delete(`${issuersPath}*`, async (request, reply) => {
-    admin.enter(request);
+    admin.authorize(request);
     const name = nameIn(request.url, issuersPath);
     if (!issuers.byName.has(name)) throw new HttpError('NOT_FOUND', `issuer ${name} does not exist`);
     // Remaining bindings do not block the deletion, because deleting an issuer can be urgent.
@@ -61,7 +61,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     return { name, ...record, ...admin.warn(bindingWarnings(record)) };
   });
   app.delete(`${bindingsPath}*`, async (request, reply) => {
-    admin.enter(request);
+    admin.authorize(request);
     const name = nameIn(request.url, bindingsPath);
     if (!issuers.bindings.has(name)) throw new HttpError('NOT_FOUND', `binding ${name} does not exist`);
     await admin.delete(reply, bindingKey(name));
@@ -70,7 +70,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
   });
 
   app.post('/v1/access/explain', async (request) => {
-    admin.enter(request);
+    admin.authorize(request);
     const { token } = readJson(request.headers['content-type'], request.body, explainSchema);
     return explain(token, access.table, access.nowMs);
   });
@@ -81,7 +81,7 @@ function readRecord<Stored>(
   request: FastifyRequest,
   { path, schema }: { readonly path: string; readonly schema: z.ZodType<Stored> },
 ): { readonly name: string; readonly record: Stored } {
-  admin.enter(request);
+  admin.authorize(request);
   const name = nameIn(request.url, path);
   const record = readJson(request.headers['content-type'], request.body, schema);
   // A node of 0.3 would refuse the tokens that the others accept.

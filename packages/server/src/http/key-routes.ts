@@ -3,41 +3,41 @@ import { httpSwapBodySchema } from '@skerry/protocol';
 import type { KeyAnswer, TxnOperation, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ClientLimits } from '../limits.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, keyAnswerOfTxn, keyBody, listJson, requireInTime } from './bodies.ts';
-import { formOf } from './forms.ts';
+import { negotiateRepresentation } from './forms.ts';
 import { readAtRevision } from './history-routes.ts';
 import { bytesOf, isUtf8, readContentType, readJson } from './json.ts';
 import { writeWithLease } from './lease-routes.ts';
-import { pathRest, patienceOf, type Parameters } from './parameters.ts';
-import { holds, preconditionFailed, preconditionOf, type VersionCompare } from './preconditions.ts';
+import { pathRest, readTimeoutOf, type Parameters } from './parameters.ts';
+import { satisfiesPrecondition, preconditionFailed, preconditionOf, type VersionCompare } from './preconditions.ts';
 import { deletePrefix } from './prefix-route.ts';
 import { HttpError } from './problem.ts';
-import { requireFresh, sendKnown, sendWritten } from './replies.ts';
+import { requireFresh, sendIfNotModified, sendWritten } from './replies.ts';
 
 const prefix = '/v1/kv/';
 const swapSuffix = '/swap';
 
 export function addKeyRoutes(
   app: FastifyInstance,
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   limits: ClientLimits & { readonly valueBytesMax: number },
 ): void {
   const value = { bodyLimit: limits.valueBytesMax, config: { limit: 'limits.valueBytesMax' } };
   const swap = { bodyLimit: limits.httpJsonBytesMax, config: { endsIn: swapSuffix } };
-  app.get(`${prefix}*`, (request, reply) => getKey(asking, request, reply));
-  app.put(`${prefix}*`, value, (request, reply) => putKey(asking, request, reply));
+  app.get(`${prefix}*`, (request, reply) => getKey(dispatcher, request, reply));
+  app.put(`${prefix}*`, value, (request, reply) => putKey(dispatcher, request, reply));
   app.delete(`${prefix}*`, (request, reply) =>
-    writeKey(asking, reply, { kind: 'delete', key: pathRest(request.url, prefix) }),
+    writeKey(dispatcher, reply, { kind: 'delete', key: pathRest(request.url, prefix) }),
   );
-  app.post(`${prefix}*`, swap, (request, reply) => swapKey(asking, request, reply));
-  app.get('/v1/kv', (request, reply) => listKeys(asking, request, reply));
-  app.delete('/v1/kv', (request, reply) => deletePrefix(asking, request, reply));
+  app.post(`${prefix}*`, swap, (request, reply) => swapKey(dispatcher, request, reply));
+  app.get('/v1/kv', (request, reply) => listKeys(dispatcher, request, reply));
+  app.delete('/v1/kv', (request, reply) => deletePrefix(dispatcher, request, reply));
 }
 
-async function getKey(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+async function getKey(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const key = pathRest(request.url, prefix);
-  const parameters = asking.parameters(reply, [
+  const parameters = dispatcher.parameters(reply, [
     'consistent',
     'blocking',
     'timeout',
@@ -48,11 +48,11 @@ async function getKey(asking: Asking, request: FastifyRequest, reply: FastifyRep
   ]);
   const { revision } = parameters;
   const answer = await (revision === undefined
-    ? asking.readKey(reply, { kind: 'get', key }, parameters)
-    : readAtRevision(asking, reply, { key, revision, parameters }));
-  const form = formOf(request.headers.accept, parameters.raw === true);
-  if (sendKnown(reply, answer, form)) return reply;
-  if (form === 'json') return keyBody(answer, asking.region);
+    ? dispatcher.readKey(reply, { kind: 'get', key }, parameters)
+    : readAtRevision(dispatcher, reply, { key, revision, parameters }));
+  const form = negotiateRepresentation(request.headers.accept, parameters.raw === true);
+  if (sendIfNotModified(reply, answer, form)) return reply;
+  if (form === 'json') return keyBody(answer, dispatcher.region);
   if (answer.value === null) throw new HttpError('NOT_FOUND', 'the key does not exist');
   // Label the value as text only if it is valid UTF-8, because a client would replace the invalid bytes.
   const isText = form === 'text' && utf8Decode(answer.value) !== null;
@@ -64,7 +64,7 @@ async function getKey(asking: Asking, request: FastifyRequest, reply: FastifyRep
  * Stores the body verbatim as the value. The content type is checked only for multipart and for its charset, because
  * readers assume that text is UTF-8.
  */
-async function putKey(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+async function putKey(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const key = pathRest(request.url, prefix);
   const { mediaType, charset } = readContentType(request.headers['content-type']);
   if (mediaType.startsWith('multipart/') || !isUtf8(charset)) {
@@ -75,49 +75,49 @@ async function putKey(asking: Asking, request: FastifyRequest, reply: FastifyRep
     );
   }
   const value = Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0);
-  return writeKey(asking, reply, { kind: 'set', key, value });
+  return writeKey(dispatcher, reply, { kind: 'set', key, value });
 }
 
 async function writeKey(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   reply: FastifyReply,
   write: Exclude<TxnOperation, { kind: 'get' }>,
 ): Promise<unknown> {
   const { key } = write;
   const ofSet = write.kind === 'set' ? (['ttl', 'lease', 'skipSchema'] as const) : [];
-  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'message', ...ofSet]);
+  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'message', ...ofSet]);
   const { consistent = true, w } = parameters;
   const compare = preconditionOf(reply.request, key);
   if (compare === null) {
-    const answer = await writeWithLease(asking, reply, {
+    const answer = await writeWithLease(dispatcher, reply, {
       key,
       parameters,
       operation: (attached) => ({ ...write, ...attached, consistent, ...(w === undefined ? {} : { w }) }),
     });
-    return sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
+    return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
   }
   if (!consistent || w !== undefined)
     throw new HttpError(
       'BAD_REQUEST',
       'If-Match and If-None-Match require consistent=true and cannot be combined with w',
     );
-  const given = await writeWithLease(asking, reply, {
+  const given = await writeWithLease(dispatcher, reply, {
     key,
     parameters,
     operation: (attached) => ({ kind: 'txn', compares: [compare], then: [{ ...write, ...attached }], otherwise: [] }),
   });
   const answer = expectAnswer(given, 'txn');
   requireInTime(answer);
-  if (!answer.succeeded) throw preconditionFailed(key, { region: asking.region, isBehind: answer.behind === true });
-  return sendWritten(reply, keyAnswerOfTxn(answer), asking.region);
+  if (!answer.succeeded) throw preconditionFailed(key, { region: dispatcher.region, isBehind: answer.behind === true });
+  return sendWritten(reply, keyAnswerOfTxn(answer), dispatcher.region);
 }
 
-async function swapKey(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+async function swapKey(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
   const rest = pathRest(request.url, prefix);
   if (!rest.endsWith(swapSuffix))
     throw new HttpError('METHOD_NOT_ALLOWED', 'POST is supported only on /v1/kv/<key>/swap');
   const key = rest.slice(0, -swapSuffix.length);
-  const parameters = asking.parameters(reply, ['blocking', 'timeout', 'ttl', 'lease', 'message', 'skipSchema']);
+  const parameters = dispatcher.parameters(reply, ['blocking', 'timeout', 'ttl', 'lease', 'message', 'skipSchema']);
   const body = readJson(request.headers['content-type'], request.body, httpSwapBodySchema);
   const newValue = body.newValue === null ? null : bytesOf('newValue', body.newValue, body.encoding);
   const oldValue = body.oldValue === null ? null : bytesOf('oldValue', body.oldValue, body.encoding);
@@ -125,15 +125,15 @@ async function swapKey(asking: Asking, request: FastifyRequest, reply: FastifyRe
   if (compare !== null)
     return sendWritten(
       reply,
-      await swapIf(asking, reply, { key, newValue, oldValue, compare, parameters }),
-      asking.region,
+      await swapIf(dispatcher, reply, { key, newValue, oldValue, compare, parameters }),
+      dispatcher.region,
     );
-  const answer = await writeWithLease(asking, reply, {
+  const answer = await writeWithLease(dispatcher, reply, {
     key,
     parameters,
     operation: (attached) => ({ kind: 'swap', key, newValue, oldValue, ...attached }),
   });
-  return sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
+  return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
 }
 
 interface ConditionalSwap {
@@ -149,7 +149,7 @@ interface ConditionalSwap {
  * takes precedence over a mismatch of the old value.
  */
 async function swapIf(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   reply: FastifyReply,
   { key, newValue, oldValue, compare, parameters }: ConditionalSwap,
 ): Promise<KeyAnswer> {
@@ -159,17 +159,17 @@ async function swapIf(
     then: [newValue === null ? { kind: 'delete', key } : { kind: 'set', key, value: newValue, ...attached }],
     otherwise: [{ kind: 'get', key }],
   });
-  const answer = expectAnswer(await writeWithLease(asking, reply, { key, parameters, operation }), 'txn');
+  const answer = expectAnswer(await writeWithLease(dispatcher, reply, { key, parameters, operation }), 'txn');
   if (answer.succeeded || answer.timeout) return keyAnswerOfTxn(answer);
   const [current] = answer.results;
-  if (!holds(compare, current?.version ?? null))
-    throw preconditionFailed(key, { region: asking.region, isBehind: answer.behind === true });
+  if (!satisfiesPrecondition(compare, current?.version ?? null))
+    throw preconditionFailed(key, { region: dispatcher.region, isBehind: answer.behind === true });
   const behind = answer.behind && { behind: answer.behind };
   return { ...keyAnswerOfTxn(answer), value: current?.value ?? null, outcome: 'refused', ...behind };
 }
 
-async function listKeys(asking: Asking, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
-  const parameters = asking.parameters(reply, [
+async function listKeys(dispatcher: HttpDispatcher, request: FastifyRequest, reply: FastifyReply): Promise<unknown> {
+  const parameters = dispatcher.parameters(reply, [
     'prefix',
     'after',
     'limit',
@@ -181,9 +181,9 @@ async function listKeys(asking: Asking, request: FastifyRequest, reply: FastifyR
   ]);
   const { prefix: under = '', after = '', limit = 100, keysOnly = false, consistent = true } = parameters;
   const operation = { kind: 'list', prefix: under, after, limit, keysOnly, consistent } as const;
-  const answer = expectAnswer(await asking.list(reply, operation, patienceOf(parameters).timeoutMs), 'list');
+  const answer = expectAnswer(await dispatcher.list(reply, operation, readTimeoutOf(parameters).timeoutMs), 'list');
   requireInTime(answer);
   requireFresh(reply, answer, parameters);
   reply.type('application/json; charset=utf-8');
-  return listJson(answer, asking.region);
+  return listJson(answer, dispatcher.region);
 }

@@ -4,7 +4,7 @@ import { httpLeaseBodySchema, leaseHandlePattern, type HttpLeaseResponse } from 
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../limits.ts';
-import type { Asking, WriteOptions } from './asking.ts';
+import type { HttpDispatcher, WriteOptions } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { readJson } from './json.ts';
 import { countdown, pathRest, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
@@ -20,44 +20,48 @@ const cleanupMs = 1_000;
 type LeaseOperation = Extract<WriteOperation, { kind: 'leaseGrant' | 'leaseKeepAlive' | 'leaseRevoke' }>;
 type LeaseName = Pick<LeaseOperation, 'lease' | 'key'>;
 
-export function addLeaseRoutes(app: FastifyInstance, asking: Asking, limits: ClientLimits): void {
+export function addLeaseRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, limits: ClientLimits): void {
   app.post('/v1/leases', { bodyLimit: limits.httpJsonBytesMax }, ({ headers, body }, reply) => {
     const { key, ttlMs } = readJson(headers['content-type'], body, httpLeaseBodySchema);
     // An application that retries must receive the same lease. The name depends on its token, so no other caller can predict it.
-    const idempotency = asking.idempotency(reply, key);
+    const idempotency = dispatcher.idempotency(reply, key);
     const lease = idempotency?.name ?? newLeaseId();
-    return send(asking, reply, { operation: { kind: 'leaseGrant', lease, key, ttlMs }, idempotency });
+    return send(dispatcher, reply, { operation: { kind: 'leaseGrant', lease, key, ttlMs }, idempotency });
   });
   app.post(`${prefix}*`, { config: { endsIn: renewSuffix } }, ({ url }, reply) => {
     const rest = pathRest(url, prefix);
     if (!rest.endsWith(renewSuffix))
       throw new HttpError('METHOD_NOT_ALLOWED', `POST is supported only on ${prefix}<lease>${renewSuffix}`);
-    return change(asking, reply, { kind: 'leaseKeepAlive', ...parseHandle(rest.slice(0, -renewSuffix.length)) });
+    return change(dispatcher, reply, { kind: 'leaseKeepAlive', ...parseHandle(rest.slice(0, -renewSuffix.length)) });
   });
   app.delete(`${prefix}*`, { config: { isOneSegment: true } }, ({ url }, reply) => {
     const rest = pathRest(url, prefix);
     if (rest.endsWith(renewSuffix))
       throw new HttpError('METHOD_NOT_ALLOWED', `DELETE is supported only on ${prefix}<lease>`);
-    return change(asking, reply, { kind: 'leaseRevoke', ...parseHandle(rest) });
+    return change(dispatcher, reply, { kind: 'leaseRevoke', ...parseHandle(rest) });
   });
 }
 
-function change(asking: Asking, reply: FastifyReply, operation: LeaseOperation): Promise<HttpLeaseResponse> {
-  return send(asking, reply, { operation, idempotency: asking.idempotency(reply, handleOf(operation)) });
+function change(
+  dispatcher: HttpDispatcher,
+  reply: FastifyReply,
+  operation: LeaseOperation,
+): Promise<HttpLeaseResponse> {
+  return send(dispatcher, reply, { operation, idempotency: dispatcher.idempotency(reply, handleOf(operation)) });
 }
 
 async function send(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   reply: FastifyReply,
   { operation, idempotency }: { readonly operation: LeaseOperation } & Pick<WriteOptions, 'idempotency'>,
 ): Promise<HttpLeaseResponse> {
   const timeoutMs = timeoutMsOf(readParameters(reply.request.url, ['blocking', 'timeout']));
   const answer = expectAnswer(
-    await asking.write(reply, operation, { key: operation.key, timeoutMs, idempotency }),
+    await dispatcher.write(reply, operation, { key: operation.key, timeoutMs, idempotency }),
     'lease',
   );
   requireInTime(answer);
-  return { lease: handleOf(operation), ttlMs: answer.ttlMs, region: asking.region };
+  return { lease: handleOf(operation), ttlMs: answer.ttlMs, region: dispatcher.region };
 }
 
 function newLeaseId(): string {
@@ -77,9 +81,9 @@ function parseHandle(handle: string): LeaseName {
 }
 
 /** The ID of the lease that `key` is to be attached to. Throws {@link HttpError}. */
-export function leaseFor(asking: Asking, key: string, handle: string): string {
+export function leaseFor(dispatcher: HttpDispatcher, key: string, handle: string): string {
   const granted = parseHandle(handle);
-  if (asking.partitionOf(granted.key) === asking.partitionOf(key)) return granted.lease;
+  if (dispatcher.partitionOf(granted.key) === dispatcher.partitionOf(key)) return granted.lease;
   throw new HttpError(
     'CROSS_PARTITION',
     `the lease was granted with ${JSON.stringify(granted.key)}, and ${JSON.stringify(key)} is in another partition; grant a lease with that key`,
@@ -88,7 +92,7 @@ export function leaseFor(asking: Asking, key: string, handle: string): string {
 
 /** Writes one key, attached to the lease that `?lease=` names, to a new one for `?ttl=`, or to none. */
 export async function writeWithLease(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   reply: FastifyReply,
   write: {
     readonly key: string;
@@ -107,19 +111,21 @@ export async function writeWithLease(
   if (isLeased && !consistent) throw new HttpError('BAD_REQUEST', 'ttl and lease require consistent=true');
   if (handle !== undefined && ttlMs !== undefined)
     throw new HttpError('BAD_REQUEST', 'ttl: cannot be combined with lease');
-  const idempotency = asking.idempotency(reply, key);
+  const idempotency = dispatcher.idempotency(reply, key);
   if (ttlMs === undefined) {
-    const attached = handle === undefined ? {} : { lease: leaseFor(asking, key, handle) };
-    return asking.write(reply, operation(attached), { key, timeoutMs, idempotency });
+    const attached = handle === undefined ? {} : { lease: leaseFor(dispatcher, key, handle) };
+    return dispatcher.write(reply, operation(attached), { key, timeoutMs, idempotency });
   }
   const leftMs = countdown(timeoutMs);
   for (let attempt = 0; attempt < ttlAttemptsMax; attempt++) {
     const lease = newLeaseId();
-    requireGranted(await asking.write(reply, { kind: 'leaseGrant', lease, key, ttlMs }, { key, timeoutMs: leftMs() }));
-    const answer = await asking.write(reply, operation({ lease }), { key, timeoutMs: leftMs(), idempotency });
+    requireGranted(
+      await dispatcher.write(reply, { kind: 'leaseGrant', lease, key, ttlMs }, { key, timeoutMs: leftMs() }),
+    );
+    const answer = await dispatcher.write(reply, operation({ lease }), { key, timeoutMs: leftMs(), idempotency });
     // A caller that polls for a lock would otherwise leave one empty lease per request.
     if (isRefused(answer))
-      await asking.write(reply, { kind: 'leaseRevoke', lease, key }, { key, timeoutMs: cleanupMs });
+      await dispatcher.write(reply, { kind: 'leaseRevoke', lease, key }, { key, timeoutMs: cleanupMs });
     if (answer.kind !== 'error' || answer.code !== 'LEASE_NOT_FOUND') return answer;
   }
   const detail = `outcome: notApplied; the ttl of ${ttlMs} ms ended before the write was committed, so use a longer one`;

@@ -1,32 +1,32 @@
 import { parseTicket } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 import { until } from '../testing/until.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Buffer.from('v'), version: '5' };
 const eventSource = { accept: 'text/event-stream' };
 
-let harness: FaceHarness;
+let harness: HttpApiHarness;
 let url: string;
 beforeEach(async () => {
-  harness = new FaceHarness(() => null);
-  url = await harness.face.app.listen({ host: '127.0.0.1', port: 0 });
+  harness = new HttpApiHarness(() => null);
+  url = await harness.api.app.listen({ host: '127.0.0.1', port: 0 });
 });
-afterEach(() => harness.face.terminate());
+afterEach(() => harness.api.terminate());
 
 describe('a node that stops', () => {
   test('answers what it cannot finish: of a write with where its outcome can be asked for', async () => {
     const reading = fetch(`${url}/v1/kv/k`);
     const writing = fetch(`${url}/v1/kv/k`, { method: 'PUT', body: 'v' });
-    await until('both', () => harness.asked.length === 2);
-    await harness.face.stop(20);
+    await until('both', () => harness.requests.length === 2);
+    await harness.api.stop(20);
     const [read, write] = [await reading, await writing];
     expect([read.status, write.status]).toEqual([503, 503]);
     expect(await read.json()).toMatchObject({ code: 'STOPPING' });
     const { ticket, ...problem } = (await write.json()) as { ticket: string };
     expect(problem).toMatchObject({ code: 'STOPPING', definite: false });
-    const { client, sequence } = harness.asked.find(({ id }) => id !== undefined)?.id ?? {};
+    const { client, sequence } = harness.requests.find(({ id }) => id !== undefined)?.id ?? {};
     expect(parseTicket(decodeURIComponent(ticket.replace('/v1/tickets/', '')))).toMatchObject({
       region: 'north',
       client,
@@ -36,8 +36,8 @@ describe('a node that stops', () => {
 
   test('says that the connection ends with what it still answers', async () => {
     const reading = fetch(`${url}/v1/kv/k`);
-    await until('the request', () => harness.asked.length === 1);
-    const stopped = harness.face.stop(5_000);
+    await until('the request', () => harness.requests.length === 1);
+    const stopped = harness.api.stop(5_000);
     harness.answer(0, found);
     expect((await reading).headers.get('connection')).toBe('close');
     await stopped;
@@ -48,11 +48,11 @@ describe('an event source comes again', () => {
   const state: Answer = { kind: 'watch', events: [], cursor: 'north:1', reset: 'last' };
 
   test('to a node that does not serve yet: it is told by an event, all others by the status', async () => {
-    harness.face.turnAway({ code: 'STOPPING', detail: 'the node is starting' });
-    const stopping = harness.face.stop(0);
+    harness.api.rejectClients({ code: 'STOPPING', detail: 'the node is starting' });
+    const stopping = harness.api.stop(0);
     const [stream, plain] = await Promise.all([
-      harness.face.app.inject({ url: '/v1/watch?key=k', headers: eventSource }),
-      harness.face.app.inject({ url: '/v1/watch?key=k' }),
+      harness.api.app.inject({ url: '/v1/watch?key=k', headers: eventSource }),
+      harness.api.app.inject({ url: '/v1/watch?key=k' }),
     ]);
     expect([stream.statusCode, stream.headers['content-type']]).toEqual([200, 'text/event-stream']);
     expect(stream.body).toMatch(/^retry: \d+\nevent: error\ndata: \{.*"STOPPING".*\}\n\n$/);

@@ -13,7 +13,7 @@ declare module 'fastify' {
   }
 }
 
-interface Address {
+interface RoutePattern {
   readonly start: string;
   /** The suffix that the path must have. If null, the path must equal `start`. */
   readonly end: string | null;
@@ -25,12 +25,12 @@ interface Address {
  * Records the HTTP methods of each path, for routes added after construction. Also adds a `HEAD` route for every `GET`
  * route.
  */
-export class Methods {
-  readonly #addresses: Address[] = [];
+export class AllowedMethods {
+  readonly #addresses: RoutePattern[] = [];
 
   constructor(app: FastifyInstance) {
     app.addHook('onRoute', (route) => {
-      for (const method of [route.method].flat()) this.#addresses.push(addressOf(route, method));
+      for (const method of [route.method].flat()) this.#addresses.push(routePatternOf(route, method));
       // Fastify's own `HEAD` route reports a 304 response as having an empty body. Node omits the body by itself.
       if (route.method === 'GET') app.route({ ...route, method: 'HEAD' });
     });
@@ -43,12 +43,12 @@ export class Methods {
   }
 }
 
-function matches({ start, end, isOneSegment = false }: Address, path: string): boolean {
+function matches({ start, end, isOneSegment = false }: RoutePattern, path: string): boolean {
   if (end === null) return path === start;
   return path.startsWith(start) && path.endsWith(end) && !(isOneSegment && path.includes('/', start.length));
 }
 
-function addressOf({ url, config }: RouteOptions, method: string): Address {
+function routePatternOf({ url, config }: RouteOptions, method: string): RoutePattern {
   return url.endsWith('*')
     ? { start: url.slice(0, -1), end: config?.endsIn ?? '', isOneSegment: config?.isOneSegment === true, method }
     : { start: url, end: null, method };

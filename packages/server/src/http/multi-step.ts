@@ -1,7 +1,7 @@
 import type { FailedCondition, Idempotency } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { carrierOf, failing } from './idempotency.ts';
 
@@ -17,18 +17,18 @@ export interface MultiStepOptions {
  */
 export class MultiStepRequest {
   readonly idempotency: Idempotency | undefined;
-  readonly #asking: Asking;
+  readonly #dispatcher: HttpDispatcher;
   readonly #reply: FastifyReply;
   readonly #leftMs: () => number | null;
   /** Selects the partition that keeps the record. */
   readonly #key: string;
 
-  constructor(asking: Asking, reply: FastifyReply, { scope, leftMs }: MultiStepOptions) {
-    this.#asking = asking;
+  constructor(dispatcher: HttpDispatcher, reply: FastifyReply, { scope, leftMs }: MultiStepOptions) {
+    this.#dispatcher = dispatcher;
     this.#reply = reply;
     this.#leftMs = leftMs;
     this.#key = scope.prefix && scope.key === '' ? '*' : scope.key;
-    this.idempotency = asking.idempotency(reply, scope.prefix ? `\0prefix/${scope.key}` : scope.key);
+    this.idempotency = dispatcher.idempotency(reply, scope.prefix ? `\0prefix/${scope.key}` : scope.key);
   }
 
   /** The recorded result, or null if no attempt has completed. */
@@ -53,7 +53,7 @@ export class MultiStepRequest {
     if (idempotency === undefined) return null;
     const key = this.#key;
     const options = { key, timeoutMs: this.#leftMs(), idempotency };
-    const given = await this.#asking.write(this.#reply, carrierOf(key), options);
+    const given = await this.#dispatcher.write(this.#reply, carrierOf(key), options);
     const answer = given.kind === 'txn' ? given : expectAnswer(given, 'key');
     requireInTime(answer);
     return answer.outcome === 'refused' ? null : answer;

@@ -179,7 +179,7 @@ export function countdown(timeoutMs: number | null): () => number | null {
 }
 
 /** The timeout of a read. */
-export interface Patience {
+export interface ReadTimeout {
   /** Null means no timeout. */
   readonly timeoutMs: number | null;
   /**
@@ -192,7 +192,7 @@ export interface Patience {
 /** The default timeout of a read. Without it, proxies and callers would wait forever while the region has no quorum. */
 export const readTimeoutMsDefault = 30_000;
 
-export function patienceOf(parameters: Parameters): Patience {
+export function readTimeoutOf(parameters: Parameters): ReadTimeout {
   const timeoutMs = timeoutMsOf(parameters);
   const isDefault = timeoutMs === null && parameters.blocking === undefined;
   return { timeoutMs: isDefault ? readTimeoutMsDefault : timeoutMs, isDefault };

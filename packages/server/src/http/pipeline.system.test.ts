@@ -2,27 +2,27 @@ import { once } from 'node:events';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import type { Answer } from '@skerry/replica';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 import { until } from '../testing/until.ts';
 
 const value = new Uint8Array(100_000).fill(120);
 const large: Answer = { kind: 'key', valid: true, timeout: false, value, version: '1' };
 
-let harness: FaceHarness;
+let harness: HttpApiHarness;
 const sockets: Socket[] = [];
 
 beforeEach(() => {
-  harness = new FaceHarness(() => large);
+  harness = new HttpApiHarness(() => large);
 });
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
-  await harness.face.terminate();
+  await harness.api.terminate();
 });
 
 async function dial(): Promise<Socket> {
-  const port = harness.face.app.server.listening
-    ? (harness.face.app.server.address() as AddressInfo).port
-    : Number(new URL(await harness.face.app.listen({ host: '127.0.0.1', port: 0 })).port);
+  const port = harness.api.app.server.listening
+    ? (harness.api.app.server.address() as AddressInfo).port
+    : Number(new URL(await harness.api.app.listen({ host: '127.0.0.1', port: 0 })).port);
   const socket = connect({ host: '127.0.0.1', port });
   sockets.push(socket);
   await once(socket, 'connect');
@@ -34,7 +34,7 @@ function ask(socket: Socket, to: number): void {
   socket.write(requests.join(''));
 }
 
-const keys = () => harness.asked.map(({ operation }) => ('key' in operation ? operation.key : ''));
+const keys = () => harness.requests.map(({ operation }) => ('key' in operation ? operation.key : ''));
 
 test('requests sent ahead are carried out a few at a time while nobody reads their answers, and all of them in the end', async () => {
   const socket = await dial();
@@ -79,8 +79,8 @@ test('those of a caller that is gone are cancelled, also where an earlier answer
 });
 
 test('a caller that reads nothing of its answer is cut off in the end, and one that waits for it is not', async () => {
-  await harness.face.terminate();
-  harness = new FaceHarness(() => large, { httpUnreadMs: 500 });
+  await harness.api.terminate();
+  harness = new HttpApiHarness(() => large, { httpUnreadMs: 500 });
   harness.reply = ({ operation }) => ('key' in operation && operation.key === 'slow' ? null : large);
   const waiting = await dial();
   waiting.write('GET /v1/kv/slow HTTP/1.1\r\nHost: a\r\n\r\n');

@@ -35,7 +35,7 @@ export function rejectPreconditions({ headers }: FastifyRequest): void {
 }
 
 /** Whether the `current` version (null if the key does not exist) satisfies the comparison. */
-export function holds({ relation, version }: VersionCompare, current: string | null): boolean {
+export function satisfiesPrecondition({ relation, version }: VersionCompare, current: string | null): boolean {
   return relation === '=' ? current === version : current !== null;
 }
 

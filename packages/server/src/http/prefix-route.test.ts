@@ -1,19 +1,19 @@
 import { httpDeletedResponseSchema } from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 
 /** The keys, of any type, that the replica stores. */
 let keys: Set<string>;
 /** The number of deletes that succeed before the quorum is lost. */
 let answersLeft: number;
-let harness: FaceHarness;
+let harness: HttpApiHarness;
 beforeEach(() => {
   keys = new Set(['a', 'b/', ...Array.from({ length: 300 }, (_, at) => `b/${at}`), 'c']);
   answersLeft = Number.POSITIVE_INFINITY;
-  harness = new FaceHarness(answer);
+  harness = new HttpApiHarness(answer);
 });
-afterEach(() => harness.face.terminate());
+afterEach(() => harness.api.terminate());
 
 function answer({ operation }: ClientRequest): Answer {
   if (operation.kind === 'list') {
@@ -57,7 +57,7 @@ test('every key there is goes only if that is said', async () => {
       status: 400,
       body: { code: 'BAD_REQUEST' },
     });
-  expect(harness.asked).toEqual([]);
+  expect(harness.requests).toEqual([]);
   expect((await harness.call('DELETE', '/v1/kv?prefix=&all=true')).body).toMatchObject({ deleted: 303 });
 });
 

@@ -1,7 +1,7 @@
 import type { HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { MultiStepRequest } from './multi-step.ts';
 import { countdown, timeoutMsOf } from './parameters.ts';
@@ -28,11 +28,11 @@ interface Deletion {
 
 /** Deletes the keys of all types under a prefix, and returns their count. */
 export async function deletePrefix(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   request: FastifyRequest,
   reply: FastifyReply,
 ): Promise<HttpDeletedResponse> {
-  const parameters = asking.parameters(reply, ['prefix', 'all', 'blocking', 'timeout']);
+  const parameters = dispatcher.parameters(reply, ['prefix', 'all', 'blocking', 'timeout']);
   const { prefix, all = false } = parameters;
   if (prefix === undefined)
     throw new HttpError('BAD_REQUEST', 'prefix: is required; to delete one key, use /v1/kv/<key>');
@@ -41,12 +41,12 @@ export async function deletePrefix(
   if (request.headers['if-match'] !== undefined || request.headers['if-none-match'] !== undefined)
     throw new HttpError('BAD_REQUEST', 'If-Match and If-None-Match apply only to a single key');
   return {
-    deleted: await deleteSteps(asking, reply, {
+    deleted: await deleteSteps(dispatcher, reply, {
       prefix,
       timeoutMs: timeoutMsOf(parameters),
       waitsForRegions: (parameters.regions ?? 1) !== 1,
     }),
-    region: asking.region,
+    region: dispatcher.region,
   };
 }
 
@@ -54,24 +54,24 @@ export async function deletePrefix(
  * With `regions`, a second pass removes the writes that a read of those regions brings in. It spares local writes made
  * since the first pass (I19).
  */
-async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deletion): Promise<number> {
+async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, deletion: Deletion): Promise<number> {
   const { prefix, timeoutMs, waitsForRegions } = deletion;
   const leftMs = countdown(timeoutMs);
-  const steps = new MultiStepRequest(asking, reply, {
+  const steps = new MultiStepRequest(dispatcher, reply, {
     scope: { key: prefix, prefix: true },
     leftMs,
   });
   let deleted = 0;
   // Each pending call adds a `close` listener to detect a client disconnect.
   reply.raw.setMaxListeners(2 * stepKeys);
-  const local = <T>(calls: () => Promise<T>): Promise<T> => asking.withoutRegions(reply, calls);
+  const local = <T>(calls: () => Promise<T>): Promise<T> => dispatcher.withoutRegions(reply, calls);
   const pass = async (remove: typeof deleteOne): Promise<void> => {
     for (let after: string | null = ''; after !== null;) {
       const operation = { kind: 'list', prefix, after, limit: stepKeys, keysOnly: true, consistent: true } as const;
-      const page: ListAnswer = expectAnswer(await asking.list(reply, operation, leftMs()), 'list');
+      const page: ListAnswer = expectAnswer(await dispatcher.list(reply, operation, leftMs()), 'list');
       requireInTime(page);
       const existed = await local(() =>
-        Promise.allSettled(page.entries.map(({ key }) => remove(asking, reply, { key, leftMs }))),
+        Promise.allSettled(page.entries.map(({ key }) => remove(dispatcher, reply, { key, leftMs }))),
       );
       deleted += existed.filter((one) => one.status === 'fulfilled' && one.value).length;
       const failed = existed.find((one) => one.status === 'rejected');
@@ -87,7 +87,7 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deleti
     await steps.complete();
     // An earlier request may have deleted keys, and timed out before other regions confirmed that.
     if (waitsForRegions) {
-      const confirmed = expectAnswer(await asking.read(reply, { kind: 'replicated' }, leftMs()), 'replicated');
+      const confirmed = expectAnswer(await dispatcher.read(reply, { kind: 'replicated' }, leftMs()), 'replicated');
       requireInTime({ ...confirmed, outcome: 'applied' });
     }
   } catch (error) {
@@ -100,17 +100,17 @@ async function deleteSteps(asking: Asking, reply: FastifyReply, deletion: Deleti
 }
 
 /** Returns whether the key existed. One transaction checks and deletes it, so that two callers cannot both count it. */
-async function deleteOne(asking: Asking, reply: FastifyReply, { key, leftMs }: Step): Promise<boolean> {
+async function deleteOne(dispatcher: HttpDispatcher, reply: FastifyReply, { key, leftMs }: Step): Promise<boolean> {
   const operation: WriteOperation = {
     kind: 'txn',
     compares: [{ kind: 'version', key, relation: '=', version: null }],
     then: [],
     otherwise: [{ kind: 'delete', key }],
   };
-  const answer = await asking.write(reply, operation, {
+  const answer = await dispatcher.write(reply, operation, {
     key,
     timeoutMs: leftMs(),
-    idempotency: asking.idempotency(reply, key),
+    idempotency: dispatcher.idempotency(reply, key),
   });
   const { succeeded, ...done } = expectAnswer(answer, 'txn');
   requireInTime(done);
@@ -118,13 +118,20 @@ async function deleteOne(asking: Asking, reply: FastifyReply, { key, leftMs }: S
 }
 
 /** Returns false if a local write keeps the key. */
-async function deleteRemoteWrites(asking: Asking, reply: FastifyReply, { key, leftMs }: Step): Promise<boolean> {
+async function deleteRemoteWrites(
+  dispatcher: HttpDispatcher,
+  reply: FastifyReply,
+  { key, leftMs }: Step,
+): Promise<boolean> {
   const removal: WriteOperation = { kind: 'delete', key, consistent: true, remoteOnly: true };
-  const idempotency = asking.idempotency(reply, `\0remote/${key}`);
-  requireInTime(expectAnswer(await asking.write(reply, removal, { key, timeoutMs: leftMs(), idempotency }), 'key'));
+  const idempotency = dispatcher.idempotency(reply, `\0remote/${key}`);
+  requireInTime(expectAnswer(await dispatcher.write(reply, removal, { key, timeoutMs: leftMs(), idempotency }), 'key'));
   const compares = [{ kind: 'version', key, relation: '=', version: null }] as const;
   const check: WriteOperation = { kind: 'txn', compares, then: [], otherwise: [] };
-  const { succeeded, ...done } = expectAnswer(await asking.write(reply, check, { key, timeoutMs: leftMs() }), 'txn');
+  const { succeeded, ...done } = expectAnswer(
+    await dispatcher.write(reply, check, { key, timeoutMs: leftMs() }),
+    'txn',
+  );
   requireInTime(done);
   return succeeded;
 }

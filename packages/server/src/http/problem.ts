@@ -38,7 +38,7 @@ export class HttpError extends Error {
   }
 
   /** Returns the problem body with the responding region, unless `region` is null. */
-  of(region: string | null): HttpProblem {
+  problemWithRegion(region: string | null): HttpProblem {
     return region === null ? this.problem : { ...this.problem, region };
   }
 }

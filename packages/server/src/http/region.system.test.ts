@@ -1,15 +1,15 @@
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { InjectOptions } from 'fastify';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Uint8Array.of(118), version: '5.1' };
 
-let harness: FaceHarness;
+let harness: HttpApiHarness;
 beforeEach(() => {
-  harness = new FaceHarness(() => found);
+  harness = new HttpApiHarness(() => found);
 });
-afterEach(() => harness.face.terminate());
+afterEach(() => harness.api.terminate());
 
 describe('every answer names its region', () => {
   const region = { region: 'north' };
@@ -33,7 +33,7 @@ describe('every answer names its region', () => {
     ['what is no address', { url: '/v1/kv/%zz' }, null, region],
   ] as [string, InjectOptions, Answer | null, object | null][])('%s', async (_, call, answer, inBody) => {
     if (answer !== null) harness.reply = () => answer;
-    const response = await harness.face.app.inject(call);
+    const response = await harness.api.app.inject(call);
     expect(response.headers['skerry-region']).toBe('north');
     if (inBody !== null) expect(response.json()).toMatchObject(inBody);
   });
@@ -52,17 +52,17 @@ describe('every answer names its region', () => {
       },
     ]);
     await harness.call('GET', `/v1/${path}/${encodeURIComponent(name.replace('south', 'north'))}`);
-    expect(harness.asked.length).toBe(1);
+    expect(harness.requests.length).toBe(1);
   });
 
   test('a watch that comes from another region is sent the state, one of this region goes on', async () => {
-    const url = `${await harness.face.app.listen({ host: '127.0.0.1', port: 0 })}/v1/watch?key=k`;
+    const url = `${await harness.api.app.listen({ host: '127.0.0.1', port: 0 })}/v1/watch?key=k`;
     harness.reply = () => ({ kind: 'watch', events: [], cursor: 'c' });
     for (const cursor of ['south:1', 'north:1', 'c']) {
       const watching = await fetch(url, { headers: { 'last-event-id': cursor } });
       await watching.body?.cancel();
     }
-    expect(harness.asked.map(({ operation }) => 'cursor' in operation && operation.cursor)).toEqual([
+    expect(harness.requests.map(({ operation }) => 'cursor' in operation && operation.cursor)).toEqual([
       '',
       'north:1',
       'c',
@@ -70,7 +70,7 @@ describe('every answer names its region', () => {
   });
 
   test('a watch, and one that is refused', async () => {
-    const url = `${await harness.face.app.listen({ host: '127.0.0.1', port: 0 })}/v1/watch?key=k`;
+    const url = `${await harness.api.app.listen({ host: '127.0.0.1', port: 0 })}/v1/watch?key=k`;
     harness.reply = () => ({ kind: 'watch', events: [], cursor: 'c' });
     const watching = await fetch(url);
     expect(watching.headers.get('skerry-region')).toBe('north');

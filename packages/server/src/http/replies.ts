@@ -2,7 +2,7 @@ import { tooStale, type HttpKeyResponse } from '@skerry/protocol';
 import type { KeyAnswer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keyBody, requireInTime } from './bodies.ts';
-import type { Form } from './forms.ts';
+import type { Representation } from './forms.ts';
 import type { Parameters } from './parameters.ts';
 import { HttpError, receiptAddress } from './problem.ts';
 
@@ -30,7 +30,7 @@ export function requireFresh(
   if (why !== null) throw new HttpError('TOO_STALE', why);
 }
 
-function tagVersion(reply: FastifyReply, { version, behind }: KeyAnswer, form: Form): void {
+function tagVersion(reply: FastifyReply, { version, behind }: KeyAnswer, form: Representation): void {
   if (version !== null) reply.header('etag', `"${tagOf(version, form)}"`);
   // A raw response has no JSON body in which to report `behind`.
   if (behind !== undefined) reply.header('skerry-behind', 'true');
@@ -40,7 +40,7 @@ function tagVersion(reply: FastifyReply, { version, behind }: KeyAnswer, form: F
  * Sets the caching headers. Sends 304 and returns true if the client already has this version and the read is not
  * `behind`.
  */
-export function sendKnown(reply: FastifyReply, answer: KeyAnswer, form: Form): boolean {
+export function sendIfNotModified(reply: FastifyReply, answer: KeyAnswer, form: Representation): boolean {
   const { version, behind } = answer;
   tagVersion(reply, answer, form);
   // Caches may store the value, but must revalidate it on every use.
@@ -52,7 +52,7 @@ export function sendKnown(reply: FastifyReply, answer: KeyAnswer, form: Form): b
 }
 
 /** Each representation has its own ETag, so that a cache does not serve one for another. */
-function tagOf(version: string, form: Form): string {
+function tagOf(version: string, form: Representation): string {
   return form === 'json' ? version : `${version}-${form}`;
 }
 

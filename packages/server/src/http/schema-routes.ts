@@ -21,7 +21,7 @@ import { patternProblem, prefixesOf } from '../schemas/key-patterns.ts';
 import { SchemaTable } from '../schemas/schema-table.ts';
 import type { Schema } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, problemOf } from './bodies.ts';
 import { readJson } from './json.ts';
 import { nameIn, pathRest, readParameters } from './parameters.ts';
@@ -30,7 +30,7 @@ import { checkStoredPage, validationOptionsOf } from './stored-violations.ts';
 import { writeSystemRecord } from './system-records.ts';
 
 export interface SchemaRoutesOptions {
-  readonly asking: Asking;
+  readonly dispatcher: HttpDispatcher;
   readonly access: NodeAccess;
   readonly schemas: Schemas;
   readonly httpJsonBytesMax: number;
@@ -107,7 +107,7 @@ export class SchemaRoutes {
     const rights = rightsOf(request.raw);
     setCaller(request.raw, null);
     if (!allowExisting) await this.#requireNoViolation(reply, schema, rights);
-    await writeSystemRecord(this.#options.asking, reply, { key: schemaPrefix + name, record });
+    await writeSystemRecord(this.#options.dispatcher, reply, { key: schemaPrefix + name, record });
     const text = JSON.stringify(schema);
     await pollUntil(() => JSON.stringify(this.#table.get(name)) === text, inForceMsMax);
     return responseOf(schema);
@@ -155,7 +155,7 @@ export class SchemaRoutes {
     requireOperate(request.raw);
     const schema = this.#named(request);
     setCaller(request.raw, null);
-    await writeSystemRecord(this.#options.asking, reply, { key: schemaPrefix + schema.name, record: null });
+    await writeSystemRecord(this.#options.dispatcher, reply, { key: schemaPrefix + schema.name, record: null });
     await pollUntil(() => this.#table.get(schema.name) === undefined, inForceMsMax);
     return responseOf(schema);
   }
@@ -171,7 +171,7 @@ export class SchemaRoutes {
     const only = named == null ? undefined : new SchemaTable([named]);
     const rights = rightsOf(request.raw);
     const patterns = (only ?? this.#table).all().flatMap(({ keys }) => keys);
-    const prefixes = prefixesOf(patterns).flatMap((prefix) => rights.under('read', prefix));
+    const prefixes = prefixesOf(patterns).flatMap((prefix) => rights.allowedPrefixes('read', prefix));
     return checkStoredPage(reply, { ...this.#options, only, prefixes, after, consistent });
   }
 
@@ -179,7 +179,7 @@ export class SchemaRoutes {
     const { url, body } = reply.request;
     readParameters(url, []);
     const entries = [{ key: pathRest(url, validatePath), value: Buffer.isBuffer(body) ? body : Buffer.alloc(0) }];
-    const answer = await this.#options.asking.read(reply, { kind: 'validate', entries }, null);
+    const answer = await this.#options.dispatcher.read(reply, { kind: 'validate', entries }, null);
     const result = assertPresent(expectAnswer(answer, 'validation').results[0], 'each value has a result');
     return { valid: result.violations.length === 0, ...result };
   }
@@ -209,7 +209,9 @@ function textOf(schema: object | string | boolean | null): string | null {
 /** A pattern is part of key names, so a caller sees only those that can match keys which it may read. */
 function visiblePart(schema: Schema, rights: Rights): Schema | null {
   if (rights.mayOperate) return schema;
-  const keys = schema.keys.filter((key) => prefixesOf([key]).some((prefix) => rights.under('read', prefix).length > 0));
+  const keys = schema.keys.filter((key) =>
+    prefixesOf([key]).some((prefix) => rights.allowedPrefixes('read', prefix).length > 0),
+  );
   return keys.length === 0 ? null : { ...schema, keys };
 }
 

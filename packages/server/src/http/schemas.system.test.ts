@@ -85,7 +85,7 @@ it('a value is validated without being written', async () => {
 
 it('changing a schema and skipping it are audited', async () => {
   expect((await put('kv/app/forced?skipSchema=true', bad)).status).toBe(200);
-  const lines = secure.region.said.join('\n');
+  const lines = secure.region.logLines.join('\n');
   expect(lines).toContain('the bootstrap token: set a schema');
   expect(lines).toContain('the bootstrap token: set without schemas');
 });

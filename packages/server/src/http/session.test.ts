@@ -1,6 +1,6 @@
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, expect, test, vi } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 import { until } from '../testing/until.ts';
 import { SessionPool } from '../session-pool.ts';
 
@@ -13,17 +13,17 @@ afterEach(() => {
 });
 
 test('the session of a ticket carries no concurrent or later write, and holds back no acknowledgement', async () => {
-  const harness = new FaceHarness(() => null);
+  const harness = new HttpApiHarness(() => null);
   const put = (): Promise<unknown> => harness.call('PUT', '/v1/kv/k', { body: 'v' });
   const puts = [put(), put()];
-  await until('both writes', () => harness.asked.length === 2);
+  await until('both writes', () => harness.requests.length === 2);
   harness.answer(1, applied);
   harness.answer(0, undecided);
   await Promise.all(puts);
   harness.reply = () => applied;
   await put();
   await put();
-  const [ticket, ...others] = harness.asked.map(({ id }) => id);
+  const [ticket, ...others] = harness.requests.map(({ id }) => id);
   expect(others.map((id) => id?.client)).not.toContain(ticket?.client);
   expect(others.map((id) => id?.answeredBelow)).toEqual([1, 2, 3]);
 });
@@ -42,14 +42,14 @@ test('a session serves one caller, and either consistent or quorum-less writes',
 
 test('a large result is acknowledged once, unless a write follows', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  const harness = new FaceHarness(() => large);
+  const harness = new HttpApiHarness(() => large);
   const swap = (): Promise<unknown> =>
     harness.call('POST', '/v1/kv/k/swap', { body: { newValue: 'a', oldValue: 'b' } });
   await swap();
   await swap();
   vi.advanceTimersByTime(60_000);
-  const { client } = harness.asked[0]?.id ?? {};
-  expect(harness.asked.slice(2).map(({ operation }) => operation)).toEqual([
+  const { client } = harness.requests[0]?.id ?? {};
+  expect(harness.requests.slice(2).map(({ operation }) => operation)).toEqual([
     { kind: 'resolve', ticket: expect.stringContaining(`:${client}:3:ack`) as string },
   ]);
 });

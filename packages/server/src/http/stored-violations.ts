@@ -6,12 +6,12 @@ import { senderOf } from '../access/callers.ts';
 import type { SchemaTable } from '../schemas/schema-table.ts';
 import type { ValidationOptions } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, problemOf, requireInTime } from './bodies.ts';
 import { readTimeoutMsDefault } from './parameters.ts';
 
 export interface StoredQuery {
-  readonly asking: Asking;
+  readonly dispatcher: HttpDispatcher;
   readonly schemas: Schemas;
   /** Replaces the schemas that the node knows. */
   readonly only: SchemaTable | undefined;
@@ -43,13 +43,13 @@ export async function checkStoredPage(reply: FastifyReply, query: StoredQuery): 
 /** Skips the prefixes that have no keys. A page never extends beyond the first prefix that has some. */
 async function listPage(
   reply: FastifyReply,
-  { asking, prefixes, after, consistent }: StoredQuery,
+  { dispatcher, prefixes, after, consistent }: StoredQuery,
 ): Promise<{ readonly entries: readonly ListEntry[]; readonly next: string | null }> {
   const left = prefixes.filter((prefix) => after.startsWith(prefix) || compareText(after, prefix) < 0);
   for (const prefix of left) {
     const start = after.startsWith(prefix) ? after : '';
     const operation = { kind: 'list', prefix, after: start, limit: keysPerPage, keysOnly: false, consistent } as const;
-    const page = expectAnswer(await asking.list(reply, operation, readTimeoutMsDefault), 'list');
+    const page = expectAnswer(await dispatcher.list(reply, operation, readTimeoutMsDefault), 'list');
     requireInTime(page);
     const last = page.next ?? page.entries.at(-1)?.key;
     if (last === undefined) continue;

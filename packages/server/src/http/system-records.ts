@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import type { FastifyReply } from 'fastify';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 
 const timeoutMs = 10_000;
@@ -10,7 +10,7 @@ const timeoutMs = 10_000;
  * (`setCaller` with null).
  */
 export async function writeSystemRecord(
-  asking: Asking,
+  dispatcher: HttpDispatcher,
   reply: FastifyReply,
   { key, record }: { readonly key: string; readonly record: object | null },
 ): Promise<void> {
@@ -18,5 +18,5 @@ export async function writeSystemRecord(
     record === null
       ? ({ kind: 'delete', key, consistent: true } as const)
       : ({ kind: 'set', key, value: utf8Encode(JSON.stringify(record)), consistent: true } as const);
-  requireInTime(expectAnswer(await asking.write(reply, operation, { key, timeoutMs }), 'key'));
+  requireInTime(expectAnswer(await dispatcher.write(reply, operation, { key, timeoutMs }), 'key'));
 }

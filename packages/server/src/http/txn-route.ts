@@ -2,7 +2,7 @@ import { httpTxnBodySchema, type HttpCondition, type HttpTxnOperation } from '@s
 import type { Compare, TxnOperation } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, requireInTime, txnBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';
 import { leaseFor } from './lease-routes.ts';
@@ -10,13 +10,13 @@ import { sendLongList } from './long-list.ts';
 import { timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
 
-export async function runTransaction(asking: Asking, reply: FastifyReply): Promise<FastifyReply> {
+export async function runTransaction(dispatcher: HttpDispatcher, reply: FastifyReply): Promise<FastifyReply> {
   const { request } = reply;
-  const timeoutMs = timeoutMsOf(asking.parameters(reply, ['blocking', 'timeout', 'skipSchema']));
+  const timeoutMs = timeoutMsOf(dispatcher.parameters(reply, ['blocking', 'timeout', 'skipSchema']));
   rejectPreconditions(request);
   const body = readJson(request.headers['content-type'], request.body, httpTxnBodySchema);
   const branch = (operations: readonly HttpTxnOperation[] = []): TxnOperation[] =>
-    operations.map((one) => operationOf(asking, one));
+    operations.map((one) => operationOf(dispatcher, one));
   const compares = (body.if ?? []).map(compareOf);
   const operation = {
     kind: 'txn',
@@ -26,10 +26,10 @@ export async function runTransaction(asking: Asking, reply: FastifyReply): Promi
     ...(body.message !== undefined && { message: body.message }),
   } as const;
   const [key = ''] = keysNamedBy(operation);
-  const idempotency = asking.idempotency(reply, key);
-  const answer = expectAnswer(await asking.write(reply, operation, { key, timeoutMs, idempotency }), 'txn');
+  const idempotency = dispatcher.idempotency(reply, key);
+  const answer = expectAnswer(await dispatcher.write(reply, operation, { key, timeoutMs, idempotency }), 'txn');
   requireInTime(answer);
-  return sendLongList(reply, txnBody(answer, asking.region), 'results');
+  return sendLongList(reply, txnBody(answer, dispatcher.region), 'results');
 }
 
 function compareOf(condition: HttpCondition): Compare {
@@ -40,10 +40,10 @@ function compareOf(condition: HttpCondition): Compare {
   return { kind: 'value', key, equals: value === null ? null : bytesOf('value', value, encoding) };
 }
 
-function operationOf(asking: Asking, operation: HttpTxnOperation): TxnOperation {
+function operationOf(dispatcher: HttpDispatcher, operation: HttpTxnOperation): TxnOperation {
   if ('get' in operation) return { kind: 'get', key: operation.get };
   if ('delete' in operation) return { kind: 'delete', key: operation.delete };
   const { set: key, value, encoding, lease } = operation;
-  const attached = lease === undefined ? {} : { lease: leaseFor(asking, key, lease) };
+  const attached = lease === undefined ? {} : { lease: leaseFor(dispatcher, key, lease) };
   return { kind: 'set', key, value: bytesOf('value', value, encoding), ...attached };
 }

@@ -1,6 +1,6 @@
 import {
   httpBodySchema,
-  httpFaces,
+  httpValueRoutes,
   valueTypes,
   type FieldKinds,
   type ValueChange,
@@ -8,55 +8,63 @@ import {
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../limits.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, keyBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';
 import { pathRest, timeoutMsOf } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
-import { sendKnown, sendWritten } from './replies.ts';
+import { sendIfNotModified, sendWritten } from './replies.ts';
 
 /**
  * The routes of one value type, which is read with `GET` and written with one other method. `DELETE /v1/kv/<key>`
  * deletes any type.
  */
-interface ValueFace {
+interface ValueRoute {
   /** The path prefix before the key, with a trailing slash. */
   readonly prefix: string;
   readonly type: ValueType;
 }
 
-export function addValueRoutes(app: FastifyInstance, asking: Asking, limits: ClientLimits): void {
-  for (const { path, type, method } of httpFaces) {
-    const face = { prefix: `/v1/${path}/`, type };
+export function addValueRoutes(app: FastifyInstance, dispatcher: HttpDispatcher, limits: ClientLimits): void {
+  for (const { path, type, method } of httpValueRoutes) {
+    const route = { prefix: `/v1/${path}/`, type };
     // `DocumentRoutes` adds the content to a document's chunks.
-    if (type !== 'document') app.get(`${face.prefix}*`, (_request, reply) => readValue(asking, face, reply));
+    if (type !== 'document') app.get(`${route.prefix}*`, (_request, reply) => readValue(dispatcher, route, reply));
     app.route({
       method: method === 'put' ? 'PUT' : 'POST',
-      url: `${face.prefix}*`,
+      url: `${route.prefix}*`,
       bodyLimit: limits.httpJsonBytesMax,
-      handler: (_request, reply) => changeValue(asking, face, reply),
+      handler: (_request, reply) => changeValue(dispatcher, route, reply),
     });
   }
 }
 
-async function readValue(asking: Asking, { prefix, type }: ValueFace, reply: FastifyReply): Promise<unknown> {
+async function readValue(
+  dispatcher: HttpDispatcher,
+  { prefix, type }: ValueRoute,
+  reply: FastifyReply,
+): Promise<unknown> {
   const key = pathRest(reply.request.url, prefix);
-  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'r', 'maxStalenessMs']);
-  const answer = await asking.readKey(reply, { kind: 'read', key, type }, parameters);
-  return sendKnown(reply, answer, 'json') ? reply : keyBody(answer, asking.region);
+  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'r', 'maxStalenessMs']);
+  const answer = await dispatcher.readKey(reply, { kind: 'read', key, type }, parameters);
+  return sendIfNotModified(reply, answer, 'json') ? reply : keyBody(answer, dispatcher.region);
 }
 
-async function changeValue(asking: Asking, { prefix, type }: ValueFace, reply: FastifyReply): Promise<unknown> {
+async function changeValue(
+  dispatcher: HttpDispatcher,
+  { prefix, type }: ValueRoute,
+  reply: FastifyReply,
+): Promise<unknown> {
   const { request } = reply;
   const key = pathRest(request.url, prefix);
-  const parameters = asking.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
+  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
   rejectPreconditions(request);
   const { consistent = true, w } = parameters;
   const change = changeOf(type, readJson(request.headers['content-type'], request.body, httpBodySchema(type)));
   const operation = { kind: 'update', key, change, consistent, ...(w === undefined ? {} : { w }) } as const;
-  const idempotency = asking.idempotency(reply, key);
-  const answer = await asking.write(reply, operation, { key, timeoutMs: timeoutMsOf(parameters), idempotency });
-  return sendWritten(reply, expectAnswer(answer, 'key'), asking.region);
+  const idempotency = dispatcher.idempotency(reply, key);
+  const answer = await dispatcher.write(reply, operation, { key, timeoutMs: timeoutMsOf(parameters), idempotency });
+  return sendWritten(reply, expectAnswer(answer, 'key'), dispatcher.region);
 }
 
 /** Converts a body that matches `httpBodySchema` to a change. */

@@ -9,7 +9,7 @@ import {
 } from '@skerry/protocol';
 import type { ConflictEntry, KeyAnswer, RegionStatus, ValueChange, ValueView } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { FaceHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/face-harness.ts';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const odd = Uint8Array.of(0xff, 0);
@@ -63,16 +63,16 @@ const views: readonly (readonly [string, string, ValueView, HttpView])[] = [
   ],
 ];
 
-let face: FaceHarness;
+let harness: HttpApiHarness;
 beforeEach(() => {
-  face = new FaceHarness(() => answered({}));
+  harness = new HttpApiHarness(() => answered({}));
 });
-afterEach(() => face.face.terminate());
+afterEach(() => harness.api.terminate());
 
 describe('reading a value', () => {
   test.each(views)('/v1/%s reads a %s and shows its view', async (path, type, view, shown) => {
-    face.reply = () => answered({ view });
-    const { status, body, headers } = await face.call('GET', `/v1/${path}/a/b%20c`);
+    harness.reply = () => answered({ view });
+    const { status, body, headers } = await harness.call('GET', `/v1/${path}/a/b%20c`);
     expect([status, headers['etag']]).toEqual([200, '"5.1"']);
     const { contentError, ...rest } = body as { readonly contentError?: object };
     // These chunks are not Automerge's.
@@ -85,46 +85,46 @@ describe('reading a value', () => {
       view: shown,
       region: 'north',
     });
-    expect(face.asked).toEqual([
+    expect(harness.requests).toEqual([
       { operation: { kind: 'read', key: 'a/b c', type, consistent: true }, timeoutMs: 30_000 },
     ]);
   });
 
   test('passes options on', async () => {
-    await face.call('GET', '/v1/counter/k?consistent=false&r=2&blocking=false&timeout=70');
-    expect(face.asked).toEqual([
+    await harness.call('GET', '/v1/counter/k?consistent=false&r=2&blocking=false&timeout=70');
+    expect(harness.requests).toEqual([
       { operation: { kind: 'read', key: 'k', type: 'counter', consistent: false, r: 2 }, timeoutMs: 70 },
     ]);
   });
 
   test('a missing key is a valid answer without a view', async () => {
-    face.reply = () => answered({ version: null });
-    const { status, body } = await face.call('GET', '/v1/set/k');
+    harness.reply = () => answered({ version: null });
+    const { status, body } = await harness.call('GET', '/v1/set/k');
     expect([status, body]).toEqual([200, { valid: true, timeout: false, value: null, version: null, region: 'north' }]);
   });
 
   test('a known version is not sent again, unless it may be behind', async () => {
     const headers = { 'if-none-match': '"5.1"' };
-    expect((await face.call('GET', '/v1/flag/k', { headers })).status).toBe(304);
-    face.reply = () => answered({ behind: true });
-    const { status, body } = await face.call('GET', '/v1/flag/k', { headers });
+    expect((await harness.call('GET', '/v1/flag/k', { headers })).status).toBe(304);
+    harness.reply = () => answered({ behind: true });
+    const { status, body } = await harness.call('GET', '/v1/flag/k', { headers });
     expect(status).toBe(200);
     expect(httpKeyResponseSchema.parse(body)).toMatchObject({ behind: true });
   });
 
   test('of another type is refused with 409', async () => {
-    face.reply = () => ({ kind: 'error', code: 'WRONG_TYPE', detail: 'a set' });
-    const { status, body } = await face.call('GET', '/v1/counter/k');
-    expect([status, httpProblemSchema.parse(body).code, face.codes]).toEqual([409, 'WRONG_TYPE', ['WRONG_TYPE']]);
+    harness.reply = () => ({ kind: 'error', code: 'WRONG_TYPE', detail: 'a set' });
+    const { status, body } = await harness.call('GET', '/v1/counter/k');
+    expect([status, httpProblemSchema.parse(body).code, harness.codes]).toEqual([409, 'WRONG_TYPE', ['WRONG_TYPE']]);
   });
 
   test('that ran out of time is a problem', async () => {
-    face.reply = () => answered({ valid: false, timeout: true });
-    expect((await face.call('GET', '/v1/counter/k?timeout=5')).status).toBe(504);
+    harness.reply = () => answered({ valid: false, timeout: true });
+    expect((await harness.call('GET', '/v1/counter/k?timeout=5')).status).toBe(504);
   });
 
   test('in a list and in a watched change stands in its view', async () => {
-    face.reply = () => ({
+    harness.reply = () => ({
       kind: 'list',
       entries: [
         { key: 'a', value: utf8('1'), version: '2' },
@@ -133,17 +133,17 @@ describe('reading a value', () => {
       next: null,
       timeout: false,
     });
-    const { body } = await face.call('GET', '/v1/kv?prefix=');
+    const { body } = await harness.call('GET', '/v1/kv?prefix=');
     expect(httpListResponseSchema.parse(body).entries).toEqual([
       { key: 'a', value: '1', version: '2' },
       { key: 'b', value: null, view: { type: 'counter', total: '7' }, version: '3' },
     ]);
-    face.reply = () => ({
+    harness.reply = () => ({
       kind: 'watch',
       events: [{ key: 'b', value: null, view: { type: 'set', elements: [utf8('x')] }, version: '4' }],
       cursor: 'c4',
     });
-    const url = await face.face.app.listen({ host: '127.0.0.1', port: 0 });
+    const url = await harness.api.app.listen({ host: '127.0.0.1', port: 0 });
     const stream = (await fetch(`${url}/v1/watch?key=b`)).body?.getReader();
     const event = new TextDecoder().decode((await stream?.read())?.value);
     expect(event).toContain('{"key":"b","value":null,"view":{"type":"set","elements":["x"]},"version":"4"}');
@@ -184,22 +184,22 @@ describe('changing a value', () => {
       { type: 'document', action: 'compact', bytes: Buffer.from(odd), operations: 9, context: 'c2' },
     ],
   ])('%s /v1/%s with %j', async (method, path, body, change) => {
-    face.reply = () => answered({ outcome: 'applied' });
-    const response = await face.call(method, `/v1/${path}/a/b?blocking=false`, { body });
+    harness.reply = () => answered({ outcome: 'applied' });
+    const response = await harness.call(method, `/v1/${path}/a/b?blocking=false`, { body });
     expect(response).toMatchObject({ status: 200, body: { valid: true, outcome: 'applied', version: '5.1' } });
-    expect(face.asked).toMatchObject([
+    expect(harness.requests).toMatchObject([
       {
         operation: { kind: 'update', key: 'a/b', change, consistent: true },
         timeoutMs: 1_000,
         id: { sequence: 1, retry: false },
       },
     ]);
-    expect(face.asked[0]?.operation).toEqual({ kind: 'update', key: 'a/b', change, consistent: true });
+    expect(harness.requests[0]?.operation).toEqual({ kind: 'update', key: 'a/b', change, consistent: true });
   });
 
   test('answers with the value as it stands after it', async () => {
-    face.reply = () => answered({ outcome: 'applied', view: { type: 'counter', total: '8' } });
-    const { body } = await face.call('POST', '/v1/counter/k', { body: { add: 1 } });
+    harness.reply = () => answered({ outcome: 'applied', view: { type: 'counter', total: '8' } });
+    const { body } = await harness.call('POST', '/v1/counter/k', { body: { add: 1 } });
     expect(httpKeyResponseSchema.parse(body)).toMatchObject({
       outcome: 'applied',
       view: { type: 'counter', total: '8' },
@@ -207,15 +207,15 @@ describe('changing a value', () => {
   });
 
   test('without a quorum is accepted, with the address of its receipt', async () => {
-    face.reply = () => answered({ outcome: 'applied', receipt: 'r/1' });
-    const { status, headers } = await face.call('POST', '/v1/set/k?consistent=false&w=2', { body: { add: 'x' } });
+    harness.reply = () => answered({ outcome: 'applied', receipt: 'r/1' });
+    const { status, headers } = await harness.call('POST', '/v1/set/k?consistent=false&w=2', { body: { add: 'x' } });
     expect([status, headers['location']]).toEqual([202, '/v1/receipts/r%2F1']);
-    expect(face.asked[0]?.operation).toMatchObject({ consistent: false, w: 2 });
+    expect(harness.requests[0]?.operation).toMatchObject({ consistent: false, w: 2 });
   });
 
   test('beyond a limit of its type is refused with 413', async () => {
-    face.reply = () => ({ kind: 'error', code: 'LIMIT_EXCEEDED', detail: 'siblings' });
-    const { status, body } = await face.call('PUT', '/v1/multi/k', { body: { value: 'x', context: null } });
+    harness.reply = () => ({ kind: 'error', code: 'LIMIT_EXCEEDED', detail: 'siblings' });
+    const { status, body } = await harness.call('PUT', '/v1/multi/k', { body: { value: 'x', context: null } });
     expect([status, httpProblemSchema.parse(body)]).toMatchObject([413, { code: 'LIMIT_EXCEEDED', definite: true }]);
   });
 
@@ -237,20 +237,20 @@ describe('changing a value', () => {
     ['POST', 'doc', { change: '/wA=', operations: -1 }, 'BAD_REQUEST', 400],
     ['POST', 'doc', { change: '/wA=', operations: 1, context: 'c' }, 'UNKNOWN_FIELD', 400],
   ])('%s /v1/%s with %j is refused with %s', async (method, path, body, code, status) => {
-    const response = await face.call(method, `/v1/${path}/k`, { body });
+    const response = await harness.call(method, `/v1/${path}/k`, { body });
     expect(response).toMatchObject({ status, body: { code } });
-    expect(face.asked).toEqual([]);
+    expect(harness.requests).toEqual([]);
   });
 
   test('a body that is neither of two forms is told what it may be', async () => {
-    const { body } = await face.call('POST', '/v1/counter/k', { body: { plus: 1 } });
+    const { body } = await harness.call('POST', '/v1/counter/k', { body: { plus: 1 } });
     expect(httpProblemSchema.parse(body).detail).toBe('must be {"add": integer} or {"reset": true}');
   });
 
   test.each(['if-match', 'if-none-match'])('%s is refused, not passed over', async (name) => {
-    const response = await face.call('PUT', '/v1/flag/k', { body: { enabled: true }, headers: { [name]: '"5.1"' } });
+    const response = await harness.call('PUT', '/v1/flag/k', { body: { enabled: true }, headers: { [name]: '"5.1"' } });
     expect(response).toMatchObject({ status: 400, body: { code: 'BAD_REQUEST' } });
-    expect(face.asked).toEqual([]);
+    expect(harness.requests).toEqual([]);
   });
 });
 
@@ -268,13 +268,13 @@ describe('what regions tell', () => {
       winnerRegion: null,
       timeMs: 5,
     };
-    face.reply = () => ({ kind: 'conflicts', entries: [entry], next: '0:7' });
-    const { body } = await face.call('GET', '/v1/conflicts?prefix=a%2F&limit=7&before=0%3A8&timeout=50');
+    harness.reply = () => ({ kind: 'conflicts', entries: [entry], next: '0:7' });
+    const { body } = await harness.call('GET', '/v1/conflicts?prefix=a%2F&limit=7&before=0%3A8&timeout=50');
     expect(httpConflictsResponseSchema.parse(body)).toEqual({
       entries: [{ ...entry, loser: { type: 'set', elements: ['/wA='], encoding: 'base64' } }],
       next: '0:7',
     });
-    expect(face.asked).toEqual([
+    expect(harness.requests).toEqual([
       { operation: { kind: 'conflicts', prefix: 'a/', limit: 7, before: '0:8' }, timeoutMs: 50 },
     ]);
   });
@@ -290,14 +290,14 @@ describe('what regions tell', () => {
     const level = { partition: 1, head: 7, applied: 7, lagMs: 0, unacknowledged: 3 };
     const partitions = [...region.partitions, level];
     const regions = (['up', 'down'] as const).map((state) => ({ ...region, state, partitions }));
-    face.reply = () => ({ kind: 'regions', regions });
-    const { body } = await face.call('GET', '/v1/regions?timeout=50');
+    harness.reply = () => ({ kind: 'regions', regions });
+    const { body } = await harness.call('GET', '/v1/regions?timeout=50');
     const parsed = httpRegionsResponseSchema.parse(body);
     expect(parsed).toMatchObject({ regions });
     expect(parsed.regions.map((one) => one.partitions.map(({ lagKnown }) => lagKnown))).toEqual([
       [true, true],
       [true, false],
     ]);
-    expect(face.asked).toEqual([{ operation: { kind: 'regions' }, timeoutMs: 50 }]);
+    expect(harness.requests).toEqual([{ operation: { kind: 'regions' }, timeoutMs: 50 }]);
   });
 });

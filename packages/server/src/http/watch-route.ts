@@ -5,7 +5,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { callerOf, retryAfter } from '../access/callers.ts';
 import type { ClientLimits } from '../limits.ts';
 import type { RequestOwner } from '../requests.ts';
-import type { Asking } from './asking.ts';
+import type { HttpDispatcher } from './asking.ts';
 import { expectAnswer, watchEvent } from './bodies.ts';
 import { readParameters } from './parameters.ts';
 import { HttpError } from './problem.ts';
@@ -15,7 +15,7 @@ const headDelayMs = 100;
 /** The interval of keepalive comments, which stop proxies from closing an idle stream. */
 const keepAliveMs = 15_000;
 /** The interval at which the caller's token is checked again. */
-const lookMs = 250;
+const tokenCheckMs = 250;
 
 /** `x-accel-buffering` stops nginx from holding events until its buffer is full. */
 const streamHeaders = { 'content-type': 'text/event-stream', 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
@@ -24,23 +24,23 @@ const streamHeaders = { 'content-type': 'text/event-stream', 'cache-control': 'n
  * Whether to report an error as an event. An `EventSource` gives up permanently on any status but 200, so a temporary
  * error is sent as an event, after which it reconnects.
  */
-export function isForLater({ headers }: FastifyRequest, { problem }: HttpError): boolean {
+export function isRetryableStreamError({ headers }: FastifyRequest, { problem }: HttpError): boolean {
   return problem.retry !== 'no' && (headers.accept ?? '').includes('text/event-stream');
 }
 
-/** Sends a complete event stream with only the error and a retry delay. See {@link isForLater}. */
-export function sendForLater(reply: FastifyReply, error: HttpError, region: string): FastifyReply {
+/** Sends a complete event stream with only the error and a retry delay. See {@link isRetryableStreamError}. */
+export function sendRetryEvent(reply: FastifyReply, error: HttpError, region: string): FastifyReply {
   return reply.headers(streamHeaders).send(`retry: 3000\n${errorEvent(error, region)}`);
 }
 
 function errorEvent(error: HttpError, region: string): string {
-  return `event: error\ndata: ${JSON.stringify(error.of(region))}\n\n`;
+  return `event: error\ndata: ${JSON.stringify(error.problemWithRegion(region))}\n\n`;
 }
 
 interface WatchStreamsOptions {
   /** This node's region. */
   readonly region: string;
-  readonly asking: Asking;
+  readonly dispatcher: HttpDispatcher;
   readonly limits: ClientLimits;
   readonly countError: (code: ErrorCode) => void;
 }
@@ -70,12 +70,12 @@ export class WatchStreams {
       return;
     }
     const lastEventId = request.headers['last-event-id'];
-    const { asking, region } = this.#options;
+    const { dispatcher, region } = this.#options;
     const given = typeof lastEventId === 'string' ? lastEventId : (cursor ?? null);
     // An `EventSource` that lost its region reconnects automatically, possibly to this one. Another region's cursor
     // does not identify the changes that it missed here, so send it the full state.
     const after = given !== null && isCursorOfOtherRegion(given, region) ? '' : given;
-    const session = asking.afterOf(reply, key ?? null);
+    const session = dispatcher.sessionPositions(reply, key ?? null);
     reply.hijack();
     const stream = new WatchStream(reply.raw, {
       ...this.#options,
@@ -96,7 +96,7 @@ export class WatchStreams {
 
 interface WatchStreamOptions extends WatchStreamsOptions {
   readonly request: FastifyRequest;
-  readonly session: ReturnType<Asking['afterOf']>;
+  readonly session: ReturnType<HttpDispatcher['sessionPositions']>;
   /** The headers that every response has. */
   readonly headers: OutgoingHttpHeaders;
   readonly onEnd: () => void;
@@ -113,7 +113,7 @@ class WatchStream implements RequestOwner {
   readonly #options: WatchStreamOptions;
   readonly #headTimer: NodeJS.Timeout;
   readonly #keepAlive: NodeJS.Timeout;
-  readonly #looking: NodeJS.Timeout;
+  readonly #tokenCheckTimer: NodeJS.Timeout;
   #handle: RequestHandle | null = null;
   #target: Target | null = null;
   #ended = false;
@@ -123,22 +123,22 @@ class WatchStream implements RequestOwner {
     this.#options = options;
     this.#headTimer = setTimeout(() => this.#writeHead(), headDelayMs);
     this.#keepAlive = setInterval(() => this.#write(':\n\n'), keepAliveMs);
-    this.#looking = setInterval(() => {
+    this.#tokenCheckTimer = setInterval(() => {
       const problem = callerOf(options.request.raw)?.problem() ?? null;
       if (problem !== null) this.#fail(new HttpError('UNAUTHENTICATED', problem));
-    }, lookMs);
+    }, tokenCheckMs);
   }
 
   begin(target: Target): void {
     if (this.#ended) return;
     this.#target = target;
     const request = { operation: { kind: 'watch', ...target }, timeoutMs: null, ...this.#options.session } as const;
-    this.#handle = this.#options.asking.requests.open(this, request, callerOf(this.#options.request.raw));
+    this.#handle = this.#options.dispatcher.requests.open(this, request, callerOf(this.#options.request.raw));
   }
 
   /** Called when the client has disconnected. */
   close(): void {
-    if (this.#handle !== null) this.#options.asking.requests.cancel(this.#handle);
+    if (this.#handle !== null) this.#options.dispatcher.requests.cancel(this.#handle);
     this.end();
   }
 
@@ -159,7 +159,7 @@ class WatchStream implements RequestOwner {
     this.#ended = true;
     clearTimeout(this.#headTimer);
     clearInterval(this.#keepAlive);
-    clearInterval(this.#looking);
+    clearInterval(this.#tokenCheckTimer);
     this.#response.end();
     this.#options.onEnd();
   }
@@ -174,17 +174,17 @@ class WatchStream implements RequestOwner {
       return;
     }
     countError(code);
-    if (this.#response.headersSent || isForLater(request, error)) this.#write(errorEvent(error, region));
+    if (this.#response.headersSent || isRetryableStreamError(request, error)) this.#write(errorEvent(error, region));
     else {
       const own = { ...headers, ...retryAfter(request.raw, code), 'content-type': 'application/problem+json' };
-      this.#response.writeHead(status, own).write(JSON.stringify(error.of(region)));
+      this.#response.writeHead(status, own).write(JSON.stringify(error.problemWithRegion(region)));
     }
     this.end();
   }
 
   #whenDrained(): void {
     const onReady = (): void => {
-      if (this.#handle !== null) this.#options.asking.requests.watchReady(this.#handle);
+      if (this.#handle !== null) this.#options.dispatcher.requests.watchReady(this.#handle);
     };
     if (!this.#response.writableNeedDrain) onReady();
     else this.#response.once('drain', onReady);

@@ -1,7 +1,7 @@
 import { partitionId, regionId, replicaId } from '@skerry/base';
 import { features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
 import { expect, test } from 'vitest';
-import { keptLog } from '../testing/logs.ts';
+import { capturingLog } from '../testing/logs.ts';
 import { heldBytesMax, VersionGate } from './version-gate.ts';
 
 const south = regionId('south');
@@ -40,7 +40,7 @@ function start() {
     rememberedBy: () => {},
   };
   const gate = new VersionGate(events, {
-    log: keptLog(lines),
+    log: capturingLog(lines),
     nowMs: () => clock.ms,
     onRejected: (region, detail) => void rejected.push(`${region}: ${detail}`),
   });
@@ -90,7 +90,7 @@ test('the first frames and entries of a 0.3 region are delivered in order after 
 
 test('a 0.3 region is not rejected, also when its announcements arrive through another node', () => {
   const { gate, delivered, rejected, run } = start();
-  run(60, () => gate.overhear([relayed]));
+  run(60, () => gate.inspectRelayed([relayed]));
   run(60, () => gate.receive(south, announcement));
   expect([rejected, delivered.length]).toEqual([[], 2 * 240 + 60]);
 });
@@ -131,6 +131,6 @@ test('held entries are limited in size', () => {
   const { gate, delivered } = start();
   const half = { ...batch, bytes: new Uint8Array(heldBytesMax / 2) };
   for (let count = 0; count < 5; count++) gate.entries(half);
-  gate.overhear([relayed]);
+  gate.inspectRelayed([relayed]);
   expect(delivered).toHaveLength(2);
 });

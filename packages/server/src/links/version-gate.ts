@@ -76,7 +76,7 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
    * Inspects a peer's messages for relayed announcements. Only one node of this region receives an announcement
    * directly.
    */
-  overhear(messages: readonly PeerMessage[]): void {
+  inspectRelayed(messages: readonly PeerMessage[]): void {
     for (const message of messages) {
       if (message.kind === 'relay' && kindOf(message.frame) === 'supported')
         this.#accept(message.region, this.#remote(message.region));

@@ -22,7 +22,7 @@ interface Candidate {
   readonly seenAtMs: number;
 }
 
-export interface AdmissionsOptions {
+export interface AutoJoinAdmitterOptions {
   readonly requests: Pick<OpenRequests, 'ask'>;
   readonly log: Logger;
   /** Returns null while this node must not change the membership. */
@@ -36,19 +36,22 @@ export interface AdmissionsOptions {
  * The members' side of `autoJoin`: adds a node that has no data, or replaces the member that has lost its data. The request arrives in
  * the peer handshake, so it has the authority of the node's certificate and needs no access token.
  */
-export class Admissions {
-  readonly #options: AdmissionsOptions;
+export class AutoJoinAdmitter {
+  readonly #options: AutoJoinAdmitterOptions;
   readonly #candidates = new Map<NodeId, Candidate>();
   /** Set from the first candidate until none is left. */
   #timer: NodeJS.Timeout | null = null;
   #isStopped = false;
 
-  constructor(options: AdmissionsOptions) {
+  constructor(options: AutoJoinAdmitterOptions) {
     this.#options = options;
   }
 
   /** Called when a peer has proven its name in a handshake. Records it as a candidate if it requests membership. */
-  met({ node, replica }: { readonly node: NodeId; readonly replica: ReplicaId }, features: ReadonlySet<string>): void {
+  onHandshake(
+    { node, replica }: { readonly node: NodeId; readonly replica: ReplicaId },
+    features: ReadonlySet<string>,
+  ): void {
     this.#candidates.delete(node);
     const word = [...features].find((feature) => feature.startsWith(wordPrefix));
     if (word === undefined || this.#candidates.size >= candidatesMax) return;

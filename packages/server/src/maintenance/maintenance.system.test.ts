@@ -36,13 +36,13 @@ async function wipe(region: TestRegion, name: string): Promise<void> {
 describe.concurrent('maintenance', () => {
   test('a restarted node is not ready until it reaches every running member, and then stays ready', async (context) => {
     const region = await regionWithKey(context);
-    await region.order('a', '/admin/transfer', { to: 'a' });
-    await region.order('c', '/chaos/cut', { peers: ['b'] });
+    await region.adminPost('a', '/admin/transfer', { to: 'a' });
+    await region.adminPost('c', '/chaos/cut', { peers: ['b'] });
     await region.kill('b');
     await region.startNode('b', { bootstrap: names });
     await region.untilReady('b');
     await untilUnready(region, 'b', 'not connected to c');
-    await region.order('c', '/chaos/heal', {});
+    await region.adminPost('c', '/chaos/heal', {});
     await untilRolled(region, 'b');
 
     for (const name of ['a', 'c']) await region.kill(name);
@@ -55,7 +55,7 @@ describe.concurrent('maintenance', () => {
     for (const name of names) await region.kill(name);
     const changed = { bootstrap: names, timing: { fenceGraceMs: 600 } };
     await region.startNode('b', changed);
-    await region.order('b', '/chaos/cut', { peers: ['a', 'c'] });
+    await region.adminPost('b', '/chaos/cut', { peers: ['a', 'c'] });
     await region.startNode('a', { bootstrap: names });
     await untilRolled(region, 'a');
     expect((await region.readiness('b', 'rolling')).status).toBe(503);
@@ -67,7 +67,7 @@ describe.concurrent('maintenance', () => {
     let isSafe = false;
     const safe = region.node('b').server?.untilSafeToStop();
     void safe?.then(() => (isSafe = true));
-    await until('b waits', () => region.said.some((line) => line.includes('delaying the shutdown')), waitMs);
+    await until('b waits', () => region.logLines.some((line) => line.includes('delaying the shutdown')), waitMs);
     expect(await region.set('b', 'k', 'w')).toMatchObject({ status: 200 });
     expect(isSafe).toBe(false);
     await region.startNode('c', { bootstrap: names });
@@ -90,7 +90,7 @@ describe.concurrent('maintenance', () => {
     await until('the second read', () => client.answers().length > 0, waitMs);
     const stopped = server.stop();
     const isRemoved = async (): Promise<boolean> =>
-      (await region.order('b', '/admin/members', { remove: ['a'] })).status === 200;
+      (await region.adminPost('b', '/admin/members', { remove: ['a'] })).status === 200;
     await until('a is removed', isRemoved, waitMs);
     await until('the connection is closed', () => client.closed !== null, waitMs);
     await stopped;
@@ -104,7 +104,7 @@ describe.concurrent('maintenance', () => {
     await wipe(region, 'c');
     await region.startNode('c', { bootstrap: names });
     await untilUnready(region, 'c', 'happens automatically');
-    expect(region.said.filter((line) => line.includes('autoJoin:'))).toEqual([]);
+    expect(region.logLines.filter((line) => line.includes('autoJoin:'))).toEqual([]);
     await region.startNode('b', { bootstrap: names });
     await untilRolled(region, 'c');
     expect(await region.get('c', 'k', 'consistent=false')).toBe('v');

@@ -2,20 +2,26 @@ import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { nodeId, type NodeId } from '@skerry/base';
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
-import { untilWhole } from '../folder/entering.ts';
+import { untilCaughtUp } from '../folder/entering.ts';
 import type { NodeServerParts } from '../node-parts.ts';
 import type { PeerHello } from '../peers/handshake.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { OpenRequests } from '../requests.ts';
-import { Admissions } from './admissions.ts';
+import { AutoJoinAdmitter } from './admissions.ts';
 import { formatPresence, readPresence, type Presence } from './presence.ts';
-import { awaitedPromotions, hasEveryQuorum, missingLinks, quorumsHeld, type RegionView } from './rules.ts';
+import {
+  awaitedPromotions,
+  hasEveryQuorum,
+  missingLinks,
+  partitionsNeedingThisNode,
+  type RegionView,
+} from './rules.ts';
 
 const pollMs = 100;
 /** The time for nodes that were signaled together to learn that the others are stopping too. */
 const announceMs = 250;
 /** How long a restarted node waits for a quorum before it reports ready for local reads only. */
-const quorumPatienceMs = 10_000;
+const quorumWaitMs = 10_000;
 /** Stores the {@link fingerprintOf} the settings with which the node last caught up with the region. */
 const provenKey = 'server/proven-settings';
 
@@ -36,7 +42,7 @@ export class Maintenance {
   readonly #parts: NodeServerParts;
   readonly #sources: MaintenanceSources;
   readonly #node: NodeId;
-  readonly #admissions: Admissions | null;
+  readonly #admissions: AutoJoinAdmitter | null;
   #phase: Presence['phase'] = 'serving';
   /**
    * Why `/readyz?mode=rolling` fails. Once null, it stays null, so that local reads remain reachable if the quorum is
@@ -54,7 +60,9 @@ export class Maintenance {
     this.#node = nodeId(parts.config.node);
     const view = (): RegionView | null => (sources.isServing() && !this.isRecovering ? this.#view() : null);
     const connectedAs = (node: NodeId): PeerHello['replica'] | null => sources.mesh()?.describe(node)?.replica ?? null;
-    this.#admissions = parts.config.autoJoin ? new Admissions({ ...sources, log: parts.log, view, connectedAs }) : null;
+    this.#admissions = parts.config.autoJoin
+      ? new AutoJoinAdmitter({ ...sources, log: parts.log, view, connectedAs })
+      : null;
   }
 
   start(): void {
@@ -66,8 +74,8 @@ export class Maintenance {
     this.#admissions?.stop();
   }
 
-  met(hello: PeerHello, features: ReadonlySet<string>): void {
-    this.#admissions?.met(hello, features);
+  onHandshake(hello: PeerHello, features: ReadonlySet<string>): void {
+    this.#admissions?.onHandshake(hello, features);
   }
 
   /** Sends this node's presence to its peers. Call it when a connection or the member list has changed. */
@@ -76,7 +84,7 @@ export class Maintenance {
   }
 
   /** Why a rolling restart must not continue with the next node; null if it may. */
-  whyNotRolled(): string | null {
+  rollingNotReadyReason(): string | null {
     this.#track();
     return this.#unready;
   }
@@ -115,7 +123,7 @@ export class Maintenance {
   #quorumsHeld(): number[] {
     // A removed node may never learn that it has left its partitions.
     if (this.#sources.isRemoved()) return [];
-    return quorumsHeld(this.#view());
+    return partitionsNeedingThisNode(this.#view());
   }
 
   /**
@@ -137,7 +145,7 @@ export class Maintenance {
     // Changed settings may be the reason for the missing quorum, and a rollout must not carry them to the next node.
     const isProven = fingerprint.equals(storage.get(provenKey) ?? new Uint8Array());
     let isCaughtUp = false;
-    void untilWhole(this.#sources.requests, () => this.#isStopped).then(() => (isCaughtUp = true));
+    void untilCaughtUp(this.#sources.requests, () => this.#isStopped).then(() => (isCaughtUp = true));
     for (; !this.#isStopped && this.#phase === 'starting'; await delay(pollMs, null, { ref: false })) {
       const view = this.#view();
       const problem = problemOf(view, isCaughtUp);
@@ -149,7 +157,7 @@ export class Maintenance {
         if (!isProven) storage.submit([{ key: provenKey, value: fingerprint }]).catch(() => {});
       } else if (this.#unready !== null) {
         const isOutage = !hasEveryQuorum(view) && missingLinks(view).length === 0;
-        this.#unready = isProven && isOutage && performance.now() - startMs > quorumPatienceMs ? null : problem;
+        this.#unready = isProven && isOutage && performance.now() - startMs > quorumWaitMs ? null : problem;
       }
     }
   }

@@ -1,7 +1,7 @@
 import { nodeId } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
 import { readPresence } from './presence.ts';
-import { awaitedPromotions, canRebuild, missingLinks, quorumsHeld, type RegionView } from './rules.ts';
+import { awaitedPromotions, canRebuild, missingLinks, partitionsNeedingThisNode, type RegionView } from './rules.ts';
 
 interface Sketch {
   /** One letter for each node. */
@@ -61,7 +61,7 @@ describe('a stopping node', () => {
       [2],
     ],
   ])('%s', (_, peers, sketch, held) => {
-    expect(quorumsHeld(viewOf(peers, sketch))).toEqual(held);
+    expect(partitionsNeedingThisNode(viewOf(peers, sketch))).toEqual(held);
   });
 });
 

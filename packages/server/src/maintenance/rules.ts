@@ -40,7 +40,7 @@ export function hasEveryQuorum({ partitions }: RegionView): boolean {
 }
 
 /** The partitions that have a quorum now, would lose it without this node, and could do without it if all their replicas were healthy. */
-export function quorumsHeld(view: RegionView): number[] {
+export function partitionsNeedingThisNode(view: RegionView): number[] {
   const { node, peers } = view;
   // When every node is stopping, the operator is shutting the region down.
   if ([...peers.values()].every((presence) => presence?.phase === 'stopping')) return [];

@@ -2,12 +2,12 @@ import type { NodeId } from '@skerry/base';
 import { closeWithReason, type Dialer } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { peerDialer } from './dial-peer.ts';
-import { emptyWords, type PeerFeatures } from './features.ts';
-import { greet, type Meeting, type PeerContext } from './greeting.ts';
+import { emptyNodeFeatures, type PeerFeatures } from './features.ts';
+import { runHandshake, type HandshakeContext, type PeerContext } from './greeting.ts';
 import type { PeerRefusal } from './handshake.ts';
 
 export interface BootstrapCheckOptions extends Omit<PeerContext, 'features'> {
-  /** The handshake features to announce in addition to {@link BootstrapCheck.word}. */
+  /** The handshake features to announce in addition to {@link BootstrapCheck.stateFeature}. */
   readonly features: readonly string[];
   /** The other voters of the new region. Each must admit this node. */
   readonly voters: readonly Contact[];
@@ -38,7 +38,7 @@ export interface BootstrapCheckEvents {
 }
 
 /** Why a voter has not admitted this node yet, or null if it has. */
-type Word = null | 'has not been reached yet' | 'has also lost its data' | `rejects the connection (${string})`;
+type VoterStatus = null | 'has not been reached yet' | 'has also lost its data' | `rejects the connection (${string})`;
 
 /**
  * The delay before missing voters are reported, so that nodes that start together do not log that they wait for each
@@ -57,24 +57,24 @@ const listenPauses = 2;
 export class BootstrapCheck {
   readonly #options: BootstrapCheckOptions;
   readonly #context: PeerContext;
-  readonly #words: Map<NodeId, Word>;
+  readonly #voterStatuses: Map<NodeId, VoterStatus>;
   readonly #dialers: Map<NodeId, Dialer>;
   readonly #sockets = new Set<WebSocket>();
   /** Active members that have been admitted once, which let them check whether they know this node. */
   readonly #met = new Set<NodeId>();
   readonly #listening: NodeJS.Timeout;
-  readonly #patience: NodeJS.Timeout;
-  #isPatient = true;
+  readonly #reportTimer: NodeJS.Timeout;
+  #isInGracePeriod = true;
   #hasListened = false;
   #state: 'asks' | 'lost' | 'over' = 'asks';
 
   constructor(options: BootstrapCheckOptions) {
     this.#options = options;
     const { voters, others, limits, features } = options;
-    this.#words = new Map(voters.map(({ node }) => [node, 'has not been reached yet']));
-    this.#context = { ...options, features: () => [...features, this.word] };
+    this.#voterStatuses = new Map(voters.map(({ node }) => [node, 'has not been reached yet']));
+    this.#context = { ...options, features: () => [...features, this.stateFeature] };
     const dial = ({ node, peerUrl }: Contact): Dialer => {
-      const dialer = peerDialer(this.#context, node, (socket, meeting) => this.#meet(socket, meeting));
+      const dialer = peerDialer(this.#context, node, (socket, meeting) => this.#handshake(socket, meeting));
       dialer.setAddresses([peerUrl]);
       return dialer;
     };
@@ -83,48 +83,48 @@ export class BootstrapCheck {
       this.#hasListened = true;
       this.#endIfAgreed();
     }, listenPauses * limits.redialMsMax);
-    this.#patience = setTimeout(() => {
-      this.#isPatient = false;
-      this.#tell();
+    this.#reportTimer = setTimeout(() => {
+      this.#isInGracePeriod = false;
+      this.#reportMissingVoters();
     }, patienceMs);
-    if (options.isLost) this.#isLost();
+    if (options.isLost) this.#markLost();
     else for (const dialer of this.#dialers.values()) dialer.resume();
   }
 
   /** The state that this node announces with its features. */
-  get word(): string {
-    return this.#state === 'lost' ? emptyWords.waits : emptyWords.new;
+  get stateFeature(): string {
+    return this.#state === 'lost' ? emptyNodeFeatures.waits : emptyNodeFeatures.new;
   }
 
   /** Accepts an incoming connection. */
   accept(socket: WebSocket, features: PeerFeatures): void {
-    void this.#meet(socket, { features });
+    void this.#handshake(socket, { features });
   }
 
   stop(): void {
-    this.#isLost();
+    this.#markLost();
     this.#state = 'over';
     for (const socket of this.#sockets) socket.terminate();
   }
 
   /** Stops dialing, but still accepts connections. */
-  #isLost(): void {
+  #markLost(): void {
     this.#state = 'lost';
     clearTimeout(this.#listening);
-    clearTimeout(this.#patience);
+    clearTimeout(this.#reportTimer);
     for (const dialer of this.#dialers.values()) dialer.abort();
     this.#dialers.clear();
   }
 
   /** Runs the handshake. Resolves to true if the peer need not be dialed again. */
-  async #meet(socket: WebSocket, meeting: Meeting): Promise<boolean> {
+  async #handshake(socket: WebSocket, meeting: HandshakeContext): Promise<boolean> {
     if (this.#state === 'over') {
       socket.on('error', () => {}).terminate();
       return true;
     }
     this.#sockets.add(socket);
     let node = meeting.dialed?.node;
-    const greeted = await greet(socket, this.#context, {
+    const greeted = await runHandshake(socket, this.#context, {
       ...meeting,
       check: async (hello, features) => {
         node = hello.node;
@@ -139,15 +139,15 @@ export class BootstrapCheck {
 
   /** An active member is admitted only once. It redials forever, and would count this node as up each time. */
   #refusalOf(node: NodeId, features: ReadonlySet<string>): PeerRefusal | null {
-    if (features.has(emptyWords.new) || features.has(emptyWords.waits)) return null;
+    if (features.has(emptyNodeFeatures.new) || features.has(emptyNodeFeatures.waits)) return null;
     if (this.#met.has(node)) return { code: 'STOPPING', detail: 'the node has not joined the region yet' };
     this.#met.add(node);
     return null;
   }
 
   #admitted(node: NodeId, features: ReadonlySet<string>): boolean {
-    const waits = features.has(emptyWords.waits);
-    this.#heard(node, waits ? 'has also lost its data' : null);
+    const waits = features.has(emptyNodeFeatures.waits);
+    this.#setVoterStatus(node, waits ? 'has also lost its data' : null);
     // That node may get its data back, so keep dialing it.
     if (waits) this.#dialers.get(node)?.resume();
     this.#endIfAgreed();
@@ -157,12 +157,12 @@ export class BootstrapCheck {
   #refused(node: NodeId | null, { code, detail, isTheirs }: PeerRefusal, features: PeerFeatures): boolean {
     if (this.#state !== 'asks') return true;
     if (code === 'WRONG_INCARNATION' && isTheirs === true) {
-      this.#isLost();
+      this.#markLost();
       this.#options.events.lost(node ?? 'another member');
       return true;
     }
     if (code === 'NOT_A_MEMBER' && isTheirs === true) {
-      this.#isLost();
+      this.#markLost();
       this.#options.events.unknown(node ?? 'another node');
       return true;
     }
@@ -170,23 +170,23 @@ export class BootstrapCheck {
     if (code === 'DUPLICATE' && isTheirs === true && node !== null && features !== null)
       return this.#admitted(node, features);
     const passes = code === 'TIMEOUT' || code === 'STOPPING';
-    if (!passes && node !== null) this.#heard(node, `rejects the connection (${code}: ${detail})`);
+    if (!passes && node !== null) this.#setVoterStatus(node, `rejects the connection (${code}: ${detail})`);
     return false;
   }
 
-  #heard(node: NodeId, word: Word): void {
-    if (!this.#words.has(node) || this.#words.get(node) === word) return;
-    this.#words.set(node, word);
-    this.#tell();
+  #setVoterStatus(node: NodeId, word: VoterStatus): void {
+    if (!this.#voterStatuses.has(node) || this.#voterStatuses.get(node) === word) return;
+    this.#voterStatuses.set(node, word);
+    this.#reportMissingVoters();
   }
 
-  #tell(): void {
+  #reportMissingVoters(): void {
     const whom = this.#waitsFor();
-    if (!this.#isPatient && this.#state === 'asks' && whom.length > 0) this.#options.events.waits(whom);
+    if (!this.#isInGracePeriod && this.#state === 'asks' && whom.length > 0) this.#options.events.waits(whom);
   }
 
   #waitsFor(): string[] {
-    return Array.from(this.#words, ([node, word]) => (word === null ? '' : `${node} ${word}`)).filter(
+    return Array.from(this.#voterStatuses, ([node, word]) => (word === null ? '' : `${node} ${word}`)).filter(
       (text) => text !== '',
     );
   }

@@ -2,13 +2,13 @@ import type { NodeId } from '@skerry/base';
 import { Dialer } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { featuresHeader, formatFeatures, readFeatures } from './features.ts';
-import type { Meeting, PeerContext } from './greeting.ts';
+import type { HandshakeContext, PeerContext } from './greeting.ts';
 
 /** A paused dialer for one peer, without addresses. `handshake` resolves to true if the peer need not be dialed again. */
 export function peerDialer(
   { limits, certificates = null, random, features, log }: PeerContext,
   node: NodeId,
-  handshake: (socket: WebSocket, meeting: Meeting) => Promise<boolean>,
+  handshake: (socket: WebSocket, meeting: HandshakeContext) => Promise<boolean>,
 ): Dialer {
   return new Dialer({
     limits,

@@ -22,7 +22,7 @@ export function readFeatures(headers: IncomingHttpHeaders): PeerFeatures {
 }
 
 /** The features that a node with an empty data directory announces in `Skerry-Features`. */
-export const emptyWords = {
+export const emptyNodeFeatures = {
   /** The node is checking whether it may create a region with the other voters. */
   new: 'folder-new',
   /** The node has lost its data directory, or is waiting to receive the data of an existing region. */

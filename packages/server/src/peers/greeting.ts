@@ -29,21 +29,21 @@ export interface PeerContext {
 }
 
 /** The information about a peer socket that is available before the handshake. */
-export interface Meeting {
+export interface HandshakeContext {
   /** The features that the peer announced in the WebSocket upgrade. */
   readonly features: PeerFeatures;
   /** The node that this side dialed, and the timeout of this attempt. Absent for an incoming connection. */
   readonly dialed?: { readonly node: NodeId; readonly timeoutMs: number };
 }
 
-interface GreetingOptions extends Meeting {
+interface HandshakeOptions extends HandshakeContext {
   /** Decides whether to admit a peer with a valid hello. Null admits it. */
   readonly check: (hello: PeerHello, features: ReadonlySet<string>) => Promise<PeerRefusal | null>;
   /** Fault injection: the peer gets no response at all. */
   readonly ignore?: (hello: PeerHello) => boolean;
 }
 
-export interface Greeted {
+export interface HandshakeResult {
   readonly hello: PeerHello;
   readonly features: ReadonlySet<string>;
   /** How long the handshake took: at least one round trip. */
@@ -61,16 +61,16 @@ const helloBytesMax = 4_096;
  * Runs the handshake on an open socket: hello, hello, ready. Neither side sends messages before both have admitted the
  * other. On success the socket is paused, so that no frame is lost before the caller listens. On refusal it is closed.
  */
-export async function greet(
+export async function runHandshake(
   socket: WebSocket,
   { own, limits }: PeerContext,
-  { features, dialed, check, ignore }: GreetingOptions,
-): Promise<Greeted | PeerRefusal> {
+  { features, dialed, check, ignore }: HandshakeOptions,
+): Promise<HandshakeResult | PeerRefusal> {
   const startMs = performance.now();
   const timeoutMs = dialed?.timeoutMs ?? handshakeMsMax(limits);
   // An error event without a listener would end the process.
   socket.on('error', () => socket.terminate());
-  const opening = new Opening(socket);
+  const opening = new HandshakeReader(socket);
   const allowLargeFrames = limitFrames(socket, helloBytesMax);
   try {
     // Null if the connection requires no certificate.
@@ -119,10 +119,10 @@ function refuse(socket: WebSocket, refusal: PeerRefusal): PeerRefusal {
   return refusal;
 }
 
-type Frame = Greeted['early'][number];
+type Frame = HandshakeResult['early'][number];
 
 /** Reads the frames of a handshake one at a time. The socket is paused except while a frame is awaited. */
-class Opening {
+class HandshakeReader {
   readonly #socket: WebSocket;
   /** Received and not yet read. */
   readonly frames: Frame[] = [];

@@ -1,20 +1,20 @@
-import { encodePeerFrame, Pace, type Flow, type PeerMessage } from '@skerry/replica';
+import { encodePeerFrame, CongestionWindow, type Flow, type PeerMessage } from '@skerry/replica';
 
 /** A larger batch is split into one frame per message, so that urgent messages need not wait for all of it. */
 const frameBytes = 64 * 1_024;
 /** The number of bytes sent between two requests for an acknowledgment. */
-const askEveryBytes = 64 * 1_024;
+const ackEveryBytes = 64 * 1_024;
 /**
  * The longest that a heartbeat should wait behind data that is already in the socket. This is far below an election
  * timeout.
  */
 const queueMs = 40;
 
-/** The connection on which {@link Lanes} sends. */
-export interface Way {
+/** The connection on which {@link PeerSendQueue} sends. */
+export interface PeerTransport {
   readonly write: (frame: Uint8Array) => void;
   /**
-   * Requests an acknowledgment. The peer echoes `text` once it has read all earlier data. See {@link Lanes.answered}.
+   * Requests an acknowledgment. The peer echoes `text` once it has read all earlier data. See {@link PeerSendQueue.acknowledged}.
    */
   readonly ask: (text: string) => void;
 }
@@ -25,17 +25,17 @@ export interface Way {
  * new leaders. Urgent messages therefore bypass the queue, and a congestion window limits how much of the rest is
  * written to the socket.
  */
-export class Lanes {
-  readonly #way: Way;
-  readonly #flow: Flow = new Pace(queueMs).flow();
+export class PeerSendQueue {
+  readonly #transport: PeerTransport;
+  readonly #flow: Flow = new CongestionWindow(queueMs).flow();
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
-  #asked = 0;
+  #lastAckRequest = 0;
   /** The bytes written since the last request for an acknowledgment. */
-  #unaskedBytes = 0;
+  #bytesSinceAckRequest = 0;
 
-  constructor(way: Way) {
-    this.#way = way;
+  constructor(way: PeerTransport) {
+    this.#transport = way;
   }
 
   get waitingBytes(): number {
@@ -44,7 +44,7 @@ export class Lanes {
 
   send(messages: readonly PeerMessage[]): void {
     const urgent = messages.filter(isUrgent);
-    if (urgent.length > 0) this.#way.write(encodePeerFrame(urgent));
+    if (urgent.length > 0) this.#transport.write(encodePeerFrame(urgent));
     const others = urgent.length === 0 ? messages : messages.filter((message) => !isUrgent(message));
     if (others.length === 0) return;
     for (const each of framesOf(others)) {
@@ -54,10 +54,10 @@ export class Lanes {
     this.#pump();
   }
 
-  answered(text: string): void {
+  acknowledged(text: string): void {
     const number = Number(text);
     if (!(number > 0)) return;
-    this.#flow.arrived(number, performance.now());
+    this.#flow.acknowledged(number, performance.now());
     this.#pump();
   }
 
@@ -66,12 +66,12 @@ export class Lanes {
     while (taken < this.#waiting.length && this.#flow.hasRoom) {
       const frame = this.#waiting[taken++] as Uint8Array;
       this.#waitingBytes -= frame.length;
-      this.#way.write(frame);
-      this.#unaskedBytes += frame.length;
-      if (this.#unaskedBytes < askEveryBytes) continue;
-      this.#flow.sent(++this.#asked, this.#unaskedBytes, performance.now());
-      this.#unaskedBytes = 0;
-      this.#way.ask(String(this.#asked));
+      this.#transport.write(frame);
+      this.#bytesSinceAckRequest += frame.length;
+      if (this.#bytesSinceAckRequest < ackEveryBytes) continue;
+      this.#flow.sent(++this.#lastAckRequest, this.#bytesSinceAckRequest, performance.now());
+      this.#bytesSinceAckRequest = 0;
+      this.#transport.ask(String(this.#lastAckRequest));
     }
     if (taken > 0) this.#waiting = this.#waiting.slice(taken);
   }

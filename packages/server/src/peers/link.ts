@@ -3,8 +3,8 @@ import { decodePeerFrame, releaseOf, type PeerMessage, type Release } from '@ske
 import { closeWithReason, Keepalive, nodeCloseCode } from '@skerry/sockets';
 import type { RawData, WebSocket } from 'ws';
 import type { PeerLimits } from '../limits.ts';
-import type { Greeted } from './greeting.ts';
-import { isUrgent, Lanes } from './lanes.ts';
+import type { HandshakeResult } from './greeting.ts';
+import { isUrgent, PeerSendQueue } from './lanes.ts';
 
 /** The fragment size of large messages. At 2 Mbit/s, one fragment takes a third of the default `deadMs`. */
 const pieceBytes = 256 * 1_024;
@@ -36,7 +36,7 @@ export class PeerLink {
   readonly dialledHere: boolean;
   readonly #socket: WebSocket;
   readonly #keepalive: Keepalive;
-  readonly #lanes: Lanes;
+  readonly #lanes: PeerSendQueue;
   readonly #options: PeerLinkOptions;
   readonly startedAtMs: number = performance.now();
   /** The last note from the other side. */
@@ -44,12 +44,12 @@ export class PeerLink {
   #ownNote = '';
   #ended = false;
 
-  constructor(socket: WebSocket, { hello, features, durationMs }: Greeted, options: PeerLinkOptions) {
+  constructor(socket: WebSocket, { hello, features, durationMs }: HandshakeResult, options: PeerLinkOptions) {
     this.#socket = socket;
     this.#options = options;
     const onDead = (): void => (this.isCut ? this.#end(false) : this.terminate());
     this.#keepalive = new Keepalive(socket, { limits: options.limits, graceMs: durationMs, onDead });
-    this.#lanes = new Lanes({
+    this.#lanes = new PeerSendQueue({
       write: (frame) => {
         options.counters.bytesSent += frame.length;
         sendInPieces(socket, frame);
@@ -71,7 +71,7 @@ export class PeerLink {
     socket.on('pong', (data: Buffer) => {
       if (this.isCut || this.#ended) return;
       this.#keepalive.received();
-      this.#lanes.answered(data.toString());
+      this.#lanes.acknowledged(data.toString());
     });
     socket.on('close', (code, reason) => {
       // A refusal does not count as a reset, because the peer's process is still running.
@@ -91,7 +91,7 @@ export class PeerLink {
   }
 
   /** Delivers the frames that arrived with the handshake, and starts reading. */
-  start(early: Greeted['early']): void {
+  start(early: HandshakeResult['early']): void {
     for (const { data, isBinary } of early) this.#receive(data, isBinary);
     this.#socket.resume();
   }

@@ -13,7 +13,7 @@ export interface PeerListener {
 }
 
 /** Accepts incoming connections from nodes of this region, with the features that each announced. */
-export interface Greeter {
+export interface PeerAcceptor {
   accept(socket: WebSocket, features: PeerFeatures): void;
 }
 
@@ -32,7 +32,7 @@ export async function listenForPeers(options: {
   readonly certificates?: LiveCertificates | null;
   /** The features that this node currently announces. */
   readonly features: () => readonly string[];
-  readonly greeter: () => Greeter | null;
+  readonly greeter: () => PeerAcceptor | null;
   readonly link: () => Upgrade | null;
 }): Promise<PeerListener> {
   const sockets = new WebSocketServer({

@@ -6,7 +6,7 @@ import { WebSocket } from 'ws';
 import { handshakeWords } from '@skerry/replica';
 import { featuresHeader } from './features.ts';
 import { peerProtocolVersion, type PeerHello } from './handshake.ts';
-import { keptLog } from '../testing/logs.ts';
+import { capturingLog } from '../testing/logs.ts';
 import { instantStorage, introduce, startMeshNode, type TestNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 
@@ -96,7 +96,7 @@ describe('one active connection per peer', () => {
 
 test('an invalid address is logged with its reason, and does not affect other peers', async () => {
   const lines: string[] = [];
-  const [a, b] = [await start('a', { log: keptLog(lines) }), await start('b')];
+  const [a, b] = [await start('a', { log: capturingLog(lines) }), await start('b')];
   introduce(a, { node: nodeId('c'), url: '127.0.0.1:1' }, b);
   await until('a link', () => linked(a, b));
   expect(lines.filter((line) => line.includes('Invalid URL: 127.0.0.1:1'))).toHaveLength(1);
@@ -134,7 +134,7 @@ describe('the handshake refuses', () => {
 
   test('a large first message, before all of it has arrived', async () => {
     const lines: string[] = [];
-    const a = await start('a', { log: keptLog(lines) });
+    const a = await start('a', { log: capturingLog(lines) });
     const socket = dial(a);
     await once(socket, 'open');
     socket.send(' '.repeat(5_000), { fin: false });

@@ -3,9 +3,9 @@ import { releaseOf, releaseText, type DirectoryEntry, type PeerMessage, type Rel
 import type { Dialer } from '@skerry/sockets';
 import type { WebSocket } from 'ws';
 import { peerDialer } from './dial-peer.ts';
-import { greet, type Greeted, type Meeting, type PeerContext } from './greeting.ts';
+import { runHandshake, type HandshakeResult, type HandshakeContext, type PeerContext } from './greeting.ts';
 import type { PeerHello, PeerRefusal } from './handshake.ts';
-import { emptyWords, type PeerFeatures } from './features.ts';
+import { emptyNodeFeatures, type PeerFeatures } from './features.ts';
 import type { Incarnations } from './incarnations.ts';
 import { PeerLink, type PeerCounters } from './link.ts';
 
@@ -15,7 +15,7 @@ export interface PeerEvents {
   peerDown(node: NodeId, reset: boolean): void;
   receive(from: NodeId, messages: readonly PeerMessage[]): void;
   /** The peer `by` rejected this node, because it knows this node with a different data directory. */
-  stranger(by: NodeId): void;
+  incarnationRejectedBy(by: NodeId): void;
   /** A peer has proven its name, and may still be rejected for its data directory. */
   met?(hello: PeerHello, features: ReadonlySet<string>): void;
   linksChanged?(): void;
@@ -51,14 +51,14 @@ export class PeerMesh {
   readonly #cut = new Set<NodeId>();
   /** Links that ended during an injected network partition. Their sockets stay open until it heals. */
   readonly #behindCut = new Set<PeerLink>();
-  readonly #greeting = new Set<WebSocket>();
+  readonly #handshaking = new Set<WebSocket>();
   #stopped = false;
   #note = '';
   readonly #refusals = new Map<string, number>();
   /** The last refusal logged, by peer. */
-  readonly #noted = new Map<string, PeerRefusal>();
+  readonly #loggedRefusals = new Map<string, PeerRefusal>();
   /** Nodes that were rejected because their data directory has changed. */
-  readonly #strangers = new Set<NodeId>();
+  readonly #peersWithLostData = new Set<NodeId>();
   readonly #counters: PeerCounters = { messagesDropped: 0, bytesSent: 0, bytesReceived: 0 };
 
   constructor(options: PeerMeshOptions) {
@@ -122,8 +122,8 @@ export class PeerMesh {
   }
 
   /** Nodes that were rejected because they have lost their data. */
-  strangers(): NodeId[] {
-    return [...this.#strangers];
+  peersWithLostData(): NodeId[] {
+    return [...this.#peersWithLostData];
   }
 
   get hello(): PeerHello {
@@ -174,7 +174,7 @@ export class PeerMesh {
 
   /** The members whose last handshake failed because of their release or this node's. */
   versionRefusals(): { readonly node: string; readonly detail: string }[] {
-    return [...this.#noted].flatMap(([node, { code, detail }]) =>
+    return [...this.#loggedRefusals].flatMap(([node, { code, detail }]) =>
       code === 'PROTOCOL_VERSION' && this.#dialers.has(node as NodeId) ? { node, detail } : [],
     );
   }
@@ -195,7 +195,7 @@ export class PeerMesh {
   terminate(): void {
     this.#stopped = true;
     this.#setTargets(new Map());
-    for (const socket of this.#greeting) socket.terminate();
+    for (const socket of this.#handshaking) socket.terminate();
     for (const link of this.#links.values()) link.terminate();
     for (const link of this.#behindCut) link.terminate();
   }
@@ -241,27 +241,27 @@ export class PeerMesh {
   }
 
   /** Resolves to true if the socket became the link to its node. */
-  async #handshake(socket: WebSocket, meeting: Meeting): Promise<boolean> {
+  async #handshake(socket: WebSocket, meeting: HandshakeContext): Promise<boolean> {
     const { limits, events } = this.#options;
     const dialled = meeting.dialed?.node ?? null;
     const dialledHere = dialled !== null;
-    this.#greeting.add(socket);
+    this.#handshaking.add(socket);
     try {
-      const greeted = await greet(socket, this.#options, {
+      const greeted = await runHandshake(socket, this.#options, {
         ...meeting,
         ignore: ({ node }) => this.#cut.has(node),
         check: (hello, features) => this.#admit(hello, features, dialledHere),
       });
       if ('code' in greeted) {
         if (greeted.code === 'WRONG_INCARNATION' && greeted.isTheirs === true && dialled !== null)
-          events.stranger(dialled);
+          events.incarnationRejectedBy(dialled);
         this.#noteRefusal(dialled, greeted);
         return false;
       }
       // The cluster may have been finalized, or another connection made, during this handshake.
       const refusal =
         this.#refusalOfRelease(greeted.hello.node, releaseOf(greeted.features)) ??
-        this.#yieldsTo(this.#links.get(greeted.hello.node), greeted.hello, dialledHere);
+        this.#duplicateRefusal(this.#links.get(greeted.hello.node), greeted.hello, dialledHere);
       const link = new PeerLink(socket, greeted, {
         dialledHere,
         limits,
@@ -282,7 +282,7 @@ export class PeerMesh {
       events.fail(error);
       return false;
     } finally {
-      this.#greeting.delete(socket);
+      this.#handshaking.delete(socket);
     }
   }
 
@@ -291,19 +291,19 @@ export class PeerMesh {
     if (tooOld !== null) return tooOld;
     this.#options.events.met?.(hello, features);
     // Two removed nodes that have since lost their disks would otherwise elect each other and form a second region.
-    if (features.has(emptyWords.new) && this.#options.isMember?.(hello.node) === false)
+    if (features.has(emptyNodeFeatures.new) && this.#options.isMember?.(hello.node) === false)
       return { code: 'NOT_A_MEMBER', detail: `the region already exists, and ${hello.node} is not a member` };
     const isReplacement = (): boolean => this.#options.isReplacement?.(hello, features) === true;
     if (!(await this.#options.incarnations.admit(hello.node, hello.replica, isReplacement))) {
       const known = this.#options.incarnations.known(hello.node);
-      this.#strangers.add(hello.node);
+      this.#peersWithLostData.add(hello.node);
       return {
         code: 'WRONG_INCARNATION',
         detail: `the data directory of ${hello.node} has changed: its ID was ${known}, and is now ${hello.replica}`,
       };
     }
     if (this.#stopped) return { code: 'STOPPING', detail: 'the node is shutting down' };
-    return this.#yieldsTo(this.#links.get(hello.node), hello, dialledHere);
+    return this.#duplicateRefusal(this.#links.get(hello.node), hello, dialledHere);
   }
 
   #refusalOfRelease(node: NodeId, release: Release): PeerRefusal | null {
@@ -314,7 +314,7 @@ export class PeerMesh {
   }
 
   /** Returns null if the new connection may replace `existing`, and a `DUPLICATE` refusal otherwise. */
-  #yieldsTo(existing: PeerLink | undefined, hello: PeerHello, dialledHere: boolean): PeerRefusal | null {
+  #duplicateRefusal(existing: PeerLink | undefined, hello: PeerHello, dialledHere: boolean): PeerRefusal | null {
     if (existing === undefined || existing.process !== hello.process) return null;
     // A side that dials again has abandoned its old connection.
     if (existing.dialledHere === dialledHere) return null;
@@ -325,7 +325,7 @@ export class PeerMesh {
     return { code: 'DUPLICATE', detail: 'a connection already exists' };
   }
 
-  #activate(link: PeerLink, { early, features }: Greeted): void {
+  #activate(link: PeerLink, { early, features }: HandshakeResult): void {
     const { events, log } = this.#options;
     const existing = this.#links.get(link.node);
     this.#links.set(link.node, link);
@@ -337,8 +337,8 @@ export class PeerMesh {
     }
     log.info({ peer: link.node, dialledHere: link.dialledHere }, 'connected to a peer');
     this.#dialers.get(link.node)?.pause();
-    this.#noted.delete(link.node);
-    this.#strangers.delete(link.node);
+    this.#loggedRefusals.delete(link.node);
+    this.#peersWithLostData.delete(link.node);
     events.peerUp(link.node, features);
     events.linksChanged?.();
     link.sendNote(this.#note);
@@ -351,8 +351,8 @@ export class PeerMesh {
     // Only known names are remembered, so that invented ones cannot fill the log.
     const who = dialled ?? (node !== undefined && this.#dialers.has(node) ? node : 'unknown');
     // Dialing repeats twice a second, so each refusal is logged once.
-    if (this.#noted.get(who)?.detail === detail) return;
-    this.#noted.set(who, { code, detail });
+    if (this.#loggedRefusals.get(who)?.detail === detail) return;
+    this.#loggedRefusals.set(who, { code, detail });
     this.#options.log.warn({ peer: who, code, detail }, 'cannot connect to a peer: the handshake was rejected');
   }
 }

@@ -4,7 +4,7 @@ import { nodeId, SeededRandom } from '@skerry/base';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { defaultPeerLimits } from '../limits.ts';
-import { keptLog, silentLog } from '../testing/logs.ts';
+import { capturingLog, silentLog } from '../testing/logs.ts';
 import { introduce, startMeshNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 import type { PeerHello } from './handshake.ts';
@@ -15,7 +15,7 @@ const limits = { redialMsMin: 5, redialMsMax: 10 };
 
 async function start() {
   const lines: string[] = [];
-  const node = await startMeshNode('a', { log: keptLog(lines), limits });
+  const node = await startMeshNode('a', { log: capturingLog(lines), limits });
   onTestFinished(() => node.stop());
   const oldHello: PeerHello = { ...node.mesh.hello, node: nodeId('b'), process: 'ffffffffffffffff' };
   return { node, lines, oldHello };

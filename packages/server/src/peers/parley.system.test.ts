@@ -5,7 +5,7 @@ import { defaultPeerLimits } from '../limits.ts';
 import { silentLog } from '../testing/logs.ts';
 import { introduce, startMeshNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
-import { emptyWords } from './features.ts';
+import { emptyNodeFeatures } from './features.ts';
 import { listenForPeers } from './listener.ts';
 import { BootstrapCheck } from './bootstrap-check.ts';
 
@@ -35,12 +35,12 @@ test('a voter that says it waits for its data is asked again, whoever of the two
     host: '127.0.0.1',
     port: 0,
     limits,
-    features: () => [...handshakeWords, bootstrapCheck.word],
+    features: () => [...handshakeWords, bootstrapCheck.stateFeature],
     greeter: () => bootstrapCheck,
     link: () => null,
   });
-  await until('the first answer', () => b.events.includes(`up a ${emptyWords.new}`));
-  words.push(emptyWords.waits);
+  await until('the first answer', () => b.events.includes(`up a ${emptyNodeFeatures.new}`));
+  words.push(emptyNodeFeatures.waits);
   const met = b.events.length;
   introduce(b, { node, url: `ws://127.0.0.1:${listener.port}` });
   await until('b to have dialled', () => b.events.length >= met + 2);

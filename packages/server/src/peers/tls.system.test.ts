@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { LiveCertificates, nodeUri } from '@skerry/sockets';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
-import { issue, makeAuthority, type Issued } from '../../../cli/src/certs/authority.ts';
+import { issue, makeAuthority, type CertificateAndKey } from '../../../cli/src/certs/authority.ts';
 import { introduce, startMeshNode, type TestNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';
 
 const nodes: TestNode[] = [];
 let folder = '';
-let authority: Issued;
+let authority: CertificateAndKey;
 
 beforeAll(async () => {
   folder = createTestDirectory('peer-tls');

@@ -1,12 +1,12 @@
 import { isWellFormed, utf8Length } from '@skerry/base';
-import { ownPrefix, withoutNested } from '../access/rights.ts';
+import { systemPrefix, withoutNested } from '../access/rights.ts';
 
 const patternBytesMax = 512;
 const wildcardsMax = 8;
 const slash = '/'.charCodeAt(0);
 
 /** No pattern matches the system keys, or the keys of locks, elections and `getLastLog`. */
-const exemptPrefixes = [ownPrefix, 'skerry/lock/', 'skerry/election/', 'skerry/last-log/'];
+const exemptPrefixes = [systemPrefix, 'skerry/lock/', 'skerry/election/', 'skerry/last-log/'];
 
 /** Returns why the text is not a valid pattern, or null if it is valid. */
 export function patternProblem(pattern: string): string | null {

@@ -28,7 +28,7 @@ export class SchemaStage {
   }
 
   /** True if the operation must pass {@link check}. */
-  concerns(operation: Operation): boolean {
+  appliesTo(operation: Operation): boolean {
     const { table } = this.#schemas;
     if (table.size === 0) return operation.kind === 'validate';
     return operation.kind === 'validate' || valuesOf(operation).some(({ key }) => table.matching(key).length > 0);

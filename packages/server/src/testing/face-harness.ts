@@ -6,8 +6,8 @@ import { OpenRequests } from '../requests.ts';
 import { silentLog } from './logs.ts';
 
 /** Runs the HTTP API against a scripted replica, without a socket. */
-export class FaceHarness {
-  readonly asked: ClientRequest[] = [];
+export class HttpApiHarness {
+  readonly requests: ClientRequest[] = [];
   /** The number of canceled requests. */
   cancelled = 0;
   /** Error codes that were counted. */
@@ -15,15 +15,19 @@ export class FaceHarness {
   /** Produces the replica's response. Null leaves the request open. */
   reply: (request: ClientRequest) => Answer | null;
   seen: Seen = { version: 0, partitions: [] };
-  readonly face: HttpApi;
+  readonly api: HttpApi;
   readonly #handles: number[] = [];
   readonly #deliver: OpenRequests['deliver'];
 
-  constructor(reply: FaceHarness['reply'], limits: Partial<ClientLimits> = {}, allowedOrigins: readonly string[] = []) {
+  constructor(
+    reply: HttpApiHarness['reply'],
+    limits: Partial<ClientLimits> = {},
+    allowedOrigins: readonly string[] = [],
+  ) {
     this.reply = reply;
     const requests = new OpenRequests({
       request: (handle, request) => {
-        this.asked.push(request);
+        this.requests.push(request);
         this.#handles.push(handle);
         setImmediate(() => {
           const answer = this.reply(request);
@@ -34,7 +38,7 @@ export class FaceHarness {
       watchReady: () => {},
     });
     this.#deliver = (answers) => requests.deliver(answers);
-    this.face = new HttpApi({
+    this.api = new HttpApi({
       version: '1.2.3',
       region: 'north',
       partitionCount: 4,
@@ -49,10 +53,10 @@ export class FaceHarness {
       countRequest: () => {},
       countError: (code) => this.codes.push(code),
     });
-    this.face.start();
+    this.api.start();
   }
 
-  /** Responds to the open request at index `at` of `asked`. */
+  /** Responds to the open request at index `at` of `requests`. */
   answer(at: number, answer: Answer): void {
     this.#deliver([{ handle: this.#handles[at] ?? -1, answer }]);
   }
@@ -62,7 +66,7 @@ export class FaceHarness {
     url: string,
     { body, headers = {} }: { readonly body?: object | string; readonly headers?: Record<string, string> } = {},
   ): Promise<{ status: number; headers: Record<string, unknown>; body: unknown }> {
-    const response = await this.face.app.inject({
+    const response = await this.api.app.inject({
       method,
       url,
       headers,

@@ -17,7 +17,7 @@ import type {
   StorageSource,
   StorageWrite,
 } from '@skerry/replica';
-import { isOwnKey } from '../access/rights.ts';
+import { isSystemKey } from '../access/rights.ts';
 import type { ReplicaLike } from '../replica-like.ts';
 import { currentRelease, type UpgradeStatus } from '@skerry/replica';
 
@@ -74,7 +74,7 @@ export class FakeReplica implements ReplicaLike {
   request(handle: RequestHandle, request: ClientRequest): void {
     const { operation } = request;
     // The node's own watch of the access rules, which are empty here.
-    if (operation.kind === 'watch' && isOwnKey(operation.key)) {
+    if (operation.kind === 'watch' && isSystemKey(operation.key)) {
       this.answer(handle, { kind: 'watch', events: [], cursor: '', reset: 'last' });
       return;
     }
@@ -134,7 +134,7 @@ export class FakeReplica implements ReplicaLike {
   }
 
   tick(_now: Now, count = 1): void {
-    this.#throwIfTold();
+    this.#throwInjectedFailure();
     this.ticks += count;
   }
 
@@ -183,7 +183,7 @@ export class FakeReplica implements ReplicaLike {
   }
 
   flush(_now: Now): Effects | null {
-    this.#throwIfTold();
+    this.#throwInjectedFailure();
     this.flushes++;
     const batch = this.#batches.shift() ?? null;
     const [messages, answers, directory, regions] = [this.#messages, this.#answers, this.#directory, this.#regions];
@@ -282,11 +282,11 @@ export class FakeReplica implements ReplicaLike {
   }
 
   #note(event: FakeEvent): void {
-    this.#throwIfTold();
+    this.#throwInjectedFailure();
     this.events.push(event);
   }
 
-  #throwIfTold(): void {
+  #throwInjectedFailure(): void {
     const failure = this.failure;
     this.failure = null;
     if (failure !== null) throw failure;

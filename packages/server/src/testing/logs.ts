@@ -5,6 +5,6 @@ export function silentLog(): Logger {
 }
 
 /** A logger that appends its JSON lines to `lines`. */
-export function keptLog(lines: string[]): Logger {
+export function capturingLog(lines: string[]): Logger {
   return pino({ level: 'info' }, { write: (line: string) => void lines.push(line) });
 }

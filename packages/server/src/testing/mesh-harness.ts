@@ -90,7 +90,7 @@ export async function startMeshNode(
       },
       peerDown: (peer, reset) => events.push(`down ${peer}${reset ? ' reset' : ''}`),
       receive: (from, messages) => received.push(...messages.map((message) => ({ from, message }))),
-      stranger: (by) => events.push(`stranger to ${by}`),
+      incarnationRejectedBy: (by) => events.push(`stranger to ${by}`),
       fail: (cause) => events.push(`fail ${String(cause)}`),
     },
     random: new SeededRandom(options.seed ?? 1),

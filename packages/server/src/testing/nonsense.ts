@@ -23,7 +23,7 @@ import {
 type Operation = RequestMessage['operation'];
 type Generators = { readonly [Kind in Operation['kind']]: () => Omit<Extract<Operation, { kind: Kind }>, 'kind'> };
 
-export interface Surroundings {
+export interface FuzzerEnvironment {
   readonly region: string;
   readonly members: readonly string[];
   /** A loopback port that the test owns. Nodes dial committed addresses, so no address may lead anywhere else. */
@@ -33,14 +33,14 @@ export interface Surroundings {
 const huge = Number.MAX_SAFE_INTEGER;
 
 /** Generates requests that the protocol accepts, with extreme and contradictory values. */
-export class Nonsense {
+export class RequestFuzzer {
   readonly #random: Random;
-  readonly #surroundings: Surroundings;
+  readonly #surroundings: FuzzerEnvironment;
   readonly #generators: Generators;
   readonly #clients: readonly string[];
   #sequence = 0;
 
-  constructor(random: Random, surroundings: Surroundings) {
+  constructor(random: Random, surroundings: FuzzerEnvironment) {
     this.#random = random;
     this.#surroundings = surroundings;
     this.#generators = this.#makeGenerators();

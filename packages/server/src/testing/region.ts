@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
 import { loadConfig } from '../config.ts';
 import type { Fatal } from '../fatal.ts';
-import { startServer, type RunningServer, type StartOrder } from '../server.ts';
+import { startServer, type RunningServer, type RecoveryMode } from '../server.ts';
 import { freePorts } from '../../../../test/lib/ports.ts';
-import { keptLog } from './logs.ts';
+import { capturingLog } from './logs.ts';
 import { until } from './until.ts';
 
 export interface RegionNode {
@@ -23,7 +23,7 @@ export class TestRegion {
   readonly nodes: RegionNode[] = [];
   readonly fatals: Fatal[] = [];
   /** The log lines of all nodes. */
-  readonly said: string[] = [];
+  readonly logLines: string[] = [];
   readonly #folder = createTestDirectory('region');
   readonly #options: Readonly<Record<string, unknown>>;
 
@@ -60,7 +60,7 @@ export class TestRegion {
   async startNode(
     name: string,
     options: Readonly<Record<string, unknown>>,
-    order: StartOrder | null = null,
+    order: RecoveryMode | null = null,
   ): Promise<RunningServer> {
     const node = this.node(name);
     const [clientPort, peerPort, adminPort] = node.ports;
@@ -84,7 +84,7 @@ export class TestRegion {
     node.server = await startServer(
       config,
       { onFatal: (fatal) => this.fatals.push(fatal), order },
-      { log: keptLog(this.said) },
+      { log: capturingLog(this.logLines) },
     );
     return node.server;
   }
@@ -107,7 +107,7 @@ export class TestRegion {
     return first !== undefined && votes.every((vote) => vote === first) ? first : null;
   }
 
-  async untilLed(timeoutMs = 10_000): Promise<string> {
+  async untilLeader(timeoutMs = 10_000): Promise<string> {
     await until(
       'all running nodes know one leader that runs',
       () => {
@@ -148,7 +148,11 @@ export class TestRegion {
     return body['value'];
   }
 
-  async order(name: string, path: string, body: object): Promise<{ status: number; body: Record<string, unknown> }> {
+  async adminPost(
+    name: string,
+    path: string,
+    body: object,
+  ): Promise<{ status: number; body: Record<string, unknown> }> {
     const url = (this.node(name).server?.adminUrl ?? '') + path;
     const response = await fetch(url, {
       method: 'POST',

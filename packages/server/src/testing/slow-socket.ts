@@ -38,7 +38,7 @@ export class SlowSocket implements ClientSocket {
   }
 
   /** Emits a socket event, as if the client had caused it. */
-  tell(event: string, ...args: unknown[]): void {
+  emit(event: string, ...args: unknown[]): void {
     this.#listeners.get(event)?.(...(args as never[]));
   }
 

@@ -11,7 +11,7 @@ export const counterKeys: readonly string[] = prefixes.map((prefix) => `${prefix
 export const lockKeys: readonly string[] = prefixes.map((prefix) => `${prefix}lock`);
 
 /** What a region had committed when it was last seen. */
-interface Standing {
+interface CommittedLocks {
   readonly life: World['firstLife'];
   readonly applied: number;
   /** The lock keys for which it accepts guarded writes, and those that one of its leases holds. */
@@ -25,7 +25,7 @@ export class Exclusion {
   readonly #system: System;
   /** Every rule that an operator has tried to set. */
   readonly #assigned: { readonly prefix: string; readonly region: string | null }[] = [];
-  readonly #standings: Map<RegionId, Standing> = new Map();
+  readonly #standings: Map<RegionId, CommittedLocks> = new Map();
   /** By counter and count: the region that acknowledged the increment. */
   readonly #counts: Map<string, RegionId> = new Map();
   #hasEvicted = false;

@@ -21,7 +21,7 @@ export function judgeHistories(system: System): RunViolation[] {
     observeUnsaved(world);
     const revisions = new Map<string, string>();
     for (const name of world.members)
-      for (const { state, isHere, slice } of world.machines.get(name)?.replica?.partitionsForTests ?? []) {
+      for (const { state, hasState: isHere, slice } of world.machines.get(name)?.replica?.partitionsForTests ?? []) {
         const facts = state.header.history;
         if (!isHere || !facts.isEnabled) continue;
         const report: Report = (invariant, message) =>

@@ -68,10 +68,10 @@ export class Backup {
       return storedPartitions(machine.storage).flatMap((one) => [...storedConflicts(view, one, '')]);
     });
     world.putBack(this.#disks, { position: journal.position, ledger });
-    const isAllAbroad = world.ownWrites?.isAllWithin((partition, origin) => this.#heldAbroad(partition, origin));
-    const isTold = survivor !== null || isAllAbroad !== true || randomChance(random, 0.3);
+    const isAllReplicated = world.ownWrites?.isAllWithin((partition, origin) => this.#heldByOthers(partition, origin));
+    const isTold = survivor !== null || isAllReplicated !== true || randomChance(random, 0.3);
     world.ownWrites?.putBack(({ partition, origin }) =>
-      Math.max(this.#kept.get(origin) ?? 0, this.#heldAbroad(partition, origin)),
+      Math.max(this.#kept.get(origin) ?? 0, this.#heldByOthers(partition, origin)),
     );
     for (const entry of journal.entries) entry.forsaken ||= entry.region === world.index && entry.receipt === null;
     this.#forsakeUpdates(isTold);
@@ -113,7 +113,7 @@ export class Backup {
   }
 
   /** What another region has on a disk stays, whatever happens. */
-  #heldAbroad(partition: number, origin: ReplicaId): number {
+  #heldByOthers(partition: number, origin: ReplicaId): number {
     const machines = this.#system.machines.filter((machine) => !this.#disks.has(machine));
     return Math.max(
       0,

@@ -1,5 +1,5 @@
 import { judgeByRule, type RuledWrite } from '@skerry/checkers';
-import { dotToText, stampToText, takenAway, valueDots, type OperationBody, type Value } from '@skerry/crdt';
+import { dotToText, stampToText, removedWrites, valueDots, type OperationBody, type Value } from '@skerry/crdt';
 import { textOf } from '../clients/caller.ts';
 import type { Conflict } from '../judge-merges.ts';
 import type { System } from '../system.ts';
@@ -36,7 +36,7 @@ export function judgeByModel(system: System, conflicts: readonly Conflict[]): Ru
 }
 
 function ruledOf({ op: { dot, stamp, body }, isSure }: OwnWrite, isInLedger: boolean): RuledWrite {
-  const takes = takenAway(body).dots.map(dotToText);
+  const takes = removedWrites(body).dots.map(dotToText);
   return { name: dotToText(dot), version: stampToText(stamp), leaves: leftBy(body), takes, isSure, isInLedger };
 }
 

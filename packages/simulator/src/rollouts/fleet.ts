@@ -2,7 +2,7 @@ import type { SeededRandom } from '@skerry/base';
 import { connectWith, SkerryError, type Client } from '@skerry/client';
 import { DeliveryError } from '@skerry/delivery';
 import type { System } from '../system.ts';
-import { Doors } from '../users/doors.ts';
+import { ClientListeners } from '../users/doors.ts';
 import { Road } from '../users/road.ts';
 import { UserProcess } from '../users/user-process.ts';
 import type { World } from '../world.ts';
@@ -23,12 +23,12 @@ export class Fleet {
   readonly checker: RolloutChecker;
   /** The faults are over, and nobody starts anything new. */
   isStopped = false;
-  readonly #doors: Doors;
+  readonly #doors: ClientListeners;
 
   constructor(system: System) {
     this.system = system;
     this.checker = new RolloutChecker(() => system.queue.nowMs);
-    this.#doors = new Doors(system);
+    this.#doors = new ClientListeners(system);
   }
 
   async connect(world: World, random: SeededRandom): Promise<Caller> {

@@ -27,7 +27,7 @@ const pingEveryBytes = 32 * 1_024;
 const pongBytes = 6;
 
 /** Where clients knock: the client ports of all machines, by their addresses. */
-export class Doors implements ClientPort {
+export class ClientListeners implements ClientPort {
   readonly #system: System;
   readonly #fronts: Map<Machine, Front> = new Map();
   /** Without power: nobody says that nobody is there. */

@@ -13,7 +13,7 @@ import {
   defaultClientLimits,
   MembersView,
   OpenRequests,
-  SeenView,
+  AppliedPositionsTracker,
   type ClientLimits,
   type ConnectionHost,
 } from '@skerry/server';
@@ -43,7 +43,7 @@ export class Front implements ConnectionHost {
   readonly #options: FrontOptions;
   readonly #life: number;
   readonly #members: MembersView;
-  readonly #seen: SeenView = new SeenView();
+  readonly #seen: AppliedPositionsTracker = new AppliedPositionsTracker();
   readonly #connections: Map<ClientConnection, ServedSocket> = new Map();
   #touched: Set<ClientConnection> = new Set();
 

@@ -5,7 +5,7 @@ import type { Journal } from '../clients/journal.ts';
 import type { UsersPlan } from '../plan-users.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
-import { Doors, type Roads } from './doors.ts';
+import { ClientListeners, type Roads } from './doors.ts';
 import { Evidence } from './evidence.ts';
 import { Reach } from './reach.ts';
 import { Road } from './road.ts';
@@ -29,7 +29,7 @@ export class Users {
   readonly #counts: Counts;
   readonly #evidence: Evidence;
   readonly #reach: Reach;
-  readonly #doors: Doors;
+  readonly #doors: ClientListeners;
   readonly #random: SeededRandom;
   readonly #users: User[] = [];
   readonly #faults: UserFaults;
@@ -41,7 +41,7 @@ export class Users {
     this.#journal = journal;
     this.#counts = counts;
     this.#random = new SeededRandom(system.plan.seed + salt);
-    this.#doors = new Doors(system);
+    this.#doors = new ClientListeners(system);
     this.#reach = new Reach(system);
     this.#evidence = new Evidence(this.#reach, () => system.queue.nowMs);
     this.#faults = new UserFaults(system, plan, this.#random.fork());

@@ -2,7 +2,7 @@ import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom }
 import { SkerryError, type Client } from '@skerry/client';
 import { election, type Election, type Hold } from '@skerry/recipes';
 import type { System } from '../system.ts';
-import type { Doors } from '../users/doors.ts';
+import type { ClientListeners } from '../users/doors.ts';
 import type { RunViolation } from '../violation.ts';
 import { RoamingProcess } from './roaming-process.ts';
 
@@ -38,7 +38,7 @@ export class GlobalLocks {
   #isHealed = false;
   #isVoid = false;
 
-  constructor(system: System, doors: Doors, random: SeededRandom) {
+  constructor(system: System, doors: ClientListeners, random: SeededRandom) {
     this.#system = system;
     this.#random = random;
     this.#ttlMs = system.plan.timing.globalLockTtlMsMax ?? 1_000;

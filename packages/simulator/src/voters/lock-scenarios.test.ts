@@ -4,7 +4,7 @@ import { election, lock, type Hold, type Leader, type Waiting } from '@skerry/re
 import { describe, expect, it } from 'vitest';
 import { drawWorld } from '../draw-users.ts';
 import { System } from '../system.ts';
-import { Doors } from '../users/doors.ts';
+import { ClientListeners } from '../users/doors.ts';
 import type { World } from '../world.ts';
 import { withVoters } from './plan.ts';
 import { RoamingProcess } from './roaming-process.ts';
@@ -16,7 +16,7 @@ const delayMs = { min: 40, max: 40 };
 /** Regions of one node, with round trips of 80 ms and no random faults. */
 class Cluster {
   readonly system: System;
-  readonly #doors: Doors;
+  readonly #doors: ClientListeners;
   readonly #random: SeededRandom;
   readonly #processes: RoamingProcess[] = [];
 
@@ -34,7 +34,7 @@ class Cluster {
       voters: { founders: regionCount, outages: 0, losses: 0 },
     };
     this.system = new System(plan, this.#random.fork(), { sink: null, position: () => 0 });
-    this.#doors = new Doors(this.system);
+    this.#doors = new ClientListeners(this.system);
     for (const world of this.system.worlds) for (const machine of world.machines.values()) world.start(machine);
   }
 

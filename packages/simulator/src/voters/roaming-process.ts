@@ -3,13 +3,13 @@ import { connectWith, type Client, type ConnectOptions, type Host } from '@skerr
 import type { Machine } from '../machine.ts';
 import type { Range } from '../range.ts';
 import type { System } from '../system.ts';
-import type { Doors, Roads } from '../users/doors.ts';
+import type { ClientListeners, Roads } from '../users/doors.ts';
 import { Road } from '../users/road.ts';
 import { UserProcess } from '../users/user-process.ts';
 import type { World } from '../world.ts';
 
 interface RoamingOptions {
-  readonly doors: Doors;
+  readonly doors: ClientListeners;
   readonly home: World;
   readonly random: SeededRandom;
   /** The one-way delay to the other regions. */

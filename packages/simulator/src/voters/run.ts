@@ -5,7 +5,7 @@ import { LinkFaults } from '../link-faults.ts';
 import type { VotersPlan } from '../plan-regions.ts';
 import { askForSplits } from '../splits.ts';
 import { regionRandom, type System } from '../system.ts';
-import { Doors } from '../users/doors.ts';
+import { ClientListeners } from '../users/doors.ts';
 import { Road } from '../users/road.ts';
 import { UserProcess } from '../users/user-process.ts';
 import type { RunViolation } from '../violation.ts';
@@ -31,7 +31,7 @@ export class VotersRun {
   readonly #system: System;
   readonly #plan: VotersPlan;
   readonly #random: SeededRandom;
-  readonly #doors: Doors;
+  readonly #doors: ClientListeners;
   readonly #writes: ReplicatedWrites;
   readonly #removals: ReplicatedRemovals;
   readonly #locks: GlobalLocks;
@@ -44,7 +44,7 @@ export class VotersRun {
     this.#system = system;
     this.#plan = plan;
     this.#random = random;
-    this.#doors = new Doors(system);
+    this.#doors = new ClientListeners(system);
     const isStable = plan.outages + plan.losses === 0 && plan.founders === system.worlds.length;
     this.#locks = new GlobalLocks(system, this.#doors, regionRandom(system.plan.seed, 30));
     this.#writes = new ReplicatedWrites(system, { isStable });

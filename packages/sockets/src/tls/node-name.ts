@@ -22,7 +22,7 @@ export function readNodeName(subjectAltName: string): NodeName | null {
 }
 
 /**
- * Splits a `subjectaltname` into names such as `DNS:…`, `IP Address:…` or `URI:…`. Special characters in a name,
+ * Splits a `subjectaltname` into names such as `DNS:…`, `IP RoutePattern:…` or `URI:…`. Special characters in a name,
  * including commas, are inside quotes.
  */
 export function splitNames(subjectAltName: string): string[] {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
-import { issue, makeAuthority, type Issued } from '../../../cli/src/certs/authority.ts';
+import { issue, makeAuthority, type CertificateAndKey } from '../../../cli/src/certs/authority.ts';
 import {
   dial,
   dialNode,
@@ -28,8 +28,8 @@ const a: NodeName = { cluster: 'test', region: 'north', node: 'a' };
 const b: NodeName = { cluster: 'test', region: 'north', node: 'b' };
 
 let folder = '';
-let authority: Issued;
-let foreign: Issued;
+let authority: CertificateAndKey;
+let foreign: CertificateAndKey;
 
 beforeAll(async () => {
   folder = createTestDirectory('tls');

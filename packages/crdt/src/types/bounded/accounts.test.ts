@@ -1,25 +1,25 @@
 import { replicaId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { dotToText } from '../../dot.ts';
-import { collect, open, take } from './accounts.ts';
+import { receiveTransfers, openAccount, take } from './accounts.ts';
 
 describe('a share that has spent 40 of a transfer of 50 that was never committed', () => {
-  const giver = open({ replica: replicaId(1), sequence: 1 }, 'r1');
-  const receiver = open({ replica: replicaId(2), sequence: 1 }, 'r2');
-  const third = open({ replica: replicaId(3), sequence: 1 }, 'r3');
+  const giver = openAccount({ replica: replicaId(1), sequence: 1 }, 'r1');
+  const receiver = openAccount({ replica: replicaId(2), sequence: 1 }, 'r2');
+  const third = openAccount({ replica: replicaId(3), sequence: 1 }, 'r3');
   const giving = (account: typeof giver, amount: bigint) => ({
     ...account,
     given: new Map([[dotToText(receiver.name), amount]]),
   });
-  const spent = take(collect(receiver, [giving(giver, 50n)]), 40n);
+  const spent = take(receiveTransfers(receiver, [giving(giver, 50n)]), 40n);
 
   it('does not become negative', () => {
-    expect(collect(spent, [giver]).left).toBe(10n);
-    expect(collect(spent, [giver, giving(third, 5n)], 34n).left).toBe(15n);
+    expect(receiveTransfers(spent, [giver]).left).toBe(10n);
+    expect(receiveTransfers(spent, [giver, giving(third, 5n)], 34n).left).toBe(15n);
   });
 
   it('repays it from another transfer or an addition, as 0.3 does', () => {
-    expect(collect(spent, [giver, giving(third, 45n)]).left).toBe(5n);
-    expect(collect(spent, [giver], 40n).left).toBe(-40n);
+    expect(receiveTransfers(spent, [giver, giving(third, 45n)]).left).toBe(5n);
+    expect(receiveTransfers(spent, [giver], 40n).left).toBe(-40n);
   });
 });

@@ -31,12 +31,12 @@ export interface Account {
   readonly asked: number;
 }
 
-export function open(name: Dot, region: string): Account {
+export function openAccount(name: Dot, region: string): Account {
   return { name, region, left: 0n, given: new Map(), received: new Map(), wants: 0n, asked: 0 };
 }
 
 /** The amount that other accounts have transferred to this account, and that it has not credited yet. */
-export function onItsWay({ name, received }: Account, others: readonly Account[]): bigint {
+export function amountInTransit({ name, received }: Account, others: readonly Account[]): bigint {
   const own = dotToText(name);
   let sum = 0n;
   for (const other of others) sum += (other.given.get(own) ?? 0n) - (received.get(dotToText(other.name)) ?? 0n);
@@ -45,7 +45,7 @@ export function onItsWay({ name, received }: Account, others: readonly Account[]
 
 /** The total of all balances and all transfers in transit. */
 export function totalOf(accounts: readonly Account[]): bigint {
-  return accounts.reduce((sum, account) => sum + account.left + onItsWay(account, accounts), 0n);
+  return accounts.reduce((sum, account) => sum + account.left + amountInTransit(account, accounts), 0n);
 }
 
 /**
@@ -54,10 +54,10 @@ export function totalOf(accounts: readonly Account[]): bigint {
  * repay the difference, the repayment is deferred. Version 0.3 cannot store the negative balance, and computes the same
  * result in every other case.
  */
-export function collect(account: Account, others: readonly Account[], added = 0n): Account {
+export function receiveTransfers(account: Account, others: readonly Account[], added = 0n): Account {
   const collected = withTransfers(account, others);
   if (collected.left + added >= 0n) return collected;
-  const growing = others.filter((other) => onItsWay(account, [other]) > 0n);
+  const growing = others.filter((other) => amountInTransit(account, [other]) > 0n);
   return withTransfers(account, growing);
 }
 
@@ -91,7 +91,7 @@ export function take(account: Account, amount: bigint): Account {
 }
 
 /** Clears a demand that even the total of all accounts cannot meet. */
-export function content(account: Account, others: readonly Account[]): Account {
+export function dropImpossibleDemand(account: Account, others: readonly Account[]): Account {
   const { wants, left } = account;
   if (wants <= left || wants <= totalOf([account, ...others])) return account;
   return { ...account, wants: 0n, asked: 0 };
@@ -101,7 +101,7 @@ export function content(account: Account, others: readonly Account[]): Account {
  * Transfers part of the balance to accounts with unmet demand, and half of the difference to accounts that are nearly
  * empty.
  */
-export function handOver(account: Account, others: readonly Account[]): Account {
+export function transferToOthers(account: Account, others: readonly Account[]): Account {
   let { left } = account;
   const given = new Map(account.given);
   for (const other of others) {
@@ -119,20 +119,20 @@ export function handOver(account: Account, others: readonly Account[]): Account 
 }
 
 /** A region is nearly empty if its balance is below a quarter of the largest balance. */
-const shortBelow = 4n;
+const rebalanceRatio = 4n;
 
 /** The amount that `mine` should transfer to `other`. */
 function amountFor(other: Account, mine: Account, others: readonly Account[]): bigint {
   const { left } = mine;
-  const has = other.left + onItsWay(other, [mine, ...others]);
+  const has = other.left + amountInTransit(other, [mine, ...others]);
   const richer = others.filter((one) => one !== other && isRicher(one, mine)).sort((a, b) => (isRicher(a, b) ? -1 : 1));
   let amount = 0n;
   if (other.wants > has) {
     // The largest balances give first. Each repeated request skips one more of them, because it may be unreachable.
     const theirs = richer.slice(Math.max(0, other.asked - 1)).reduce((sum, one) => sum + one.left, 0n);
-    amount = least(other.wants - has - theirs, freeFor(other, mine, others));
+    amount = least(other.wants - has - theirs, availableFor(other, mine, others));
   }
-  if (richer.length === 0 && mine.wants === 0n && left >= shortBelow * (has + 1n)) {
+  if (richer.length === 0 && mine.wants === 0n && left >= rebalanceRatio * (has + 1n)) {
     const half = (left - has) / 2n;
     if (half > amount) amount = half;
   }
@@ -148,7 +148,7 @@ function least(a: bigint, b: bigint): bigint {
  * only to a smaller demand, because a larger one may come from a user that gave up long ago, or to an account that has
  * already tried all others.
  */
-function freeFor(other: Account, mine: Account, others: readonly Account[]): bigint {
+function availableFor(other: Account, mine: Account, others: readonly Account[]): bigint {
   const isSmaller = other.wants === mine.wants ? compareDots(other.name, mine.name) < 0 : other.wants < mine.wants;
   if (isSmaller || other.asked > others.length) return mine.left;
   return mine.left > mine.wants ? mine.left - mine.wants : 0n;

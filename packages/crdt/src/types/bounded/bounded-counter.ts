@@ -3,24 +3,24 @@ import { decodeDots, encodeDots, sortedEntries, writeDelta } from '../../dot-sto
 import type { DotEntry } from '../../dot-entries.ts';
 import type { Dot } from '../../dot.ts';
 import { written } from '../../lifetime.ts';
-import { observedRemove, observing, type DeletedStore, type StoreState } from '../../observed-remove.ts';
+import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from '../../stamp.ts';
 import type { TypeDescription, Writer } from '../../type.ts';
 import {
   ask,
-  collect,
-  content,
+  receiveTransfers,
+  dropImpossibleDemand,
   decodeAccount,
   encodeAccount,
-  handOver,
-  open,
+  transferToOthers,
+  openAccount,
   take,
   totalOf,
   type Account,
 } from './accounts.ts';
 
 /** An account as its region last wrote it. */
-interface Written {
+interface AccountEntry {
   readonly account: Account;
   /** When a user last added or took. Automatic transfers do not update it, so they cannot revive a deleted counter. */
   readonly usedAt: Stamp;
@@ -32,7 +32,7 @@ interface Written {
  * coordination. To transfer an amount, the sender records the total that it has given, and the receiver records the
  * total that it has received. No region can take an amount in transit, and each transfer is credited once.
  */
-export type BoundedCounterState = StoreState<'boundedCounter', Written>;
+export type BoundedCounterState = StoreState<'boundedCounter', AccountEntry>;
 
 export interface BoundedCounterOperation {
   readonly type: 'boundedCounter';
@@ -72,7 +72,7 @@ export const boundedCounter: TypeDescription<
   DeletedStore<'boundedCounter'>,
   BoundedCounterView
 > = {
-  ...observedRemove<'boundedCounter', Written>(
+  ...observedRemove<'boundedCounter', AccountEntry>(
     'boundedCounter',
     {
       encode(w, { account, usedAt }) {
@@ -83,15 +83,15 @@ export const boundedCounter: TypeDescription<
     },
     (state) => entriesOf(state).length > 0,
   ),
-  ...observing('boundedCounter'),
+  ...observedDotsMethods('boundedCounter'),
   reaction: { type: 'boundedCounter', action: 'settle' },
 
   prepare,
   /** Refuses a `take` that exceeds this region's share. */
   refuses(state, request, writer) {
     if (request.action !== 'take') return false;
-    const { mine, others, gone } = sides(state, writer);
-    return collect(mine, [...others, ...gone]).left < BigInt(request.amount);
+    const { mine, others, gone } = regionAccounts(state, writer);
+    return receiveTransfers(mine, [...others, ...gone]).left < BigInt(request.amount);
   },
   delta: ({ account, usedAt, observed }, dot, stamp) => ({
     type: 'boundedCounter',
@@ -134,13 +134,13 @@ export const boundedCounter: TypeDescription<
 };
 
 /** The live accounts. After a delete, these are only the accounts whose `usedAt` is later than the delete. */
-function entriesOf({ writes, deletedAt }: BoundedCounterState): readonly DotEntry<Written>[] {
+function entriesOf({ writes, deletedAt }: BoundedCounterState): readonly DotEntry<AccountEntry>[] {
   const entries = sortedEntries(writes);
   return deletedAt === null ? entries : entries.filter(({ payload }) => compareStamps(payload.usedAt, deletedAt) > 0);
 }
 
 /** The accounts of a counter, from the point of view of the writing region. */
-interface Sides {
+interface RegionAccounts {
   readonly mine: Account;
   readonly isNew: boolean;
   /** The accounts of the other active regions. */
@@ -153,7 +153,7 @@ interface Sides {
   readonly observed: readonly Dot[];
 }
 
-function sides(state: BoundedCounterState | null, { dot, home }: Writer): Sides {
+function regionAccounts(state: BoundedCounterState | null, { dot, home }: Writer): RegionAccounts {
   const here = assertPresent(home, 'a bounded counter requires a consistent write');
   const living = state === null ? [] : entriesOf(state);
   const own = living.findLast((entry) => entry.dot.replica === dot.replica);
@@ -161,10 +161,10 @@ function sides(state: BoundedCounterState | null, { dot, home }: Writer): Sides 
   const others = foreign.filter((entry) => !here.isGone(entry.dot.replica));
   const kept = foreign.filter((entry) => others.includes(entry) || here.mayReturn?.(entry.dot.replica) === true);
   const all = state === null ? [] : sortedEntries(state.writes);
-  const accountsIn = (entries: readonly DotEntry<Written>[]): Account[] =>
+  const accountsIn = (entries: readonly DotEntry<AccountEntry>[]): Account[] =>
     entries.map(({ payload }) => payload.account);
   return {
-    mine: own?.payload.account ?? open(dot, here.region),
+    mine: own?.payload.account ?? openAccount(dot, here.region),
     isNew: own === undefined,
     others: accountsIn(others),
     gone: accountsIn(foreign.filter((entry) => !others.includes(entry))),
@@ -179,8 +179,12 @@ function prepare(
   request: BoundedCounterRequest,
   writer: Writer,
 ): BoundedCounterOperation | null {
-  const { mine, isNew, others, gone, usedAt, observed } = sides(state, writer);
-  const collected = collect(mine, [...others, ...gone], request.action === 'add' ? BigInt(request.amount) : 0n);
+  const { mine, isNew, others, gone, usedAt, observed } = regionAccounts(state, writer);
+  const collected = receiveTransfers(
+    mine,
+    [...others, ...gone],
+    request.action === 'add' ? BigInt(request.amount) : 0n,
+  );
   const { left } = collected;
   let next = collected;
   let isUse = false;
@@ -191,7 +195,7 @@ function prepare(
     else if (isUse) next = take(collected, amount);
     else if (left < amount) next = ask(collected, others, amount);
   }
-  next = handOver(content(next, others), others);
+  next = transferToOthers(dropImpossibleDemand(next, others), others);
   const isOpened = isNew && others.length > 0;
   if (next === mine && !isUse && !isOpened) return null;
   return { type: 'boundedCounter', account: next, usedAt: isUse ? null : usedAt, observed };

@@ -2,11 +2,11 @@ import { DecodeError, type ByteReader, type ByteWriter, type ReplicaId } from '@
 import type { CausalContext } from '../../context.ts';
 import type { Dot } from '../../dot.ts';
 import {
-  beginning,
+  firstIncrement,
   decodeIncrements,
   encodeIncrements,
   foldUpTo,
-  holds,
+  hasIncrement,
   isReset,
   mergeGenerations,
   noIncrements,
@@ -24,7 +24,7 @@ import {
   encodeObserved,
   inOrder,
   renamed,
-  takenIn,
+  removedIncrements,
   type ObservedIncrements,
 } from './observed.ts';
 import {
@@ -39,11 +39,11 @@ import {
   type Lifetime,
 } from '../../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../../limits.ts';
-import { addNumber, mixBig } from '../../mixing.ts';
+import { mixNumber, mixBigInt } from '../../mixing.ts';
 import type { Stamp } from '../../stamp.ts';
-import type { Joining, Loss, Receiver, TypeDescription } from '../../type.ts';
+import type { JoinPeer, Loss, Receiver, TypeDescription } from '../../type.ts';
 import { readSigned, writeSigned } from '../../wide-integers.ts';
-import { withoutForgottenOf } from './forgotten.ts';
+import { resetCollectedIncrements } from './forgotten.ts';
 
 /**
  * One replica's increments, grouped into generations. A generation is identified (`name` in the code) by the sequence
@@ -114,16 +114,16 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
   digest: mix,
   dots,
   withoutSeen,
-  withoutForgotten,
-  knows: (state, write) => generationHolding(state, write) !== null,
+  withoutCollected,
+  knows: (state, write) => generationOfIncrement(state, write) !== null,
   isSeen: (state, seen) => dots(state).every((dot) => seen.has(dot)),
   encode: encodeState,
   decode: decodeState,
 
   prepare,
   delta,
-  takes: (write) => (write.action === 'add' ? { dots: [] } : takenIn(write.observed)),
-  left(write, dot) {
+  removes: (write) => (write.action === 'add' ? { dots: [] } : removedIncrements(write.observed)),
+  residual(write, dot) {
     if (write.action !== 'add') return 'all';
     // The remover may have folded this increment into a prefix, so record it here as both seen and reset. Record it
     // individually, because other increments of its generation may have been applied and collected.
@@ -134,7 +134,7 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
   rename: (write, names) =>
     write.action === 'add' ? write : { ...write, observed: renamed(write.observed, (replica) => names.of(replica)) },
   confirm: (write, state, replica) => (write.action === 'add' ? confirmEnded(write, state, replica) : write),
-  arriving,
+  withoutDeleted,
   encodeWrite(w, write) {
     w.bool(write.action === 'add');
     if (write.action === 'reset') return encodeObserved(w, write.observed);
@@ -153,7 +153,7 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
   // Includes a counter that looks deleted, because increments that add up to 0 may have survived the previous delete.
   observe: (state) => ({ type: 'counter', observed: observedIncrements(state) }),
   deletion: ({ observed }, _, stamp) => ({ type: 'counter', ...deleted(stamp), entries: resetEntries(observed) }),
-  takenBy: ({ observed }) => takenIn(observed),
+  removedByDelete: ({ observed }) => removedIncrements(observed),
   renameDeleted: (one, names) => ({ ...one, observed: renamed(one.observed, (replica) => names.of(replica)) }),
   encodeDeleted: (w, { observed }) => encodeObserved(w, observed),
   decodeDeleted: (r) => ({ type: 'counter', observed: decodeObserved(r) }),
@@ -226,10 +226,10 @@ function confirmEnded(op: CounterIncrement, state: CounterState | null, replica:
 }
 
 /** The generation of an increment in `state`; null if `state` no longer has the increment. */
-export function generationHolding(state: CounterState | null, { replica, sequence }: Dot): number | null {
+export function generationOfIncrement(state: CounterState | null, { replica, sequence }: Dot): number | null {
   let found: number | null = null;
   for (const [name, { seen }] of state?.entries.get(replica)?.generations ?? [])
-    if (name <= sequence && holds(seen, sequence) && name > (found ?? 0)) found = name;
+    if (name <= sequence && hasIncrement(seen, sequence) && name > (found ?? 0)) found = name;
   return found;
 }
 
@@ -246,7 +246,7 @@ function observedIncrements(state: CounterState): ObservedIncrements {
 function delta(op: CounterOperation, dot: Dot, stamp: Stamp): CounterState {
   if (op.action === 'reset') return { type: 'counter', ...written(stamp), entries: resetEntries(op.observed) };
   const { generation, endedBelow, amount } = op;
-  const seen = generation === dot.sequence ? beginning(generation, amount) : loneIncrement(dot.sequence, amount);
+  const seen = generation === dot.sequence ? firstIncrement(generation, amount) : loneIncrement(dot.sequence, amount);
   const generations = new Map([[generation, { seen, reset: noIncrements }]]);
   return { type: 'counter', ...written(stamp), entries: new Map([[dot.replica, { endedBelow, generations }]]) };
 }
@@ -268,14 +268,14 @@ function resetEntries(observed: ObservedIncrements): ReadonlyMap<ReplicaId, Coun
  * Adapts an incoming delta to the receiver. Increments that the receiver has applied but no longer has were reset and
  * collected. A late delta must not start a prefix that claims to contain them.
  */
-function arriving(part: CounterState, { state, applied }: Receiver<CounterState>): CounterState {
+function withoutDeleted(part: CounterState, { state, applied }: Receiver<CounterState>): CounterState {
   const entries = new Map<ReplicaId, CounterEntry>();
   for (const [replica, { endedBelow, generations }] of part.entries) {
     const known = state?.entries.get(replica)?.generations;
     const coming = new Map<number, Generation>();
     for (const [name, generation] of generations) {
       if (generation.reset === noIncrements) coming.set(name, arrivingIncrement(generation, { replica, applied }));
-      else if (known?.has(name) === true || !wasHere(name, generation.seen, { replica, applied }))
+      else if (known?.has(name) === true || !wasApplied(name, generation.seen, { replica, applied }))
         coming.set(name, generation);
     }
     if (coming.size > 0) entries.set(replica, { endedBelow, generations: coming });
@@ -298,7 +298,7 @@ function arrivingIncrement(
 }
 
 /** True if the receiver has applied all of these increments. */
-function wasHere(
+function wasApplied(
   name: number,
   { prefix, beyond }: IncrementSet,
   { replica, applied }: { replica: ReplicaId; applied: CausalContext },
@@ -365,21 +365,21 @@ function dots({ entries }: CounterState): readonly Dot[] {
 function mix(state: CounterState): void {
   mixLifetime(state);
   for (const [replica, { endedBelow, generations }] of inOrder(state.entries)) {
-    addNumber(replica);
-    addNumber(endedBelow);
+    mixNumber(replica);
+    mixNumber(endedBelow);
     for (const [name, { seen, reset }] of inOrder(generations)) {
-      addNumber(name);
+      mixNumber(name);
       for (const set of [seen, reset]) {
         const { plus, minus } = sums(set);
-        mixBig(plus);
-        mixBig(minus);
+        mixBigInt(plus);
+        mixBigInt(minus);
       }
     }
   }
 }
 
 function withoutSeen(state: CounterState, own: CounterState | null, seen: CausalContext): CounterState {
-  return withGenerations(state, (generation, replica, name) =>
+  return mapGenerations(state, (generation, replica, name) =>
     own?.entries.get(replica)?.generations.has(name) === true
       ? generation
       : resetSeen(generation, { replica, name, seen }),
@@ -391,17 +391,17 @@ function withoutSeen(state: CounterState, own: CounterState | null, seen: Causal
  * prefix, the receiving side decides: it resets the entire prefix and reports the incoming counter as a loss. The side
  * that has the prefix leaves it unchanged until it receives that reset.
  */
-function withoutForgotten(
+function withoutCollected(
   state: CounterState,
-  other: Joining<CounterState>,
+  other: JoinPeer<CounterState>,
   losses: Loss<CounterState>[],
 ): CounterState {
   let isLost = false;
-  const left = withGenerations(state, (generation, replica, name) => {
+  const left = mapGenerations(state, (generation, replica, name) => {
     const entry = other.state?.entries.get(replica);
     if (name < (entry?.endedBelow ?? 0)) return generation;
     const known = entry?.generations.get(name);
-    const exact = withoutForgottenOf(generation, { replica, name, known, seen: other.applied });
+    const exact = resetCollectedIncrements(generation, { replica, name, known, seen: other.applied });
     if (exact !== null) return exact;
     if (!other.takes) return generation;
     isLost = true;
@@ -413,7 +413,7 @@ function withoutForgotten(
 }
 
 /** Applies `change` to each generation. Returns `state` itself if none changes. */
-function withGenerations(
+function mapGenerations(
   state: CounterState,
   change: (generation: Generation, replica: ReplicaId, name: number) => Generation,
 ): CounterState {

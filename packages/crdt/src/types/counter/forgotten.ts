@@ -1,6 +1,6 @@
 import type { ReplicaId } from '@skerry/base';
 import type { CausalContext } from '../../context.ts';
-import { holds, noIncrements, sums, union, type CounterPrefix, type Generation } from './increments.ts';
+import { hasIncrement, noIncrements, sums, union, type CounterPrefix, type Generation } from './increments.ts';
 
 /**
  * The other side of a join: its state (`known`) of the generation `name` of `replica`, and the dots that it has applied
@@ -18,24 +18,24 @@ export interface OtherGeneration {
  * and collected the tombstone, while r3 extended the prefix to 7. If r1 stores the two later increments individually,
  * subtracting them gives the 5 that were deleted. Otherwise the deleted part is unknown, and the function returns null.
  */
-export function withoutForgottenOf(generation: Generation, other: OtherGeneration): Generation | null {
+export function resetCollectedIncrements(generation: Generation, other: OtherGeneration): Generation | null {
   const { replica, known, seen } = other;
-  const prefix = forgottenPrefix(generation, other);
+  const prefix = collectedPrefix(generation, other);
   if (prefix === null) return null;
   const isGone = ([sequence]: readonly [number, bigint]): boolean =>
     seen.has({ replica, sequence }) &&
-    !holds(generation.reset, sequence) &&
-    (known === undefined || !holds(known.seen, sequence));
+    !hasIncrement(generation.reset, sequence) &&
+    (known === undefined || !hasIncrement(known.seen, sequence));
   const beyond = new Map([...generation.seen.beyond].filter(isGone));
   if (prefix.upTo <= generation.reset.prefix.upTo && beyond.size === 0) return generation;
   return { seen: generation.seen, reset: union(generation.reset, { prefix, beyond }) };
 }
 
-function forgottenPrefix(
+function collectedPrefix(
   { seen: { prefix }, reset }: Generation,
   { replica, name, known, seen }: OtherGeneration,
 ): CounterPrefix | null {
-  const hasBeginning = known !== undefined && holds(known.seen, name);
+  const hasBeginning = known !== undefined && hasIncrement(known.seen, name);
   if (prefix.upTo <= reset.prefix.upTo || hasBeginning || !seen.has({ replica, sequence: name }))
     return noIncrements.prefix;
   // Everything that the other replica could have deleted is already reset here.

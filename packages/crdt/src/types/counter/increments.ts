@@ -34,7 +34,7 @@ const noPrefix: CounterPrefix = { upTo: 0, plus: 0n, minus: 0n };
 export const noIncrements: IncrementSet = { prefix: noPrefix, beyond: new Map() };
 
 /** A set with only the first increment of a generation, as a prefix. */
-export function beginning(sequence: number, amount: bigint): IncrementSet {
+export function firstIncrement(sequence: number, amount: bigint): IncrementSet {
   return { prefix: extended(noPrefix, sequence, amount), beyond: new Map() };
 }
 
@@ -42,14 +42,14 @@ export function loneIncrement(sequence: number, amount: bigint): IncrementSet {
   return { prefix: noPrefix, beyond: new Map([[sequence, amount]]) };
 }
 
-export function holds({ prefix, beyond }: IncrementSet, sequence: number): boolean {
+export function hasIncrement({ prefix, beyond }: IncrementSet, sequence: number): boolean {
   return sequence <= prefix.upTo || beyond.has(sequence);
 }
 
 /**
  * Removes one increment. If it is inside the prefix, the prefix still covers its dot but no longer includes its amount.
  */
-export function without({ prefix, beyond }: IncrementSet, sequence: number, amount: bigint): IncrementSet {
+export function withoutIncrement({ prefix, beyond }: IncrementSet, sequence: number, amount: bigint): IncrementSet {
   if (sequence <= prefix.upTo) {
     const counted =
       amount >= 0n ? { ...prefix, plus: prefix.plus - amount } : { ...prefix, minus: prefix.minus + amount };

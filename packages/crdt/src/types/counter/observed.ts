@@ -1,14 +1,14 @@
 import { DecodeError, type ByteReader, type ByteWriter, type ReplicaId } from '@skerry/base';
 import type { Dot } from '../../dot.ts';
-import type { DotAlias, IncrementSum, Taken } from '../../type.ts';
+import type { DotAlias, IncrementSum, RemovedWrites } from '../../type.ts';
 import {
   decodeIncrements,
   encodeIncrements,
-  holds,
+  hasIncrement,
   loneIncrement,
   noIncrements,
   union,
-  without,
+  withoutIncrement,
   type IncrementSet,
 } from './increments.ts';
 
@@ -16,7 +16,7 @@ import {
 export type ObservedIncrements = ReadonlyMap<ReplicaId, ReadonlyMap<number, IncrementSet>>;
 
 /** The increments that a reset of `observed` removes. A prefix with a single increment is listed as a dot. */
-export function takenIn(observed: ObservedIncrements): Taken {
+export function removedIncrements(observed: ObservedIncrements): RemovedWrites {
   const dots: Dot[] = [];
   const sums: IncrementSum[] = [];
   for (const [replica, sets] of observed) {
@@ -47,14 +47,14 @@ function renameIncrement(
 ): ObservedIncrements {
   const sets = observed.get(from.replica);
   const source = sets?.get(generations.from);
-  if (sets === undefined || source === undefined || !holds(source, from.sequence)) return observed;
+  if (sets === undefined || source === undefined || !hasIncrement(source, from.sequence)) return observed;
   const renamed = new Map(observed);
-  renamed.set(from.replica, new Map(sets).set(generations.from, without(source, from.sequence, amount)));
+  renamed.set(from.replica, new Map(sets).set(generations.from, withoutIncrement(source, from.sequence, amount)));
   // The original was already reset and collected.
   if (generations.to === null) return renamed;
   const others = renamed.get(to.replica);
   const target = others?.get(generations.to) ?? noIncrements;
-  if (!holds(target, to.sequence)) {
+  if (!hasIncrement(target, to.sequence)) {
     const set = union(target, loneIncrement(to.sequence, amount));
     renamed.set(to.replica, new Map(others).set(generations.to, set));
   }

@@ -8,7 +8,7 @@ const partition = 1;
 
 it('what a node acknowledged before it emptied its folder does not count for it when it comes again', () => {
   const world = region({ nodeCount: 4, replication: 3, timing: { replaceAfterMs: 1_000 } });
-  const isHere = (name: string): boolean => world.replica(name).partitionsForTests[partition]!.isHere;
+  const isHere = (name: string): boolean => world.replica(name).partitionsForTests[partition]!.hasState;
   world.until(() => world.names.filter(isHere).length === 3 && world.leader(partition) !== null, 60_000);
   // Wait until leadership has settled.
   world.run(20_000);

@@ -3,7 +3,7 @@ import { k1, region } from '../../testing/spanning.ts';
 import { get, set, valueOf, type World } from '../../testing/world.ts';
 
 const partition = 1;
-const isHere = (world: World, name: string): boolean => world.replica(name).partitionsForTests[partition]!.isHere;
+const isHere = (world: World, name: string): boolean => world.replica(name).partitionsForTests[partition]!.hasState;
 
 function placed(): World {
   const world = region({ nodeCount: 7, replication: 3, timing: { replaceAfterMs: 3_000 } });

@@ -33,7 +33,7 @@ function grown(options: Partial<WorldOptions> = {}): World {
 }
 
 function holdersOf(world: World, partition: number): NodeId[] {
-  return world.names.filter((name) => world.replica(name).partitionsForTests[partition]?.isHere === true);
+  return world.names.filter((name) => world.replica(name).partitionsForTests[partition]?.hasState === true);
 }
 
 function isSpread(world: World): boolean {
@@ -57,7 +57,7 @@ function addAll(world: World): void {
 }
 
 function heldBy(world: World, name: string): number {
-  return world.replica(name).partitionsForTests.filter(({ isHere }) => isHere).length;
+  return world.replica(name).partitionsForTests.filter(({ hasState: isHere }) => isHere).length;
 }
 
 function entriesOf(answer: Answer): readonly string[] {
@@ -196,7 +196,7 @@ describe('a node that gets a partition back before it has let go of its copy', (
     world.passes = (from, _, message) => !isLeave(from, message);
     for (const node of ['n4', 'n5', 'n6'])
       world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf(node)], remove: [] }));
-    world.until(() => awayFrom(world, 'n1') === 5, 60_000, 'its share to be elsewhere');
+    world.until(() => forwardedPartitionCount(world, 'n1') === 5, 60_000, 'its share to be elsewhere');
     const given = keys.filter((key) => !votesIn(world, 'n1', key));
     // n1 receives Raft messages only for partition 0, so it learns only that its former partitions are assigned to it
     // again.
@@ -207,13 +207,13 @@ describe('a node that gets a partition back before it has let go of its copy', (
     for (const key of given) world.settle(world.call('n2', set(key, 'new')));
     for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
     world.passes = () => true;
-    world.until(() => awayFrom(world, 'n1') === 0, 60_000, 'everything to be back');
+    world.until(() => forwardedPartitionCount(world, 'n1') === 0, 60_000, 'everything to be back');
     for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
   });
 });
 
 /** The number of partitions whose requests the node forwards to other nodes. */
-function awayFrom(world: World, name: string): number {
+function forwardedPartitionCount(world: World, name: string): number {
   return world.replica(name).metrics()['partitions_elsewhere'] ?? 0;
 }
 

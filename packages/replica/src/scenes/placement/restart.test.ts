@@ -11,7 +11,7 @@ it('a node that starts with the old copy of a partition which has moved away doe
   world.until(() => world.leader(1) !== null && voters().length === 1, 60_000);
   world.run(1_500);
   const left = world.names.find((name) => !voters().includes(name))!;
-  expect(world.replica(left).partitionsForTests[1]!.isHere).toBe(true);
+  expect(world.replica(left).partitionsForTests[1]!.hasState).toBe(true);
   world.settle(world.call(left, set(k1, 'new', false)));
   world.crash(left);
   world.start(left);

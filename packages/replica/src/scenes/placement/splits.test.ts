@@ -109,7 +109,7 @@ describe('a partition that splits', () => {
     for (let i = 0; i < 40; i++) ask(world, leader, set(stays, `${i}`));
     world.passes = (_, to, message) => to !== late || !('partition' in message) || message.partition !== 1;
     world.until(() => world.replica(late).partitionsForTests.length === 2);
-    expect(world.replica(late).partitionsForTests[1]!.isHere).toBe(false);
+    expect(world.replica(late).partitionsForTests[1]!.hasState).toBe(false);
     world.crash(world.awaitLeader(1));
     world.passes = () => true;
     expect(valueOf(ask(world, world.isUp(other) ? other : leader, get(goes)))).toBe(goes);

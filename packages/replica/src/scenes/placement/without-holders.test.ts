@@ -11,7 +11,7 @@ const others = Array.from({ length: partitionCount - 1 }, (_, i) => i + 1);
 function placed(options: WorldOptions = {}): { world: World; holders: string[]; rest: string[] } {
   const world = region({ nodeCount: 7, replication: 3, ...options });
   const holdersOf = (id: number): string[] =>
-    world.names.filter((name) => world.replica(name).partitionsForTests[id]!.isHere);
+    world.names.filter((name) => world.replica(name).partitionsForTests[id]!.hasState);
   world.until(() => others.every((id) => holdersOf(id).length === 3 && world.leader(id) !== null), 60_000);
   world.run(1_500);
   const holders = holdersOf(partition);
@@ -180,7 +180,7 @@ describe('a region in which all holders of a partition are away', () => {
   it('keeps no copy for ever, also if only the holder that accepted the write confirms it', () => {
     const world = region({ nodeCount: 4, replication: 2 });
     const holders = (): string[] =>
-      world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.isHere);
+      world.names.filter((name) => world.replica(name).partitionsForTests[partition]!.hasState);
     world.until(() => holders().length === 2 && world.leader(partition) !== null, 60_000);
     world.run(1_500);
     const [holder, other] = holders() as [string, string];

@@ -19,7 +19,7 @@ function copiesOf(world: World, name: string): number | undefined {
 function holders(world: World, copies = copiesOf(world, 'n1')): string[][] {
   const found = (): string[][] =>
     Array.from({ length: partitionCount - 1 }, (_, i) =>
-      world.names.filter((name) => world.replica(name).partitionsForTests[i + 1]!.isHere),
+      world.names.filter((name) => world.replica(name).partitionsForTests[i + 1]!.hasState),
     );
   let before = '';
   let sinceMs = 0;

@@ -3,7 +3,7 @@ import type { PeerMessage } from '../../turn/peer-message.ts';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import { defaultLimits } from '../../turn/replica-api.ts';
 import type { Operation } from '@skerry/api';
-import { del, hasRecord, only, update } from '../../testing/evictions.ts';
+import { del, hasRecord, connectOnly, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
 
@@ -100,11 +100,11 @@ it('I11: values of an exchange that come after a report of that region are asked
   world.ask('r2', set('k', '1'));
   world.until(() => world.isConverged());
   world.run(2_000);
-  only(world);
-  only(world, 'r2r3');
+  connectOnly(world);
+  connectOnly(world, 'r2r3');
   for (let i = 0; i < 20; i++) world.ask('r3', set(`other${i}`, 'x'.repeat(100)));
   world.run(3_000);
-  only(world);
+  connectOnly(world);
   world.ask('r1', { kind: 'evictRegion', region: world.regions[2]! });
   world.ask('r1', del('k'));
   world.run(3_000);
@@ -118,7 +118,7 @@ it('I11: values of an exchange that come after a report of that region are asked
     if (from === 'r1' && to === 'r2' && m.kind === 'entries' && held.length === 0) return false;
     return true;
   };
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.until(() => held.length > 0, 20_000, 'values');
   expect(
     held.flatMap((m) => (m.kind === 'values' ? m.values.map(({ key, value }) => `${key}:${value !== null}`) : [])),
@@ -144,7 +144,7 @@ for (const edges of ['r1r2 r2r3 r3r1', 'r1r2 r1r3 r2r1 r2r3'])
     const world = start();
     for (const z of world.regions) world.ask(z, set(`g${z}`, '1'));
     world.until(() => world.isConverged());
-    only(world);
+    connectOnly(world);
     for (const z of world.regions) {
       world.ask(z, set(`k${z}`, '1'));
       world.ask(z, del(`g${z}`));

@@ -2,7 +2,7 @@ import { SeededRandom } from '@skerry/base';
 import { counterTotal } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
-import { del, hasRecord, header, only, update } from '../../testing/evictions.ts';
+import { del, hasRecord, header, connectOnly, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -85,7 +85,7 @@ function countsThrough(seed: number): { readonly totals: readonly bigint[]; read
       added |= BigInt(amount);
     } else if (kind < 8) {
       // Isolate the region, so that no increment arrives between the read and the delete.
-      only(world);
+      connectOnly(world);
       world.run(100);
       gone |= totalOf(region);
       world.ask(region, pick([del('k'), del('k'), update('k', { type: 'counter', action: 'reset' })]));

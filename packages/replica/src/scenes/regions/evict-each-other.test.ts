@@ -102,7 +102,7 @@ class Backups {
   }
 
   /** Restores the region's backup, after the other regions have received all of its writes. */
-  putBack(region: string): void {
+  restore(region: string): void {
     const world = this.#world;
     const backup = this.#taken.get(region);
     if (backup === undefined) return;
@@ -126,7 +126,7 @@ class Backups {
  * Runs random partitions, writes, deletes, evictions and restores, with lost and duplicated frames and trimmed logs.
  * Then heals the network, and returns the violations.
  */
-function livesThrough(seed: number, used: readonly Type[]): string[] {
+function runRandomScenario(seed: number, used: readonly Type[]): string[] {
   const random = new SeededRandom(seed);
   const below = (end: number): number => random.uint32() % end;
   const pick = <T>(from: readonly T[]): T => from[below(from.length)] as T;
@@ -194,7 +194,7 @@ function livesThrough(seed: number, used: readonly Type[]): string[] {
     world.passes = (_from, to, m) => !(m.kind === 'entries' && to === late && m.region === of);
   };
   for (let phase = 2 + below(3); phase > 0; phase--) {
-    backups?.putBack(pick(world.regions));
+    backups?.restore(pick(world.regions));
     world.heal();
     for (const x of world.regions) for (const y of world.regions) if (x < y && below(3) > 0) world.cut(x, y);
     if (used.length > 1) withhold();
@@ -212,9 +212,9 @@ describe('regions that evict each other again and again', () => {
   const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
   it.each(seeds)('come together, lose nothing and bring nothing back (I9, I11, I12): seed %i', (seed) => {
-    expect(livesThrough(seed, ['register'])).toEqual([]);
+    expect(runRandomScenario(seed, ['register'])).toEqual([]);
   });
   it.each(seeds)('so they do with values of several types: seed %i', (seed) => {
-    expect(livesThrough(seed, types)).toEqual([]);
+    expect(runRandomScenario(seed, types)).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
 import { defaultLimits } from '../../turn/replica-api.ts';
-import { hasRecord, only } from '../../testing/evictions.ts';
+import { hasRecord, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -11,7 +11,7 @@ const del = (key: string): Operation => ({ kind: 'delete', key, consistent: true
 describe('a region that was evicted in one place while others still took from it', () => {
   it('brings nothing back by way of them that was deleted and collected (I11)', () => {
     const world = regionsWithKey();
-    only(world);
+    connectOnly(world);
     world.ask('r3', set('k', 'older'));
     world.run(50);
     world.ask('r1', del('k'));
@@ -36,7 +36,7 @@ describe('a region that was evicted in one place while others still took from it
 
   it('has what they took of it, though it is older than what was collected elsewhere (I12)', () => {
     const world = regionsWithKey();
-    only(world);
+    connectOnly(world);
     world.ask('r3', set('theirs', 'kept'));
     world.run(50);
     world.ask('r1', del('k'));
@@ -62,7 +62,7 @@ describe('a region that was evicted in one place while others still took from it
 describe('a region that comes back to one region first', () => {
   it('keeps the tombstones it was given until every region has applied them (I11)', () => {
     const world = regionsWithKey();
-    only(world);
+    connectOnly(world);
     world.ask('r2', set('k', 'older'));
     world.run(50);
     world.ask('r1', del('k'));
@@ -110,7 +110,7 @@ describe('a region that comes back to one region first', () => {
 describe('two regions that evicted each other', () => {
   it('speak to each other again', () => {
     const world = regionsWithKey();
-    only(world);
+    connectOnly(world);
     world.ask('r1', set('a', '1'));
     world.ask('r2', set('b', '1'));
     world.ask('r1', { kind: 'evictRegion', region: world.regions[1]! });
@@ -140,7 +140,7 @@ function regionsWithKey(): RegionsWorld {
 
 /** r1 evicts r3 and readmits it, without any other region noticing. */
 function backToFirst(world: RegionsWorld): void {
-  only(world);
+  connectOnly(world);
   world.ask('r1', { kind: 'evictRegion', region: world.regions[2]! });
   world.run(1_000);
   world.heal();

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { addElement, del, elements, hasRecord, header, only, update } from '../../testing/evictions.ts';
+import { addElement, del, elements, hasRecord, header, connectOnly, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -47,14 +47,14 @@ function skipped(): RegionsWorld {
   world.until(() => elements(world, 'r1')?.join() === 'a,c' && elements(world, 'r3')?.join() === 'a,b,c');
   // r1's log is trimmed, so r2 runs anti-entropy with r1. In both regions, `k` contains a and c.
   writeMuch(world, 'r1');
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.passes = (_from, _to, m) => !(m.kind === 'entries' && m.region === 'r1');
   world.until(() => applied(world, 'r2', 'r1') === applied(world, 'r1', 'r1'), 30_000, 'r2 has the state of r1');
   expect(elements(world, 'r2')).toEqual(['a', 'c']);
   // r3's log is trimmed, so r2 runs anti-entropy with r3.
-  only(world);
+  connectOnly(world);
   writeMuch(world, 'r3');
-  only(world, 'r2r3');
+  connectOnly(world, 'r2r3');
   world.until(() => applied(world, 'r2', 'r3') === applied(world, 'r3', 'r3'), 30_000, 'r2 has the state of r3');
   return world;
 }

@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
-import { del, header, only, update } from '../../testing/evictions.ts';
+import { del, header, connectOnly, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -46,11 +46,11 @@ it('I9, I11: a region that has applied the delete of a document shows no change 
   // r1's log is trimmed, so r2 runs anti-entropy with r1. Both regions have the same value of `k`.
   for (let count = 0; count < 40; count++) world.ask('r1', set(`much-${count}`, 'x'.repeat(200)));
   world.run(3_000);
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.passes = (_from, _to, m) => !(m.kind === 'entries' && m.region !== 'r2');
   world.until(() => applied(world, 'r2', 'r1') === applied(world, 'r1', 'r1'), 30_000, 'r2 has the state of r1');
   // r3 keeps editing the deleted generation.
-  only(world, 'r2r3');
+  connectOnly(world, 'r2r3');
   world.passes = () => true;
   world.ask('r3', change('late'));
   world.until(() => applied(world, 'r2', 'r3') === applied(world, 'r3', 'r3'), 30_000, 'r2 has it');

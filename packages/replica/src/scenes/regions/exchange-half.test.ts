@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Answer } from '@skerry/api';
-import { addElement, del, elements, evict, hasRecord, header, healed, only } from '../../testing/evictions.ts';
+import { addElement, del, elements, evict, hasRecord, header, healed, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -37,30 +37,30 @@ function half(): RegionsWorld {
   writeMuch(world, 'r2');
   expect(['r1', 'r4'].map((at) => applied(world, at, 'r2'))).toEqual([41, 41]);
   // r1 deletes `k`, and then writes more than fits into its log or into one page.
-  only(world, 'r2r3', 'r2r4', 'r3r4');
+  connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
   world.ask('r1', del('k'));
   for (let count = 0; count < 15; count++) world.ask('r1', set(`x${count}`, 'x'.repeat(100_000)));
   world.run(3_000);
   let pages = 0;
   world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'values' && ++pages > 1);
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.until(() => elements(world, 'r2') === null, 30_000, 'r2 has the first page');
   world.run(500);
-  only(world);
+  connectOnly(world);
   return world;
 }
 
 it('I11: a tombstone that comes with a state which is half merged waits for the delete', () => {
   const world = half();
   world.passes = () => true;
-  only(world, 'r2r3');
+  connectOnly(world, 'r2r3');
   world.until(() => applied(world, 'r3', 'r2') === 41, 30_000, 'r3 has the state of r2');
   world.run(3_000);
   expect(elements(world, 'r3')).toBeNull();
   // r4 has not received the delete. r3 runs anti-entropy with r4.
-  only(world);
+  connectOnly(world);
   writeMuch(world, 'r4');
-  only(world, 'r3r4');
+  connectOnly(world, 'r3r4');
   world.until(() => applied(world, 'r3', 'r4') === applied(world, 'r4', 'r4'), 30_000, 'r3 has the state of r4');
   expect([hasRecord(world, 'r3', 'k'), elements(world, 'r3')]).toEqual([true, null]);
 });
@@ -94,7 +94,7 @@ it('I13: a session that read a complete state is behind in a region that has mer
 it('I13: a region that merges a half merged state passes on to its sessions how far that state was ahead', () => {
   const world = half();
   world.passes = () => true;
-  only(world, 'r2r3');
+  connectOnly(world, 'r2r3');
   world.until(() => applied(world, 'r3', 'r2') === 41, 30_000, 'r3 has the state of r2');
   const readAt = sessionAt(world, 'r3');
   expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
@@ -105,7 +105,7 @@ it('I13: new sessions are not behind for good if the region whose state was half
   const world = half();
   world.passes = () => true;
   world.stopRegion('r1');
-  only(world, 'r2r3', 'r2r4', 'r3r4');
+  connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
   evict(world, 'r2', 'r1');
   world.until(() => world.isConverged(), 30_000, 'the other regions agree');
   expect(sessionAt(world, 'r2')('r4')).not.toHaveProperty('behind');

@@ -2,7 +2,7 @@ import { partitionId, regionId, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
-import { del, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
+import { del, evict, hasRecord, header, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -36,7 +36,7 @@ it('late heartbeats of a log without entries do not take the leases of the log t
   world.run(6_000);
   lock(world, 'r2');
   world.run(2_000);
-  only(world);
+  connectOnly(world);
   for (let i = 0; i < 2; i++) {
     deliver(world, { from: 'r2', to: 'r1' }, late!);
     world.run(1_200);
@@ -48,7 +48,7 @@ it('late heartbeats of a log without entries do not take the leases of the log t
 it('a late heartbeat that tells of an eviction does not take leases that were granted after the return', () => {
   const world = started(3);
   let late: LinkMessage | undefined;
-  only(world, 'r1r2', 'r2r3');
+  connectOnly(world, 'r1r2', 'r2r3');
   world.passes = (from, _to, message) => {
     if (from === 'r1' && message.kind === 'heartbeat' && message.regions.some(({ evicted }) => evicted)) late = message;
     return true;
@@ -65,10 +65,10 @@ it('a late heartbeat that tells of an eviction does not take leases that were gr
 
 it('an eviction that was answered with done outlasts the news of an earlier return', () => {
   const world = started(3);
-  only(world, 'r1r3');
+  connectOnly(world, 'r1r3');
   evict(world, 'r1', 'r2');
   world.until(() => isEvicted(world, 'r3', 'r2'));
-  only(world, 'r2r3');
+  connectOnly(world, 'r2r3');
   world.until(() => !isEvicted(world, 'r3', 'r2'), 10_000, 'it is back at r3');
   world.stopRegion('r2');
   world.run(2_000);
@@ -82,7 +82,7 @@ it('no tombstone waits for a log of an evicted region of which nothing was appli
   const world = new RegionsWorld({ nodes: [1, 1], timing: { tombstoneKeepMs: 100 }, limits: { regionLogBytesMax: 1 } });
   world.awaitLeaders();
   world.run(1_000);
-  only(world);
+  connectOnly(world);
   world.ask('r2', set('k', 'x'));
   world.ask('r2', del('k'));
   // These values do not fit into one response.

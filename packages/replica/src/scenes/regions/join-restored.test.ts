@@ -1,6 +1,16 @@
 import type { Operation } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
-import { addElement, del, elements, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
+import {
+  addElement,
+  del,
+  elements,
+  evict,
+  hasRecord,
+  header,
+  healed,
+  connectOnly,
+  started,
+} from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -14,7 +24,7 @@ function backUp(world: RegionsWorld, restoredAs?: number): () => void {
     world.run(1_000);
     world.until(() => world.isConverged());
     world.stopRegion('r1');
-    only(world);
+    connectOnly(world);
     world.world('r1').restore('n1', records);
     world.world('r1').start('n1', restoredAs === undefined ? {} : { restoredAs });
     world.awaitLeaders();
@@ -112,7 +122,7 @@ describe('a region that is told that it was put back', () => {
     const world = started(2);
     world.ask('r1', set('k', 'x'));
     world.until(() => world.isConverged());
-    only(world);
+    connectOnly(world);
     evict(world, 'r1', 'r2');
     forget(world, 'r1', 'k');
     const records = world.world('r1').backup('n1');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { del, evict, hasRecord, healed, only, started } from '../../testing/evictions.ts';
+import { del, evict, hasRecord, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { isSplit, manyKeys } from '../../testing/splits.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -13,7 +13,7 @@ it.each([
   world.run(2_000);
   for (const key of manyKeys) world.ask('r2', set(key, 'old'));
   world.until(() => world.isConverged());
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r2');
   if (who === 'each') evict(world, 'r2', 'r1');
   for (const key of manyKeys) world.ask('r2', set(`${key}/before`, '1'));

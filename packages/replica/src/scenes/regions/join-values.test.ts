@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation, ValueType } from '@skerry/api';
-import { del, evict, hasRecord, healed, meet, only, started, update } from '../../testing/evictions.ts';
+import { del, evict, hasRecord, healed, syncPair, connectOnly, started, update } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -34,7 +34,7 @@ function forget(world: RegionsWorld, region: string, key: string): void {
 function evictUnheard(world: RegionsWorld): void {
   world.run(1_000);
   world.until(() => world.isConverged());
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r2');
 }
 
@@ -58,7 +58,7 @@ it('I11: a counter that has outlived one delete does not bring back what a secon
   const world = started(2, noLogs);
   world.ask('r2', count(2));
   world.until(() => world.isConverged());
-  only(world);
+  connectOnly(world);
   world.ask('r1', del('k'));
   world.ask('r2', count(3));
   healed(world);
@@ -74,24 +74,24 @@ it('I11: a counter that has outlived one delete does not bring back what a secon
 
 it('I11: a value stays away that was overwritten by one which is deleted, after an exchange broke off', () => {
   const world = started(3, noLogs);
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.ask('r1', set('k', 'x'));
   world.until(() => hasRecord(world, 'r2', 'k'));
-  only(world);
+  connectOnly(world);
   evict(world, 'r3', 'r1');
   world.ask('r2', set('k', 'y'));
   // These values do not fit into one response.
   for (let i = 0; i < 8; i++) world.ask('r2', set(`large${i}`, 'v'.repeat(200_000)));
   world.run(2_000);
   world.passes = (_from, to, message) => to !== 'r3' || message.kind !== 'values' || message.values[0]?.key === 'k';
-  only(world, 'r2r3');
+  connectOnly(world, 'r2r3');
   world.until(() => hasRecord(world, 'r3', 'k'), 20_000, 'the first values');
-  only(world);
+  connectOnly(world);
   world.passes = () => true;
   expect([valueOf(world.ask('r3', get('k'))), hasRecord(world, 'r3', 'large7')]).toEqual(['y', false]);
   evict(world, 'r3', 'r2');
   forget(world, 'r3', 'k');
-  meet(world, 'r1', 'r3');
+  syncPair(world, 'r1', 'r3');
   healed(world);
   expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual([null, null, null]);
 });

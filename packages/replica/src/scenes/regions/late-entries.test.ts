@@ -1,7 +1,17 @@
 import { utf8Decode, utf8Encode, type RegionId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { ValueChange } from '@skerry/api';
-import { addElement, del, elements, evict, hasRecord, header, meet, only, update } from '../../testing/evictions.ts';
+import {
+  addElement,
+  del,
+  elements,
+  evict,
+  hasRecord,
+  header,
+  syncPair,
+  connectOnly,
+  update,
+} from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -41,13 +51,13 @@ it('I11: of a delete that comes back and is older than what was collected, other
   for (const region of world.regions) world.ask(region, set(`by-${region}`, '1'));
   world.until(() => world.isConverged());
   world.run(1_000);
-  only(world, 'r3r4', 'r1r2');
+  connectOnly(world, 'r3r4', 'r1r2');
   evict(world, 'r3', 'r1', 'r2');
   evict(world, 'r1', 'r3', 'r4');
   world.run(1_000);
   world.ask('r4', addElement('k', 'x'));
   world.until(() => hasRecord(world, 'r3', 'k'), 10_000, 'r3 has it');
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.ask('r3', del('k'));
   world.run(1_000);
   world.ask('r1', set('other', '1'));
@@ -55,9 +65,9 @@ it('I11: of a delete that comes back and is older than what was collected, other
   world.run(1_000);
   world.until(() => !hasRecord(world, 'r1', 'other'), 20_000, 'collected');
   // r3 rejoins through r1, and r4 through r2.
-  only(world, 'r1r3');
+  connectOnly(world, 'r1r3');
   world.run(15_000);
-  only(world, 'r2r4');
+  connectOnly(world, 'r2r4');
   world.run(15_000);
   world.heal();
   world.until(() => world.isConverged(), 60_000, 'convergence');
@@ -94,13 +104,13 @@ it.each(['set', 'counter', 'multiRegister', 'document'] as const)(
     world.ask('r1', set('j', '1'));
     world.until(() => world.isConverged());
     world.run(1_000);
-    only(world, 'r2r3');
+    connectOnly(world, 'r2r3');
     world.ask('r3', update('k', before[type]));
     world.until(() => hasRecord(world, 'r2', 'k'), 10_000, 'r2 has it');
-    only(world);
+    connectOnly(world);
     evict(world, 'r1', 'r2', 'r3');
     // r3 rejoins first, with its writes.
-    only(world, 'r1r3');
+    connectOnly(world, 'r1r3');
     world.until(() => hasRecord(world, 'r1', 'k'), 20_000, 'r1 has it');
     world.until(() => header(world, 'r1').regions.get('r3' as RegionId)!.outSince === null, 20_000, 'r3 counts');
     world.ask('r1', del('k'));
@@ -130,7 +140,7 @@ function meetsItsDelete(
   for (const change of before) world.ask('r1', update('k', change));
   world.until(() => world.isConverged());
   world.run(1_000);
-  only(world, 'r3r4', 'r1r2');
+  connectOnly(world, 'r3r4', 'r1r2');
   evict(world, 'r1', 'r3', 'r4');
   world.until(() => world.regions.slice(2).every((out) => header(world, 'r2').regions.get(out)!.outSince !== null));
   const l3 = header(world, 'r3').origin;
@@ -149,8 +159,8 @@ function meetsItsDelete(
     30_000,
     'collected',
   );
-  meet(world, 'r1', 'r3');
-  meet(world, 'r2', 'r4');
+  syncPair(world, 'r1', 'r3');
+  syncPair(world, 'r2', 'r4');
   world.passes = () => true;
   world.heal();
   world.until(() => world.isConverged(), 60_000, 'convergence');

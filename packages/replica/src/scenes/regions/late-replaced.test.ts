@@ -8,8 +8,8 @@ import {
   evict,
   hasRecord,
   header,
-  meet,
-  only,
+  syncPair,
+  connectOnly,
   started,
   update,
 } from '../../testing/evictions.ts';
@@ -34,10 +34,10 @@ function shownAfter(type: ValueType, write: (ask: (operation: Operation) => Retu
   world.ask('r2', del('k'));
   world.until(() => hasRecord(world, 'r1', 'k'), 10_000, 'tombstone at r1');
   world.run(1_000);
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r3');
   world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'collected');
-  only(world, 'r1r3');
+  connectOnly(world, 'r1r3');
   world.run(5_000);
   world.passes = () => true;
   world.heal();
@@ -92,7 +92,7 @@ it.each<[string, ValueType, Operation, (context: string) => Operation]>([
  */
 function meetsWhatCameAfter(after: Operation): RegionsWorld {
   const world = started(4);
-  only(world, 'r3r4', 'r1r2');
+  connectOnly(world, 'r3r4', 'r1r2');
   evict(world, 'r1', 'r3', 'r4');
   world.until(() => world.regions.slice(2).every((out) => header(world, 'r2').regions.get(out)!.outSince !== null));
   const l3 = header(world, 'r3').origin;
@@ -103,8 +103,8 @@ function meetsWhatCameAfter(after: Operation): RegionsWorld {
   world.ask('r1', set('other', '1'));
   world.ask('r1', del('other'));
   world.until(() => ['r1', 'r2'].every((region) => !hasRecord(world, region, 'other')), 30_000, 'collected');
-  meet(world, 'r1', 'r3');
-  meet(world, 'r2', 'r4');
+  syncPair(world, 'r1', 'r3');
+  syncPair(world, 'r2', 'r4');
   world.passes = () => true;
   world.heal();
   world.until(() => world.isConverged(), 60_000, 'convergence');
@@ -128,7 +128,7 @@ it.each<[string, Operation, string | null]>([
 // log for r1.
 it('I11: a region that returns brings back nothing that was replaced by what was deleted, if the region that replaced it is gone', () => {
   const world = started(3);
-  only(world, 'r2r3');
+  connectOnly(world, 'r2r3');
   evict(world, 'r1', 'r2', 'r3');
   evict(world, 'r2', 'r1');
   evict(world, 'r3', 'r1');
@@ -159,10 +159,10 @@ it('I11: a region that returns brings back nothing that was replaced by what was
 it('I12: a register that comes back is not lifted above what replaced it, where its key holds another type', () => {
   const world = started(4);
   // r2 receives nothing. It creates the key as a set, later than all the writes below.
-  only(world, 'r1r3', 'r1r4', 'r3r4');
+  connectOnly(world, 'r1r3', 'r1r4', 'r3r4');
   world.ask('r1', set('k', 'd'));
   world.until(() => ['r3', 'r4'].every((region) => valueOf(world.ask(region, get('k'))) === 'd'), 10_000, 'd');
-  only(world, 'r3r4');
+  connectOnly(world, 'r3r4');
   const l4 = header(world, 'r4').origin;
   world.passes = (_from, to, m) => !(to === 'r3' && m.kind === 'entries' && m.origin === l4);
   world.ask('r3', set('k', 'x'));
@@ -170,12 +170,12 @@ it('I12: a register that comes back is not lifted above what replaced it, where 
   world.ask('r4', set('k', 'y'));
   world.run(1_000);
   world.ask('r2', addElement('k', 'e'));
-  only(world, 'r3r4', 'r1r2');
+  connectOnly(world, 'r3r4', 'r1r2');
   world.run(2_000);
   evict(world, 'r1', 'r3', 'r4');
   world.run(2_000);
-  meet(world, 'r1', 'r3');
-  meet(world, 'r2', 'r4');
+  syncPair(world, 'r1', 'r3');
+  syncPair(world, 'r2', 'r4');
   world.passes = () => true;
   world.heal();
   world.until(() => world.isConverged(), 60_000, 'convergence');

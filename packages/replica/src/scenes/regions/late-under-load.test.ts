@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { del, evict, hasRecord, header, meet, only, started } from '../../testing/evictions.ts';
+import { del, evict, hasRecord, header, syncPair, connectOnly, started } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -8,7 +8,7 @@ function forgottenByOne(): RegionsWorld {
   const world = started(3, { frameDelayMs: 20 });
   world.ask('r1', set('k', 'first'));
   world.until(() => hasRecord(world, 'r3', 'k'));
-  only(world, 'r1r2', 'r2r3');
+  connectOnly(world, 'r1r2', 'r2r3');
   world.passes = (from, to, { kind }) => kind === 'heartbeat' || (from !== 'r3' && to !== 'r3');
   world.ask('r3', set('k', 'late'));
   world.run(100);
@@ -51,7 +51,7 @@ it('I9: regions agree about a deleted key after a rejoin, although writes never 
 
 it('I9: a key that reappeared in two regions is deleted there once they reach the third, also after a restart', () => {
   const world = forgottenByOne();
-  meet(world, 'r1', 'r3');
+  syncPair(world, 'r1', 'r3');
   world.run(3_000);
   expect(world.regions.map((region) => valueOf(world.ask(region, get('k'))))).toEqual(['late', null, 'late']);
   for (const region of world.regions) world.stopRegion(region);

@@ -2,7 +2,7 @@ import { regionId, utf8Encode } from '@skerry/base';
 import { lockRulesMax, type Answer, type LockRegionRule, type Operation, type ProgramStep } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
 import { leaseScanMax } from '../../state/lock-regions/leased-keys.ts';
-import { evict, healed, only, started } from '../../testing/evictions.ts';
+import { evict, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { program } from '../../testing/programs.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
@@ -80,7 +80,7 @@ describe('a guarded write', () => {
     assign(world, 'r3', ['a/', 'r2']);
     assign(world, 'r3', ['a/any/', 'any']);
     world.run(1_500);
-    only(world);
+    connectOnly(world);
     expect(['a', 'a/k', 'a/any/k'].map((key) => accepting(world, key))).toEqual([['r1'], ['r2'], ['r1', 'r2', 'r3']]);
     expect(world.ask('r3', guardedPut('a/k'))).toMatchObject({
       detail: expect.stringMatching(/"a\/k".* its lock region is r2\..* skerry lock-region set a\/ r3 --home r2$/),
@@ -105,7 +105,7 @@ describe('a guarded write', () => {
 describe('a first rule', () => {
   it('takes effect only when all regions have it, and the shorter rule applies until then', () => {
     const world = withRule(['', 'r1']);
-    only(world, 'r1r2');
+    connectOnly(world, 'r1r2');
     assign(world, 'r2', ['a/', 'r2']);
     expect(acceptingLater(world, 'a/k')).toEqual(['r1']);
     expect(rules(world, 'r2')[1]).toMatchObject({ acceptedIn: ['r1'], pending: 'waiting for r3 to confirm the rule' });
@@ -116,7 +116,7 @@ describe('a first rule', () => {
 
   it('that two regions set at the same time has one winner', () => {
     const world = cluster(2);
-    only(world);
+    connectOnly(world);
     for (const region of world.regions) expect(assign(world, region, ['', region])).toEqual(done);
     expect(acceptingLater(world, 'k', 500)).toEqual([]);
     world.heal();
@@ -126,7 +126,7 @@ describe('a first rule', () => {
 
   it('for a longer prefix is refused under a known lease, and waits for a lease that was granted at the same time', () => {
     const world = withRule(['', 'r1'], 2);
-    only(world);
+    connectOnly(world);
     const release = hold(world, 'r1', 'a/lock');
     expect(assign(world, 'r2', ['a/', 'r2'])).toEqual(done);
     world.heal();
@@ -160,7 +160,7 @@ describe('a first rule', () => {
     const world = startedApart();
     hold(world, 'r1', 'lock');
     expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
-    only(world);
+    connectOnly(world);
     join(world);
     expect(accepting(world, 'k')).toEqual(['r1']);
     world.heal();
@@ -193,7 +193,7 @@ function join(world: RegionsWorld): void {
 describe('a change of a rule', () => {
   it('needs the lock region and no lease under the prefix, but no third region', () => {
     const world = withRule(['a/', 'r1']);
-    only(world, 'r1r2');
+    connectOnly(world, 'r1r2');
     expect(assign(world, 'r2', ['a/', 'r2'])).toMatchObject({ code: 'WRONG_LOCK_REGION' });
     const release = hold(world, 'r1', 'a/lock');
     expect(assign(world, 'r1', ['a/', 'r2'])).toMatchObject({
@@ -228,7 +228,7 @@ describe('a change of a rule', () => {
 
   it('from any waits for the leases of every region', () => {
     const world = withRule(['', 'any'], 2);
-    only(world);
+    connectOnly(world);
     const release = hold(world, 'r2', 'lock');
     expect(assign(world, 'r1', ['', 'r1'])).toEqual(done);
     world.heal();
@@ -242,7 +242,7 @@ describe('a change of a rule', () => {
 
   it('that arrives by state exchange takes effect only when the earlier writes have arrived too', () => {
     const world = withRule(['', 'r1'], 2, { limits: { regionLogBytesMax: 400 } });
-    only(world);
+    connectOnly(world);
     for (let at = 0; at < 6; at++) world.ask('r1', set(`z${at}`, 'x'.repeat(400_000)));
     assign(world, 'r1', ['', 'r2']);
     world.run(2_000);
@@ -284,7 +284,7 @@ describe('a lost region', () => {
 
   it('that was evicted while it was running yields when it returns, although it has leases', () => {
     const world = withRule(['', 'r1'], 2);
-    only(world);
+    connectOnly(world);
     hold(world, 'r1', 'lock');
     evict(world, 'r2', 'r1');
     assign(world, 'r2', ['', 'r2']);
@@ -295,7 +295,7 @@ describe('a lost region', () => {
 
   it('that is rebuilt takes its prefixes again once all regions know of it', () => {
     const world = withRule(['', 'r1']);
-    only(world, 'r1r2', 'r2r3');
+    connectOnly(world, 'r1r2', 'r2r3');
     world.stopRegion('r3');
     world.world('r1').wipe('n1');
     world.startRegion('r1');
@@ -311,7 +311,7 @@ describe('a lost region', () => {
     const backup = r1.backup('n1');
     assign(world, 'r1', ['', 'r2']);
     world.run(1_500);
-    only(world);
+    connectOnly(world);
     r1.crash('n1');
     r1.restore('n1', backup);
     r1.start('n1', { restoredAs: 77 });

@@ -1,21 +1,21 @@
 import { regionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { goesByNames, namesFeature } from '../../state/features.ts';
-import { del, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
+import { usesCausalMerge, causalMergeFeature } from '../../state/features.ts';
+import { del, evict, hasRecord, header, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { filled, goes, isSplit, split, stays } from '../../testing/splits.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
 import { handshakeWords } from '../../turn/announcement.ts';
 
 /** A region stays on the legacy rule while its nodes announce only these features. */
-const withoutCausalMerge = handshakeWords.filter((feature) => feature !== namesFeature);
+const withoutCausalMerge = handshakeWords.filter((feature) => feature !== causalMergeFeature);
 
 /** The rule of every replica on the running nodes. */
 function rules(world: World): ('causal' | 'legacy')[] {
   return world.names
     .filter((name) => world.isUp(name))
     .flatMap((name) => world.replica(name).partitionsForTests)
-    .map(({ state }) => (goesByNames(state.header) ? 'causal' : 'legacy'));
+    .map(({ state }) => (usesCausalMerge(state.header) ? 'causal' : 'legacy'));
 }
 
 const distinctRules = (world: World): string[] => [...new Set(rules(world))];
@@ -27,7 +27,7 @@ describe('a new cluster', () => {
     const calls = Array.from({ length: 20 }, (_, i) => world.call('n1', set(`k${i}`, 'v'), { client: `c${i}` }));
     world.until(() => {
       for (const { state } of world.replica('n1').partitionsForTests)
-        if (state.header.origin !== 0) expect(goesByNames(state.header)).toBe(true);
+        if (state.header.origin !== 0) expect(usesCausalMerge(state.header)).toBe(true);
       return calls.every(({ answer }) => answer !== undefined);
     });
     world.run(500);
@@ -47,7 +47,7 @@ describe('a new cluster', () => {
     world.awaitLeaders();
     world.ask('r2', set('deleted', 'x'));
     world.until(() => hasRecord(world, 'r1', 'deleted'));
-    only(world);
+    connectOnly(world);
     evict(world, 'r1', 'r2');
     world.ask('r2', set('kept', 'y'));
     world.ask('r1', del('deleted'));
@@ -89,7 +89,7 @@ describe('a cluster with state of the legacy rule', () => {
       nodes: [2, 2],
       featuresOf: (region) => (region === regionId('r2') ? withoutCausalMerge : handshakeWords),
     });
-    expect(world.regions.map((region) => goesByNames(header(world, region)))).toEqual([true, false]);
+    expect(world.regions.map((region) => usesCausalMerge(header(world, region)))).toEqual([true, false]);
     world.ask('r1', del('by-r2'));
     world.ask('r2', del('by-r1'));
     const isCollected = (region: string): boolean => ['by-r1', 'by-r2'].every((key) => !hasRecord(world, region, key));

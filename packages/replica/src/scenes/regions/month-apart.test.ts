@@ -8,7 +8,7 @@ import {
   hasRecord,
   header,
   healed,
-  only,
+  connectOnly,
   started,
   update,
 } from '../../testing/evictions.ts';
@@ -29,7 +29,7 @@ it('I9, I11, I12: two regions that evicted each other, wrote and deleted for a m
   for (const element of ['stays', 'by r1', 'by r2']) world.ask('r1', addElement('set', element));
   world.ask('r1', addElement('deleted set', 'old'));
   world.until(() => world.isConverged());
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r2');
   evict(world, 'r2', 'r1');
   const beganMs = header(world, 'r1').clusterMs;

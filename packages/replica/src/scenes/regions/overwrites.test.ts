@@ -2,7 +2,7 @@ import { SeededRandom, utf8Decode } from '@skerry/base';
 import { compareStamps, isTombstone, stampToText, type Dot, type RegisterState, type Stamp } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Answer } from '@skerry/api';
-import { addElement, del, header, only } from '../../testing/evictions.ts';
+import { addElement, del, header, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -48,7 +48,7 @@ function dotIn(receipt: string): string {
 }
 
 /** Records the writes of one run and the registers observed in each region, and checks the final state against them. */
-class Story {
+class RecordedRun {
   readonly world: RegionsWorld;
   readonly writes: Map<string, Write> = new Map();
   readonly lines: string[] = [];
@@ -270,7 +270,7 @@ class Story {
 }
 
 /** Lists leftover tombstones and region-log entries, which must all be dropped once no region is evicted. */
-function remains(world: RegionsWorld, keys: readonly string[]): string[] {
+function uncollectedRecords(world: RegionsWorld, keys: readonly string[]): string[] {
   return world.regions.flatMap((region) =>
     [...world.world(region).replica('n1').partitionsForTests].flatMap(({ state }) => {
       const { origins, regions } = state.header;
@@ -303,7 +303,7 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
     limits: seed % 2 === 0 ? { regionLogBytesMax: 100 } : {},
   });
   const keys = ['k1', 'k2'].slice(0, 1 + below(2));
-  const story = new Story(world);
+  const story = new RecordedRun(world);
   const isRestarting = below(4) === 0;
   const isQuorumless = below(4) === 0;
   world.awaitLeaders();
@@ -330,7 +330,7 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
   for (let phase = 2 + below(4); phase > 0; phase--) {
     const groups = split();
     const pairs = groups.flatMap((group) => group.flatMap((x) => group.filter((y) => x < y).map((y) => `${x}${y}`)));
-    only(world, ...pairs);
+    connectOnly(world, ...pairs);
     story.note('all', `groups: ${groups.map((group) => group.join('')).join(' ')}`);
     // Delay some regions' logs on their way to some other regions.
     const late = Array.from({ length: below(3) }, () => `${pick(world.regions)}${pick(world.regions)}`);
@@ -371,14 +371,14 @@ function livesThrough(seed: number, isMixed: boolean): string[] {
     world.until(() => world.isConverged(), 90_000, 'convergence');
     world.run(5_000);
     world.until(() => world.isConverged(), 90_000, 'convergence');
-    world.until(() => remains(world, keys).length === 0, 60_000, 'nothing is left');
+    world.until(() => uncollectedRecords(world, keys).length === 0, 60_000, 'nothing is left');
   } catch (error) {
     const states = world.regions.map((region) => {
       const { regions } = header(world, region);
       const out = [...regions.values()].filter((one) => one.outSince !== null).map((one) => one.region);
       return `${region} out ${out.join()}`;
     });
-    return [String(error), ...remains(world, keys), ...states, ...story.lines];
+    return [String(error), ...uncollectedRecords(world, keys), ...states, ...story.lines];
   }
   story.look(keys);
   const wrong = story.judge(keys);

@@ -2,7 +2,7 @@ import { SeededRandom, utf8Encode, type ReplicaId } from '@skerry/base';
 import { isTombstone, type Dot, type Part } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Answer, Operation, ValueChange } from '@skerry/api';
-import { del, header, only, update } from '../../testing/evictions.ts';
+import { del, header, connectOnly, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -272,7 +272,7 @@ class Story {
 }
 
 /** Lists the leftover records that must be dropped once every region has applied every log. */
-function remains(world: RegionsWorld, keys: readonly string[]): string[] {
+function uncollectedRecords(world: RegionsWorld, keys: readonly string[]): string[] {
   return world.regions.flatMap((region) =>
     [...world.world(region).replica('n1').partitionsForTests].flatMap(({ state }) => [
       ...keys.flatMap((key) => {
@@ -326,7 +326,7 @@ function livesThrough(seed: number): string[] {
   for (let phase = 3 + below(5); phase > 0; phase--) {
     const pairs = regions.flatMap((x) => regions.filter((y) => x < y).map((y) => `${x}${y}`));
     const open = pairs.filter(() => below(3) > 0);
-    only(world, ...open);
+    connectOnly(world, ...open);
     const late = Array.from({ length: below(7) }, () => `${pick(regions)}${pick(regions)}`);
     const silent = Array.from({ length: below(2) * below(3) }, () => `${pick(regions)}${pick(regions)}`);
     world.passes = (from, to, m) =>
@@ -361,9 +361,9 @@ function livesThrough(seed: number): string[] {
   try {
     world.until(() => world.isConverged(), 60_000, 'convergence');
     runs(5_000);
-    world.until(() => world.isConverged() && remains(world, keys).length === 0, 60_000, 'nothing is left');
+    world.until(() => world.isConverged() && uncollectedRecords(world, keys).length === 0, 60_000, 'nothing is left');
   } catch (error) {
-    problems.push(String(error), ...remains(world, keys));
+    problems.push(String(error), ...uncollectedRecords(world, keys));
   }
   story.look();
   story.atTheEnd();

@@ -2,7 +2,7 @@ import { partitionId, type RegionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import type { StateHeader } from '../../state/header.ts';
-import { addElement, del, elements, evict, hasRecord, only } from '../../testing/evictions.ts';
+import { addElement, del, elements, evict, hasRecord, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -82,7 +82,7 @@ describe('a region whose nodes were all put back to a backup from before it bega
     ['r2', 'r3'].every((region) => isIn(world, region));
 
   /** r1 takes a backup that has its whole first log, loses its disks, and continues with a new log. */
-  function startedAnew(
+  function rebuiltAfterBackup(
     nodeCount = 1,
     partitionCount = 1,
   ): { world: RegionsWorld; first: readonly number[]; restore: () => void } {
@@ -95,7 +95,7 @@ describe('a region whose nodes were all put back to a backup from before it bega
     world.run(1_000);
     const first = origins(world);
     const backups = old.names.map((name) => [name, old.backup(name)] as const);
-    only(world, 'r2r3');
+    connectOnly(world, 'r2r3');
     evict(world, 'r2', 'r1');
     for (const name of old.names) old.wipe(name);
     world.startRegion('r1');
@@ -123,9 +123,9 @@ describe('a region whose nodes were all put back to a backup from before it bega
   ])(
     '%i nodes, %i partitions: begins another one by itself, put back %s (I9, I11, I12)',
     (nodes, partitions, where) => {
-      const { world, first, restore } = startedAnew(nodes, partitions);
+      const { world, first, restore } = rebuiltAfterBackup(nodes, partitions);
       const second = origins(world);
-      if (where === 'while it is alone') only(world, 'r2r3');
+      if (where === 'while it is alone') connectOnly(world, 'r2r3');
       restore();
       const isTaken = (key: string): boolean => {
         const answer = world.ask('r1', set(key, 'mine'), { timeoutMs: 1_000 });
@@ -154,7 +154,7 @@ describe('a region whose nodes were all put back to a backup from before it bega
   );
 
   it('is not taken for one that is long on another log and of which old frames come, one by one or in a row', () => {
-    const { world, first } = startedAnew();
+    const { world, first } = rebuiltAfterBackup();
     const before = origins(world);
     expect(before).not.toEqual(first);
     const old: LinkMessage = {
@@ -181,7 +181,7 @@ describe('a region whose nodes were all put back to a backup from before it bega
     };
     for (let i = 0; i < 100; i++) watch();
     // r1 stays disconnected for a while.
-    only(world, 'r2r3');
+    connectOnly(world, 'r2r3');
     for (let i = 0; i < 200; i++) watch();
     world.heal();
     for (let i = 0; i < 100; i++) watch();

@@ -2,7 +2,7 @@ import { partitionId, regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ValueChange, ValueType } from '@skerry/api';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
-import { goesByNames, namesFeature } from '../../state/features.ts';
+import { usesCausalMerge, causalMergeFeature } from '../../state/features.ts';
 import {
   addElement,
   del,
@@ -11,8 +11,8 @@ import {
   hasRecord,
   header,
   healed,
-  meet,
-  only,
+  syncPair,
+  connectOnly,
   started,
   update,
 } from '../../testing/evictions.ts';
@@ -43,9 +43,9 @@ function losers(world: RegionsWorld): unknown[] {
 }
 
 /** r1 evicts r2, which is partitioned and runs `meanwhile`. Then r1 deletes `k` and collects the tombstone. */
-function deleteUnheard(world: RegionsWorld, meanwhile: readonly Operation[] = []): void {
+function deleteWhileEvicted(world: RegionsWorld, meanwhile: readonly Operation[] = []): void {
   world.until(() => world.isConverged());
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r2');
   for (const operation of meanwhile) world.ask('r2', operation);
   world.run(100);
@@ -80,7 +80,7 @@ describe.each([
   ])('I11: drops %s whose delete is forgotten', (_what, type, changes) => {
     const world = started(2, options);
     for (const change of changes) world.ask('r2', update('k', change));
-    deleteUnheard(world);
+    deleteWhileEvicted(world);
     healed(world);
     expect([views(world, type), losers(world)]).toEqual([[null, null], []]);
   });
@@ -88,7 +88,7 @@ describe.each([
   it('I11: drops a value whose delete is forgotten', () => {
     const world = started(2, options);
     world.ask('r2', set('k', 'x'));
-    deleteUnheard(world);
+    deleteWhileEvicted(world);
     healed(world);
     expect([shown(world), losers(world)]).toEqual([[null, null], []]);
   });
@@ -96,7 +96,7 @@ describe.each([
   it('brings what that delete had not seen, under the version that it was written with', () => {
     const world = started(2, options);
     world.ask('r2', set('k', 'x'));
-    deleteUnheard(world, [set('k', 'y')]);
+    deleteWhileEvicted(world, [set('k', 'y')]);
     const written = versionIn(world.ask('r2', get('k')));
     healed(world);
     expect([shown(world), versionIn(world.ask('r1', get('k')))]).toEqual([['y', 'y'], written]);
@@ -105,7 +105,7 @@ describe.each([
   it('I11, I12: brings the element that it added to a set which was deleted, and no other', () => {
     const world = started(2, options);
     world.ask('r2', addElement('k', 'x'));
-    deleteUnheard(world, [addElement('k', 'y')]);
+    deleteWhileEvicted(world, [addElement('k', 'y')]);
     healed(world);
     expect(world.regions.map((region) => elements(world, region))).toEqual([['y'], ['y']]);
   });
@@ -115,7 +115,7 @@ describe.each([
     const change = (text: string): Operation =>
       update('k', { type: 'document', action: 'change', bytes: utf8Encode(text), operations: 1 });
     world.ask('r2', change('x'));
-    deleteUnheard(world, [change('y')]);
+    deleteWhileEvicted(world, [change('y')]);
     healed(world);
     expect(views(world, 'document')).toEqual([null, null]);
     expect(losers(world)).toContainEqual(expect.objectContaining({ type: 'document', chunks: [utf8Encode('y')] }));
@@ -126,7 +126,7 @@ describe('a counter that is deleted and forgotten, while an evicted region count
   function counted(options = {}): RegionsWorld {
     const world = started(2, options);
     for (const amount of [2, 3]) world.ask('r2', count(amount));
-    deleteUnheard(world, [count(10), count(20)]);
+    deleteWhileEvicted(world, [count(10), count(20)]);
     healed(world);
     return world;
   }
@@ -145,16 +145,16 @@ describe('a counter that is deleted and forgotten, while an evicted region count
 
 it('I12: an older write loses against a delete that one region remembers, in all regions', () => {
   const world = started(3);
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.ask('r3', set('k', 'older'));
   world.run(100);
   world.ask('r1', set('k', 'x'));
   world.ask('r1', del('k'));
   world.run(1_000);
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r3');
   world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
-  meet(world, 'r1', 'r3');
+  syncPair(world, 'r1', 'r3');
   expect(shown(world)).toEqual(['older', null, 'older']);
   healed(world);
   expect(shown(world)).toEqual([null, null, null]);
@@ -163,14 +163,14 @@ it('I12: an older write loses against a delete that one region remembers, in all
 
 it('I11: an entry that comes while a state is taken does not bring what is deleted and forgotten in that state', () => {
   const world = started(3);
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   world.ask('r2', set('k', 'x'));
   world.until(() => hasRecord(world, 'r1', 'k'));
   world.ask('r1', del('k'));
   world.ask('r1', set('other', '1'));
   world.run(1_000);
   // r2 does not learn of the eviction, so it keeps its log for r3.
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r3');
   world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');
   let isAsked = false;
@@ -184,9 +184,9 @@ it('I11: an entry that comes while a state is taken does not bring what is delet
     if (kind === 'digestsAsk') return to === 'r1';
     return kind !== 'valuesAsk' || !isHeld;
   };
-  only(world, 'r1r3');
+  connectOnly(world, 'r1r3');
   world.until(() => isAsked, 20_000, 'the page of k is through');
-  only(world, 'r1r3', 'r2r3');
+  connectOnly(world, 'r1r3', 'r2r3');
   world.run(6_000);
   // Block new anti-entropy runs, or the regions would notice that they differ and compare again.
   world.passes = (_from, _to, { kind }) => kind !== 'digestsAsk' && kind !== 'entries';
@@ -199,7 +199,7 @@ it('I11: an entry that comes while a state is taken does not bring what is delet
 it('a region that returns takes every consistent write meanwhile', () => {
   const world = started(2);
   world.ask('r1', set('k', 'x'));
-  deleteUnheard(world);
+  deleteWhileEvicted(world);
   world.heal();
   for (let i = 0; hasRecord(world, 'r2', 'k'); i++) {
     expect(i).toBeLessThan(1_000);
@@ -247,7 +247,7 @@ describe('a region that has burned down and is evicted', () => {
     const world = started(2, noLogs);
     world.ask('r2', set('k', 'x'));
     world.until(() => world.isConverged());
-    only(world);
+    connectOnly(world);
     world.ask('r2', del('k'));
     world.run(1_000);
     // The tombstone arrives with a later position than the one at which anti-entropy began.
@@ -271,17 +271,17 @@ describe('a region that has burned down and is evicted', () => {
 });
 
 describe('regions on the legacy merge rule', () => {
-  const earlier = handshakeWords.filter((feature) => feature !== namesFeature);
+  const earlier = handshakeWords.filter((feature) => feature !== causalMergeFeature);
 
   it('converge by state exchange while they cannot switch', () => {
     const world = started(2, { ...noLogs, nodes: [2, 2], featuresOf: () => earlier });
-    only(world);
+    connectOnly(world);
     for (const region of world.regions) world.ask(region, set(`apart-${region}`, '1'));
     world.run(1_000);
     healed(world);
     const r1 = world.world('r1');
     expect(r1.replica(r1.leader()!).partitionsForTests[0]!.linkCounters.exchanges).toBeGreaterThan(0);
-    expect(world.regions.map((region) => goesByNames(header(world, region)))).toEqual([false, false]);
+    expect(world.regions.map((region) => usesCausalMerge(header(world, region)))).toEqual([false, false]);
   });
 
   it.each(['r1', 'r2'])('an evicted region comes back once all nodes of %s are upgraded', (late) => {
@@ -291,10 +291,10 @@ describe('regions on the legacy merge rule', () => {
       featuresOf: (region) => (region === late && !isUpgraded ? earlier : handshakeWords),
     });
     world.ask('r1', set('k', 'x'));
-    deleteUnheard(world, [set('mine', 'y')]);
+    deleteWhileEvicted(world, [set('mine', 'y')]);
     world.heal();
     world.run(5_000);
-    expect([goesByNames(header(world, late)), shown(world, 'mine')]).toEqual([false, [null, 'y']]);
+    expect([usesCausalMerge(header(world, late)), shown(world, 'mine')]).toEqual([false, [null, 'y']]);
     isUpgraded = true;
     world.stopRegion(late);
     world.startRegion(late);
@@ -313,13 +313,13 @@ describe('regions on the legacy merge rule', () => {
       const r2 = world.world('r2');
       world.ask('r1', set('k', 'x'));
       world.until(() => world.isConverged());
-      only(world, 'r2r3');
+      connectOnly(world, 'r2r3');
       world.ask('r3', set('third', 'z'));
       world.ask('r2', set('mine', 'y'));
       world.ask('r3', del('by-r3'));
       world.until(() => hasRecord(world, 'r2', 'third'));
       world.run(1_000);
-      only(world);
+      connectOnly(world);
       evict(world, 'r1', 'r2', 'r3');
       world.ask('r1', del('k'));
       world.until(() => !hasRecord(world, 'r1', 'k'), 30_000, 'r1 forgets');

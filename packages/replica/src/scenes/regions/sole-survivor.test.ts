@@ -1,7 +1,7 @@
 import type { Operation } from '@skerry/api';
 import { nodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { addElement, del, elements, healed, only, started, update } from '../../testing/evictions.ts';
+import { addElement, del, elements, healed, connectOnly, started, update } from '../../testing/evictions.ts';
 import type { RegionsOptions, RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
@@ -24,7 +24,7 @@ function surviveWithout(world: RegionsWorld, writes: readonly Operation[]): void
     expect(world.ask('r1', write, { node: 'n2', client: 'before' })).toMatchObject({ outcome: 'applied' });
   world.run(2_000);
   world.stopRegion('r1');
-  only(world);
+  connectOnly(world);
   r1.start('n1', { alone: true });
   const remove = [nodeId('n2'), nodeId('n3')];
   world.ask('r1', { kind: 'changeMembers', add: [], remove }, { client: 'operator' });
@@ -75,7 +75,7 @@ it.each([
 it('a leader that survives keeps a write that it acknowledged just before the crash', () => {
   const world = started(2, { nodes: [3, 1] });
   world.ask('r1', { kind: 'transferLeadership', partition: 0, to: nodeId('n1') }, { client: 'operator' });
-  only(world);
+  connectOnly(world);
   world.ask('r1', add(100));
   world.stopRegion('r1');
   world.world('r1').start('n1', { alone: true });

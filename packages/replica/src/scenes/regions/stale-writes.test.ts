@@ -1,7 +1,7 @@
 import type { Operation, ValueChange, ValueView } from '@skerry/api';
 import { nodeId, utf8Decode, utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { addElement, del, hasRecord, healed, only, started, update } from '../../testing/evictions.ts';
+import { addElement, del, hasRecord, healed, connectOnly, started, update } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -108,7 +108,7 @@ function fork(world: RegionsWorld, { stale, real }: Fork): void {
   if (world.regions.length === 2) world.until(() => !hasRecord(world, 'r2', 'by-r2'));
   world.run(1_000);
   world.stopRegion('r1');
-  only(world);
+  connectOnly(world);
   r1.start('n1', { alone: true });
   world.ask('r1', { kind: 'changeMembers', add: [], remove: r1.names.slice(1) }, { client: 'operator' });
 }
@@ -167,9 +167,9 @@ it('uncommitted writes do not take the values that they replaced with them', () 
 
 it('a region that has only the uncommitted writes does not spread their effect', () => {
   const world = prepared('n1', [1, 1]);
-  only(world, 'r1r2');
+  connectOnly(world, 'r1r2');
   fork(world, { stale: [add(1), ...overwrites(world)], real: [add(100), ...others(9)] });
-  only(world, 'r1r3');
+  connectOnly(world, 'r1r3');
   world.run(3_000);
   healed(world);
   expectEverywhere(world, { ...untouched, counter: 10_100 });
@@ -189,7 +189,7 @@ it.each([
 ])('writes that the survivor does not know to be committed count once if another region %s them', (_has, links) => {
   const world = prepared('n1');
   const r1 = world.world('r1');
-  only(world, ...links);
+  connectOnly(world, ...links);
   commit(world, [add(100), set('register', 'real'), addElement('set', 'real')]);
   r1.crash('n1');
   commit(world, [add(5), change({ type: 'set', action: 'remove', element: utf8Encode('real') })], 'n2');

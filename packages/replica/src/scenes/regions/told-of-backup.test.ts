@@ -1,7 +1,17 @@
 import { partitionOf, type Operation } from '@skerry/api';
 import { nodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { addElement, del, elements, evict, hasRecord, header, healed, only, started } from '../../testing/evictions.ts';
+import {
+  addElement,
+  del,
+  elements,
+  evict,
+  hasRecord,
+  header,
+  healed,
+  connectOnly,
+  started,
+} from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { goes, isSplit, manyKeys } from '../../testing/splits.ts';
 import { get, set, swap, valueOf } from '../../testing/world.ts';
@@ -17,7 +27,7 @@ function backUp(world: RegionsWorld): (...missing: string[]) => void {
   const disks = r1.names.map((node) => [node, r1.backup(node)] as const);
   return (...missing) => {
     world.stopRegion('r1');
-    only(world);
+    connectOnly(world);
     for (const [at, [node, records]] of disks.entries()) {
       r1.restore(node, records);
       if (!missing.includes(node)) r1.start(node, { restoredAs: 70 + at });
@@ -33,7 +43,7 @@ it('I11: each half of a split still knows what it had deleted and forgotten', ()
   world.until(() => world.regions.every((region) => isSplit(world.world(region), 2)));
   for (let i = 0; i < 5; i++) world.ask('r1', set(goes, `x${i}`));
   world.run(2_000);
-  only(world);
+  connectOnly(world);
   evict(world, 'r1', 'r2');
   world.ask('r1', del(goes));
   world.until(() => !hasRecord(world, 'r1', goes));

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { addElement, del, elements, hasRecord, header, only } from '../../testing/evictions.ts';
+import { addElement, del, elements, hasRecord, header, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
@@ -38,13 +38,13 @@ it('I11: a key that two deletes took away together waits for both of them', () =
   world.run(20_000);
   expect([hasRecord(world, 'r1', 'k'), elements(world, 'r4')]).toEqual([true, ['a']]);
   // r4 is partitioned and overflows its log, so r1 needs anti-entropy.
-  only(world, 'r1r2', 'r1r3', 'r2r3');
+  connectOnly(world, 'r1r2', 'r1r3', 'r2r3');
   world.run(1_000);
   for (let count = 0; count < 40; count++) world.ask('r4', set(`x${count}`, 'x'.repeat(200)));
   world.run(3_000);
   const { origin } = header(world, 'r4');
   const { applied } = header(world, 'r4').origins.get(origin)!;
-  only(world, 'r1r2', 'r1r3', 'r2r3', 'r1r4');
+  connectOnly(world, 'r1r2', 'r1r3', 'r2r3', 'r1r4');
   world.until(() => header(world, 'r1').origins.get(origin)!.applied >= applied, 30_000, 'r1 has its state');
   const then = elements(world, 'r1');
   world.passes = () => true;

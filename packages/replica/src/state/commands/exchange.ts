@@ -5,7 +5,7 @@ import type { AdoptedState, JoinedValues, MergedValues } from '../regions/region
 import { positionListLayout } from '../regions/region-log.ts';
 import { outLayout, positionsLayout } from '../regions/region-record.ts';
 import { endComparison } from '../regions/uncompared.ts';
-import { takenAwayLayout } from '../values/taken-away.ts';
+import { unseenRemovalsLayout } from '../values/taken-away.ts';
 import { join, merge } from '../values/exchanged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
 
@@ -26,7 +26,7 @@ export const exchange: Changes<ExchangeCommand> = {
       region,
       positions: positionsLayout,
       context,
-      takenAway: takenAwayLayout,
+      takenAway: unseenRemovalsLayout,
       collected: stamp,
       values: valuesOrNone,
     },
@@ -46,7 +46,7 @@ export const exchange: Changes<ExchangeCommand> = {
     fields: {
       origins: positionListLayout,
       context,
-      takenAway: takenAwayLayout,
+      takenAway: unseenRemovalsLayout,
       collected: stamp,
       legacyFloor: stamp,
       replaces: bool,

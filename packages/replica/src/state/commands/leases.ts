@@ -31,7 +31,7 @@ export const leases: Writes<LeaseCommand> = {
     fields: { id: commandId, lease: text, ttlMs: count },
     answer(machine, { id, lease, ttlMs }) {
       const { leases: all, header } = machine;
-      if (orderIn(id) > 0) return obey(machine, { lease, ttlMs, order: orderIn(id) });
+      if (orderIn(id) > 0) return applyLeaseOrder(machine, { lease, ttlMs, order: orderIn(id) });
       if (all.find(lease) !== null) return { kind: 'error', code: 'LEASE_EXISTS' };
       const ordered = nextOrder(machine, { lease, ttlMs, isFound: true });
       all.extend(lease, { ttlMs, order: ordered?.order ?? 0 }, header.clusterMs);
@@ -86,7 +86,7 @@ export const leases: Writes<LeaseCommand> = {
     code: 7,
     fields: { id: commandId, lease: text },
     answer(machine, { id, lease }) {
-      if (orderIn(id) > 0) return obey(machine, { lease, ttlMs: 0, order: orderIn(id) });
+      if (orderIn(id) > 0) return applyLeaseOrder(machine, { lease, ttlMs: 0, order: orderIn(id) });
       const found = machine.leases.find(lease);
       const isFound = found !== null;
       endLease(machine, lease);
@@ -125,7 +125,7 @@ function nextOrder({ header }: Machine, what: Pick<Ordered, 'lease' | 'ttlMs' | 
  * Applies a grant or revocation that was forwarded from the initial partition. An older lease of the same name has
  * already ended there, so it ends here too. The result is not stored, because no retry needs it.
  */
-function obey(machine: Machine, { lease, ttlMs, order }: Omit<LeaseOrder, 'atMs'>): CommandResult {
+function applyLeaseOrder(machine: Machine, { lease, ttlMs, order }: Omit<LeaseOrder, 'atMs'>): CommandResult {
   const found = machine.leases.find(lease);
   if (found === null || found.order < order) {
     endLease(machine, lease);

@@ -33,7 +33,7 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
   const session = machine.sessionOf(id, header.sessionQuorumlessHorizonMs);
   if (session === null) return reject(machine, write, 'SESSION_EXPIRED');
   sessions.setQuorumless(id.client, session);
-  const fate = sessions.fateOf(id);
+  const fate = sessions.outcomeOf(id);
   if (fate !== null) {
     // A fence has already reported the write as not applied, so it must not take effect. It was also acknowledged, so
     // it goes to the conflict ledger.
@@ -41,7 +41,7 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
     // Two nodes accepted the same write because the client retried. The other duplicate was promoted first, and this
     // one gets the same receipt.
     const first = receipts.firstOf(id);
-    settleCopy(machine, write, first?.dot ?? null);
+    settleDuplicate(machine, write, first?.dot ?? null);
     receipts.settle({ dot, receipt: first?.receipt ?? { state: fate, stamp: null, reason: null }, write: null }, key);
     return;
   }
@@ -63,7 +63,7 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
 /**
  * Settles a duplicate of a write that has already taken effect under the dot `first`, which is null if it is not known.
  */
-function settleCopy({ copies, values }: Machine, write: Promotion, first: Dot | null): void {
+function settleDuplicate({ copies, values }: Machine, write: Promotion, first: Dot | null): void {
   if (first !== null) copies.add(write.op, first, values.read(write.key)?.value ?? null);
   if (first === null || !values.replaceFirst(write, first)) values.settle(write.op.dot);
 }
@@ -72,7 +72,7 @@ function settleCopy({ copies, values }: Machine, write: Promotion, first: Dot | 
 function settleRepeated(machine: Machine, write: Promotion, { dot, result }: FirstAttempt): void {
   const { receipts } = machine;
   const { type } = write.op.body;
-  settleCopy(machine, write, dot);
+  settleDuplicate(machine, write, dot);
   const receipt = (result.kind === 'promoted' ? receipts.find(result.dot) : null) ?? {
     state: type === 'register' || type === 'delete' ? 'promoted' : 'merged',
     stamp: 'stamp' in result ? result.stamp : null,

@@ -2,14 +2,14 @@ import type { ReplicaId } from '@skerry/base';
 import { noteFeature, safeEvictionFeature } from '../features.ts';
 import type { Changes } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text } from '../record.ts';
-import type { LogPiece, NextLog, RegionChange, Reports } from '../regions/region-changes.ts';
+import type { LogSegment, NextLog, RegionChange, Reports } from '../regions/region-changes.ts';
 import { nodesLayout, reportLayout } from '../regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 
 /** The commands of cross-region replication. `Regions` applies most of them. */
 export type RegionCommand =
   /** Applies entries of another region's log, but only those that directly follow this partition's position. */
-  | ({ readonly kind: 'remote' } & LogPiece)
+  | ({ readonly kind: 'remote' } & LogSegment)
   | ({ readonly kind: 'regionSet' } & RegionChange)
   | ({ readonly kind: 'retain' } & Reports)
   | { readonly kind: 'goByNames' }
@@ -55,7 +55,7 @@ export const regions: Changes<RegionCommand> = {
     code: 46,
     fields: {},
     apply({ regions: all, outcome }) {
-      all.goByNames();
+      all.enableCausalMerge();
       outcome.regionsChanged = true;
     },
   },

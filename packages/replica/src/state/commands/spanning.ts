@@ -2,7 +2,7 @@ import { assert, type PartitionId } from '@skerry/base';
 import type { TxnOperation } from '@skerry/api';
 import type { Stamp } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
-import { abroadFeature, noteFeature, spanningFeature } from '../features.ts';
+import { remoteTxnFeature, noteFeature, crossPartitionTxnFeature } from '../features.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
 import { deleteKey, type Changes, type Machine } from '../machine.ts';
 import { NativeTxn } from '../program/native.ts';
@@ -19,24 +19,24 @@ import {
   preparationFields,
   resultsOf,
   textOfName,
-  touchOfTxn,
+  locksOfTxn,
   type Ending,
   type Preparation,
-  type SpanningName,
-  type SpanningTxn,
+  type TxnAttemptName,
+  type CrossPartitionTxn,
   type Vote,
-  wholeOf,
+  writeSetOf,
 } from '../transactions/spanning-txn.ts';
-import type { LetIn, SpanningOperation } from '../transactions/txn-layout.ts';
+import type { ReleaseHeldWrite, CrossPartitionOperation } from '../transactions/txn-layout.ts';
 import type { WriteResult } from '../values/values.ts';
-import { wholeLayout, type Whole } from '../regions/whole.ts';
+import { writeSetLayout, type TxnWriteSet } from '../regions/whole.ts';
 import { isFinalized } from '../cluster-version.ts';
 
 /**
  * The commands of the two-phase commit of a cross-partition transaction, in protocol order. `id` identifies the command
  * in the receiving partition, whose leader ignores duplicates while it is proposing one.
  */
-export type SpanningCommand =
+export type CrossPartitionCommand =
   /**
    * Records in partition 0, which every node hosts, that cross-partition transactions are in use. Nodes that join later
    * must support them.
@@ -61,37 +61,37 @@ export type SpanningCommand =
    */
   | { readonly kind: 'txnAsk'; readonly id: CommandId; readonly holders: readonly PartitionId[] }
   /** Like `txnAsk` from a participant, for a transaction whose `plan` is not 0. */
-  | { readonly kind: 'txnAskOf'; readonly name: SpanningName; readonly holders: readonly PartitionId[] }
+  | { readonly kind: 'txnAskOf'; readonly name: TxnAttemptName; readonly holders: readonly PartitionId[] }
   /** Carries the decision from the home partition to each other participant. */
   | ({ readonly kind: 'txnEnd' } & End)
   /** Like `txnEnd`, with the write set that other regions need to apply the transaction atomically. */
-  | ({ readonly kind: 'txnEndWhole'; readonly whole: Whole } & End)
+  | ({ readonly kind: 'txnEndWhole'; readonly whole: TxnWriteSet } & End)
   /** A participant confirms to the home partition that it has applied the decision. */
   | {
       readonly kind: 'txnEnded';
       readonly id: CommandId;
-      readonly name: SpanningName;
+      readonly name: TxnAttemptName;
       readonly partition: PartitionId;
     };
 
 interface End {
   readonly id: CommandId;
-  readonly name: SpanningName;
+  readonly name: TxnAttemptName;
   readonly end: Ending;
 }
 
-export const spanning: Changes<SpanningCommand> = {
+export const spanning: Changes<CrossPartitionCommand> = {
   txnInUse: {
     code: 31,
     fields: {},
-    apply: ({ header }) => noteFeature(spanningFeature, header),
+    apply: ({ header }) => noteFeature(crossPartitionTxnFeature, header),
   },
   txnAbroad: {
     code: 32,
     fields: {},
     apply({ header }) {
-      noteFeature(spanningFeature, header);
-      noteFeature(abroadFeature, header);
+      noteFeature(crossPartitionTxnFeature, header);
+      noteFeature(remoteTxnFeature, header);
     },
   },
   txnPrepare: { code: 26, fields: { id: commandId, ...preparationFields }, apply: prepare },
@@ -113,9 +113,9 @@ export const spanning: Changes<SpanningCommand> = {
   },
   txnEndWhole: {
     code: 33,
-    fields: { id: commandId, name: nameLayout, end: ending, whole: wholeLayout },
+    fields: { id: commandId, name: nameLayout, end: ending, whole: writeSetLayout },
     apply(machine, { whole, ...ended }) {
-      noteFeature(abroadFeature, machine.header);
+      noteFeature(remoteTxnFeature, machine.header);
       finish(machine, ended, whole);
     },
   },
@@ -129,7 +129,7 @@ export const spanning: Changes<SpanningCommand> = {
   },
 };
 
-function ask(machine: Machine, name: SpanningName, holders: readonly PartitionId[]): void {
+function ask(machine: Machine, name: TxnAttemptName, holders: readonly PartitionId[]): void {
   const { id } = name;
   const session = machine.sessionOf(id, machine.header.sessionHorizonMs);
   if (session === null || isOver(session, id)) {
@@ -137,24 +137,24 @@ function ask(machine: Machine, name: SpanningName, holders: readonly PartitionId
     const code = session === null || session.revived ? 'SESSION_EXPIRED' : 'SEQUENCE_ANSWERED';
     machine.outcome.results.push({ id, result: result ?? { kind: 'error', code } });
   } else if (!isOutdated(machine, name)) return;
-  if (holders.length > 0) giveUp(machine, name, holders);
+  if (holders.length > 0) abort(machine, name, holders);
 }
 
 /** True if the home partition aborted this attempt because of a split. The client's write is then still undecided. */
-function isOutdated({ sessions }: Machine, name: SpanningName): boolean {
-  return sessions.fateOf(attemptId(name)) !== null;
+function isOutdated({ sessions }: Machine, name: TxnAttemptName): boolean {
+  return sessions.outcomeOf(attemptId(name)) !== null;
 }
 
 /**
  * Records in the session that the attempt has ended, so that commands for it that are still in flight have no effect.
  */
-function noteEnd(machine: Machine, id: CommandId): void {
-  const session = machine.ownSessionOf(id);
+function recordAttemptEnded(machine: Machine, id: CommandId): void {
+  const session = machine.internalSessionOf(id);
   if (!session.done.has(id.sequence))
     machine.sessions.finish(id.client, session, { sequence: id.sequence, result: { kind: 'notApplied' } });
 }
 
-function finish(machine: Machine, { id, name, end }: End, whole: Whole | undefined): void {
+function finish(machine: Machine, { id, name, end }: End, whole: TxnWriteSet | undefined): void {
   const { header, outcome } = machine;
   const one = machine.spanning.prepared.get(textOfName(name));
   if (one !== undefined) {
@@ -163,10 +163,10 @@ function finish(machine: Machine, { id, name, end }: End, whole: Whole | undefin
     // ranges. The writes then go into the new region log, which is applied again after the re-seeding.
     if (header.reseeding !== null && header.split.stage !== 'closes') return;
     note(machine, one.preparation.txn, { end, whole });
-    carryOut(machine, one.preparation, end);
+    applyBranch(machine, one.preparation, end);
     machine.spanning.release(textOfName(name));
   }
-  noteEnd(machine, id);
+  recordAttemptEnded(machine, id);
   outcome.ended.push(name);
 }
 
@@ -177,19 +177,19 @@ function finish(machine: Machine, { id, name, end }: End, whole: Whole | undefin
 function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly id: CommandId }): void {
   const { header, partition: here } = machine;
   // If another participant has forgotten the transaction and prepares a late duplicate, the home partition aborts that.
-  const session = here === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.ownSessionOf(id);
+  const session = here === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.internalSessionOf(id);
   const participants = participantsOf(txn);
   if (session === null || isOver(session, id) || (here === txn.home && isOutdated(machine, txn))) {
     // Either the client has fenced the transaction, or this is a late duplicate. In the second case the participants
     // already know the outcome, and only confirm it.
-    if (here === txn.home) giveUp(machine, txn, participants);
+    if (here === txn.home) abort(machine, txn, participants);
     return;
   }
   if (header.reseeding !== null) {
     if (here === txn.home && header.split.stage === 'closes') refuse(machine, txn, session);
     return;
   }
-  noteFeature(spanningFeature, header);
+  noteFeature(crossPartitionTxnFeature, header);
   const isKnown = machine.spanning.prepared.has(textOfName(txn));
   // No new transaction is prepared while a split is closing. The command is resent after the split.
   if (!isKnown && header.split.stage === 'closes') return;
@@ -197,19 +197,19 @@ function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly 
   const all = isKnown ? votes : [...votes, voteOf(machine, { txn, votes })];
   if (here === txn.home && all.length === participants.length) return decide(machine, { txn, votes: all }, session);
   if (isKnown) return;
-  machine.spanning.prepare({ preparation: { txn, votes: all }, touch: touchOfTxn(partOf(txn, here)) });
+  machine.spanning.prepare({ preparation: { txn, votes: all }, touch: locksOfTxn(partOf(txn, here)) });
 }
 
 /**
  * Ends the transaction as not applied, like any write during a legacy re-seeding. It cannot stay open, because a split
  * is waiting for its locks.
  */
-function refuse(machine: Machine, txn: SpanningTxn, session: Session): void {
+function refuse(machine: Machine, txn: CrossPartitionTxn, session: Session): void {
   const { id } = txn;
   const result = { kind: 'notApplied' } as const;
   machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
   machine.outcome.results.push({ id, result });
-  giveUp(machine, txn, participantsOf(txn));
+  abort(machine, txn, participantsOf(txn));
 }
 
 /**
@@ -222,8 +222,8 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   const branch = succeeded ? 'then' : 'otherwise';
   const refusal = votes.map((vote) => vote[branch].refusal).find((code) => code !== null) ?? null;
   if (refusal === 'MOVED' || votes.some((vote) => vote.then.refusal === 'MOVED')) {
-    noteEnd(machine, attemptId(txn));
-    return giveUp(machine, txn, participantsOf(txn));
+    recordAttemptEnded(machine, attemptId(txn));
+    return abort(machine, txn, participantsOf(txn));
   }
   const own: CommandResult =
     refusal === null
@@ -233,10 +233,10 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
   const end = refusal === null && result === own ? branch : 'neither';
   machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
   machine.outcome.results.push({ id, result });
-  const isAbroad = end !== 'neither' && machine.header.features.has(abroadFeature);
-  const whole = isAbroad ? wholeOf(txn, votes, end) : undefined;
+  const isReplicatedAtomically = end !== 'neither' && machine.header.features.has(remoteTxnFeature);
+  const whole = isReplicatedAtomically ? writeSetOf(txn, votes, end) : undefined;
   note(machine, txn, { end, whole });
-  carryOut(machine, { txn, votes }, end);
+  applyBranch(machine, { txn, votes }, end);
   machine.spanning.release(textOfName(txn));
   const left = participantsOf(txn).filter((one) => one !== home);
   machine.spanning.decide({ name: { id, home, plan }, end, left, whole });
@@ -246,7 +246,7 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
  * Aborts the transaction and schedules the notification of `holders`, which may still hold locks. If a decision is
  * already recorded, they receive that instead.
  */
-function giveUp({ spanning: all }: Machine, { id, home, plan }: SpanningName, holders: readonly PartitionId[]): void {
+function abort({ spanning: all }: Machine, { id, home, plan }: TxnAttemptName, holders: readonly PartitionId[]): void {
   const text = textOfName({ id, home, plan });
   if (all.decisions.has(text)) return;
   all.release(text);
@@ -266,7 +266,7 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
   }
   // Advance the clock, so that writes between the vote and the commit get later timestamps.
   machine.header.clock = stamp;
-  const branchOf = (name: 'then' | 'otherwise', all: readonly SpanningOperation[]): Vote['then'] => {
+  const branchOf = (name: 'then' | 'otherwise', all: readonly CrossPartitionOperation[]): Vote['then'] => {
     const branch = all.filter((operation) => operation.kind !== 'letIn');
     // The locks keep other local writes off these keys until the branch is applied, so its results are already known.
     const evaluated = new NativeTxn(machine, { compares: [], then: branch, otherwise: [] });
@@ -281,7 +281,7 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
     partition: machine.partition,
     holds:
       new NativeTxn(machine, { compares, then: [], otherwise: [] }).succeeded &&
-      then.every((one) => isHere(machine, one)),
+      then.every((one) => hasArrived(machine, one)),
     then: branchOf('then', then),
     otherwise: branchOf('otherwise', otherwise),
     stamp,
@@ -292,7 +292,7 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
  * False for a `letIn` operation whose write has not arrived yet. Another region's transaction is applied only once
  * every partition has its part.
  */
-function isHere({ regions }: Machine, operation: SpanningOperation): boolean {
+function hasArrived({ regions }: Machine, operation: CrossPartitionOperation): boolean {
   return operation.kind !== 'letIn' || regions.arrivals.has(operation.name, operation, operation.isLate);
 }
 
@@ -308,26 +308,26 @@ function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): St
 /** If this partition writes for the transaction, adds the full write set to its region-log entry. */
 function note(
   { partition: here, values }: Machine,
-  txn: SpanningTxn,
-  { end, whole }: { readonly end: Ending; readonly whole: Whole | undefined },
+  txn: CrossPartitionTxn,
+  { end, whole }: { readonly end: Ending; readonly whole: TxnWriteSet | undefined },
 ): void {
   if (whole === undefined || end === 'neither') return;
-  if (partOf(txn, here)[end].some(({ kind }) => kind !== 'get')) values.own.isPartOf(whole);
+  if (partOf(txn, here)[end].some(({ kind }) => kind !== 'get')) values.own.markAsTxnPart(whole);
 }
 
 /**
  * Applies this partition's part of the chosen branch. If the branch writes a key several times, only the last write is
  * applied.
  */
-function carryOut(machine: Machine, { txn, votes }: Preparation, end: Ending): void {
+function applyBranch(machine: Machine, { txn, votes }: Preparation, end: Ending): void {
   const vote = votes.find((one) => one.partition === machine.partition);
   if (end === 'neither' || vote === undefined) return;
   machine.values.history.note = txn.id.note ?? null;
-  const last: Map<string, Exclude<TxnOperation, { kind: 'get' }> | LetIn> = new Map();
+  const last: Map<string, Exclude<TxnOperation, { kind: 'get' }> | ReleaseHeldWrite> = new Map();
   for (const operation of partOf(txn, machine.partition)[end])
     if (operation.kind !== 'get') last.set(operation.key, operation);
   for (const operation of last.values()) {
-    if (operation.kind === 'letIn') machine.regions.arrivals.letIn(operation.name);
+    if (operation.kind === 'letIn') machine.regions.arrivals.release(operation.name);
     else if (operation.kind === 'delete') deleteKey(machine, operation.key);
     else setPrepared(machine, operation, stampOfSet(machine, operation.lease ?? null, vote.stamp));
   }

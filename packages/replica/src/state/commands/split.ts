@@ -1,4 +1,4 @@
-import { abroadFeature, noteFeature, spanningFeature, splitFeature } from '../features.ts';
+import { remoteTxnFeature, noteFeature, crossPartitionTxnFeature, splitFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import type { Changes } from '../machine.ts';
 import { count } from '../record.ts';
@@ -51,5 +51,5 @@ export const splits: Changes<SplitCommand> = {
  * supports those too.
  */
 function noteSplit(header: StateHeader): void {
-  for (const feature of [spanningFeature, abroadFeature, splitFeature]) noteFeature(feature, header);
+  for (const feature of [crossPartitionTxnFeature, remoteTxnFeature, splitFeature]) noteFeature(feature, header);
 }

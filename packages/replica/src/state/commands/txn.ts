@@ -3,7 +3,7 @@ import { commandId, type CommandId } from '../command-id.ts';
 import type { Writes } from '../machine.ts';
 import { NativeTxn } from '../program/native.ts';
 import { list } from '../record.ts';
-import { readBytes, type PassingResult } from '../result.ts';
+import { readBytes, type UnstoredResult } from '../result.ts';
 import { compareLayout, operationLayout } from '../transactions/txn-layout.ts';
 
 export interface TxnCommand {
@@ -36,7 +36,7 @@ export const transactions: Writes<TxnCommand> = {
       if (txn.refusal !== null) return { kind: 'error', code: txn.refusal };
       const result = { kind: 'txn', succeeded: txn.succeeded, results: txn.commit() } as const;
       if (!isRead(command) || readBytes(result) <= keptBytesMax) return result;
-      return { ...result, isPassing: true } satisfies PassingResult;
+      return { ...result, isPassing: true } satisfies UnstoredResult;
     },
   },
 };

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, type RegionId, type ReplicaId } from '@skerry/base';
 import { decodeStamp, encodeStamp, stampZero, type Stamp } from '@skerry/crdt';
 import { readList } from '../fields.ts';
-import { count, list, optional, record, region, replica, text, wide } from '../record.ts';
+import { count, list, optional, record, region, replica, text, uint48 } from '../record.ts';
 import type { KeyRevisions } from '../values/key-record.ts';
 import { noteLayout, type Note } from './note.ts';
 
@@ -62,8 +62,8 @@ function isIndexed({ deletedAs, previous }: LoggedChange): boolean {
 }
 
 const headLayout = record<ChunkHead>({
-  wallMs: wide,
-  clusterMs: wide,
+  wallMs: uint48,
+  clusterMs: uint48,
   lastRevision: count,
   indexed: list(record<ChunkHead['indexed'][number]>({ key: text, revision: count })),
 });

@@ -1,7 +1,7 @@
 import { assert } from '@skerry/base';
 import type { Stamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
-import type { Holding, KeyRecord } from '../values/key-record.ts';
+import type { LeaseAttachment, KeyRecord } from '../values/key-record.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
 import { isFinalized } from '../cluster-version.ts';
 
@@ -10,16 +10,19 @@ import { isFinalized } from '../cluster-version.ts';
  * before it writes. Their `current` is null if the key does not exist.
  */
 
-export type { Holding };
+export type { LeaseAttachment };
 
 type State = Pick<Machine, 'leases' | 'header'>;
 
-export function holdingOf({ lease, lockIndex = 0 }: Pick<KeyRecord, 'lease' | 'lockIndex'>): Holding {
+export function holdingOf({ lease, lockIndex = 0 }: Pick<KeyRecord, 'lease' | 'lockIndex'>): LeaseAttachment {
   return { lease, lockIndex };
 }
 
 /** The session that holds the key; null if the key has no lease, or one that is not a session. */
-export function holderOf({ leases }: Pick<State, 'leases'>, current: Pick<Holding, 'lease'> | null): string | null {
+export function holderOf(
+  { leases }: Pick<State, 'leases'>,
+  current: Pick<LeaseAttachment, 'lease'> | null,
+): string | null {
   const lease = current?.lease ?? null;
   return lease !== null && leases.isSession(lease) ? lease : null;
 }
@@ -30,9 +33,9 @@ export function holderOf({ leases }: Pick<State, 'leases'>, current: Pick<Holdin
  */
 export function afterPut(
   state: State,
-  current: Holding | null,
+  current: LeaseAttachment | null,
   lease: string | null,
-): Holding | 'noLease' | 'heldByOther' {
+): LeaseAttachment | 'noLease' | 'heldByOther' {
   const holder = holderOf(state, current);
   if (lease === null) return { lease: holder, lockIndex: 0 };
   if (state.leases.findLive(lease) === null) return 'noLease';
@@ -43,8 +46,8 @@ export function afterPut(
 export function afterLock(
   state: State,
   { key, session }: { readonly key: string; readonly session: string },
-  current: Holding | null,
-): Holding | 'lockDelay' | 'noSession' | 'heldByOther' {
+  current: LeaseAttachment | null,
+): LeaseAttachment | 'lockDelay' | 'noSession' | 'heldByOther' {
   const { leases, header } = state;
   if (leases.lockDelays.isDelayed(key, header.clusterMs)) return 'lockDelay';
   if ((leases.findLive(session)?.keyless?.session ?? null) === null) return 'noSession';
@@ -56,7 +59,7 @@ export function afterLock(
 }
 
 /** An unlock starts no lock delay. */
-export function afterUnlock(current: Holding | null, session: string): Holding | 'notHolder' {
+export function afterUnlock(current: LeaseAttachment | null, session: string): LeaseAttachment | 'notHolder' {
   return current?.lease === session ? { lease: null, lockIndex: current.lockIndex } : 'notHolder';
 }
 
@@ -66,7 +69,7 @@ export function afterUnlock(current: Holding | null, session: string): Holding |
 export function putRegister(
   { leases, values, header }: Pick<Machine, 'leases' | 'values' | 'header'>,
   key: string,
-  { value, flags, lease, lockIndex }: Holding & { readonly value: Uint8Array; readonly flags: bigint },
+  { value, flags, lease, lockIndex }: LeaseAttachment & { readonly value: Uint8Array; readonly flags: bigint },
 ): Stamp {
   const isMarked = !isFinalized(header.clusterVersion) && lease !== null && !leases.releases(lease);
   const stamp = isMarked ? { ...values.nextStamp(), replica: leaseMark(header.origin, { key: null }) } : null;

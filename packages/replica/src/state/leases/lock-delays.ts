@@ -1,6 +1,6 @@
 import { hex, type StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { decoded, encoded, wide } from '../record.ts';
+import { decoded, encoded, uint48 } from '../record.ts';
 
 const timeDigits = 12;
 
@@ -26,7 +26,7 @@ export class LockDelays {
   set(key: string, untilMs: number): void {
     const oldMs = this.#untilMs(key);
     if (oldMs !== null) this.#store.deferDelete(this.#timeName(oldMs, key));
-    this.#store.defer(this.#byKey + key, encoded(wide, untilMs));
+    this.#store.defer(this.#byKey + key, encoded(uint48, untilMs));
     this.#store.defer(this.#timeName(untilMs, key), new Uint8Array(0));
   }
 
@@ -48,7 +48,7 @@ export class LockDelays {
   }
 
   #untilMs(key: string): number | null {
-    return decoded(wide, this.#store.get(this.#byKey + key));
+    return decoded(uint48, this.#store.get(this.#byKey + key));
   }
 
   #timeName(untilMs: number, key: string): string {

@@ -26,13 +26,13 @@ import {
   valuesLayout,
   type Field,
 } from '../record.ts';
-import type { LogPiece, NewLog } from '../regions/region-changes.ts';
+import type { LogSegment, NewLog } from '../regions/region-changes.ts';
 import { positionsLayout } from '../regions/region-record.ts';
 import { replaceValues, type ReplacedValues } from './replace-values.ts';
 import {
   reseed,
-  reseeded,
-  seeding,
+  readmitReseeded,
+  recordSeedingRequest,
   takeOffer,
   type OwnEviction,
   type ReseededRegion,
@@ -41,7 +41,7 @@ import {
 
 export type LegacyCommand =
   | ({ readonly kind: 'reseed' } & OwnEviction)
-  | ({ readonly kind: 'offer' } & LogPiece)
+  | ({ readonly kind: 'offer' } & LogSegment)
   | ({ readonly kind: 'reseeded' } & ReseededRegion)
   | ({ readonly kind: 'seeding' } & SeedingRegion)
   | ({ readonly kind: 'replaceValues' } & ReplacedValues)
@@ -70,13 +70,13 @@ export const legacy: Changes<LegacyCommand> = {
     code: 24,
     fields: { region, outSince: stamp, origin: replica },
     apply(machine, one) {
-      if (reseeded(machine, one)) machine.outcome.regionsChanged = true;
+      if (readmitReseeded(machine, one)) machine.outcome.regionsChanged = true;
     },
   },
   seeding: {
     code: 25,
     fields: { region, outSince: stamp, ended: logOrNone },
-    apply: seeding,
+    apply: recordSeedingRequest,
   },
   replaceValues: {
     code: 23,

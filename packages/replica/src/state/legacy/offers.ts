@@ -1,10 +1,10 @@
 import { compareStamps, stampZero, type Operation, type Stamp } from '@skerry/crdt';
 import type { KeyRecord } from '../values/key-record.ts';
-import type { Known } from '../values/late-writes.ts';
+import type { LateWriteContext } from '../values/late-writes.ts';
 import type { Machine } from '../machine.ts';
 import type { Effect } from '../regions/region-entry.ts';
 import { concernsRegister } from '../values/same.ts';
-import { takesUnseen } from '../values/taken-away.ts';
+import { removesUnseenWrite } from '../values/taken-away.ts';
 
 /* Writes that an evicted region offered before it was re-seeded. `commands.ts` explains why this directory exists. */
 
@@ -14,10 +14,10 @@ import { takesUnseen } from '../values/taken-away.ts';
  * eviction.
  */
 export function applyOffer({ header, values }: Machine, { key, op: offered }: Effect, isOld: boolean): void {
-  const op = values.notTaken(offered, { key, current: values.read(key) });
+  const op = values.remainderOf(offered, { key, current: values.read(key) });
   if (op === null) return values.settle(offered.dot);
   const deletedUpTo = isOld ? header.collected : values.legacyTombstones.stampOf(key);
-  values.takeLate({ key, op, base: stampZero }, op.stamp, ({ op: one }, _, known) =>
+  values.mergePending({ key, op, base: stampZero }, op.stamp, ({ op: one }, _, known) =>
     offeredStamp(one, { ...known, deletedUpTo }),
   );
 }
@@ -43,13 +43,13 @@ function offeredStamp(
     current,
     known,
     deletedUpTo,
-  }: { readonly current: KeyRecord | null; readonly known: Known; readonly deletedUpTo: Stamp },
+  }: { readonly current: KeyRecord | null; readonly known: LateWriteContext; readonly deletedUpTo: Stamp },
 ): Stamp | null {
   if (isDeleted(op, current, deletedUpTo)) return null;
   if (current !== null || op.body.type !== 'delete') return op.stamp;
   // The delete removes writes that this region has not seen. Other regions may still receive those, so they need the
   // delete too.
-  if (takesUnseen(op.body, known.context)) return op.stamp;
+  if (removesUnseenWrite(op.body, known.context)) return op.stamp;
   return compareStamps(op.stamp, concernsRegister(op) ? deletedUpTo : known.collected) > 0 ? op.stamp : null;
 }
 

@@ -1,7 +1,7 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import { compareStamps, stampAfter, stampMax, type Dot, type Stamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
-import type { AdoptedState, LogPiece } from '../regions/region-changes.ts';
+import type { AdoptedState, LogSegment } from '../regions/region-changes.ts';
 import { decodeRegionEntry, type Effect } from '../regions/region-entry.ts';
 import { originState } from '../regions/region-log.ts';
 import { unknownOrigin, withoutPositions } from '../regions/region-record.ts';
@@ -45,7 +45,7 @@ export function finishReseeding(
   { origins, context, takenAway, collected, legacyFloor, out }: AdoptedState,
 ): void {
   const { header, regions, values } = machine;
-  regions.noteForgotten(collected, legacyFloor);
+  regions.raiseCollected(collected, legacyFloor);
   if (header.reseeding === null) return;
   regions.arrivals.clear();
   header.reseededFor = header.reseeding.outSince;
@@ -77,7 +77,7 @@ export function finishReseeding(
     header.origins.set(origin, originState(region, applied, offered));
     header.replicaRegions.set(origin, region);
   }
-  again(machine, origins.find(({ origin }) => origin === header.origin)?.applied ?? 0);
+  reapplyOwnLog(machine, origins.find(({ origin }) => origin === header.origin)?.applied ?? 0);
 }
 
 /**
@@ -85,7 +85,7 @@ export function finishReseeding(
  * everything applied from here on is retained until it has that too. Otherwise it would miss a tombstone that is
  * created and collected during the copy (I11).
  */
-export function seeding({ header, regions }: Machine, { region, outSince, ended }: SeedingRegion): void {
+export function recordSeedingRequest({ header, regions }: Machine, { region, outSince, ended }: SeedingRegion): void {
   const known = header.regions.get(region);
   if (known === undefined) return;
   const { report } = known;
@@ -103,7 +103,7 @@ export function seeding({ header, regions }: Machine, { region, outSince, ended 
  * Readmits a region that was evicted at `outSince` and has copied the state of a region that evicted it. Returns true
  * if the record changed.
  */
-export function reseeded({ header, partition }: Machine, { region, outSince, origin }: ReseededRegion): boolean {
+export function readmitReseeded({ header, partition }: Machine, { region, outSince, origin }: ReseededRegion): boolean {
   const known = header.regions.get(region);
   if (known?.outSince === undefined || known.outSince === null || compareStamps(outSince, known.outSince) < 0)
     return false;
@@ -141,17 +141,20 @@ export function reseed({ header, regions, values }: Machine, { from, ended, outS
   }
   if (header.origin !== ended || header.reseeding !== null || yields) return;
   header.reseeding = { stage: 'waits', from, ended, outSince, until: regions.applied(ended) };
-  values.renameOrigin(outSince);
+  values.startNewLog(outSince);
 }
 
 /**
  * Applies late writes from an evicted region's ended log, once each and in order. They are merged like promotions, so
  * that they cannot restore a key whose tombstone was collected, and they enter this region's own log.
  */
-export function takeOffer(machine: Machine, { region, origin, first, entries }: LogPiece): { dot: Dot; key: string }[] {
+export function takeOffer(
+  machine: Machine,
+  { region, origin, first, entries }: LogSegment,
+): { dot: Dot; key: string }[] {
   const { header, regions, values, owns } = machine;
   const state = header.origins.get(origin) ?? originState(region);
-  if (regions.isSilent() || state.region !== region || !regions.isOut(region)) return [];
+  if (regions.refusesStateExchange() || state.region !== region || !regions.isEvicted(region)) return [];
   header.origins.set(origin, state);
   const settled: { dot: Dot; key: string }[] = [];
   entries.forEach((bytes, index) => {
@@ -177,14 +180,14 @@ export function takeOffer(machine: Machine, { region, origin, first, entries }: 
  * Reapplies this region's new log after position `from`. It holds the offers that were accepted in the stage `yields`,
  * which other regions may already have pulled.
  */
-function again(machine: Machine, from: number): void {
+function reapplyOwnLog(machine: Machine, from: number): void {
   const { header, regions, values } = machine;
   const { origin } = header;
   const first = Math.max(from + 1, header.origins.get(origin)?.first ?? 1);
   values.log.read(origin, first, Number.POSITIVE_INFINITY).forEach((bytes, index) => {
     const at = { origin, sequence: first + index };
     const { effects, settled } = decodeRegionEntry(bytes);
-    const left = effects.flatMap((effect) => lacking(machine, effect));
+    const left = effects.flatMap((effect) => missingEffects(machine, effect));
     values.applyRemote({ effects: left, settled }, at, { region: regions.own, isEnded: false });
   });
 }
@@ -193,11 +196,11 @@ function again(machine: Machine, from: number): void {
  * The part of an effect that the adopted state lacks. A write that the state has already seen is either in it, or was
  * deleted, and its tombstone may have been collected (I11).
  */
-function lacking(machine: Machine, { key, op }: Effect): Effect[] {
+function missingEffects(machine: Machine, { key, op }: Effect): Effect[] {
   const { header, values, owns } = machine;
   const { context } = header;
   if (context.has(op.dot)) return [];
-  const left = owns(key) ? values.notTaken(op, { key, current: values.read(key) }) : null;
+  const left = owns(key) ? values.remainderOf(op, { key, current: values.read(key) }) : null;
   if (left === null) context.add(op.dot);
   return left === null || discardIfDeleted(machine, key, left) ? [] : [{ key, op: left }];
 }

@@ -2,12 +2,12 @@ import { inInterval, type KeyInterval, type KeyState } from '@skerry/api';
 import { assert, compareText } from '@skerry/base';
 import { registerFlags, registerValue, valueType, type Stamp, type ValueType } from '@skerry/crdt';
 import { currentState, statesIn, type States } from '../history/interval-reader.ts';
-import { putRegister, type Holding } from '../leases/holding.ts';
+import { putRegister, type LeaseAttachment } from '../leases/holding.ts';
 import { deleteKey, type Machine } from '../machine.ts';
 import type { Budget } from './budget.ts';
 
 /** The parts of a key's state that a write depends on. */
-export interface Contents extends Holding {
+export interface Contents extends LeaseAttachment {
   /** Null if the key does not exist. */
   readonly type: ValueType | null;
   /** Null unless the key holds a register. */
@@ -31,7 +31,7 @@ export interface Write extends Contents {
 export interface Put {
   readonly value: Uint8Array;
   readonly flags: bigint;
-  readonly holding: Holding;
+  readonly holding: LeaseAttachment;
   readonly namedLease: string | null;
   readonly isNative: boolean;
 }

@@ -45,7 +45,7 @@ const aliasLayout = record<DotAlias>({
  * and only the first to be promoted takes effect. Later writes at the second node refer to the other dot, so this class
  * maps it to the promoted one. Otherwise an acknowledged removal would leave its element in the set (I7, I11).
  */
-export class Copies {
+export class DuplicateWrites {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #sessions: Sessions;
@@ -98,8 +98,8 @@ export class Copies {
   }
 
   /** True if a pending write can be used unchanged: no duplicate of it has been settled, and no dot has an alias. */
-  isAsWritten(pending: Pending): boolean {
-    return this.#aliases.isEmpty && this.#sessions.fateOf(pending) === null && this.#firstAttempt(pending) === null;
+  needsNoRewrite(pending: Pending): boolean {
+    return this.#aliases.isEmpty && this.#sessions.outcomeOf(pending) === null && this.#firstAttempt(pending) === null;
   }
 
   #firstAttempt(pending: Pending): FirstAttempt | null {
@@ -119,7 +119,7 @@ export class Copies {
       const { write } = pending;
       const name = nameOf(pending);
       const attempt = this.#firstAttempt(pending);
-      const isDone = attempt !== null || this.#sessions.fateOf(pending) !== null;
+      const isDone = attempt !== null || this.#sessions.outcomeOf(pending) !== null;
       const copy = here.get(name);
       const first = copy?.dot ?? attempt?.dot ?? (isDone ? (this.#receipts.firstOf(pending)?.dot ?? null) : null);
       if (first !== null && !equalDots(first, write.op.dot)) {

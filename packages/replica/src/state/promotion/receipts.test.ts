@@ -3,13 +3,13 @@ import { expect, it } from 'vitest';
 import { stateKeys } from '../../store/keys.ts';
 import { MemoryStorage } from '../../store/memory-storage.ts';
 import { StagedStore } from '../../store/staged-store.ts';
-import { decodeReceipts, encodeReceipts, Receipts, receiptsPerPage, type Settled } from './receipts.ts';
+import { decodeReceipts, encodeReceipts, Receipts, receiptsPerPage, type SettledReceipt } from './receipts.ts';
 
 const keys = stateKeys(partitionId(0), 0);
 const client = (number: number) => clientId(number.toString(16).padStart(32, '0'));
 
 /** The `n`-th receipt of a mix of replicas, clients and outcomes. */
-function receiptOf(n: number): Settled {
+function receiptOf(n: number): SettledReceipt {
   const replica = replicaId(1 + (n % 3));
   return {
     dot: { replica, sequence: 1 + Math.floor(n / 3) },
@@ -22,8 +22,8 @@ function receiptOf(n: number): Settled {
   };
 }
 
-const keyOf = ({ dot }: Settled): string => `key-${dot.replica}-${dot.sequence}`;
-const all = (count: number): Settled[] => Array.from({ length: count }, (_, n) => receiptOf(n));
+const keyOf = ({ dot }: SettledReceipt): string => `key-${dot.replica}-${dot.sequence}`;
+const all = (count: number): SettledReceipt[] => Array.from({ length: count }, (_, n) => receiptOf(n));
 
 it('encodes and decodes a page', () => {
   expect(decodeReceipts(encodeReceipts(all(receiptsPerPage)))).toEqual(all(receiptsPerPage));
@@ -56,7 +56,7 @@ it('forgets the oldest by whole pages, never so many that fewer than wanted are 
   const countMax = receiptsPerPage + 10;
   expect([...receipts.trim(countMax, 100_000)]).toEqual(settled.slice(0, 2 * receiptsPerPage));
   expect(receipts.count).toBe(receiptsPerPage + 40);
-  expect(receipts.isOver(countMax)).toBe(false);
+  expect(receipts.canTrim(countMax)).toBe(false);
   expect(receipts.find(receiptOf(0).dot)).toBeNull();
   expect(receipts.find(receiptOf(2 * receiptsPerPage).dot)).toEqual(receiptOf(2 * receiptsPerPage).receipt);
 });

@@ -20,7 +20,7 @@ export interface WriteName {
 }
 
 /** A stored receipt. */
-export interface Settled {
+export interface SettledReceipt {
   readonly dot: Dot;
   readonly receipt: ReceiptRecord;
   /** The client's write that was promoted under this dot. Null for a duplicate and for a rejected write. */
@@ -44,7 +44,7 @@ interface PageIndex {
 }
 
 interface Found {
-  readonly settled: Settled;
+  readonly settled: SettledReceipt;
   readonly page: number;
   readonly position: number;
 }
@@ -65,7 +65,7 @@ export class Receipts {
   readonly #numbers: { first: number; next: number };
   readonly #index: Map<number, PageIndex> = new Map();
   /** The last page, which is not full yet. */
-  #last: Settled[] = [];
+  #last: SettledReceipt[] = [];
   #lastKeys: (string | null)[];
   #lastDirty = false;
 
@@ -87,7 +87,7 @@ export class Receipts {
     return this.#numbers.next - this.#numbers.first;
   }
 
-  settle(settled: Settled, key: string): void {
+  settle(settled: SettledReceipt, key: string): void {
     const page = pageOf(this.#numbers.next++);
     this.#note(page, settled);
     this.#lastKeys.push(key);
@@ -112,7 +112,7 @@ export class Receipts {
   }
 
   /** The receipt of the first duplicate of the write to be promoted, or null if it is no longer retained. */
-  firstOf({ client, sequence }: WriteName): Settled | null {
+  firstOf({ client, sequence }: WriteName): SettledReceipt | null {
     const found = this.#search(
       ({ clients }) => isWithin(clients.get(client), sequence),
       ({ write }) => write !== null && write.sequence === sequence && write.client === client,
@@ -121,7 +121,7 @@ export class Receipts {
   }
 
   /** True if at least `countMax` receipts would remain after the oldest page is dropped. */
-  isOver(countMax: number): boolean {
+  canTrim(countMax: number): boolean {
     return this.count >= countMax + receiptsPerPage;
   }
 
@@ -129,8 +129,8 @@ export class Receipts {
    * Drops the oldest pages while at least `countMax` receipts remain, and yields the dropped receipts. It stops once it
    * has dropped `limit`.
    */
-  *trim(countMax: number, limit: number): Generator<Settled, void, undefined> {
-    for (let left = limit; left > 0 && this.isOver(countMax); left -= receiptsPerPage) {
+  *trim(countMax: number, limit: number): Generator<SettledReceipt, void, undefined> {
+    for (let left = limit; left > 0 && this.canTrim(countMax); left -= receiptsPerPage) {
       const page = pageOf(this.#numbers.first);
       yield* this.#read(page);
       this.#index.delete(page);
@@ -149,7 +149,7 @@ export class Receipts {
     this.#store.defer(this.#keys.receiptKeys(page), encoded(keysLayout, this.#lastKeys, 32 * this.#lastKeys.length));
   }
 
-  #note(page: number, { dot, write }: Settled): void {
+  #note(page: number, { dot, write }: SettledReceipt): void {
     let index = this.#index.get(page);
     if (index === undefined) this.#index.set(page, (index = { replicas: new Map(), clients: new Map() }));
     widen(index.replicas, dot.replica, dot.sequence);
@@ -164,19 +164,19 @@ export class Receipts {
   }
 
   /** Searches the pages, newest first. */
-  #search(mayBeOn: (index: PageIndex) => boolean, isIt: (one: Settled) => boolean): Found | null {
+  #search(mayBeOn: (index: PageIndex) => boolean, isIt: (one: SettledReceipt) => boolean): Found | null {
     const lastPage = pageOf(this.#numbers.next);
     for (let page = lastPage; page >= pageOf(this.#numbers.first); page--) {
       const index = this.#index.get(page);
       if (index === undefined || !mayBeOn(index)) continue;
       const receipts = page === lastPage ? this.#last : this.#read(page);
       const position = receipts.findIndex(isIt);
-      if (position >= 0) return { settled: receipts[position] as Settled, page, position };
+      if (position >= 0) return { settled: receipts[position] as SettledReceipt, page, position };
     }
     return null;
   }
 
-  #read(page: number): Settled[] {
+  #read(page: number): SettledReceipt[] {
     const record = this.#store.get(this.#keys.receipts(page));
     return record === undefined ? [] : decodeReceipts(record);
   }
@@ -189,7 +189,7 @@ export class Receipts {
 /**
  * Encodes a page. Each replica and client ID is written in full at its first occurrence, and as an index afterwards.
  */
-export function encodeReceipts(receipts: readonly Settled[]): Uint8Array {
+export function encodeReceipts(receipts: readonly SettledReceipt[]): Uint8Array {
   assert(receipts.length <= receiptsPerPage, 'a page has room for all', { count: receipts.length });
   const writer = new ByteWriter(48 * receipts.length + 256);
   const replicas: Map<ReplicaId, number> = new Map();
@@ -217,11 +217,11 @@ export function encodeReceipts(receipts: readonly Settled[]): Uint8Array {
   return writer.finish();
 }
 
-export function decodeReceipts(bytes: Uint8Array): Settled[] {
+export function decodeReceipts(bytes: Uint8Array): SettledReceipt[] {
   const reader = new ByteReader(bytes);
   const replicas: ReplicaId[] = [];
   const clients: ClientId[] = [];
-  const receipts: Settled[] = [];
+  const receipts: SettledReceipt[] = [];
   while (reader.remaining > 0) {
     const replica = recurring(reader, replicas, () => replicaId(reader.u48()));
     const dot = { replica, sequence: reader.varint() };

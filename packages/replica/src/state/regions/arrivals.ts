@@ -3,17 +3,17 @@ import { isTombstone, valueStamp, type Dot } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import { safeEvictionFeature } from '../features.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import type { Place } from './own-log.ts';
+import type { EntryPosition } from './own-log.ts';
 import { decodeRegionEntry, type RegionEntry } from './region-entry.ts';
 import type { Values } from '../values/values.ts';
-import { isAsNew, type Whole, type Written } from './whole.ts';
+import { isAsNew, type TxnWriteSet, type TxnWrite } from './whole.ts';
 import { ownPartOf } from './own-part.ts';
 
 /** A log entry that is held back. */
-interface Kept extends Place {
+interface HeldEntry extends EntryPosition {
   readonly keys: readonly string[];
   /** The write set of the entry's transaction. Undefined for an ordinary entry that only waits behind another one. */
-  readonly whole: Whole | undefined;
+  readonly whole: TxnWriteSet | undefined;
 }
 
 interface ArrivalsParts extends MachineParts {
@@ -36,12 +36,12 @@ interface ArrivalsParts extends MachineParts {
 export class Arrivals {
   readonly #parts: ArrivalsParts;
   /** The held-back entries by log and sequence number, in log order. */
-  readonly #logs: Map<ReplicaId, Map<number, Kept>> = new Map();
+  readonly #logs: Map<ReplicaId, Map<number, HeldEntry>> = new Map();
   /** For each log and key, the sequence numbers of the held-back entries that write the key, in order. */
-  readonly #lines: Map<string, number[]> = new Map();
-  readonly #byName: Map<string, Kept> = new Map();
-  readonly #freed: Kept[];
-  #news: Whole[] = [];
+  readonly #queuesByKey: Map<string, number[]> = new Map();
+  readonly #byName: Map<string, HeldEntry> = new Map();
+  readonly #freed: HeldEntry[];
+  #newlyUnblocked: TxnWriteSet[] = [];
   #settled: { dot: Dot; key: string }[] = [];
 
   constructor(parts: ArrivalsParts) {
@@ -50,7 +50,7 @@ export class Arrivals {
     for (const { key, value } of parts.store.scan(range)) {
       const [origin = '', sequence = ''] = key.slice(range.from.length).split('/');
       const place = { origin: Number.parseInt(origin, 16) as ReplicaId, sequence: Number.parseInt(sequence, 16) };
-      this.#keep(place, this.#entryOf(place, value.slice()));
+      this.#holdBack(place, this.#entryOf(place, value.slice()));
     }
     const all = [...this.#logs.values()].flatMap((log) => [...log.values()]);
     this.#freed = all.filter((kept) => kept.whole === undefined && this.#isFirst(kept));
@@ -61,8 +61,8 @@ export class Arrivals {
     return this.#freed.length > 0;
   }
 
-  letInFreed(): void {
-    if (this.hasFreed && this.#parts.header.reseeding === null) this.#letIn(this.#freed.splice(0));
+  releaseFreed(): void {
+    if (this.hasFreed && this.#parts.header.reseeding === null) this.#release(this.#freed.splice(0));
   }
 
   get isEmpty(): boolean {
@@ -73,32 +73,32 @@ export class Arrivals {
    * Returns the transactions whose part has reached the front of its keys' queues since the last call. These wait only
    * for their other parts.
    */
-  takeNews(): readonly Whole[] {
-    const news = this.#news;
-    if (news.length > 0) this.#news = [];
+  takeNewlyUnblocked(): readonly TxnWriteSet[] {
+    const news = this.#newlyUnblocked;
+    if (news.length > 0) this.#newlyUnblocked = [];
     return news;
   }
 
   /** All transactions whose part is at the front of its keys' queues. */
-  first(): readonly Whole[] {
+  unblockedTransactions(): readonly TxnWriteSet[] {
     return Array.from(this.#byName.values()).flatMap((kept) =>
       kept.whole !== undefined && this.#isFirst(kept) ? [kept.whole] : [],
     );
   }
 
   /** The log position of this transaction's held-back part, or null. */
-  placeOf(name: string): Place | null {
+  placeOf(name: string): EntryPosition | null {
     return this.#byName.get(name) ?? null;
   }
 
-  isKept(name: string): boolean {
+  isHeldBack(name: string): boolean {
     return this.#byName.has(name);
   }
 
   /**
    * The position up to which all entries of the log have been applied. Some later entries may have been applied too.
    */
-  wholeUpTo(origin: ReplicaId, received: number): number {
+  appliedUpTo(origin: ReplicaId, received: number): number {
     const next = this.#logs.get(origin)?.keys().next();
     return next === undefined || next.done === true ? received : Math.min(received, next.value - 1);
   }
@@ -107,25 +107,25 @@ export class Arrivals {
    * True if a session that has seen the positions `seen` may have seen an entry that is held back here. Only entries
    * for `key` count, unless it is null.
    */
-  keepsBack(key: string | null, seen: readonly Place[]): boolean {
+  holdsBack(key: string | null, seen: readonly EntryPosition[]): boolean {
     if (this.isEmpty) return false;
     return seen.some(({ origin, sequence }) => {
-      const kept = key === null ? this.#logs.get(origin)?.keys() : this.#lines.get(lineOf(origin, key));
+      const kept = key === null ? this.#logs.get(origin)?.keys() : this.#queuesByKey.get(queueNameOf(origin, key));
       const [first = Number.POSITIVE_INFINITY] = kept ?? [];
       return first <= sequence;
     });
   }
 
   /** Applies the next entry of a log, or holds it back. */
-  take(at: Place, bytes: Uint8Array, isEnded: boolean): void {
+  take(at: EntryPosition, bytes: Uint8Array, isEnded: boolean): void {
     const entry = this.#entryOf(at, bytes);
     const isForced = isEnded && !this.#holdsEnded;
-    if (isForced && !this.isEmpty) this.letInAll(at.origin);
-    const isBehind = (): boolean => entry.effects.some(({ key }) => this.#lines.has(lineOf(at.origin, key)));
+    if (isForced && !this.isEmpty) this.releaseAll(at.origin);
+    const isBehind = (): boolean => entry.effects.some(({ key }) => this.#queuesByKey.has(queueNameOf(at.origin, key)));
     if (isForced || (entry.whole === undefined && (this.isEmpty || !isBehind())))
       return this.#apply(at, entry, isEnded);
     this.#parts.store.defer(this.#key(at), bytes.slice());
-    this.#keep(at, entry);
+    this.#holdBack(at, entry);
   }
 
   /**
@@ -136,7 +136,7 @@ export class Arrivals {
    * With `isLate`, a missing key also satisfies a delete. The caller sets it only after a delay, because until then the
    * deleted value may still be in flight.
    */
-  has(name: string, written: Written, isLate: boolean): boolean {
+  has(name: string, written: TxnWrite, isLate: boolean): boolean {
     const kept = this.#byName.get(name);
     if (kept !== undefined) return this.#isFirst(kept);
     const { values, header } = this.#parts;
@@ -146,26 +146,26 @@ export class Arrivals {
   }
 
   /** Applies this partition's part of a transaction whose parts have all arrived. */
-  letIn(name: string): void {
+  release(name: string): void {
     const kept = this.#byName.get(name);
-    if (kept !== undefined) this.#letIn([kept]);
+    if (kept !== undefined) this.#release([kept]);
   }
 
-  letInAll(origin: ReplicaId): void {
-    for (let next = this.#next(origin); next !== undefined; next = this.#next(origin)) this.#letIn([next]);
+  releaseAll(origin: ReplicaId): void {
+    for (let next = this.#next(origin); next !== undefined; next = this.#next(origin)) this.#release([next]);
   }
 
-  letInEnded(): void {
+  releaseEndedLogs(): void {
     if (this.#holdsEnded) return;
-    for (const origin of [...this.#logs.keys()]) if (this.#parts.isEnded(origin)) this.letInAll(origin);
+    for (const origin of [...this.#logs.keys()]) if (this.#parts.isEnded(origin)) this.releaseAll(origin);
   }
 
   /** Drops the held-back entries of a log up to `upTo`, because anti-entropy has delivered their writes. */
   drop(origin: ReplicaId, upTo: number): void {
-    const freed = new Set<Kept>();
+    const freed = new Set<HeldEntry>();
     for (let next = this.#next(origin); next !== undefined && next.sequence <= upTo; next = this.#next(origin))
       for (const one of this.#remove(next)) freed.add(one);
-    this.#letIn([...freed].filter((one) => this.#isDue(one)));
+    this.#release([...freed].filter((one) => this.#isDue(one)));
   }
 
   /**
@@ -184,7 +184,7 @@ export class Arrivals {
 
   clear(): void {
     for (const log of [...this.#logs.values()]) for (const kept of [...log.values()]) this.#remove(kept);
-    this.#news = [];
+    this.#newlyUnblocked = [];
   }
 
   /** Returns the dots that applied entries have settled since the last call. */
@@ -198,7 +198,7 @@ export class Arrivals {
     return this.#parts.header.features.has(safeEvictionFeature);
   }
 
-  #letIn(due: Kept[]): void {
+  #release(due: HeldEntry[]): void {
     for (let one = due.shift(); one !== undefined; one = due.shift()) {
       const bytes = this.#parts.store.get(this.#key(one));
       if (bytes === undefined || this.#logs.get(one.origin)?.get(one.sequence) !== one) continue;
@@ -208,76 +208,76 @@ export class Arrivals {
     }
   }
 
-  #apply(at: Place, entry: RegionEntry, isEnded: boolean): void {
+  #apply(at: EntryPosition, entry: RegionEntry, isEnded: boolean): void {
     const { header, values } = this.#parts;
     const region = header.origins.get(at.origin)?.region;
     if (region === undefined) return;
     for (const dot of values.applyRemote(entry, at, { region, isEnded })) this.#settled.push(dot);
   }
 
-  #entryOf(at: Place, bytes: Uint8Array): RegionEntry {
+  #entryOf(at: EntryPosition, bytes: Uint8Array): RegionEntry {
     const { header, owns } = this.#parts;
     const entry = decodeRegionEntry(bytes);
     return header.split.modulus === 0 ? entry : ownPartOf(entry, at, owns);
   }
 
-  #next(origin: ReplicaId): Kept | undefined {
+  #next(origin: ReplicaId): HeldEntry | undefined {
     return this.#logs.get(origin)?.values().next().value;
   }
 
-  #isFirst({ origin, sequence, keys }: Kept): boolean {
-    return keys.every((key) => this.#lines.get(lineOf(origin, key))?.[0] === sequence);
+  #isFirst({ origin, sequence, keys }: HeldEntry): boolean {
+    return keys.every((key) => this.#queuesByKey.get(queueNameOf(origin, key))?.[0] === sequence);
   }
 
   /**
    * True if the entry can be applied because no earlier entry blocks it. An unblocked transaction part is instead
-   * queued for {@link takeNews}.
+   * queued for {@link takeNewlyUnblocked}.
    */
-  #isDue(kept: Kept): boolean {
+  #isDue(kept: HeldEntry): boolean {
     if (!this.#isFirst(kept)) return false;
-    if (kept.whole !== undefined) this.#news.push(kept.whole);
+    if (kept.whole !== undefined) this.#newlyUnblocked.push(kept.whole);
     return kept.whole === undefined;
   }
 
-  #keep({ origin, sequence }: Place, { effects, whole }: RegionEntry): void {
+  #holdBack({ origin, sequence }: EntryPosition, { effects, whole }: RegionEntry): void {
     const kept = { origin, sequence, keys: [...new Set(effects.map(({ key }) => key))], whole };
-    const log = this.#logs.get(origin) ?? new Map<number, Kept>();
+    const log = this.#logs.get(origin) ?? new Map<number, HeldEntry>();
     this.#logs.set(origin, log.set(sequence, kept));
     for (const key of kept.keys) {
-      const line = this.#lines.get(lineOf(origin, key));
-      if (line === undefined) this.#lines.set(lineOf(origin, key), [sequence]);
+      const line = this.#queuesByKey.get(queueNameOf(origin, key));
+      if (line === undefined) this.#queuesByKey.set(queueNameOf(origin, key), [sequence]);
       else line.push(sequence);
     }
     if (whole === undefined) return;
     this.#byName.set(whole.name, kept);
-    if (this.#isFirst(kept)) this.#news.push(whole);
+    if (this.#isFirst(kept)) this.#newlyUnblocked.push(whole);
   }
 
   /** Removes a held-back entry, and returns the entries that are next in the queues of its keys. */
-  #remove(kept: Kept): readonly Kept[] {
+  #remove(kept: HeldEntry): readonly HeldEntry[] {
     const { origin, sequence, keys, whole } = kept;
     this.#parts.store.deferDelete(this.#key(kept));
     if (whole !== undefined) this.#byName.delete(whole.name);
     const log = this.#logs.get(origin);
     log?.delete(sequence);
-    const freed = new Set<Kept>();
+    const freed = new Set<HeldEntry>();
     for (const key of keys) {
-      const name = lineOf(origin, key);
-      const left = (this.#lines.get(name) ?? []).filter((one) => one !== sequence);
+      const name = queueNameOf(origin, key);
+      const left = (this.#queuesByKey.get(name) ?? []).filter((one) => one !== sequence);
       const next = log?.get(left[0] ?? -1);
       if (next !== undefined) freed.add(next);
-      if (left.length === 0) this.#lines.delete(name);
-      else this.#lines.set(name, left);
+      if (left.length === 0) this.#queuesByKey.delete(name);
+      else this.#queuesByKey.set(name, left);
     }
     if (log?.size === 0) this.#logs.delete(origin);
     return [...freed];
   }
 
-  #key({ origin, sequence }: Place): string {
+  #key({ origin, sequence }: EntryPosition): string {
     return `${this.#parts.keys.range('w').from}${hex(origin, 12)}/${hex(sequence, 12)}`;
   }
 }
 
-function lineOf(origin: ReplicaId, key: string): string {
+function queueNameOf(origin: ReplicaId, key: string): string {
   return `${origin}/${key}`;
 }

@@ -1,6 +1,6 @@
 import { replicaId, type ReplicaId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { wholeLogs } from './ended-logs.ts';
+import { fullyReplicatedLogs } from './ended-logs.ts';
 
 type Log = readonly [
   name: number,
@@ -22,7 +22,7 @@ function whole(...logs: readonly Log[]): ReplicaId[] {
       { applied, endedAt: endedAt === null ? null : positions(endedAt) },
     ]),
   );
-  return [...wholeLogs(origins, positions(logs.map(([name, , common]) => [name, common] as const)))];
+  return [...fullyReplicatedLogs(origins, positions(logs.map(([name, , common]) => [name, common] as const)))];
 }
 
 describe('a log of which every region has all that there will ever be', () => {

@@ -11,7 +11,7 @@ import type { Positions } from './region-record.ts';
  * which cover any entries that were offered from it. Two logs can depend on each other, so the search starts with all
  * candidates and removes those with a missing dependency.
  */
-export function wholeLogs(
+export function fullyReplicatedLogs(
   origins: ReadonlyMap<ReplicaId, Pick<OriginState, 'applied' | 'endedAt'>>,
   common: Positions,
 ): ReadonlySet<ReplicaId> {

@@ -10,10 +10,10 @@ import { EntryListWriter, type Effect, type RegionEntry, type SequenceRange } fr
 import { originOf, originState, type OriginState, type RegionLog } from './region-log.ts';
 import type { Positions } from './region-record.ts';
 import { dotsToSkip } from './skipped-dots.ts';
-import type { Whole } from './whole.ts';
+import type { TxnWriteSet } from './whole.ts';
 
 /** The position of an entry: a region log and a sequence number in it. */
-export interface Place {
+export interface EntryPosition {
   readonly origin: ReplicaId;
   readonly sequence: number;
 }
@@ -34,7 +34,7 @@ export class OwnLog {
   #effects: Effect[] = [];
   #settled: RegionEntry['settled'][number][] = [];
   #isEmpty = true;
-  #whole: Whole | undefined;
+  #whole: TxnWriteSet | undefined;
   #purge: PurgedKey | undefined;
   #leased: number[] | undefined;
   #skipped: SequenceRange | undefined;
@@ -48,11 +48,11 @@ export class OwnLog {
 
   begin(founder: ReplicaId): void {
     this.#entryCount = 0;
-    if (this.#header.origin === 0) this.rename(founder);
+    if (this.#header.origin === 0) this.startNewLog(founder);
   }
 
   /** Starts a new, empty log, whose ID is derived from `founder`. */
-  rename(founder: ReplicaId | string): void {
+  startNewLog(founder: ReplicaId | string): void {
     const header = this.#header;
     header.origin = originOf(this.#region, this.#partition, founder);
     header.origins.set(header.origin, originState(this.#region));
@@ -97,7 +97,7 @@ export class OwnLog {
    * Marks the current command as a part of a cross-partition transaction. It then makes an entry even without effects,
    * because other regions wait for every part.
    */
-  isPartOf(whole: Whole): void {
+  markAsTxnPart(whole: TxnWriteSet): void {
     this.#whole = whole;
   }
 
@@ -156,7 +156,7 @@ export class OwnLog {
   }
 
   /** The position that the current command's entry will have. */
-  place(): Place {
+  nextPosition(): EntryPosition {
     return { origin: this.#header.origin, sequence: this.#own().applied + this.#entryCount + 1 };
   }
 
@@ -164,7 +164,7 @@ export class OwnLog {
   positions(): Positions {
     const { origins, origin } = this.#header;
     const positions = new Map(Array.from(origins, ([one, { applied }]) => [one, applied] as const));
-    return positions.set(origin, this.place().sequence - 1);
+    return positions.set(origin, this.nextPosition().sequence - 1);
   }
 
   #own(): OriginState {

@@ -1,13 +1,13 @@
-import type { Place } from './own-log.ts';
+import type { EntryPosition } from './own-log.ts';
 import type { RegionEntry } from './region-entry.ts';
-import type { Whole } from './whole.ts';
+import type { TxnWriteSet } from './whole.ts';
 
 /**
  * The part of a region-log entry that concerns one partition. Both halves of a split read the entries from before it.
  * Each half applies the effects on its own keys, and records only the dots of the others. An entry that writes to both
  * halves becomes visible atomically, like any cross-partition transaction.
  */
-export function ownPartOf(entry: RegionEntry, at: Place, owns: (key: string) => boolean): RegionEntry {
+export function ownPartOf(entry: RegionEntry, at: EntryPosition, owns: (key: string) => boolean): RegionEntry {
   const effects = entry.effects.filter(({ key }) => owns(key));
   const isConcerned = entry.whole?.writes.some(({ key }) => owns(key)) ?? effects.length > 0;
   if (effects.length === entry.effects.length && (isConcerned || entry.whole === undefined)) return entry;
@@ -20,7 +20,7 @@ export function ownPartOf(entry: RegionEntry, at: Place, owns: (key: string) => 
   };
 }
 
-function wholeOf({ effects }: RegionEntry, { origin, sequence }: Place): Whole {
+function wholeOf({ effects }: RegionEntry, { origin, sequence }: EntryPosition): TxnWriteSet {
   const writes = effects.map(
     ({ key, op }) => [key, { key, deleted: op.body.type === 'delete', stamp: op.stamp }] as const,
   );

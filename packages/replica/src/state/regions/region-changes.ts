@@ -2,8 +2,8 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import type { CausalContext, Stamp } from '@skerry/crdt';
 import type { RegionDirectoryEntry } from '../../ports/link.ts';
 import type { OriginPosition } from './region-log.ts';
-import type { Positions, RegionOut, RegionReport } from './region-record.ts';
-import type { TakenAway } from '../values/taken-away.ts';
+import type { Positions, EvictedRegion, RegionReport } from './region-record.ts';
+import type { UnseenRemovals } from '../values/taken-away.ts';
 
 /*
  * The payloads of the Raft commands that change a partition's knowledge of other regions. `Regions` applies most of
@@ -11,7 +11,7 @@ import type { TakenAway } from '../values/taken-away.ts';
  */
 
 /** Consecutive encoded entries of another region's log, starting at sequence number `first`. */
-export interface LogPiece {
+export interface LogSegment {
   readonly region: RegionId;
   readonly origin: ReplicaId;
   readonly first: number;
@@ -47,12 +47,12 @@ export interface Reports {
 export interface AdoptedState {
   readonly origins: readonly OriginPosition[];
   readonly context: CausalContext;
-  readonly takenAway: TakenAway;
+  readonly takenAway: UnseenRemovals;
   readonly collected: Stamp;
   readonly legacyFloor: Stamp;
   readonly replaces: boolean;
   /** The regions that the other region had evicted. */
-  readonly out: readonly RegionOut[];
+  readonly out: readonly EvictedRegion[];
 }
 
 /**
@@ -70,7 +70,7 @@ export interface MergedValues {
  */
 export interface JoinedValues extends Omit<MergedValues, 'values'> {
   readonly context: CausalContext;
-  readonly takenAway: TakenAway;
+  readonly takenAway: UnseenRemovals;
   readonly collected: Stamp;
   readonly values: readonly { readonly key: string; readonly value: Uint8Array | null }[];
 }

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
 import { decodeDot, decodeOperation, encodeDot, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
 import { readList } from '../fields.ts';
-import { lastWhole, type Whole } from './whole.ts';
+import { trailingWriteSet, type TxnWriteSet } from './whole.ts';
 import { noteLayout, type Note } from '../history/note.ts';
 import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
 import { count, list, type Field } from '../record.ts';
@@ -55,7 +55,7 @@ export interface RegionEntry {
   /** Dots of writes that had no effect. Other regions record them as seen, so that nothing waits for them. */
   readonly settled: readonly Dot[];
   /** The write set of the cross-partition transaction that this entry is a part of, if any. */
-  readonly whole?: Whole | undefined;
+  readonly whole?: TxnWriteSet | undefined;
   /** Only a finalized partition writes these, or commits an entry that has them. */
   readonly fields?: EntryFields | undefined;
 }
@@ -99,7 +99,7 @@ function writerOf(entry: RegionEntry): ByteWriter {
   writer.varint(entry.settled.length);
   for (const dot of entry.settled) encodeDot(writer, dot);
   if (entry.fields !== undefined) entryFields.write(writer.u8(fieldsMark).u8(fieldsMark), entry.fields);
-  lastWhole.write(writer, entry.whole);
+  trailingWriteSet.write(writer, entry.whole);
   return writer;
 }
 
@@ -110,7 +110,7 @@ export function decodeRegionEntry(bytes: Uint8Array): RegionEntry {
   const settled = readList(reader, decodeDot);
   if (reader.remaining === 0) return { effects, settled };
   const fields = reader.skipU8(fieldsMark) ? entryFields.read(reader.skip(1)) : undefined;
-  const whole = lastWhole.read(reader);
+  const whole = trailingWriteSet.read(reader);
   reader.end();
   return { effects, settled, ...(whole && { whole }), ...(fields && { fields }) };
 }

@@ -43,7 +43,7 @@ export interface RegionRecord {
 }
 
 /** A region that was evicted and has not been readmitted. */
-export interface RegionOut {
+export interface EvictedRegion {
   readonly region: RegionId;
   readonly outSince: Stamp;
 }
@@ -59,7 +59,7 @@ export function withoutPositions(report: RegionReport | null): RegionReport | nu
 /** Sorted by origin, so that equal positions have the same encoding. */
 export const positionsLayout: Field<Positions> = map(replica, count, (a, b) => a - b);
 
-export const outLayout: Field<readonly RegionOut[]> = list(record<RegionOut>({ region, outSince: stamp }));
+export const outLayout: Field<readonly EvictedRegion[]> = list(record<EvictedRegion>({ region, outSince: stamp }));
 
 export const nodesLayout: Field<RegionDirectoryEntry['nodes']> = list(
   record<RegionDirectoryEntry['nodes'][number]>({ node, peerUrl: text, clientUrl: text, adminUrl: text }),

@@ -1,20 +1,20 @@
 import { type RegionId, type ReplicaId } from '@skerry/base';
 import { CausalContext, compareStamps, stampAfter, stampMax, stampZero, type Dot, type Stamp } from '@skerry/crdt';
 import { Arrivals } from './arrivals.ts';
-import { isGone, wholeLogs } from './ended-logs.ts';
+import { isGone, fullyReplicatedLogs } from './ended-logs.ts';
 import { requestComparisons } from './uncompared.ts';
 import { isFinalized } from '../cluster-version.ts';
-import { abroadFeature, goesByNames, namesFeature, noteFeature } from '../features.ts';
+import { remoteTxnFeature, usesCausalMerge, causalMergeFeature, noteFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import type { AdoptedState, LogPiece, NextLog, RegionChange, Reports } from './region-changes.ts';
+import type { AdoptedState, LogSegment, NextLog, RegionChange, Reports } from './region-changes.ts';
 import { encodeEntryList } from './region-entry.ts';
 import { originState, type OriginPosition, type OriginState } from './region-log.ts';
 import {
   unknownOrigin,
   withoutPositions,
   type Positions,
-  type RegionOut,
+  type EvictedRegion,
   type RegionRecord,
   type RegionReport,
 } from './region-record.ts';
@@ -73,7 +73,7 @@ export class Regions {
    * {@link Arrivals}).
    */
   applied(origin: ReplicaId): number {
-    return this.arrivals.wholeUpTo(origin, this.received(origin));
+    return this.arrivals.appliedUpTo(origin, this.received(origin));
   }
 
   /** The position up to which all entries of the log are either applied or held back. */
@@ -116,14 +116,14 @@ export class Regions {
   /**
    * The regions for which log entries and tombstones are retained: those that are not evicted, or are being re-seeded.
    */
-  active(): RegionRecord[] {
+  activeRegions(): RegionRecord[] {
     return [...this.#header.regions.values()].filter(
       ({ region, outSince }) => outSince === null || this.isSeeding(region),
     );
   }
 
   /** The regions that were evicted and have not been readmitted. */
-  out(): RegionOut[] {
+  evictedRegions(): EvictedRegion[] {
     return Array.from(this.#header.regions.values()).flatMap(({ region, outSince }) =>
       outSince === null ? [] : [{ region, outSince }],
     );
@@ -154,17 +154,17 @@ export class Regions {
    * True if this region must neither accept offers nor serve anti-entropy, because its state is incomplete or about to
    * be replaced.
    */
-  isSilent(): boolean {
+  refusesStateExchange(): boolean {
     return this.isReplacing() && this.#header.reseeding?.stage !== 'yields';
   }
 
   /** The log ID by which other regions know this region. During a re-seeding, it is still that of the ended log. */
-  knownAs(): ReplicaId {
+  advertisedOrigin(): ReplicaId {
     return this.#header.reseeding?.ended ?? this.#header.origin;
   }
 
   /** True if the region was evicted and has not been readmitted. */
-  isOut(region: RegionId): boolean {
+  isEvicted(region: RegionId): boolean {
     return (this.#header.regions.get(region)?.outSince ?? null) !== null;
   }
 
@@ -172,7 +172,7 @@ export class Regions {
    * Applies the entries that directly follow this partition's position in the log, and ignores duplicates and entries
    * after a gap (I7, I10). Returns the dots that the entries settled.
    */
-  applyRemote({ region, origin, first, entries }: LogPiece): readonly { dot: Dot; key: string }[] {
+  applyRemote({ region, origin, first, entries }: LogSegment): readonly { dot: Dot; key: string }[] {
     const header = this.#header;
     // Ignore entries during a re-seeding. Values that are already replaced must not absorb the old causal context,
     // whose extra dots would look like removals. The positions are reset with the new state, so the entries will arrive
@@ -190,7 +190,7 @@ export class Regions {
     fresh.forEach((bytes, index) =>
       this.arrivals.take({ origin, sequence: state.applied + 1 + index }, bytes, isEnded),
     );
-    if (!this.arrivals.isEmpty) noteFeature(abroadFeature, header);
+    if (!this.arrivals.isEmpty) noteFeature(remoteTxnFeature, header);
     this.#values.log.append(origin, state, { count: fresh.length, record: encodeEntryList(fresh) });
     state.applied += fresh.length;
     return this.arrivals.takeSettled();
@@ -217,10 +217,10 @@ export class Regions {
       nodes: nodes ?? known?.nodes ?? [],
       evicted,
       changedAt: at,
-      outSince: evicted ? at : goesByNames(header) ? null : (known?.outSince ?? null),
+      outSince: evicted ? at : usesCausalMerge(header) ? null : (known?.outSince ?? null),
       report: evicted ? withoutPositions(known?.report ?? null) : (known?.report ?? null),
     });
-    this.#letInEnded();
+    this.#releaseEndedLogs();
     this.#trim([]);
     return true;
   }
@@ -237,15 +237,15 @@ export class Regions {
       if (known === undefined || known.outSince !== null || this.#wasOffered(report.origin)) continue;
       if (known.report !== null && known.report.origin === report.origin && known.report.head > report.head) continue;
       this.#header.regions.set(region, { ...known, report: laterOf(known.report, report) });
-      if (!goesByNames(this.#header)) this.#endOthers(region, report);
+      if (!usesCausalMerge(this.#header)) this.#endEarlierLogs(region, report);
       else if (known.report?.origin !== report.origin) {
-        this.#endOthers(region, report);
+        this.#endEarlierLogs(region, report);
         const before = known.report?.origin ?? unknownOrigin;
         const state = this.#header.origins.get(before) ?? originState(region);
         if (before !== unknownOrigin) this.#header.origins.set(before, { ...state, ended: true });
       }
     }
-    this.#letInEnded();
+    this.#releaseEndedLogs();
     this.#trim(cuts);
   }
 
@@ -256,7 +256,7 @@ export class Regions {
   adopt({ origins, context, takenAway, collected, legacyFloor }: AdoptedState): void {
     const header = this.#header;
     if (this.isReplacing()) return;
-    this.noteForgotten(collected, legacyFloor);
+    this.raiseCollected(collected, legacyFloor);
     for (const { origin, region, applied } of origins) {
       const state = header.origins.get(origin) ?? originState(region);
       if (origin === header.origin || applied <= state.applied) continue;
@@ -278,7 +278,7 @@ export class Regions {
    * Raises the highest collected timestamps to those of the region whose state was merged. That region may lack
    * tombstones up to them.
    */
-  noteForgotten(collected: Stamp, legacyFloor: Stamp): void {
+  raiseCollected(collected: Stamp, legacyFloor: Stamp): void {
     const header = this.#header;
     header.collected = stampMax(header.collected, collected);
     header.clock = stampMax(header.clock, collected);
@@ -286,13 +286,13 @@ export class Regions {
   }
 
   /** Switches to causal-context merge. A re-seeding that 0.1 began stops at its current stage, and a join completes it. */
-  goByNames(): void {
+  enableCausalMerge(): void {
     const header = this.#header;
-    if (goesByNames(header)) return;
-    noteFeature(namesFeature, header);
+    if (usesCausalMerge(header)) return;
+    noteFeature(causalMergeFeature, header);
     const { reseeding } = header;
-    if (reseeding !== null && !this.isReplacing()) this.#forget(reseeding.ended);
-    else if (reseeding?.stage === 'replaces') this.#forgetOthers();
+    if (reseeding !== null && !this.isReplacing()) this.#forgetDots(reseeding.ended);
+    else if (reseeding?.stage === 'replaces') this.#forgetOtherRegions();
     header.reseeding = null;
     for (const known of [...header.regions.values()]) {
       if (known.outSince === null) continue;
@@ -317,8 +317,8 @@ export class Regions {
     this.#values.own.end();
     this.#values.log.clear(ended);
     header.origins.set(ended, originState(this.own, state.applied));
-    this.#forget(ended, keptDots);
-    this.#values.renameOrigin(at);
+    this.#forgetDots(ended, keptDots);
+    this.#values.startNewLog(at);
     this.#values.own.begin(header.origin);
   }
 
@@ -326,7 +326,7 @@ export class Regions {
    * Removes the writer's dots above `kept` from the causal context, because other regions may have different writes
    * under the same dots.
    */
-  #forget(writer: ReplicaId, kept = 0): void {
+  #forgetDots(writer: ReplicaId, kept = 0): void {
     const all = CausalContext.empty();
     all.addRange(writer, kept + 1, positionMax);
     this.#header.context = this.#header.context.minus(all);
@@ -336,10 +336,10 @@ export class Regions {
    * Removes the dots and logs of other regions, so that their writes arrive again. An interrupted re-seeding has
    * dropped some of their values, which must not count as deletes.
    */
-  #forgetOthers(): void {
+  #forgetOtherRegions(): void {
     const { origins, replicaRegions } = this.#header;
     this.arrivals.clear();
-    for (const [writer, region] of replicaRegions) if (region !== this.own) this.#forget(writer);
+    for (const [writer, region] of replicaRegions) if (region !== this.own) this.#forgetDots(writer);
     for (const [origin, { region }] of [...origins]) {
       if (region === this.own) continue;
       this.#values.log.clear(origin);
@@ -351,9 +351,9 @@ export class Regions {
    * The causally stable position of each log, up to which tombstones can be collected. Every active region has applied
    * the log that far, and this region has everything that they wrote before then.
    */
-  stable(): Positions {
+  stablePositions(): Positions {
     const { origins } = this.#header;
-    const regions = this.active();
+    const regions = this.activeRegions();
     const stable = new Map(
       Array.from(
         this.positions(),
@@ -361,7 +361,7 @@ export class Regions {
           [origin, Math.min(applied, ...regions.map(({ report }) => report?.positions.get(origin) ?? 0))] as const,
       ),
     );
-    if (goesByNames(this.#header)) {
+    if (usesCausalMerge(this.#header)) {
       const known = { header: this.#header, region: this.own };
       // Do not wait for a log from which nothing has arrived, or for the rest of a log that was replaced or whose
       // region is evicted.
@@ -371,19 +371,19 @@ export class Regions {
       return stable;
     }
     // An evicted region may still have entries of the ended logs, and offer them later.
-    if (this.out().length > 0) return stable;
-    for (const origin of wholeLogs(origins, stable)) stable.set(origin, positionMax);
+    if (this.evictedRegions().length > 0) return stable;
+    for (const origin of fullyReplicatedLogs(origins, stable)) stable.set(origin, positionMax);
     return stable;
   }
 
   /** Drops the tombstones that are stable and older than `keepMs`, examining at most `limit` per log. */
   collectTombstones(keepMs: number, limit: number): void {
     this.#header.takenAway = this.#header.takenAway.without(this.#header.context);
-    const stable = this.stable();
+    const stable = this.stablePositions();
     for (const [origin, state] of this.#header.origins)
       if (state.endedAt !== null && stable.get(origin) === positionMax) state.endedAt = new Map();
     const { legacyTombstones } = this.#values;
-    const isAnyOut = this.#keepsForOut();
+    const isAnyOut = this.#retainsForEvicted();
     if (!isAnyOut && legacyTombstones.isAny) legacyTombstones.drop(limit);
     const highest = this.#values.tombstones.collect(
       stable,
@@ -399,19 +399,21 @@ export class Regions {
   /** True if there is something for {@link collectTombstones} to do. */
   canCollect(untilMs: number): boolean {
     const { tombstones, legacyTombstones } = this.#values;
-    return tombstones.isAnyDue(this.stable(), untilMs) || (legacyTombstones.isAny && !this.#keepsForOut());
+    return (
+      tombstones.isAnyDue(this.stablePositions(), untilMs) || (legacyTombstones.isAny && !this.#retainsForEvicted())
+    );
   }
 
   /** True if {@link retain} would drop entries that every region has. */
   canTrim(): boolean {
     return Array.from(this.#header.origins).some(
-      ([origin, state]) => state.bytes > 0 && this.#acknowledged(origin, state) > state.first,
+      ([origin, state]) => state.bytes > 0 && this.#firstUnacknowledged(origin, state) > state.first,
     );
   }
 
   /** True if the legacy merge rule is in use and a region is evicted. Logs and legacy tombstones are then retained. */
-  #keepsForOut(): boolean {
-    return !goesByNames(this.#header) && this.out().length > 0;
+  #retainsForEvicted(): boolean {
+    return !usesCausalMerge(this.#header) && this.evictedRegions().length > 0;
   }
 
   /**
@@ -419,7 +421,7 @@ export class Regions {
    * entries of such a log.
    */
   isEnded(origin: ReplicaId, region: RegionId): boolean {
-    if (region === this.own || this.isOut(region) || this.#wasOffered(origin)) return true;
+    if (region === this.own || this.isEvicted(region) || this.#wasOffered(origin)) return true;
     const report = this.#header.regions.get(region)?.report ?? null;
     return report !== null && report.origin !== origin;
   }
@@ -429,7 +431,7 @@ export class Regions {
    * state before it started that log, so the report's positions cover all writes that were offered from the earlier
    * logs.
    */
-  #endOthers(region: RegionId, report: RegionReport): void {
+  #endEarlierLogs(region: RegionId, report: RegionReport): void {
     for (const [origin, state] of this.#header.origins) {
       if (state.region !== region) continue;
       if (origin === report.origin) state.endedAt = null;
@@ -441,8 +443,8 @@ export class Regions {
    * Applies the held-back entries of ended logs. A re-seeding skips this, because the state that it copies includes
    * them.
    */
-  #letInEnded(): void {
-    if (!this.arrivals.isEmpty && this.#header.reseeding === null) this.arrivals.letInEnded();
+  #releaseEndedLogs(): void {
+    if (!this.arrivals.isEmpty && this.#header.reseeding === null) this.arrivals.releaseEndedLogs();
   }
 
   /**
@@ -457,17 +459,17 @@ export class Regions {
   #trim(cuts: readonly { readonly origin: ReplicaId; readonly until: number }[]): void {
     for (const [origin, state] of this.#header.origins) {
       const cut = cuts.find((one) => one.origin === origin)?.until ?? 0;
-      const until = Math.max(cut, this.#acknowledged(origin, state));
+      const until = Math.max(cut, this.#firstUnacknowledged(origin, state));
       if (until > state.first) this.#values.log.trim(origin, state, until, trimCountMax);
     }
   }
 
   /** The first entry that must be retained, because some region has not applied it. */
-  #acknowledged(origin: ReplicaId, { applied, first }: OriginState): number {
+  #firstUnacknowledged(origin: ReplicaId, { applied, first }: OriginState): number {
     // Keep all entries. An evicted region may itself have evicted this region and all others, and this region must then
     // offer their later writes.
-    if (this.#keepsForOut()) return first;
-    return Math.min(applied, ...this.active().map(({ report }) => report?.positions.get(origin) ?? 0)) + 1;
+    if (this.#retainsForEvicted()) return first;
+    return Math.min(applied, ...this.activeRegions().map(({ report }) => report?.positions.get(origin) ?? 0)) + 1;
   }
 }
 

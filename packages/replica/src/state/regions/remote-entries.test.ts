@@ -8,9 +8,9 @@ import type { Batch } from '../batch.ts';
 import type { Command, CommandId } from '../command.ts';
 import { decodeRegionEntry, encodeRegionEntry } from './region-entry.ts';
 import { StateMachine, type AppliedBatch } from '../state-machine.ts';
-import { TakenAway } from '../values/taken-away.ts';
+import { UnseenRemovals } from '../values/taken-away.ts';
 
-const abroad = regionId('r2');
+const remote = regionId('r2');
 const origin = replicaId(77);
 
 /** Entry `n` of the other region's log: adds 1 to a counter, under a dot of its own. */
@@ -35,7 +35,7 @@ class Machine {
       generation: 0,
       initial,
     });
-    this.apply({ kind: 'regionSet', region: abroad, urls: [], nodes: null, evicted: false, changedAt: null });
+    this.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: false, changedAt: null });
   }
 
   apply(...commands: Command[]): AppliedBatch {
@@ -51,7 +51,7 @@ class Machine {
   }
 
   remote(first: number, ...entries: number[]): AppliedBatch {
-    return this.apply({ kind: 'remote', region: abroad, origin, first, entries: entries.map(entry) });
+    return this.apply({ kind: 'remote', region: remote, origin, first, entries: entries.map(entry) });
   }
 
   get applied(): number {
@@ -96,7 +96,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(foreign.changes).toEqual([]);
     const own = machine.apply({
       kind: 'remote',
-      region: abroad,
+      region: remote,
       origin: machine.state.header.origin,
       first: 1,
       entries: [entry(1)],
@@ -105,7 +105,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(machine.state.read('k1')).toBeNull();
   });
 
-  it('sends abroad of a promoted write that lost only that it is settled: the tombstone it lost to may be gone there', () => {
+  it('sends remote of a promoted write that lost only that it is settled: the tombstone it lost to may be gone there', () => {
     const machine = new Machine();
     const id = (sequence: number): CommandId => ({ client: clientId('0'.repeat(32)), sequence, answeredBelow: 0 });
     machine.apply(
@@ -185,9 +185,15 @@ describe("entries of another region's log, and what is written for them (I7, I10
       id: { client: clientId('0'.repeat(32)), sequence: 1, answeredBelow: 0 },
       key: 'k',
     });
-    machine.apply({ kind: 'regionSet', region: abroad, urls: [], nodes: null, evicted: true, changedAt: null });
+    machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     const before = machine.state.regions.applied(machine.state.header.origin);
-    const { changes, conflicts } = machine.apply({ kind: 'offer', region: abroad, origin, first: 1, entries: [bytes] });
+    const { changes, conflicts } = machine.apply({
+      kind: 'offer',
+      region: remote,
+      origin,
+      first: 1,
+      entries: [bytes],
+    });
     expect([changes, conflicts]).toEqual([[], []]);
     expect(machine.state.regions.applied(machine.state.header.origin)).toBe(before);
     expect(machine.state.regions.taken(origin)).toBe(1);
@@ -197,7 +203,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     });
     expect(
       machine
-        .apply({ kind: 'offer', region: abroad, origin, first: 2, entries: [fresh] })
+        .apply({ kind: 'offer', region: remote, origin, first: 2, entries: [fresh] })
         .changes.map(({ key }) => key),
     ).toEqual(['j']);
   });
@@ -208,7 +214,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     const { header } = machine.state;
     machine.apply({
       kind: 'reseed',
-      from: abroad,
+      from: remote,
       ended: header.origin,
       outSince: { wallMs: 1, counter: 0, replica: origin },
       yields: false,
@@ -228,7 +234,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
       kind: 'adopt',
       origins: [],
       context: CausalContext.empty(),
-      takenAway: TakenAway.empty(),
+      takenAway: UnseenRemovals.empty(),
       collected: stampZero,
       legacyFloor: stampZero,
       replaces: true,
@@ -247,7 +253,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
       body: { type: 'register', value: utf8Encode('future'), replaces: null },
     };
     const bytes = encodeRegionEntry({ effects: [{ key: 'k', op }], settled: [] });
-    expect(machine.apply({ kind: 'remote', region: abroad, origin, first: 1, entries: [bytes] }).stampsAhead).toBe(1);
+    expect(machine.apply({ kind: 'remote', region: remote, origin, first: 1, entries: [bytes] }).stampsAhead).toBe(1);
     expect(machine.state.read('k')).not.toBeNull();
     expect(machine.remote(2, 2).stampsAhead).toBe(0);
   });
@@ -282,7 +288,7 @@ describe('the log of a region that has just learned of another one', () => {
       2,
       write(1),
       write(2),
-      { kind: 'regionSet', region: abroad, urls: [], nodes: null, evicted: false, changedAt: null },
+      { kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: false, changedAt: null },
       write(3),
       write(4),
     );
@@ -299,9 +305,9 @@ describe('the log of a region that has just learned of another one', () => {
 describe('an offer of an evicted region whose log had been cut off for its length', () => {
   it('is taken from where it begins, or it would be made for ever', () => {
     const machine = new Machine();
-    machine.apply({ kind: 'regionSet', region: abroad, urls: [], nodes: null, evicted: true, changedAt: null });
-    machine.apply({ kind: 'offer', region: abroad, origin, first: 5, entries: [5, 6].map(entry) });
-    machine.apply({ kind: 'offer', region: abroad, origin, first: 6, entries: [6, 7].map(entry) });
+    machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
+    machine.apply({ kind: 'offer', region: remote, origin, first: 5, entries: [5, 6].map(entry) });
+    machine.apply({ kind: 'offer', region: remote, origin, first: 6, entries: [6, 7].map(entry) });
     expect(machine.state.regions.taken(origin)).toBe(7);
     expect(['k5', 'k6', 'k7'].map((key) => machine.state.read(key) !== null)).toEqual([true, true, true]);
   });
@@ -310,12 +316,12 @@ describe('an offer of an evicted region whose log had been cut off for its lengt
 describe('an offer of an evicted region whose clock was ahead', () => {
   it('is taken under the stamp that other regions may have it under (I9, simulator, seed 85500339 with evictions)', () => {
     const machine = new Machine();
-    machine.apply({ kind: 'regionSet', region: abroad, urls: [], nodes: null, evicted: true, changedAt: null });
+    machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     const stamp = { wallMs: 9_000, counter: 0, replica: origin };
     const body: Operation['body'] = { type: 'multiRegister', value: utf8Encode('v'), replaces: [], evicts: [] };
     const op: Operation = { dot: { replica: origin, sequence: 1 }, stamp, body };
     const entries = [encodeRegionEntry({ effects: [{ key: 'm', op }], settled: [] })];
-    machine.apply({ kind: 'offer', region: abroad, origin, first: 1, entries });
+    machine.apply({ kind: 'offer', region: remote, origin, first: 1, entries });
     expect(machine.state.read('m')?.value.parts).toMatchObject([{ type: 'multiRegister', writtenAt: stamp }]);
   });
 });
@@ -329,15 +335,15 @@ describe('the ended log of a region that was re-seeded', () => {
     const machine = new Machine();
     machine.remote(1, 1);
     machine.apply(report(origin));
-    machine.apply({ kind: 'regionSet', region: abroad, urls: [], nodes: null, evicted: true, changedAt: null });
+    machine.apply({ kind: 'regionSet', region: remote, urls: [], nodes: null, evicted: true, changedAt: null });
     machine.state.header.collected = { wallMs: 2_000, counter: 0, replica: replicaId(1) };
-    const outSince = machine.state.header.regions.get(abroad)?.outSince ?? stampZero;
-    machine.apply({ kind: 'reseeded', region: abroad, outSince, origin: replicaId(99) });
+    const outSince = machine.state.header.regions.get(remote)?.outSince ?? stampZero;
+    machine.apply({ kind: 'reseeded', region: remote, outSince, origin: replicaId(99) });
     return machine;
   }
   const report = (of: number): Command => ({
     kind: 'retain',
-    reports: [{ region: abroad, report: { origin: replicaId(of), head: 9, positions: new Map([[origin, 9]]) } }],
+    reports: [{ region: remote, report: { origin: replicaId(of), head: 9, positions: new Map([[origin, 9]]) } }],
     cuts: [],
   });
 
@@ -364,7 +370,7 @@ describe('the ended log of a region that was re-seeded', () => {
     };
     const written = { type: 'register', value: utf8Encode('old'), replaces: null } as const;
     const entries = [at(2, { type: 'delete', parts: [{ type: 'register', replaces: null }] }), at(3, written)];
-    machine.apply({ kind: 'remote', region: abroad, origin, first: 2, entries });
+    machine.apply({ kind: 'remote', region: remote, origin, first: 2, entries });
     expect(machine.applied).toBe(3);
     expect(machine.state.read('k')?.value.parts).toMatchObject([{ type: 'register', value: null }]);
     expect(machine.state.header.conflicts.next).toBe(1);
@@ -373,9 +379,9 @@ describe('the ended log of a region that was re-seeded', () => {
   it('is spoken for by no late report', () => {
     const machine = readmitted();
     machine.apply(report(origin));
-    expect(machine.state.header.regions.get(abroad)?.report?.positions.size).toBe(0);
+    expect(machine.state.header.regions.get(remote)?.report?.positions.size).toBe(0);
     machine.apply(report(78), report(origin));
-    expect(machine.state.header.regions.get(abroad)?.report?.origin).toBe(78);
+    expect(machine.state.header.regions.get(remote)?.report?.origin).toBe(78);
   });
 });
 
@@ -384,7 +390,7 @@ describe('entries that come while the state is being replaced', () => {
     const machine = new Machine();
     const { header } = machine.state;
     machine.remote(1, 1);
-    header.reseeding = { stage: 'waits', from: abroad, ended: replicaId(9), outSince: stampZero, until: 0 };
+    header.reseeding = { stage: 'waits', from: remote, ended: replicaId(9), outSince: stampZero, until: 0 };
     machine.remote(2, 2);
     expect(machine.applied).toBe(1);
     header.reseeding = null;
@@ -394,16 +400,23 @@ describe('entries that come while the state is being replaced', () => {
 });
 
 describe('what was taken as an offer', () => {
-  const out: Command = { kind: 'regionSet', region: abroad, urls: [], nodes: null, evicted: true, changedAt: null };
+  const out: Command = {
+    kind: 'regionSet',
+    region: remote,
+    urls: [],
+    nodes: null,
+    evicted: true,
+    changedAt: null,
+  };
 
   it('while this region yielded is not applied again if the state that it takes then has had it (I11, seed 1016)', () => {
     const machine = new Machine();
     machine.apply(out);
     const { header } = machine.state;
     const outSince = { wallMs: 900, counter: 0, replica: replicaId(5) };
-    const reseed = { kind: 'reseed', from: abroad, ended: header.origin, outSince } as const;
+    const reseed = { kind: 'reseed', from: remote, ended: header.origin, outSince } as const;
     machine.apply({ ...reseed, yields: false }, { ...reseed, yields: true });
-    machine.apply({ kind: 'offer', region: abroad, origin, first: 1, entries: [1, 2, 3].map(entry) });
+    machine.apply({ kind: 'offer', region: remote, origin, first: 1, entries: [1, 2, 3].map(entry) });
     const shown = (): string[] =>
       ['k1', 'k2', 'k3'].filter((key) => {
         const record = machine.state.read(key);
@@ -413,7 +426,7 @@ describe('what was taken as an offer', () => {
     // The source region has seen and deleted the first write, and collected its tombstone. It has seen the delete of
     // the second write, but not that write.
     const context = CausalContext.of([{ replica: origin, sequence: 1 }]);
-    const takenAway = TakenAway.empty();
+    const takenAway = UnseenRemovals.empty();
     const observed = [{ replica: origin, sequence: 2 }];
     takenAway.note('k2', { type: 'delete', parts: [{ type: 'set', observed }] }, context);
     const values = ['k1', 'k2', 'k3'].map((key) => ({ key, value: null }));
@@ -430,7 +443,7 @@ describe('what was taken as an offer', () => {
     machine.apply(out);
     const { header } = machine.state;
     const outSince = { wallMs: 900, counter: 0, replica: replicaId(5) };
-    const reseed = { kind: 'reseed', from: abroad, ended: header.origin, outSince } as const;
+    const reseed = { kind: 'reseed', from: remote, ended: header.origin, outSince } as const;
     machine.apply({ ...reseed, yields: false }, { ...reseed, yields: true });
     const written = (wallMs: number, sequence: number, value: string | null): Operation => ({
       dot: { replica: origin, sequence },
@@ -443,14 +456,14 @@ describe('what was taken as an offer', () => {
       op: written([900, 1_100, 940][index] as number, index + 1, 'x'),
     }));
     const entries = effects.map((effect) => encodeRegionEntry({ effects: [effect], settled: [] }));
-    machine.apply({ kind: 'offer', region: abroad, origin, first: 1, entries });
+    machine.apply({ kind: 'offer', region: remote, origin, first: 1, entries });
     const tombstone = new ByteWriter(64);
     encodeValue(tombstone, operationDelta(written(1_000, 9, null)));
     const value = tombstone.finish();
     const legacyTombstones = ['older', 'later'].map((key) => ({ key, value }));
     const values = names.map((key) => ({ key, value: null }));
     const context = CausalContext.empty();
-    const takenAway = TakenAway.empty();
+    const takenAway = UnseenRemovals.empty();
     // The source region does not know either whether registers with timestamps up to 950 were deleted later.
     const legacyFloor = { ...outSince, wallMs: 950 };
     machine.apply(
@@ -468,10 +481,10 @@ describe('what was taken as an offer', () => {
     const machine = new Machine();
     machine.remote(1, 1);
     machine.apply(out);
-    machine.apply({ kind: 'offer', region: abroad, origin, first: 2, entries: [2, 3, 4].map(entry) });
-    const origins = [{ origin, region: abroad, applied: 3, offered: 0 }];
+    machine.apply({ kind: 'offer', region: remote, origin, first: 2, entries: [2, 3, 4].map(entry) });
+    const origins = [{ origin, region: remote, applied: 3, offered: 0 }];
     const context = CausalContext.empty();
-    const takenAway = TakenAway.empty();
+    const takenAway = UnseenRemovals.empty();
     machine.apply({
       kind: 'adopt',
       origins,

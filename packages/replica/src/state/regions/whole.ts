@@ -2,7 +2,7 @@ import { compareStamps, type Stamp } from '@skerry/crdt';
 import { bool, list, record, stamp, text, type Field } from '../record.ts';
 
 /** One write of a cross-partition transaction. */
-export interface Written {
+export interface TxnWrite {
   readonly key: string;
   readonly deleted: boolean;
   /**
@@ -16,38 +16,38 @@ export interface Written {
  * The write set of a cross-partition transaction. Each participant includes it in its region-log entry, so that other
  * regions can hold back every part until they have all of them.
  */
-export interface Whole {
+export interface TxnWriteSet {
   /** Identifies the transaction across all regions. */
   readonly name: string;
-  readonly writes: readonly Written[];
+  readonly writes: readonly TxnWrite[];
 }
 
-export const writtenFields: { readonly [Name in keyof Written]: Field<Written[Name]> } = {
+export const txnWriteFields: { readonly [Name in keyof TxnWrite]: Field<TxnWrite[Name]> } = {
   key: text,
   deleted: bool,
   stamp,
 };
 
-export const wholeLayout: Field<Whole> = record<Whole>({
+export const writeSetLayout: Field<TxnWriteSet> = record<TxnWriteSet>({
   name: text,
-  writes: list(record<Written>(writtenFields)),
+  writes: list(record<TxnWrite>(txnWriteFields)),
 });
 
 /**
  * An optional write set as the last field of a record. Undefined takes no bytes, so records from before this field
  * remain readable.
  */
-export const lastWhole: Field<Whole | undefined> = {
+export const trailingWriteSet: Field<TxnWriteSet | undefined> = {
   write(w, value) {
-    if (value !== undefined) wholeLayout.write(w, value);
+    if (value !== undefined) writeSetLayout.write(w, value);
   },
-  read: (r) => (r.remaining > 0 ? wholeLayout.read(r) : undefined),
+  read: (r) => (r.remaining > 0 ? writeSetLayout.read(r) : undefined),
 };
 
 /**
  * True if a value with the timestamp `candidate` is the transaction's write or a later one. The `replica` field is
  * ignored, because a leased write may have a lease mark there.
  */
-export function isAsNew(candidate: Stamp, { stamp: written }: Written): boolean {
+export function isAsNew(candidate: Stamp, { stamp: written }: TxnWrite): boolean {
   return compareStamps({ ...candidate, replica: written.replica }, written) >= 0;
 }

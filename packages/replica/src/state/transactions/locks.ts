@@ -1,7 +1,7 @@
 import type { Leases } from '../leases/leases.ts';
 
 /** The keys that a command locks. Each key appears once, in one of the two lists. */
-export interface Touch {
+export interface LockSet {
   readonly writes: readonly string[];
   /** Keys with a shared lock, which other commands may read concurrently. */
   readonly reads: readonly string[];
@@ -18,12 +18,12 @@ export class Locks {
     return this.#byKey.size === 0;
   }
 
-  add({ writes, reads }: Touch): void {
+  add({ writes, reads }: LockSet): void {
     for (const key of writes) this.#at(key).writers++;
     for (const key of reads) this.#at(key).readers++;
   }
 
-  remove({ writes, reads }: Touch): void {
+  remove({ writes, reads }: LockSet): void {
     for (const key of writes) this.#at(key).writers--;
     for (const key of reads) this.#at(key).readers--;
     for (const key of [...writes, ...reads]) {
@@ -41,7 +41,7 @@ export class Locks {
   }
 
   /** True if the given locks conflict with a lock in this table. */
-  keepsOut({ writes, reads }: Touch): boolean {
+  conflictsWith({ writes, reads }: LockSet): boolean {
     return writes.some((key) => this.#byKey.has(key)) || reads.some((key) => this.isWritten(key));
   }
 
@@ -61,6 +61,6 @@ export function lockOfLease(lease: string): string {
  * The locks for ending a lease: the lease itself and its keys. A write that attaches a key needs a read lock on the
  * lease and so waits too, which means that no keys are added in between.
  */
-export function touchOfLease(leases: Pick<Leases, 'keysOf'>, lease: string): Touch {
+export function locksToEndLease(leases: Pick<Leases, 'keysOf'>, lease: string): LockSet {
   return { writes: [...leases.keysOf(lease), lockOfLease(lease)], reads: [] };
 }

@@ -3,25 +3,25 @@ import type { Compare } from '@skerry/api';
 import type { Stamp } from '@skerry/crdt';
 import { hex } from '../../store/keys.ts';
 import { commandId, type CommandId } from '../command-id.ts';
-import { lockOfLease, type Touch } from './locks.ts';
+import { lockOfLease, type LockSet } from './locks.ts';
 import { bool, count, list, oneOf, optional, record, stamp, type Field, type Fields } from '../record.ts';
 import { errorCodes, txnResultLayout, type CommandErrorCode, type TxnResult } from '../result.ts';
-import { compareLayout, spanningOperationLayout, type SpanningOperation } from './txn-layout.ts';
-import type { Whole, Written } from '../regions/whole.ts';
+import { compareLayout, crossPartitionOperationLayout, type CrossPartitionOperation } from './txn-layout.ts';
+import type { TxnWriteSet, TxnWrite } from '../regions/whole.ts';
 
 /**
  * A transaction with keys in several partitions. Each participant prepares its part in its own Raft log, in ascending
  * order of partition numbers. Then `home`, the partition of the first key, decides. Clients number, fence and resolve
  * the transaction there like any other write.
  */
-export interface SpanningTxn {
+export interface CrossPartitionTxn {
   readonly id: CommandId;
   readonly home: PartitionId;
   /** Distinguishes the attempts of one transaction, which restarts if a split moves its keys. See {@link planOf}. */
   readonly plan: number;
   readonly compares: readonly Compare[];
-  readonly then: readonly SpanningOperation[];
-  readonly otherwise: readonly SpanningOperation[];
+  readonly then: readonly CrossPartitionOperation[];
+  readonly otherwise: readonly CrossPartitionOperation[];
   /** The partition of each item of `compares`, `then` and `otherwise`, concatenated in that order. */
   readonly places: readonly PartitionId[];
   /**
@@ -32,7 +32,7 @@ export interface SpanningTxn {
 }
 
 /** Identifies an attempt permanently. It includes `home`, because clients number their writes per partition. */
-export type SpanningName = Pick<SpanningTxn, 'id' | 'home' | 'plan'>;
+export type TxnAttemptName = Pick<CrossPartitionTxn, 'id' | 'home' | 'plan'>;
 
 /**
  * A participant's vote, after which it holds its locks until the decision. `holds` is true if the participant's
@@ -84,7 +84,7 @@ const voteLayout: Field<Vote> = record<Vote>({
  */
 const planUnit = 65_536;
 
-export const nameLayout: Field<SpanningName> = {
+export const nameLayout: Field<TxnAttemptName> = {
   write(w, { id, home, plan }) {
     commandId.write(w, id);
     w.varint(home + plan * planUnit);
@@ -103,14 +103,14 @@ export function planOf(places: readonly PartitionId[], roots: number): number {
 
 /** The message that travels from one participant to the next and collects their votes. */
 export interface Preparation {
-  readonly txn: SpanningTxn;
+  readonly txn: CrossPartitionTxn;
   readonly votes: readonly Vote[];
 }
 
-const bodyLayout = record<Omit<SpanningTxn, keyof SpanningName>>({
+const bodyLayout = record<Omit<CrossPartitionTxn, keyof TxnAttemptName>>({
   compares: list(compareLayout),
-  then: list(spanningOperationLayout),
-  otherwise: list(spanningOperationLayout),
+  then: list(crossPartitionOperationLayout),
+  otherwise: list(crossPartitionOperationLayout),
   places: list(partition),
   readBytesMax: count,
 });
@@ -127,15 +127,15 @@ export const preparationFields: Fields<Preparation> = {
 };
 
 /** The partitions in which the transaction has keys, in the order in which they prepare. */
-export function participantsOf({ places }: Pick<SpanningTxn, 'places'>): PartitionId[] {
+export function participantsOf({ places }: Pick<CrossPartitionTxn, 'places'>): PartitionId[] {
   return [...new Set(places)].sort((a, b) => a - b);
 }
 
 /** The comparisons and operations of the transaction that belong to partition `at`. */
 export function partOf(
-  { compares, then, otherwise, places }: SpanningTxn,
+  { compares, then, otherwise, places }: CrossPartitionTxn,
   at: PartitionId,
-): Pick<SpanningTxn, 'compares' | 'then' | 'otherwise'> {
+): Pick<CrossPartitionTxn, 'compares' | 'then' | 'otherwise'> {
   const isHere = (index: number): boolean => places[index] === at;
   return {
     compares: compares.filter((_, i) => isHere(i)),
@@ -148,7 +148,7 @@ export function partOf(
  * The locks for one partition's part: its keys, and a read lock on each lease that it attaches keys to, so that the
  * lease cannot end first.
  */
-export function touchOfTxn(part: Pick<SpanningTxn, 'compares' | 'then' | 'otherwise'>): Touch {
+export function locksOfTxn(part: Pick<CrossPartitionTxn, 'compares' | 'then' | 'otherwise'>): LockSet {
   const operations = [...part.then, ...part.otherwise];
   const writes = new Set(operations.flatMap(({ kind, key }) => (kind === 'get' ? [] : [key])));
   const reads = new Set(
@@ -162,7 +162,7 @@ export function touchOfTxn(part: Pick<SpanningTxn, 'compares' | 'then' | 'otherw
 
 /** Assembles the results of a branch from all votes, in the order of its operations. */
 export function resultsOf(
-  { compares, then, otherwise, places }: SpanningTxn,
+  { compares, then, otherwise, places }: CrossPartitionTxn,
   votes: readonly Vote[],
   branch: 'then' | 'otherwise',
 ): TxnResult[] {
@@ -175,11 +175,15 @@ export function resultsOf(
 /**
  * The write set that other regions must apply atomically, or undefined if the branch writes to at most one partition.
  */
-export function wholeOf(txn: SpanningTxn, votes: readonly Vote[], branch: 'then' | 'otherwise'): Whole | undefined {
+export function writeSetOf(
+  txn: CrossPartitionTxn,
+  votes: readonly Vote[],
+  branch: 'then' | 'otherwise',
+): TxnWriteSet | undefined {
   const { compares, then, places } = txn;
   const first = compares.length + (branch === 'then' ? 0 : then.length);
   const stamps = new Map(votes.map(({ partition: at, stamp: given }) => [at, given] as const));
-  const writes: Map<string, Written> = new Map();
+  const writes: Map<string, TxnWrite> = new Map();
   const written: Set<PartitionId> = new Set();
   for (const [i, { kind, key }] of txn[branch].entries()) {
     const at = places[first + i] as PartitionId;
@@ -191,7 +195,7 @@ export function wholeOf(txn: SpanningTxn, votes: readonly Vote[], branch: 'then'
   return written.size < 2 ? undefined : { name: textOfName(txn), writes: [...writes.values()] };
 }
 
-export function textOfName({ id, home, plan }: SpanningName): string {
+export function textOfName({ id, home, plan }: TxnAttemptName): string {
   return `${hex(home + plan * planUnit, 4)}/${id.client}/${hex(id.sequence, 12)}`;
 }
 
@@ -199,7 +203,7 @@ export function textOfName({ id, home, plan }: SpanningName): string {
  * The transaction's command ID in partition `at`. Outside the home partition the client uses the same sequence numbers
  * for other writes, so the ID there is {@link attemptId}.
  */
-export function idAt(name: SpanningName, at: PartitionId): CommandId {
+export function idAt(name: TxnAttemptName, at: PartitionId): CommandId {
   return at === name.home ? name.id : attemptId(name);
 }
 
@@ -207,7 +211,7 @@ export function idAt(name: SpanningName, at: PartitionId): CommandId {
  * The ID under which a partition records that the attempt has ended. Its derived client ID keeps the real client's
  * creation time, so that both sessions expire together.
  */
-export function attemptId({ id, home, plan }: SpanningName): CommandId {
+export function attemptId({ id, home, plan }: TxnAttemptName): CommandId {
   const own = hex(hashText(`${id.client} of ${home + plan * planUnit}`), 8);
   const { sequence, answeredBelow } = id;
   return { client: clientId(`${id.client.slice(0, -8)}${own}`), sequence, answeredBelow };

@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, type PartitionId, type ReplicaId } from '@skerr
 import type { StateKeys } from '../../store/keys.ts';
 import { hex } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { Locks, type Touch } from './locks.ts';
+import { Locks, type LockSet } from './locks.ts';
 import { bytes, list, record, replica, text, type Field } from '../record.ts';
 import {
   ending,
@@ -12,15 +12,15 @@ import {
   textOfName,
   type Ending,
   type Preparation,
-  type SpanningName,
+  type TxnAttemptName,
 } from './spanning-txn.ts';
-import { lastWhole, type Whole } from '../regions/whole.ts';
+import { trailingWriteSet, type TxnWriteSet } from '../regions/whole.ts';
 
 /** This partition's prepared part of a transaction, which holds its locks until the transaction ends. */
-export interface Prepared {
+export interface PreparedPart {
   /** The message for the next participant, including this partition's vote. */
   readonly preparation: Preparation;
-  readonly touch: Touch;
+  readonly touch: LockSet;
 }
 
 /**
@@ -28,19 +28,19 @@ export interface Prepared {
  * yet.
  */
 export interface Decision {
-  readonly name: SpanningName;
+  readonly name: TxnAttemptName;
   readonly end: Ending;
   readonly left: readonly PartitionId[];
   /** The write set, if other regions must apply the transaction atomically. */
-  readonly whole?: Whole | undefined;
+  readonly whole?: TxnWriteSet | undefined;
 }
 
 /** A command that waits for a key that is locked, or that earlier commands are waiting for. */
-export interface Waiting {
+export interface WaitingCommand {
   /** Identifies the command, so that a duplicate is not queued too. */
   readonly name: string;
   readonly command: Uint8Array;
-  readonly touch: Touch;
+  readonly touch: LockSet;
   /**
    * The `replica` field for the command's timestamps: the ID of the leader that proposed it, or a lease mark (see
    * `legacy/lease-mark.ts`).
@@ -48,8 +48,8 @@ export interface Waiting {
   readonly speaker: ReplicaId;
 }
 
-const touch: Field<Touch> = record<Touch>({ writes: list(text), reads: list(text) });
-export const preparedLayout: Field<Prepared> = record<Prepared>({
+const touch: Field<LockSet> = record<LockSet>({ writes: list(text), reads: list(text) });
+export const preparedLayout: Field<PreparedPart> = record<PreparedPart>({
   preparation: record<Preparation>(preparationFields),
   touch,
 });
@@ -57,23 +57,28 @@ export const decisionLayout: Field<Decision> = record<Decision>({
   name: nameLayout,
   end: ending,
   left: list(partition),
-  whole: lastWhole,
+  whole: trailingWriteSet,
 });
-export const waitingLayout: Field<Waiting> = record<Waiting>({ name: text, command: bytes, touch, speaker: replica });
+export const waitingLayout: Field<WaitingCommand> = record<WaitingCommand>({
+  name: text,
+  command: bytes,
+  touch,
+  speaker: replica,
+});
 
 /**
  * One partition's replicated state of cross-partition transactions: the prepared parts with their locks, the commands
  * that wait for those locks, and the unconfirmed decisions.
  */
-export class Spanning {
+export class CrossPartitionState {
   /** Both maps are keyed by {@link textOfName}. */
-  readonly prepared: Map<string, Prepared> = new Map();
+  readonly prepared: Map<string, PreparedPart> = new Map();
   readonly decisions: Map<string, Decision> = new Map();
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   readonly #held: Locks = new Locks();
   /** The waiting commands in arrival order. */
-  #waiting: { readonly number: number; readonly one: Waiting }[] = [];
+  #waiting: { readonly number: number; readonly one: WaitingCommand }[] = [];
   readonly #waitingNames: Set<string> = new Set();
   #waitedFor: Locks = new Locks();
   #hasReleased = false;
@@ -107,8 +112,8 @@ export class Spanning {
     return this.#changes;
   }
 
-  keepsOut(wanted: Touch): boolean {
-    return this.#held.keepsOut(wanted) || this.#waitedFor.keepsOut(wanted);
+  conflictsWith(wanted: LockSet): boolean {
+    return this.#held.conflictsWith(wanted) || this.#waitedFor.conflictsWith(wanted);
   }
 
   /** The keys that are locked or waited for. A write to any of them must wait. */
@@ -128,7 +133,7 @@ export class Spanning {
     );
   }
 
-  prepare(one: Prepared): void {
+  prepare(one: PreparedPart): void {
     this.#changes++;
     this.#hold(one);
     this.#store.defer(this.#key('l', textOfName(one.preparation.txn)), encode(preparedLayout, one));
@@ -154,7 +159,7 @@ export class Spanning {
     } else if (this.decisions.delete(text)) this.#store.deferDelete(this.#key('i', text));
   }
 
-  wait(one: Waiting): void {
+  wait(one: WaitingCommand): void {
     if (this.#waitingNames.has(one.name)) return;
     const number = (this.#waiting.at(-1)?.number ?? 0) + 1;
     this.#enqueue(number, one);
@@ -165,13 +170,13 @@ export class Spanning {
    * Dequeues the commands that are no longer blocked, in order. The caller must apply each one before it takes the
    * next.
    */
-  *ready(): Generator<Waiting, void, undefined> {
+  *ready(): Generator<WaitingCommand, void, undefined> {
     this.#hasReleased = false;
     const all = this.#waiting;
     const still: typeof all = [];
     const ahead = new Locks();
     for (const { number, one } of all) {
-      if (this.#held.keepsOut(one.touch) || ahead.keepsOut(one.touch)) {
+      if (this.#held.conflictsWith(one.touch) || ahead.conflictsWith(one.touch)) {
         ahead.add(one.touch);
         still.push({ number, one });
         continue;
@@ -184,12 +189,12 @@ export class Spanning {
     this.#waitedFor = ahead;
   }
 
-  #hold(one: Prepared): void {
+  #hold(one: PreparedPart): void {
     this.prepared.set(textOfName(one.preparation.txn), one);
     this.#held.add(one.touch);
   }
 
-  #enqueue(number: number, one: Waiting): void {
+  #enqueue(number: number, one: WaitingCommand): void {
     this.#waiting.push({ number, one });
     this.#waitingNames.add(one.name);
     this.#waitedFor.add(one.touch);

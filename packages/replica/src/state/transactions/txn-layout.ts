@@ -2,7 +2,7 @@ import { DecodeError } from '@skerry/base';
 import { isFlags, type Compare, type TxnOperation } from '@skerry/api';
 import { stampFromText } from '@skerry/crdt';
 import { absentable, bool, bytes, oneOf, optional, text, union, type Alternatives, type Field } from '../record.ts';
-import { writtenFields, type Written } from '../regions/whole.ts';
+import { txnWriteFields, type TxnWrite } from '../regions/whole.ts';
 
 const version: Field<string> = {
   write: (w, value) => w.text(value),
@@ -44,19 +44,22 @@ export const operationLayout: Field<TxnOperation> = union<TxnOperation>('operati
  * Makes a held-back write of another region's transaction `name` visible. Only nodes issue this operation, never
  * clients, and it takes effect only if all parts have arrived.
  */
-export interface LetIn extends Written {
+export interface ReleaseHeldWrite extends TxnWrite {
   readonly kind: 'letIn';
   readonly name: string;
   /** See `Arrivals.has`. */
   readonly isLate: boolean;
 }
 
-export type SpanningOperation = TxnOperation | LetIn;
+export type CrossPartitionOperation = TxnOperation | ReleaseHeldWrite;
 
-export const spanningOperationLayout: Field<SpanningOperation> = union<SpanningOperation>('operation', {
-  ...operations,
-  letIn: [3, { ...writtenFields, name: text, isLate: bool }],
-});
+export const crossPartitionOperationLayout: Field<CrossPartitionOperation> = union<CrossPartitionOperation>(
+  'operation',
+  {
+    ...operations,
+    letIn: [3, { ...txnWriteFields, name: text, isLate: bool }],
+  },
+);
 
 /** True if the string is a valid version, as responses carry it. */
 export function isVersion(candidate: string): boolean {

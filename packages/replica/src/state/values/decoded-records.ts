@@ -4,7 +4,7 @@ import type { KeyRecord } from './key-record.ts';
 /** The limit on the total number of writes that the cached values consist of. Each takes about 300 bytes of memory. */
 const weightMax = 65_536;
 
-interface Kept {
+interface CachedRecord {
   readonly record: KeyRecord;
   readonly weight: number;
 }
@@ -16,7 +16,7 @@ interface Kept {
  */
 export class DecodedRecords {
   /** In order of use, with the most recent last. */
-  readonly #byKey: Map<string, Kept> = new Map();
+  readonly #byKey: Map<string, CachedRecord> = new Map();
   #weight = 0;
 
   has(key: string): boolean {
@@ -50,7 +50,7 @@ export class DecodedRecords {
   }
 
   /** Skips the lookup in an empty map, which would still hash the key. */
-  #find(key: string): Kept | undefined {
+  #find(key: string): CachedRecord | undefined {
     return this.#byKey.size === 0 ? undefined : this.#byKey.get(key);
   }
 }

@@ -27,8 +27,8 @@ class Counting extends StagedStore {
     super.defer(key, value);
   }
 
-  override deferMade(key: string, make: () => Uint8Array): void {
-    super.deferMade(key, () => {
+  override deferLazy(key: string, make: () => Uint8Array): void {
+    super.deferLazy(key, () => {
       this.encodings++;
       return make();
     });

@@ -11,7 +11,7 @@ import {
   valueStamp,
   withoutSeen,
   type Discarded,
-  type Joined,
+  type JoinResult,
   type Value,
 } from '@skerry/crdt';
 import { isFinalized } from '../cluster-version.ts';
@@ -71,7 +71,7 @@ export function join(machine: State, given: JoinedValues): void {
         });
       }
     }
-    take(machine, { key, current, theirs, joined }, given);
+    storeMerged(machine, { key, current, theirs, joined }, given);
   }
 }
 
@@ -110,7 +110,7 @@ export function merge(machine: State, given: MergedValues): void {
     const theirs = decodeExchanged(bytes);
     const incoming = header.reseeding === null ? withoutSeen(theirs.value, known) : theirs.value;
     const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
-    take(machine, { key, current, theirs, joined }, given);
+    storeMerged(machine, { key, current, theirs, joined }, given);
   }
 }
 
@@ -118,10 +118,10 @@ interface Taken {
   readonly key: string;
   readonly current: KeyRecord | null;
   readonly theirs: AttributedValue | null;
-  readonly joined: Joined;
+  readonly joined: JoinResult;
 }
 
-function take(
+function storeMerged(
   { header, values, regions }: State,
   { key, current, theirs, joined: { state, discarded } }: Taken,
   { region, positions }: { readonly region: RegionId; readonly positions: Positions },

@@ -26,14 +26,14 @@ export interface KeyRecord {
   readonly given: Stamp | null;
   /** Present for a register that was written while history was enabled. */
   readonly revisions?: KeyRevisions | undefined;
-  /** See {@link Holding}. Absent means 0. */
+  /** See {@link LeaseAttachment}. Absent means 0. */
   readonly lockIndex?: number | undefined;
   /** The record's tagged fields. */
   readonly attributes?: Attributes | undefined;
 }
 
 /** The lease and lock state of a key, which exist only in this region. */
-export interface Holding {
+export interface LeaseAttachment {
   /** The attached lease. If it is a session, that session holds the key's lock. */
   readonly lease: string | null;
   /** How often a session has acquired the key since its last plain write. */
@@ -137,7 +137,7 @@ export function mayBeLeased(record: Uint8Array): boolean {
  * Returns {@link KeyRecord.given} for a value whose latest write is `op`. `given` is the timestamp that the writer
  * assigned.
  */
-export function renamedFrom(op: Operation, given: Stamp): Stamp | null {
+export function givenStampIfChanged(op: Operation, given: Stamp): Stamp | null {
   return equalStamps(given, op.stamp) ? null : given;
 }
 

@@ -29,8 +29,8 @@ export class KeyRecords {
   read(key: string): KeyRecord | null {
     const decoded = this.#decoded.get(key);
     if (decoded !== undefined) return decoded;
-    const name = this.#nameOf(key);
-    const bytes = this.#isAbsent || !this.#owns(key) ? undefined : this.#store.getKept(name, isRegister);
+    const name = this.#storageKeyOf(key);
+    const bytes = this.#isAbsent || !this.#owns(key) ? undefined : this.#store.getCached(name, isRegister);
     this.#isAbsent = bytes === undefined;
     if (bytes === undefined) return null;
     const record = viewKeyRecord(bytes);
@@ -50,7 +50,7 @@ export class KeyRecords {
   }
 
   put(key: string, record: KeyRecord): void {
-    const name = this.#nameOf(key);
+    const name = this.#storageKeyOf(key);
     this.#isAbsent = false;
     this.onChange?.(key);
     this.deleted.written(name, record.value);
@@ -62,20 +62,20 @@ export class KeyRecords {
   delete(key: string): void {
     this.onChange?.(key);
     this.#decoded.delete(key);
-    this.#store.deferDelete(this.#nameOf(key));
+    this.#store.deferDelete(this.#storageKeyOf(key));
   }
 
   /** Defers encoding until the record is read from the store or saved, so that many changes share one encoding. */
   #putTyped(key: string, record: KeyRecord): void {
     this.#decoded.put(key, withOwnRegister(record));
-    this.#store.deferMade(this.#nameOf(key), () => encodeKeyRecord(record));
+    this.#store.deferLazy(this.#storageKeyOf(key), () => encodeKeyRecord(record));
   }
 
   #stored(key: string): Uint8Array | undefined {
-    return this.#owns(key) ? this.#store.get(this.#nameOf(key)) : undefined;
+    return this.#owns(key) ? this.#store.get(this.#storageKeyOf(key)) : undefined;
   }
 
-  #nameOf(key: string): string {
+  #storageKeyOf(key: string): string {
     if (key === this.#key) return this.#name;
     this.#key = key;
     this.#isAbsent = false;

@@ -2,7 +2,7 @@ import { replicaId, utf8Encode } from '@skerry/base';
 import { applyOperation, CausalContext, stampZero, type Operation, type OperationBody } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { KeyRecord } from './key-record.ts';
-import { leftHere } from './late-writes.ts';
+import { remainingDelete } from './late-writes.ts';
 
 const dotOf = (write: number): Operation['dot'] => ({ replica: replicaId(write), sequence: 1 });
 const opOf = (write: number, body: OperationBody): Operation => ({
@@ -28,6 +28,6 @@ describe('of a write that was taken away before it came, which replaced another'
     ['is taken away an element', element(2, 1), recordOf(element(1)), seen(1), true],
     ['is done nothing where that element is gone', element(2, 1), null, seen(1), false],
   ])('%s', (_, op, current, context, isLeft) => {
-    expect(leftHere(op, { current, known: { collected: stampZero, context } }) !== null).toBe(isLeft);
+    expect(remainingDelete(op, { current, known: { collected: stampZero, context } }) !== null).toBe(isLeft);
   });
 });

@@ -3,11 +3,11 @@ import {
   equalStamps,
   isTombstone,
   knowsWrite,
-  leftOf,
+  residualOperation,
   stampAfter,
-  takenAway,
+  removedWrites,
   valueStamp,
-  withoutKey,
+  forCollectedKey,
   type Operation,
   type Stamp,
   type Value,
@@ -16,14 +16,14 @@ import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Promotion } from '../promotion/promotion.ts';
 import { isRegister, replacesRegister } from './same.ts';
-import { takesUnseen } from './taken-away.ts';
+import { removesUnseenWrite } from './taken-away.ts';
 import type { Effect } from '../regions/region-entry.ts';
 
 /**
  * The header fields that decide the outcome of a late write: the highest collected tombstone timestamp and the causal
  * context.
  */
-export type Known = Pick<StateHeader, 'collected' | 'context'>;
+export type LateWriteContext = Pick<StateHeader, 'collected' | 'context'>;
 
 /**
  * Returns the timestamp with which a promotion takes effect. Returns null if the value that the write was based on has
@@ -32,13 +32,13 @@ export type Known = Pick<StateHeader, 'collected' | 'context'>;
 export function finalStamp(
   { op, base, baseDeleted }: Promotion,
   clamped: Stamp,
-  { current, known }: { readonly current: KeyRecord | null; readonly known: Known },
+  { current, known }: { readonly current: KeyRecord | null; readonly known: LateWriteContext },
 ): Stamp | null {
   if (current === null) {
     if (compareStamps(clamped, known.collected) > 0) return clamped;
     // The delete removes a write that has not arrived here yet. That write may reach other regions, so they need the
     // delete.
-    if (op.body.type === 'delete' && takesUnseen(op.body, known.context)) return clamped;
+    if (op.body.type === 'delete' && removesUnseenWrite(op.body, known.context)) return clamped;
     // A document edit with a base also requires the key to exist: without the document there is nothing to edit.
     const overwrote = (isRegister(op) || op.body.type === 'document') && base !== null && baseDeleted !== true;
     if (op.body.type === 'delete' || overwrote) return null;
@@ -62,31 +62,34 @@ export function finalStamp(
  */
 export function lateEffect(
   { key, op }: Effect,
-  { current, known }: { readonly current: KeyRecord | null; readonly known: Known & Pick<StateHeader, 'takenAway'> },
+  {
+    current,
+    known,
+  }: { readonly current: KeyRecord | null; readonly known: LateWriteContext & Pick<StateHeader, 'takenAway'> },
 ): Operation | null {
   const { body } = op;
   if (body.type === 'delete' || compareStamps(op.stamp, known.collected) > 0) return op;
   if (known.takenAway.has(key, op) && !knowsWrite(current?.value ?? null, body.type, op.dot)) {
-    const left = leftHere(op, { current, known });
+    const left = remainingDelete(op, { current, known });
     if (left === null) known.takenAway.note(key, body, known.context);
     return left;
   }
-  if (current !== null || takesUnseen(body, known.context)) return op;
-  const { dots, sums = [] } = takenAway(body);
-  return dots.length + sums.length === 0 ? op : { ...op, body: withoutKey(body) };
+  if (current !== null || removesUnseenWrite(body, known.context)) return op;
+  const { dots, sums = [] } = removedWrites(body);
+  return dots.length + sums.length === 0 ? op : { ...op, body: forCollectedKey(body) };
 }
 
 /**
  * Handles a write that was removed before it arrived. Returns a delete of the writes that it removes in turn, if this
  * region has them or a region may still receive them. Returns null if nothing remains to do.
  */
-export function leftHere(
+export function remainingDelete(
   op: Operation,
-  { current, known }: { readonly current: KeyRecord | null; readonly known: Known },
+  { current, known }: { readonly current: KeyRecord | null; readonly known: LateWriteContext },
 ): Operation | null {
-  const left = leftOf(op);
+  const left = residualOperation(op);
   if (left === null) return null;
-  const isUnseen = takesUnseen(left.body, known.context);
+  const isUnseen = removesUnseenWrite(left.body, known.context);
   if (current === null) return isUnseen ? left : null;
   if (!isRegister(left) || replacesRegister(left, current.value)) return left;
   // A register with a later timestamp is not a conflict: it replaced this write, directly or indirectly.
@@ -100,11 +103,15 @@ export function leftHere(
  * key had no value before or after the write, only its removal of unseen writes is replicated, because other regions
  * may have collected the tombstone that beat it.
  */
-export function effectOf(
+export function effectToReplicate(
   op: Operation,
-  { current, value, known }: { readonly current: KeyRecord | null; readonly value: Value; readonly known: Known },
+  {
+    current,
+    value,
+    known,
+  }: { readonly current: KeyRecord | null; readonly value: Value; readonly known: LateWriteContext },
 ): Operation | null {
   const isDead = (current === null || isTombstone(current.value)) && isTombstone(value);
   if (!isDead || op.body.type === 'delete') return op;
-  return takesUnseen(op.body, known.context) ? { ...op, body: withoutKey(op.body) } : null;
+  return removesUnseenWrite(op.body, known.context) ? { ...op, body: forCollectedKey(op.body) } : null;
 }

@@ -1,7 +1,7 @@
 import { ByteReader, type RegionId } from '@skerry/base';
 import { partView, stampToText, type Stamp, type Value } from '@skerry/crdt';
 import type { ConflictEntry } from '@skerry/api';
-import { record, wide, text, stamp, optional, region, keyValue, encoded, decoded } from '../record.ts';
+import { record, uint48, text, stamp, optional, region, keyValue, encoded, decoded } from '../record.ts';
 
 /**
  * A record of the conflict ledger (docs/concepts.md): the value that a merge discarded, the winning value, and the
@@ -37,8 +37,8 @@ const reasons = [
 ] as const satisfies readonly ConflictEntry['reason'][];
 
 const layout = record<ConflictRecord>({
-  timeMs: wide,
-  clusterMs: wide,
+  timeMs: uint48,
+  clusterMs: uint48,
   // A later version may have added a reason.
   reason: { write: (w, reason) => w.u8(reasons.indexOf(reason)), read: (r) => reasons[r.u8()] ?? 'rejected' },
   key: text,

@@ -20,7 +20,7 @@ export interface ConflictCount {
 }
 
 /** Writes the conflict ledger of one partition, which records every value that loses a merge (I12). */
-export class Losers {
+export class ConflictRecorder {
   readonly #parts: MachineParts;
   #wallMs = 0;
   /** Collected while one batch is applied. */
@@ -50,7 +50,7 @@ export class Losers {
   ): void {
     for (const { reason, loser, stamp, winnerStamp } of discarded) {
       const shown = visiblePart(value);
-      const isIncoming = own && op !== undefined && isOwn(loser, op);
+      const isIncoming = own && op !== undefined && isWrittenBy(loser, op);
       const regions = this.#regionsOf(
         loser,
         reason === 'otherType' ? shown : value.parts.find(({ type }) => type === 'register'),
@@ -109,14 +109,14 @@ export class Losers {
 }
 
 /** True if what the operation wrote was discarded. */
-export function isAmong(op: Operation, discarded: readonly Discarded[]): boolean {
+export function wasDiscarded(op: Operation, discarded: readonly Discarded[]): boolean {
   return discarded.some(({ loser, reason }) =>
-    reason === 'otherType' ? loser.type === op.body.type : isOwn(loser, op),
+    reason === 'otherType' ? loser.type === op.body.type : isWrittenBy(loser, op),
   );
 }
 
 /** True if `op` wrote the losing value. */
-function isOwn(loser: Discarded['loser'], op: Operation): boolean {
+function isWrittenBy(loser: Discarded['loser'], op: Operation): boolean {
   if (loser.type === 'register') return equalDots(loser.dot, op.dot);
   return loser.type === 'document' && [...loser.writes.entries.values()].some(({ dot }) => equalDots(dot, op.dot));
 }

@@ -4,17 +4,17 @@ import {
   CausalContext,
   compactValue,
   counterTotal,
-  leftOf,
+  residualOperation,
   mergeValues,
   prepareOperation,
-  takenAway,
+  removedWrites,
   type Dot,
   type Operation,
   type Value,
   type WriteRequest,
 } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
-import { TakenAway, takesUnseen } from './taken-away.ts';
+import { UnseenRemovals, removesUnseenWrite } from './taken-away.ts';
 
 const bytes = utf8Encode('a');
 /** Avoids the replica's first sequence number, which a counter would immediately fold into its sum. */
@@ -33,7 +33,7 @@ function takenByLast(requests: readonly WriteRequest[], prepare = (state: Value)
     const stamp = { wallMs: write, counter: 0, replica: replicaId(write) };
     const op = prepareOperation(seen, request, { dot: dotOf(write), stamp });
     if (op === null) throw new Error('nothing to do');
-    taken = takenAway(op.body).dots;
+    taken = removedWrites(op.body).dots;
     state = applyOperation(seen, op).state;
   });
   return taken.map(({ replica, sequence }) => {
@@ -95,7 +95,7 @@ describe('what a write takes away', () => {
   it('siblings beyond the limit: those that make room, too', () => {
     const dots = [dotOf(1), dotOf(2)];
     expect(
-      takenAway({ type: 'multiRegister', value: bytes, replaces: dots.slice(0, 1), evicts: dots.slice(1) }).dots,
+      removedWrites({ type: 'multiRegister', value: bytes, replaces: dots.slice(0, 1), evicts: dots.slice(1) }).dots,
     ).toEqual(dots);
   });
 
@@ -123,8 +123,8 @@ describe('increments of which a delete names the sum', () => {
     stamp: { wallMs: 10, counter: 0, replica: replicaId(8) },
   }) as Operation;
 
-  const noted = (context = CausalContext.empty(), key = 'k'): TakenAway => {
-    const taken = TakenAway.empty();
+  const noted = (context = CausalContext.empty(), key = 'k'): UnseenRemovals => {
+    const taken = UnseenRemovals.empty();
     taken.note(key, deletes.body, context);
     return taken;
   };
@@ -136,12 +136,12 @@ describe('increments of which a delete names the sum', () => {
     expect(
       taken.has('k', { ...increment(1), body: { type: 'set', action: 'add', element: bytes, observed: [] } }),
     ).toBe(false);
-    expect(takesUnseen(deletes.body, CausalContext.empty())).toBe(true);
+    expect(removesUnseenWrite(deletes.body, CausalContext.empty())).toBe(true);
     const some = CausalContext.of([increment(1).dot, increment(2).dot]);
     expect(taken.without(some).has('k', increment(4))).toBe(true);
     expect(taken.without(seen).toText()).toBe('');
     expect(noted(seen).toText()).toBe('');
-    expect(takesUnseen(deletes.body, seen)).toBe(false);
+    expect(removesUnseenWrite(deletes.body, seen)).toBe(false);
   });
 
   it('are merged and written, the same whatever came first', () => {
@@ -156,7 +156,7 @@ describe('increments of which a delete names the sum', () => {
     });
     expect(encoded[0]).toEqual(encoded[1]);
     const reader = new ByteReader(encoded[0] as Uint8Array);
-    const decoded = TakenAway.decode(reader);
+    const decoded = UnseenRemovals.decode(reader);
     reader.end();
     expect(decoded.toText()).toBe(merged.toText());
     expect(merged.toText()).toBe('a=000000000007:1-4 b=000000000007:1-4');
@@ -169,13 +169,13 @@ describe('increments of which a delete names the sum', () => {
     CausalContext.empty().encode(writer);
     writer.varint(2);
     for (let i = 0; i < 2; i++) writer.text('k').varint(1).u48(replica).varint(1).varint(4);
-    expect(() => TakenAway.decode(new ByteReader(writer.finish()))).toThrow(DecodeError);
+    expect(() => UnseenRemovals.decode(new ByteReader(writer.finish()))).toThrow(DecodeError);
   });
 
   it('are taken away once by whoever hears of the delete later, though others have come since and were summed up', () => {
     // Increment 1 has arrived. Increments 2 and 4 arrive as their remainders, and 5 unchanged. Then the counter is
     // compacted.
-    const left = [2, 4].map((sequence) => leftOf(increment(sequence)) as Operation);
+    const left = [2, 4].map((sequence) => residualOperation(increment(sequence)) as Operation);
     const later = CausalContext.empty();
     later.addRange(replica, 1, 5);
     const state = [increment(1), ...left, increment(5)].reduce<Value | null>(
@@ -229,7 +229,7 @@ describe('what is left of a write that was taken away before it came', () => {
       { type: 'delete', parts: [{ type: 'set', observed: dots }] },
     ],
   ])('a delete of what it took away itself: %s', (_, body, left) => {
-    expect(leftOf(opOf(body))).toEqual(opOf(left));
+    expect(residualOperation(opOf(body))).toEqual(opOf(left));
   });
 
   it.each<[string, Operation['body']]>([
@@ -239,6 +239,6 @@ describe('what is left of a write that was taken away before it came', () => {
     ['a flag', { type: 'flag', action: 'enable', observed: [] }],
     ['a change of a document', { type: 'document', chunk, replaces: [] }],
   ])('nothing, where it took nothing away: %s', (_, body) => {
-    expect(leftOf(opOf(body))).toBeNull();
+    expect(residualOperation(opOf(body))).toBeNull();
   });
 });

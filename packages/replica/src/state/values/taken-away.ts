@@ -1,5 +1,5 @@
 import { compareText, DecodeError, replicaId, type ByteReader, type ByteWriter, type ReplicaId } from '@skerry/base';
-import { CausalContext, takenAway, type IncrementSum, type Operation, type OperationBody } from '@skerry/crdt';
+import { CausalContext, removedWrites, type IncrementSum, type Operation, type OperationBody } from '@skerry/crdt';
 import type { Field } from '../record.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { Field } from '../record.ts';
  * Most writes are tracked by dot. A counter folds its increments into sums and forgets their dots. For those, this
  * class records that all increments of one key, writer and generation up to a sequence number are removed.
  */
-export class TakenAway {
+export class UnseenRemovals {
   readonly #dots: CausalContext;
   /** Removed counter increments by key, then by writer and generation. */
   readonly #sums: Map<string, Map<string, IncrementSum>>;
@@ -19,8 +19,8 @@ export class TakenAway {
     this.#sums = sums;
   }
 
-  static empty(): TakenAway {
-    return new TakenAway(CausalContext.empty(), new Map());
+  static empty(): UnseenRemovals {
+    return new UnseenRemovals(CausalContext.empty(), new Map());
   }
 
   /**
@@ -28,7 +28,7 @@ export class TakenAway {
    */
   note(key: string, body: OperationBody, context: CausalContext): void {
     if (body.type === 'register' && (body.replaces === null || context.has(body.replaces))) return;
-    const { dots, sums = [] } = takenAway(body);
+    const { dots, sums = [] } = removedWrites(body);
     for (const dot of dots) if (!context.has(dot)) this.#dots.add(dot);
     for (const sum of sums) if (!isSeen(sum, context)) this.#addSum(key, sum);
   }
@@ -62,21 +62,21 @@ export class TakenAway {
   }
 
   /** Returns a copy without the writes in `context`. */
-  without(context: CausalContext): TakenAway {
+  without(context: CausalContext): UnseenRemovals {
     const sums = Array.from(this.#sums, ([key, ofKey]) => {
       const left = Array.from(ofKey).filter(([, sum]) => !isSeen(sum, context));
       return [key, new Map(left)] as const;
     });
-    return new TakenAway(this.#dots.minus(context), new Map(sums.filter(([, ofKey]) => ofKey.size > 0)));
+    return new UnseenRemovals(this.#dots.minus(context), new Map(sums.filter(([, ofKey]) => ofKey.size > 0)));
   }
 
-  merge(other: TakenAway): void {
+  merge(other: UnseenRemovals): void {
     this.#dots.merge(other.#dots);
     for (const [key, ofKey] of other.#sums) for (const sum of ofKey.values()) this.#addSum(key, sum);
   }
 
-  clone(): TakenAway {
-    const copy = TakenAway.empty();
+  clone(): UnseenRemovals {
+    const copy = UnseenRemovals.empty();
     copy.merge(this);
     return copy;
   }
@@ -99,8 +99,8 @@ export class TakenAway {
     }
   }
 
-  static decode(reader: ByteReader): TakenAway {
-    const taken = new TakenAway(CausalContext.decode(reader), new Map());
+  static decode(reader: ByteReader): UnseenRemovals {
+    const taken = new UnseenRemovals(CausalContext.decode(reader), new Map());
     for (let keys = reader.count(); keys > 0; keys--) {
       const key = reader.text();
       const count = reader.count();
@@ -127,17 +127,17 @@ export class TakenAway {
   }
 }
 
-export const takenAwayLayout: Field<TakenAway> = {
+export const unseenRemovalsLayout: Field<UnseenRemovals> = {
   write: (w, taken) => taken.encode(w),
-  read: (r) => TakenAway.decode(r),
+  read: (r) => UnseenRemovals.decode(r),
 };
 
 /**
  * True if the write removes another write that is not in `context`. Regions that have the removed write need to receive
  * the removal.
  */
-export function takesUnseen(body: OperationBody, context: CausalContext): boolean {
-  const { dots, sums = [] } = takenAway(body);
+export function removesUnseenWrite(body: OperationBody, context: CausalContext): boolean {
+  const { dots, sums = [] } = removedWrites(body);
   return dots.some((dot) => !context.has(dot)) || sums.some((sum) => !isSeen(sum, context));
 }
 

@@ -1,6 +1,6 @@
 import { crc32, replicaId, type ReplicaId } from '@skerry/base';
 import { compareStamps, isTombstone, stampMax, valueStamp, type Stamp, type Value } from '@skerry/crdt';
-import { decoded, encoded, keyValue, record as recordOf, stamp as stampField, wide } from '../record.ts';
+import { decoded, encoded, keyValue, record as recordOf, stamp as stampField, uint48 } from '../record.ts';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { KeyRecord } from './key-record.ts';
@@ -74,7 +74,7 @@ export class Tombstones {
   ): void {
     const record = encodeRecord(value, at.clusterMs, at.positions);
     this.#store.defer(this.#keys.tombstone(exchanged, at.number, key), record);
-    if (this.#runs !== null) prolong(this.#runs, at.number, at.positions);
+    if (this.#runs !== null) extendRuns(this.#runs, at.number, at.positions);
   }
 
   /**
@@ -143,7 +143,7 @@ export class Tombstones {
     const from = this.#keys.tombstone(exchanged, 0, '');
     for (const { key, value } of this.#store.scan({ from, to: this.#keys.tombstone(exchanged, 2 ** 47, '') })) {
       const { positions } = decoded(recordLayout, value);
-      prolong(runs, numberOf(key, from), positions);
+      extendRuns(runs, numberOf(key, from), positions);
     }
     return (this.#runs = runs);
   }
@@ -156,7 +156,7 @@ export class Tombstones {
     const record = this.#records.read(key);
     const value = record?.value ?? null;
     if (value === null || !isTombstone(value)) return null;
-    if (compareStamps(valueStamp(value), stamp) !== 0 || sumOf(value) !== sum) return null;
+    if (compareStamps(valueStamp(value), stamp) !== 0 || checksumOf(value) !== sum) return null;
     this.#records.delete(key);
     return record;
   }
@@ -172,14 +172,14 @@ interface TombstoneRecord {
 }
 
 const recordLayout = recordOf<TombstoneRecord>({
-  clusterMs: wide,
+  clusterMs: uint48,
   stamp: stampField,
   sum: { write: (w, sum) => w.u32(sum), read: (r) => r.u32() },
   positions: positionsLayout,
 });
 
 function encodeRecord(value: Value, clusterMs: number, positions: Positions): Uint8Array {
-  return encoded(recordLayout, { clusterMs, stamp: valueStamp(value), sum: sumOf(value), positions });
+  return encoded(recordLayout, { clusterMs, stamp: valueStamp(value), sum: checksumOf(value), positions });
 }
 
 /**
@@ -203,7 +203,7 @@ function isReached(positions: Positions, stable: Positions): boolean {
   return Array.from(positions).every(([origin, sequence]) => (stable.get(origin) ?? 0) >= sequence);
 }
 
-function sumOf(value: Value): number {
+function checksumOf(value: Value): number {
   return crc32(encoded(keyValue, value));
 }
 
@@ -215,7 +215,7 @@ function numberOf(indexKey: string, from: string): number {
   return Number.parseInt(indexKey.slice(from.length - 13, from.length - 1), 16);
 }
 
-function prolong(runs: Run[], number: number, positions: Positions): void {
+function extendRuns(runs: Run[], number: number, positions: Positions): void {
   const run = runs.at(-1);
   if (run !== undefined && (run.positions === positions || isSame(run.positions, positions))) run.last = number;
   else runs.push({ first: number, last: number, positions });

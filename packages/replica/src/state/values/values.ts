@@ -5,13 +5,13 @@ import {
   compactValue,
   compareStamps,
   confirmOperation,
-  copyWasReplaced,
+  duplicateWasReplaced,
   equalStamps,
   isOrphan,
   isRefused,
   isTombstone,
   LimitError,
-  observing,
+  alsoReplacing,
   prepareOperation,
   reactionTo,
   stampAfter,
@@ -20,12 +20,12 @@ import {
   valueStamp,
   valueType,
   withOwnBytes,
-  withoutKey,
+  forCollectedKey,
   WrongTypeError,
   defaultLimits,
   type Discarded,
   type Dot,
-  type Home,
+  type WriterRegion,
   type Operation,
   type Stamp,
   type UpdateRequest,
@@ -35,22 +35,22 @@ import {
 import type { Promotion } from '../promotion/promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
-import { goesByNames, noteUse, safeEvictionFeature } from '../features.ts';
+import { usesCausalMerge, noteFeaturesOf, safeEvictionFeature } from '../features.ts';
 import { History } from '../history/history.ts';
 import { isFinalized } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from './attributes.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
-import { keptGiven, renamedFrom, type Holding, type KeyRecord } from './key-record.ts';
+import { keptGiven, givenStampIfChanged, type LeaseAttachment, type KeyRecord } from './key-record.ts';
 import { KeyRecords } from './key-records.ts';
-import { effectOf, finalStamp, lateEffect, leftHere } from './late-writes.ts';
+import { effectToReplicate, finalStamp, lateEffect, remainingDelete } from './late-writes.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { MachineParts, BatchHeader } from '../machine-parts.ts';
-import { isAmong, Losers, type ConflictCount } from './losers.ts';
+import { wasDiscarded, ConflictRecorder, type ConflictCount } from './losers.ts';
 import { isRegister, sameParts, sameRegister } from './same.ts';
 import type { ReceiptRecord } from '../promotion/receipts.ts';
-import { OwnLog, type Place } from '../regions/own-log.ts';
+import { OwnLog, type EntryPosition } from '../regions/own-log.ts';
 import type { RegionEntry } from '../regions/region-entry.ts';
 import { RegionLog } from '../regions/region-log.ts';
 import { requestComparisons } from '../regions/uncompared.ts';
@@ -61,13 +61,13 @@ export type WriteResult =
   | { readonly error: 'WRONG_TYPE' | 'LIMIT_EXCEEDED' };
 
 /** The context in which an operation is applied. */
-interface Circumstances {
+interface ApplyContext {
   readonly current: KeyRecord | null;
   /** A lease to attach, or the exact lease and lock index. Without either, the key stays attached only to a session. */
-  readonly lease?: string | Holding | null;
+  readonly lease?: string | LeaseAttachment | null;
   /** The region that made the write, and its log position. Defaults to this region and the current command. */
   readonly region?: RegionId;
-  readonly at?: Place;
+  readonly at?: EntryPosition;
   /** The timestamp that the writer assigned, if it differs from the operation's. */
   readonly given?: Stamp;
   /** A lease will delete the value. */
@@ -88,14 +88,14 @@ export class Values {
   readonly tombstones: Tombstones;
   readonly records: KeyRecords;
   readonly legacyTombstones: LegacyTombstones;
-  readonly losers: Losers;
+  readonly losers: ConflictRecorder;
   readonly history: History;
-  readonly #home: Home;
+  readonly #home: WriterRegion;
   readonly #parts: ValuesParts;
   // Collected while one batch is applied.
   #changes: AppliedChange[] = [];
   #stampsAhead = 0;
-  #reading: BatchHeader = { wallMs: 0, clampMs: 0, clusterMs: 0, replica: replicaId(0), valueBytesMax: 0 };
+  #batch: BatchHeader = { wallMs: 0, clampMs: 0, clusterMs: 0, replica: replicaId(0), valueBytesMax: 0 };
   /** Counts the writes of keys under the reserved prefix. It is not stored, and serves to skip scans of them. */
   reservedWrites = 0;
   readonly own: OwnLog;
@@ -104,7 +104,7 @@ export class Values {
 
   constructor(parts: ValuesParts) {
     this.#parts = parts;
-    this.losers = new Losers(parts);
+    this.losers = new ConflictRecorder(parts);
     this.history = new History(parts);
     this.#home = {
       region: parts.region,
@@ -125,7 +125,7 @@ export class Values {
   }
 
   begin(reading: BatchHeader): void {
-    this.#reading = reading;
+    this.#batch = reading;
     if (this.#limits.valueBytesMax !== reading.valueBytesMax)
       this.#limits = { ...defaultLimits, valueBytesMax: reading.valueBytesMax };
     this.#changes = [];
@@ -152,7 +152,7 @@ export class Values {
 
   /** True if `value` is within the batch's size limit for a register. */
   hasRoomFor(value: Uint8Array): boolean {
-    return value.length <= this.#reading.valueBytesMax;
+    return value.length <= this.#batch.valueBytesMax;
   }
 
   /** True if the value refuses the update, as a bounded counter does when too little is left to take. */
@@ -166,14 +166,14 @@ export class Values {
   }
 
   /** Sets the writer ID for later timestamps, so that a command that waited keeps its proposing leader's ID. */
-  speakAs(replica: ReplicaId): void {
-    this.#reading = { ...this.#reading, replica };
+  setWriter(replica: ReplicaId): void {
+    this.#batch = { ...this.#batch, replica };
   }
 
   /** Returns a timestamp above every timestamp in the partition. */
   nextStamp(): Stamp {
     const { header } = this.#parts;
-    const stamp = stampAfter(header.clock, this.#reading.wallMs, this.#reading.replica);
+    const stamp = stampAfter(header.clock, this.#batch.wallMs, this.#batch.replica);
     return stamp;
   }
 
@@ -185,7 +185,7 @@ export class Values {
   write(
     key: string,
     request: WriteRequest,
-    lease: string | Holding | null,
+    lease: string | LeaseAttachment | null,
     promised: Stamp | null = null,
   ): WriteResult {
     const current = this.read(key);
@@ -219,7 +219,7 @@ export class Values {
   }
 
   /** True if a lease will delete the register that is written. Before the finalization, its timestamp shows that instead. */
-  #endsWithLease(lease: string | Holding | null, current: KeyRecord | null): boolean {
+  #endsWithLease(lease: string | LeaseAttachment | null, current: KeyRecord | null): boolean {
     const { header, leases } = this.#parts;
     const kept = lease === null && current !== null ? this.keptSession(current, current.value) : null;
     const name = lease === null ? kept : typeof lease === 'string' ? lease : lease.lease;
@@ -232,7 +232,7 @@ export class Values {
     const { key, op } = write;
     // If the key has a record, a register write is decided by timestamps and by whether it saw that record.
     const isTaken = this.#parts.header.takenAway.has(key, op) && !(isRegister(op) && this.read(key) !== null);
-    return isTaken ? this.#takeTaken(write, given) : this.takeLate(write, given, finalStamp);
+    return isTaken ? this.#promoteRemoved(write, given) : this.mergePending(write, given, finalStamp);
   }
 
   /**
@@ -240,11 +240,11 @@ export class Values {
    * delete that saw the set. The delete is promoted first, and its tombstone is collected. When the set arrives, it is
    * settled and reported, but k stays deleted (I11).
    */
-  #takeTaken(write: Promotion, given: Stamp): ReceiptRecord {
+  #promoteRemoved(write: Promotion, given: Stamp): ReceiptRecord {
     const { header } = this.#parts;
     const { key } = write;
     const current = this.read(key);
-    const left = this.notTaken(write.op, { key, current });
+    const left = this.remainderOf(write.op, { key, current });
     const stamp = left && finalStamp({ ...write, op: left }, given, { current, known: header });
     header.takenAway.note(key, write.op.body, header.context);
     const op = left === null || stamp === null ? null : { ...left, stamp };
@@ -257,7 +257,7 @@ export class Values {
   }
 
   /** Merges a pending write. `given` is its clamped timestamp, and `stampOf` chooses the final one. */
-  takeLate(late: Promotion, given: Stamp, stampOf: typeof finalStamp): ReceiptRecord {
+  mergePending(late: Promotion, given: Stamp, stampOf: typeof finalStamp): ReceiptRecord {
     const { header, region } = this.#parts;
     const { key } = late;
     const { dot } = late.op;
@@ -267,7 +267,7 @@ export class Values {
     const isForgotten = current === null && compareStamps(given, header.collected) <= 0;
     const write =
       isForgotten && base !== null && !baseDeleted
-        ? { ...late, op: { ...late.op, body: withoutKey(late.op.body) } }
+        ? { ...late, op: { ...late.op, body: forCollectedKey(late.op.body) } }
         : late;
     const stamp = stampOf(write, given, { current, known: header });
     if (stamp === null) {
@@ -281,10 +281,10 @@ export class Values {
     const op = { dot, stamp, body: confirmOperation(write.op, current?.value ?? null).body };
     const { value, changed, discarded } = this.#apply(key, op, { current, given: write.op.stamp });
     // A write that lost here is not replicated: other regions may have collected the tombstone that beat it.
-    const effect = changed ? effectOf(op, { current, value, known: header }) : null;
+    const effect = changed ? effectToReplicate(op, { current, value, known: header }) : null;
     if (effect === null) this.own.settle(dot);
     else this.own.add(key, effect);
-    const lost = discarded.length > 0 && isAmong(op, discarded);
+    const lost = discarded.length > 0 && wasDiscarded(op, discarded);
     // A successor that saw this write was promoted first. That is no conflict, but `superseded` needs a record.
     if (!changed && !lost) this.losers.write(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
     if (lost || !changed) return { state: 'superseded', stamp: valueStamp(value), reason: null };
@@ -299,8 +299,8 @@ export class Values {
    */
   replaceFirst({ key, op }: Promotion, first: Dot): boolean {
     const current = this.read(key);
-    if (current === null || !copyWasReplaced(current.value, op, first)) return false;
-    const body = observing(op.body, first);
+    if (current === null || !duplicateWasReplaced(current.value, op, first)) return false;
+    const body = alsoReplacing(op.body, first);
     if (body === null) return false;
     const replacing = { ...op, body, stamp: this.#clamp(op.stamp) };
     this.#apply(key, replacing, { current });
@@ -330,11 +330,11 @@ export class Values {
   /** Applies the next entry of another region's log. Returns the dots that it settled. */
   applyRemote(
     entry: RegionEntry,
-    at: Place,
+    at: EntryPosition,
     { region, isEnded }: { region: RegionId; isEnded: boolean },
   ): readonly { dot: Operation['dot']; key: string }[] {
     const { header } = this.#parts;
-    const isByNames = goesByNames(header);
+    const usesCausalContext = usesCausalMerge(header);
     const { note = null, purge, leased } = entry.fields ?? attachmentIn(entry.settled);
     const skipped = entry.fields?.skipped;
     if (skipped !== undefined) header.context.addRange(at.origin, skipped.from, skipped.to);
@@ -343,21 +343,25 @@ export class Values {
     this.history.note = note;
     if (purge !== undefined && this.#parts.owns(purge.key)) this.history.purge(purge.key, purge.below);
     for (const { key, op } of entry.effects) {
-      if (op.stamp.wallMs > this.#reading.clampMs) this.#stampsAhead++;
+      if (op.stamp.wallMs > this.#batch.clampMs) this.#stampsAhead++;
       if (!header.replicaRegions.has(op.dot.replica)) header.replicaRegions.set(op.dot.replica, region);
       // The write already arrived by another route, and may have been deleted and collected since.
-      if ((isEnded || isByNames) && header.context.has(op.dot)) continue;
+      if ((isEnded || usesCausalContext) && header.context.has(op.dot)) continue;
       const current = this.read(key);
       let left: Operation | null = op;
-      if (isByNames) left = lateEffect({ key, op }, { current, known: header });
-      else if (isEnded) left = this.notTaken(op, { key, current });
+      if (usesCausalContext) left = lateEffect({ key, op }, { current, known: header });
+      else if (isEnded) left = this.remainderOf(op, { key, current });
       if (left === null) header.context.add(op.dot);
-      else if (isByNames && current !== null && isOrphan(left, { value: current.value, seen: header.context })) {
+      else if (
+        usesCausalContext &&
+        current !== null &&
+        isOrphan(left, { value: current.value, seen: header.context })
+      ) {
         header.context.add(op.dot);
         this.losers.write(op, { key, reason: 'documentDeleted', winnerStamp: valueStamp(current.value) });
       } else if (
         isEnded &&
-        !isByNames &&
+        !usesCausalContext &&
         (current === null || isTombstone(current.value)) &&
         this.#mayBeDeleted(left)
       ) {
@@ -376,10 +380,10 @@ export class Values {
   }
 
   /** Returns `op`, or if another write removed it before it arrived, the delete that remains of it (or null). */
-  notTaken(op: Operation, { key, current }: { key: string; current: KeyRecord | null }): Operation | null {
+  remainderOf(op: Operation, { key, current }: { key: string; current: KeyRecord | null }): Operation | null {
     const { header } = this.#parts;
     if (!header.takenAway.has(key, op)) return op;
-    const left = leftHere(op, { current, known: header });
+    const left = remainingDelete(op, { current, known: header });
     if (left === null) header.takenAway.note(key, op.body, header.context);
     return left;
   }
@@ -410,16 +414,16 @@ export class Values {
    * Starts a new, empty region log, because other regions have ended the previous one. The new origin depends on the
    * cluster time, so that a region restored from a backup does not reuse an origin that other regions already know.
    */
-  renameOrigin(outSince: Stamp): void {
+  startNewLog(outSince: Stamp): void {
     const { header } = this.#parts;
-    this.own.rename(`${header.origin}/${stampToText(outSince)}/${header.clusterMs}`);
+    this.own.startNewLog(`${header.origin}/${stampToText(outSince)}/${header.clusterMs}`);
     header.lastDot = 0;
   }
 
   #apply(
     key: string,
     op: Operation,
-    { current, lease = null, at, region = this.#parts.region, given = op.stamp, isLeased = false }: Circumstances,
+    { current, lease = null, at, region = this.#parts.region, given = op.stamp, isLeased = false }: ApplyContext,
   ): { value: Value; changed: boolean; discarded: readonly Discarded[] } {
     const { header } = this.#parts;
     header.takenAway.note(key, op.body, header.context);
@@ -441,7 +445,7 @@ export class Values {
         value,
         lease: exact !== null ? exact.lease : typeof lease === 'string' ? lease : this.keptSession(current, value),
         lockIndex: exact?.lockIndex,
-        given: isNewest ? renamedFrom(op, given) : keptGiven(value, current),
+        given: isNewest ? givenStampIfChanged(op, given) : keptGiven(value, current),
         attributes:
           keptAttributes(value, current) ??
           (isFinalized(header.clusterVersion)
@@ -451,11 +455,11 @@ export class Values {
       current,
       region,
     );
-    if (isTombstone(value)) this.#addTombstone(key, value, at ?? this.own.place());
+    if (isTombstone(value)) this.#addTombstone(key, value, at ?? this.own.nextPosition());
     return { value, changed: true, discarded: merged.discarded };
   }
 
-  #addTombstone(key: string, value: Value, at: Place): void {
+  #addTombstone(key: string, value: Value, at: EntryPosition): void {
     const { clusterMs } = this.#parts.header;
     this.tombstones.add(key, value, { clusterMs, positions: () => this.own.positions(), ...at });
   }
@@ -467,7 +471,7 @@ export class Values {
     if (before !== null && before !== record.lease) leases.detach(before, key);
     if (record.lease !== null && before !== record.lease) leases.attach(record.lease, key);
     header.clock = stampMax(header.clock, valueStamp(record.value));
-    noteUse(record.value, header);
+    noteFeaturesOf(record.value, header);
     if (key.charCodeAt(0) === 0) this.reservedWrites++;
     this.digests.replace(key, previous?.value ?? null, record.value);
     const { value, lease, given, lockIndex, attributes } = record;
@@ -488,8 +492,8 @@ export class Values {
 
   #clamp(stamp: Stamp): Stamp {
     const { header } = this.#parts;
-    if (stamp.wallMs <= this.#reading.clampMs) return stamp;
-    const clamped = clampStamp(stamp, this.#reading.clampMs, header.clampFloors.get(stamp.replica) ?? null);
+    if (stamp.wallMs <= this.#batch.clampMs) return stamp;
+    const clamped = clampStamp(stamp, this.#batch.clampMs, header.clampFloors.get(stamp.replica) ?? null);
     header.clampFloors.set(stamp.replica, clamped);
     return clamped;
   }

@@ -10,7 +10,7 @@ export function viewOf(value: Value | null): ValueView | null {
 /**
  * Converts a view to the fields that lists and watches carry: `value` for a register, and `view` for any other type.
  */
-export function split(view: ValueView): { readonly value: Uint8Array | null; readonly view?: ValueView } {
+export function entryFieldsOf(view: ValueView): { readonly value: Uint8Array | null; readonly view?: ValueView } {
   return view.type === 'register' ? { value: view.value } : { value: null, view };
 }
 

@@ -1,12 +1,12 @@
 import { compactVerify, createLocalJWKSet } from 'jose';
 import { algorithms, type Jwt } from './jwt.ts';
-import type { KeptKeys } from './kept-keys.ts';
+import type { SigningKeyCache } from './kept-keys.ts';
 import type { IssuerRecord, SigningKey } from './records.ts';
 
 export interface KeysHost {
   readonly nowMs: () => number;
   readonly fetchKeys: (issuer: IssuerRecord, signal: AbortSignal) => Promise<readonly SigningKey[]>;
-  readonly kept: Pick<KeptKeys, 'read' | 'save'>;
+  readonly kept: Pick<SigningKeyCache, 'read' | 'save'>;
   /** Called when fetching begins to fail, fails in another way, or works again (`failure` is null). */
   readonly onFailure: (issuer: string, failure: string | null) => void;
 }

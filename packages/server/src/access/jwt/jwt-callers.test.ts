@@ -47,7 +47,7 @@ test('a caller has no rights before its verification, and then those of all matc
   const caller = node.callers.callerOf(await sign({ groups: ['shop', 'billing'] }));
   expect(caller.rights()).toBeNull();
   await caller.authenticate();
-  expect(caller.rights()?.under('read', '')).toEqual(['billing/', 'shop/']);
+  expect(caller.rights()?.allowedPrefixes('read', '')).toEqual(['billing/', 'shop/']);
   expect(caller).toMatchObject({ name: 'corp:a@x (u1)', author: 'corp:a@x' });
 });
 
@@ -108,7 +108,7 @@ describe('the identity', () => {
     node.store(bindingKey('east'), { issuer: 'east', claims: [{ name: 'sub', value: 'u1' }], roles: ['billing'] });
     const [ofCorp, ofEast] = [await callerOf(sign()), await callerOf(sign({}, second))];
     expect(ofEast.author).toBe('east:u1');
-    expect(ofEast.rights()?.under('read', '')).toEqual(['billing/']);
+    expect(ofEast.rights()?.allowedPrefixes('read', '')).toEqual(['billing/']);
     expect(callerKey(ofEast)).not.toBe(callerKey(ofCorp));
   });
 

@@ -109,7 +109,7 @@ test.each<[string, string, () => Promise<string> | string]>([
   expect(provider.fetches).toBe(fetches);
   const { body } = await secure.http('POST /v1/access/explain', { body: { token } });
   expect(body).toMatchObject({ refusal: { reason } });
-  const log = secure.region.said.join();
+  const log = secure.region.logLines.join();
   expect(log).toContain(`"reason":"${reason}"`);
   expect(log).not.toContain(token.split('.')[1]);
 });
@@ -208,7 +208,7 @@ test('a refused request leaves no private key or token in the audit log', async 
   expect((await secure.http('PUT /v1/access/issuers/x', { body: issuer })).status).toBe(400);
   const token = await provider.sign();
   expect((await secure.http('POST /v1/access/explain', { token, body: { token } })).status).toBe(403);
-  for (const secret of [key.d, token.split('.')[1]]) expect(secure.region.said.join()).not.toContain(secret);
+  for (const secret of [key.d, token.split('.')[1]]) expect(secure.region.logLines.join()).not.toContain(secret);
 });
 
 test('a role that a binding uses cannot be deleted', async () => {

@@ -15,7 +15,7 @@ const prefix = 'server/issuer-keys/';
 const schema = z.object({ url: z.string(), fetchedMs: z.number(), jwks: keySetSchema });
 
 /** Caches the last fetched signing keys on this node's disk, so that the node can restart while a provider is down. */
-export class KeptKeys {
+export class SigningKeyCache {
   readonly #storage: Pick<Storage, 'get' | 'submit'>;
   /** An in-memory copy, because the disk write may still be pending, or the disk may be full. */
   readonly #saved = new Map<string, FetchedKeys | null>();

@@ -8,7 +8,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../../test/lib/directories.mjs';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 import { TestClient } from '../../testing/test-client.ts';
-import { PageFiles } from './files.ts';
+import { ConsoleFiles } from './files.ts';
 
 const folder = createTestDirectory('console');
 const ends: (() => unknown)[] = [() => removeTestDirectory(folder)];
@@ -26,7 +26,7 @@ describe('files of the page', () => {
   writeFileSync(join(folder, 'secret.js.gz'), gzipSync('secret'));
   writeFileSync(join(page, 'index.html.gz'), gzipSync('<p>'));
   writeFileSync(join(page, 'assets', 'a-1.js.gz'), gzipSync('a()'));
-  const files = new PageFiles([pathToFileURL(`${join(folder, 'nowhere')}/`), pathToFileURL(`${page}/`)]);
+  const files = new ConsoleFiles([pathToFileURL(`${join(folder, 'nowhere')}/`), pathToFileURL(`${page}/`)]);
 
   test('are sent with their type, unpacked for who cannot do that', async () => {
     expect(await files.read('assets/a-1.js', { compressed: false })).toMatchObject({
@@ -47,7 +47,7 @@ describe('files of the page', () => {
   ])('nothing else is: %j', async (name) => expect(await files.read(name, { compressed: false })).toBeNull());
 
   test('a page that was not built is said to be so', async () => {
-    expect(await new PageFiles([]).read('index.html', { compressed: true })).toBeNull();
+    expect(await new ConsoleFiles([]).read('index.html', { compressed: true })).toBeNull();
   });
 });
 

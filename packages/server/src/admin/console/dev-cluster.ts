@@ -30,7 +30,7 @@ const stateSchema = z.object({
 type DevState = z.infer<typeof stateSchema>;
 
 const name = z.string().refine(isName, 'must be a valid name');
-const orderSchema = z.union([
+const commandSchema = z.union([
   z.strictObject({ action: z.enum(['kill', 'restart', 'pause', 'resume', 'remove']), node: name }),
   z.strictObject({ action: z.literal('add'), region: name }),
 ]);
@@ -39,7 +39,7 @@ const startedSchema = z.object({
   started: z.object({ node: name, peerUrl: z.string(), clientUrl: z.string(), adminUrl: z.string() }),
 });
 
-const orderTimeoutMs = 15_000;
+const commandTimeoutMs = 15_000;
 
 /**
  * Forwards the console's commands to the supervisor that owns the processes of a dev cluster. The supervisor accepts
@@ -61,12 +61,12 @@ export function addDevRoutes(
   });
   app.post('/chaos/nodes', async ({ headers, body }) => {
     const { control } = await requireDev('/chaos/nodes');
-    const order = readJson(headers['content-type'], body, orderSchema);
+    const order = readJson(headers['content-type'], body, commandSchema);
     const response = await request(control.url, {
       method: 'POST',
       headers: { authorization: `Bearer ${control.token}` },
       body: JSON.stringify(order),
-      signal: AbortSignal.timeout(orderTimeoutMs),
+      signal: AbortSignal.timeout(commandTimeoutMs),
     });
     if (!response.ok) throw new HttpError('BAD_REQUEST', await response.text());
     return { status: 'ok', ...(order.action === 'add' ? startedSchema.parse(await response.json()) : {}) };

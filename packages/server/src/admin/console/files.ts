@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 
 /** A static file of the console, ready to send. */
-export interface PageFile {
+export interface ConsoleFile {
   readonly bytes: Buffer;
   readonly type: string;
 }
@@ -23,16 +23,16 @@ const types: Readonly<Record<string, string>> = {
 const places = ['../../../../console/dist/page/', './console/', '../console/'];
 
 /** Reads the console's static files, which are stored only in gzipped form. */
-export class PageFiles {
+export class ConsoleFiles {
   readonly #places: readonly URL[];
-  #folder: URL | null = null;
+  #directory: URL | null = null;
 
   constructor(from: readonly URL[] = places.map((place) => new URL(place, import.meta.url))) {
     this.#places = from;
   }
 
   /** Returns null if the file does not exist. With `compressed`, the bytes stay gzipped. */
-  async read(name: string, { compressed }: { readonly compressed: boolean }): Promise<PageFile | null> {
+  async read(name: string, { compressed }: { readonly compressed: boolean }): Promise<ConsoleFile | null> {
     const match = /^(?:assets\/)?[\w-]+(?:\.[\w-]+)*\.([a-z]+)$/.exec(name);
     const type = types[match?.[1] ?? ''];
     const folder = await this.#find();
@@ -50,9 +50,9 @@ export class PageFiles {
    * Finds the console's directory. A failed search is not cached, because the console may be built while the node runs.
    */
   async #find(): Promise<URL | null> {
-    if (this.#folder !== null) return this.#folder;
+    if (this.#directory !== null) return this.#directory;
     for (const place of this.#places) {
-      if (await exists(new URL('index.html.gz', place))) return (this.#folder = place);
+      if (await exists(new URL('index.html.gz', place))) return (this.#directory = place);
     }
     return null;
   }

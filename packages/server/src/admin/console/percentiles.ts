@@ -22,12 +22,12 @@ const kinds: Readonly<Record<string, string>> = {
 };
 
 /** A cumulative histogram bucket: its upper bound, and the number of calls up to that bound. */
-type Class = readonly [boundMs: number, count: number];
+type Bucket = readonly [boundMs: number, count: number];
 
 /** Computes latency percentiles per interval from cumulative histograms. */
 export class Percentiles {
   readonly #latencies: () => Iterable<readonly [operation: string, Latency]>;
-  #before: ReadonlyMap<string, readonly Class[]> = new Map();
+  #before: ReadonlyMap<string, readonly Bucket[]> = new Map();
 
   constructor(latencies: () => Iterable<readonly [operation: string, Latency]>) {
     this.#latencies = latencies;
@@ -35,39 +35,39 @@ export class Percentiles {
 
   /** Returns the latencies since the previous call, by category. Categories without calls are omitted. */
   take(): Readonly<Record<string, LatencySummary>> {
-    const now = new Map<string, readonly Class[]>();
+    const now = new Map<string, readonly Bucket[]>();
     for (const [operation, latency] of this.#latencies()) {
       const kind = kinds[operation];
       if (kind === undefined) continue;
-      const classes = latency
+      const buckets = latency
         .read()
-        .upTo.map(([bound, count]): Class => [Number(bound.replace('+Inf', 'Infinity')) * 1_000, count]);
+        .upTo.map(([bound, count]): Bucket => [Number(bound.replace('+Inf', 'Infinity')) * 1_000, count]);
       const known = now.get(kind);
       now.set(
         kind,
-        classes.map(([bound, count], i) => [bound, count + (known?.[i]?.[1] ?? 0)]),
+        buckets.map(([bound, count], i) => [bound, count + (known?.[i]?.[1] ?? 0)]),
       );
     }
     const before = this.#before;
     this.#before = now;
     const news = [...now].map(
-      ([kind, classes]) =>
-        [kind, classes.map(([bound, count], i): Class => [bound, count - (before.get(kind)?.[i]?.[1] ?? 0)])] as const,
+      ([kind, buckets]) =>
+        [kind, buckets.map(([bound, count], i): Bucket => [bound, count - (before.get(kind)?.[i]?.[1] ?? 0)])] as const,
     );
     return Object.fromEntries(
       news
-        .filter(([, classes]) => (classes.at(-1)?.[1] ?? 0) > 0)
-        .map(([kind, classes]) => [kind, { medianMs: at(classes, 0.5), highMs: at(classes, 0.99) }]),
+        .filter(([, buckets]) => (buckets.at(-1)?.[1] ?? 0) > 0)
+        .map(([kind, buckets]) => [kind, { medianMs: quantile(buckets, 0.5), highMs: quantile(buckets, 0.99) }]),
     );
   }
 }
 
 /** Estimates the quantile `share` (0 to 1) by linear interpolation within a bucket. */
-function at(classes: readonly Class[], share: number): number {
-  const wanted = share * (classes.at(-1)?.[1] ?? 0);
-  const index = classes.findIndex(([, count]) => count >= wanted);
-  const [bound = 0, count = 0] = classes[index] ?? [];
-  const [lower = 0, below = 0] = classes[index - 1] ?? [];
+function quantile(buckets: readonly Bucket[], share: number): number {
+  const wanted = share * (buckets.at(-1)?.[1] ?? 0);
+  const index = buckets.findIndex(([, count]) => count >= wanted);
+  const [bound = 0, count = 0] = buckets[index] ?? [];
+  const [lower = 0, below = 0] = buckets[index - 1] ?? [];
   if (bound === Infinity) return lower;
   return Math.round((lower + ((bound - lower) * (wanted - below)) / Math.max(1, count - below)) * 100) / 100;
 }

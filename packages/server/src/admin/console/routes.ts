@@ -5,14 +5,14 @@ import type { OpenRequests } from '../../requests.ts';
 import { readParameters } from '../../http/parameters.ts';
 import type { Metrics } from '../metrics.ts';
 import { EventLog, observeEveryMs, type Observation } from './events.ts';
-import { PageFiles } from './files.ts';
+import { ConsoleFiles } from './files.ts';
 import { History, sampleEveryMs } from './history.ts';
 import { Percentiles } from './percentiles.ts';
 
 export interface PageOptions {
   readonly metrics: Metrics;
   readonly requests: OpenRequests;
-  readonly files?: PageFiles;
+  readonly files?: ConsoleFiles;
 }
 
 /**
@@ -33,7 +33,7 @@ const contentSecurityPolicy = [
 
 /** Serves the console's page at `/`, its assets, and the samples for its charts. */
 export function addPageRoutes(app: FastifyInstance, options: PageOptions): void {
-  const { metrics, requests, files = new PageFiles() } = options;
+  const { metrics, requests, files = new ConsoleFiles() } = options;
   const history = new History(metrics.sources, new Percentiles(() => requests.latencies.entries()));
   app.addHook('onListen', async () => history.start());
   app.addHook('preClose', async () => history.stop());
@@ -84,7 +84,7 @@ export function addEventRoutes(
 async function send(
   request: FastifyRequest,
   reply: FastifyReply,
-  { files, name }: { readonly files: PageFiles; readonly name: string },
+  { files, name }: { readonly files: ConsoleFiles; readonly name: string },
 ): Promise<FastifyReply> {
   const compressed = /\bgzip\b/.test(String(request.headers['accept-encoding'] ?? ''));
   const file = await files.read(name, { compressed });

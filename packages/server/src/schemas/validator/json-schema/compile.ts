@@ -6,7 +6,7 @@ import { CompiledSchema } from './compiled-schema.ts';
 import { defaultDraft, draftNames, draftOf, metaSchemasOf, metaSchemaUris, type Draft } from './drafts.ts';
 import { findingOf, pathOf } from './findings.ts';
 import { checkRecursion } from './recursion.ts';
-import { References, type Place } from './references.ts';
+import { References, type Subschema } from './references.ts';
 import { SchemaError } from './schema-error.ts';
 import { rewrite } from './units.ts';
 
@@ -57,7 +57,7 @@ function draftOfRoot(schema: unknown): Draft {
   throw new SchemaError(['$schema'], `is ${quoted(uri)}, but must name draft 04, 06, 07, 2019-09 or 2020-12`);
 }
 
-function checkAgainstMetaSchema({ schema, path, draft }: Place): void {
+function checkAgainstMetaSchema({ schema, path, draft }: Subschema): void {
   if (typeof schema === 'boolean') return;
   const validate =
     metaValidators.get(draft) ?? (metaSchemasOf(draft).getSchema(metaSchemaUris[draft]) as ValidateFunction);

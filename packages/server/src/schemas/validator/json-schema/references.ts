@@ -5,7 +5,7 @@ import { SchemaError } from './schema-error.ts';
 import { canonical } from './values.ts';
 
 /** A subschema as it was written, with its location and the base URI and draft that it inherits. */
-export interface Place {
+export interface Subschema {
   readonly schema: unknown;
   readonly path: Path;
   /** The URI against which its references are resolved. */
@@ -31,21 +31,21 @@ const mapsOfSchemas = ['$defs', 'definitions', 'properties', 'patternProperties'
 
 /** Resolves `$ref` within one schema. Two schemas share nothing, so they can have the same `$id`. */
 export class References {
-  readonly root: Place;
+  readonly root: Subschema;
   /** The subschemas by their identifiers and anchors. Generators often repeat one, which matters only if a `$ref` names it. */
-  readonly #named = new Map<string, Place[]>();
-  readonly #places = new Map<unknown, Place>();
+  readonly #named = new Map<string, Subschema[]>();
+  readonly #places = new Map<unknown, Subschema>();
 
   constructor(schema: unknown, draft: Draft) {
     this.root = this.#index({ schema, path: [], base: defaultBase, draft });
   }
 
-  child(parent: Place, ...steps: Path): Place {
+  child(parent: Subschema, ...steps: Path): Subschema {
     const schema = steps.reduce(childOf, parent.schema);
     return this.#places.get(schema) ?? { ...parent, schema, path: [...parent.path, ...steps] };
   }
 
-  resolve(from: Place, reference: unknown): Place | MetaSchemaReference {
+  resolve(from: Subschema, reference: unknown): Subschema | MetaSchemaReference {
     const refuse = (problem: string): SchemaError =>
       new SchemaError([...from.path, '$ref'], `refers to "${printable(String(reference), 200)}", ${problem}`);
     const target = typeof reference === 'string' ? resolveUri(reference, from.base) : null;
@@ -68,7 +68,7 @@ export class References {
     throw refuse('which does not exist');
   }
 
-  #index(inherited: Place): Place {
+  #index(inherited: Subschema): Subschema {
     const { schema } = inherited;
     if (!isRecord(schema) || this.#places.has(schema)) return inherited;
     const place = this.#identify(inherited, schema);
@@ -84,7 +84,7 @@ export class References {
     return place;
   }
 
-  #identify(inherited: Place, schema: Record<string, unknown>): Place {
+  #identify(inherited: Subschema, schema: Record<string, unknown>): Subschema {
     const isRoot = inherited.path.length === 0;
     // Up to draft 07, `$ref` hides its siblings. Published schemas nevertheless rely on the identifier of their root.
     const isHidden = inherited.draft <= 7 && schema['$ref'] !== undefined && !isRoot;

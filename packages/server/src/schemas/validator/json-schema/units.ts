@@ -1,7 +1,7 @@
 import { isRecord } from '../parsing/document.ts';
 import { quoted, type Path } from '../wording.ts';
 import { compilePattern } from './patterns.ts';
-import type { MetaSchemaReference, Place, References } from './references.ts';
+import type { MetaSchemaReference, Subschema, References } from './references.ts';
 import { SchemaError } from './schema-error.ts';
 
 /*
@@ -58,7 +58,7 @@ const bounds = [
   ['maximum', 'exclusiveMaximum'],
 ] as const;
 
-type Written = Place & { readonly schema: Record<string, unknown> };
+type Written = Subschema & { readonly schema: Record<string, unknown> };
 
 export interface Rewritten {
   /** The first unit is the root. */
@@ -68,7 +68,7 @@ export interface Rewritten {
 }
 
 /** `check` is called for each target of a `$ref`, which may be under a keyword that the meta-schema does not know. */
-export function rewrite(references: References, check: (place: Place) => void): Rewritten {
+export function rewrite(references: References, check: (place: Subschema) => void): Rewritten {
   const rewriter = new Rewriter(references, check);
   rewriter.unit(references.root);
   const units: Unit[] = [];
@@ -78,24 +78,24 @@ export function rewrite(references: References, check: (place: Place) => void): 
 }
 
 class Rewriter {
-  readonly places: Place[] = [];
+  readonly places: Subschema[] = [];
   readonly propertyNames = new Set<string>();
   readonly #indices = new Map<unknown, number>();
   readonly #references: References;
-  readonly #check: (place: Place) => void;
+  readonly #check: (place: Subschema) => void;
 
-  constructor(references: References, check: (place: Place) => void) {
+  constructor(references: References, check: (place: Subschema) => void) {
     this.#references = references;
     this.#check = check;
   }
 
-  unit(place: Place): number {
+  unit(place: Subschema): number {
     const index = this.#indices.get(place.schema) ?? this.places.push(place) - 1;
     this.#indices.set(place.schema, index);
     return index;
   }
 
-  rules(place: Place): Rules {
+  rules(place: Subschema): Rules {
     const { schema, path, draft } = place;
     if (typeof schema === 'boolean') return schema;
     if (!isRecord(schema)) throw new SchemaError(path, 'must be an object or a boolean');
@@ -112,7 +112,7 @@ class Rewriter {
     return rules;
   }
 
-  #reference(from: Place, reference: unknown): Keywords {
+  #reference(from: Subschema, reference: unknown): Keywords {
     const target = this.#references.resolve(from, reference);
     if ('fragment' in target) return { metaSchema: target };
     if (!this.#indices.has(target.schema)) this.#check(target);
@@ -172,17 +172,17 @@ class Rewriter {
   }
 
   /** A schema that applies to any number of members is a unit, so that Ajv collects at most one error for each member. */
-  #repeated(place: Place): Rules {
+  #repeated(place: Subschema): Rules {
     return typeof place.schema === 'boolean' ? place.schema : { unit: this.unit(place) };
   }
 
-  #list(place: Written, keyword: string): Place[] {
+  #list(place: Written, keyword: string): Subschema[] {
     const value = place.schema[keyword];
     if (!Array.isArray(value)) throw new SchemaError([...place.path, keyword], 'must be an array');
     return value.map((_, index) => this.#references.child(place, keyword, index));
   }
 
-  #members(place: Written, keyword: string): (readonly [string, Place])[] {
+  #members(place: Written, keyword: string): (readonly [string, Subschema])[] {
     const value = place.schema[keyword] ?? {};
     if (!isRecord(value)) throw new SchemaError([...place.path, keyword], 'must be an object');
     return Object.keys(value).map((name) => [name, this.#references.child(place, keyword, name)]);
