@@ -7,7 +7,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'What a node acknowledged before it emptied its folder counts for it when it comes again.',
     edits: [
       {
-        file: 'packages/replica/src/group/departure.ts',
+        file: 'packages/replica/src/group/replica-removal.ts',
         find: 'return first === undefined || life >= first.life || first.replica !== this.#part.state.admittedAs(from);',
         replace: 'return true;',
       },
@@ -62,7 +62,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'What is written to a key after it was copied for the half that goes is not copied again.',
     edits: [
       {
-        file: 'packages/replica/src/state/half-copy.ts',
+        file: 'packages/replica/src/state/split-copy.ts',
         find: 'for (const name of this.#changed) this.#copy(name, null);',
         replace: "for (const name of this.#changed) if (!name.includes('/k/')) this.#copy(name, null);",
       },
@@ -82,7 +82,7 @@ export const placementBugs: readonly PlantedBug[] = [
     what: 'The half that goes begins without the sessions of clients.',
     edits: [
       {
-        file: 'packages/replica/src/state/half-copy.ts',
+        file: 'packages/replica/src/state/split-copy.ts',
         find: "new Set('HIJKLMNPcrxzeytagvdw')",
         replace: "new Set('eytagvdw')",
       },

@@ -101,7 +101,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A join does not look at the keys that the other region has no record of.',
     edits: [
       {
-        file: 'packages/replica/src/regions/exchange.ts',
+        file: 'packages/replica/src/regions/anti-entropy.ts',
         find: 'own.keys.filter((key) => !theirs.has(key));',
         replace: 'own.keys.filter((key) => !theirs.has(key) && key === after);',
       },
@@ -137,7 +137,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region is on the list again by what it said after an earlier eviction.',
     edits: [
       {
-        file: 'packages/replica/src/regions/returns.ts',
+        file: 'packages/replica/src/regions/returning-regions.ts',
         find: 'if (!evicted || !equalStamps(evictedAt, changedAt) ||',
         replace: 'if (!evicted ||',
       },
@@ -149,7 +149,7 @@ export const regionBugs: readonly PlantedBug[] = [
     what: 'A region that is put back to a backup goes on with its log.',
     edits: [
       {
-        file: 'packages/replica/src/regions/returns.ts',
+        file: 'packages/replica/src/regions/returning-regions.ts',
         find: 'if (this.#sentUpTo !== null) this.endLog(origin);',
         replace: 'if (this.#sentUpTo === -1) this.endLog(origin);',
       },

@@ -19,7 +19,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A repeated cross-partition transaction returns the first result, but writes again.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/spanning.ts',
+        file: 'packages/replica/src/state/commands/cross-partition.ts',
         find: 'refusal === null && result === own ?',
         replace: 'refusal === null ?',
       },
@@ -186,7 +186,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A write that loses on its promotion leaves nothing in the conflict ledger.',
     edits: [
       {
-        file: 'packages/replica/src/state/values/losers.ts',
+        file: 'packages/replica/src/state/values/conflict-recorder.ts',
         find: 'this.#parts.store.defer(\n      this.#parts.keys.conflict(conflicts.next++),\n      encodeConflict(',
         replace: 'void conflicts;\n    void Object(\n      encodeConflict(',
       },

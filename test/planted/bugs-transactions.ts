@@ -7,7 +7,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A partition that hears of the end lets go of its keys and writes nothing.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/spanning.ts',
+        file: 'packages/replica/src/state/commands/cross-partition.ts',
         find: 'applyBranch(machine, one.preparation, end);',
         replace: "applyBranch(machine, one.preparation, 'neither');",
       },
@@ -19,7 +19,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A node that restarts has forgotten what it had prepared, and lets others at the keys.',
     edits: [
       {
-        file: 'packages/replica/src/state/transactions/spanning.ts',
+        file: 'packages/replica/src/state/transactions/cross-partition-state.ts',
         find: "this.#stored('l', preparedLayout)",
         replace: "this.#stored('l', preparedLayout).slice(0, 0)",
       },
@@ -31,7 +31,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A late copy of what is decided is decided once more.',
     edits: [
       {
-        file: 'packages/replica/src/state/commands/spanning.ts',
+        file: 'packages/replica/src/state/commands/cross-partition.ts',
         find: 'if (session === null || isOver(session, id) || (here',
         replace: 'if (session === null || (isOver(session, id) && here !== txn.home) || (here',
       },
@@ -43,7 +43,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A node answers when the transaction is decided, and does not show all of it yet.',
     edits: [
       {
-        file: 'packages/replica/src/transactions/spanning-calls.ts',
+        file: 'packages/replica/src/transactions/cross-partition-calls.ts',
         find: 'if (this.#isVisible(late)) return tell(waiter, end);',
         replace: 'if (late.looked.size === 0) return tell(waiter, end);',
       },

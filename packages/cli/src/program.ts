@@ -3,10 +3,10 @@ import { Command, CommanderError } from 'commander';
 import { commandNamed, splitSettings } from './command-named.ts';
 import type { CliContext } from './command.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from './exit-code.ts';
-import { inputEncodingProblem } from './given-text.ts';
+import { inputEncodingProblem } from './input-encoding.ts';
 import { visible } from './output.ts';
 import { expandShortcut } from './shortcuts.ts';
-import { suggestionLine, setWarning, wrongTypeHint } from './slips.ts';
+import { suggestionLine, setWarning, wrongTypeHint } from './suggestions.ts';
 import { processTerminal, type Terminal } from './terminal.ts';
 import { cliTypes } from './types/registry.ts';
 

@@ -1,4 +1,4 @@
-import { mixWord, mixText, beginDigest, finishInto, type Digest } from './mixing.ts';
+import { mixWord, mixText, beginDigest, finishInto, type Digest } from './digest-hash.ts';
 import { describe, valueTypes } from './types/registry.ts';
 import { isTombstone, type Value } from './value.ts';
 

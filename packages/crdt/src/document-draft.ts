@@ -11,7 +11,7 @@ import {
   type DocumentPath,
   type FloatOnlyNumber,
 } from './document-content.ts';
-import { DeterministicContainers, type DocumentHandle } from './document-first.ts';
+import { DeterministicContainers, type DocumentHandle } from './document-containers.ts';
 import { fillContainer } from './document-initial.ts';
 
 /**

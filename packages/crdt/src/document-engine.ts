@@ -2,7 +2,7 @@ import type * as Automerge from '@automerge/automerge';
 import { ByteReader, DecodeError, isWellFormed, toHex } from '@skerry/base';
 import { documentDepthMax, loneSurrogateMessage, refuse, type DocumentPath } from './document-content.ts';
 import { guardDraft } from './document-draft.ts';
-import { actorFromHash, placeholderActor } from './document-first.ts';
+import { actorFromHash, placeholderActor } from './document-containers.ts';
 import { fillDocument } from './document-initial.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { deterministicContainersMax, objectPropertiesMax } from './document-first.ts';
+import { deterministicContainersMax, objectPropertiesMax } from './document-containers.ts';
 
 type Json = Record<string, unknown>;
 

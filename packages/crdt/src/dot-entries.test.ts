@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { dotToText, type Dot } from './dot.ts';
 import { DotEntries, type DotEntry, type EntryIndex } from './dot-entries.ts';
-import { dotDigest } from './mixing.ts';
+import { dotDigest } from './digest-hash.ts';
 
 const dotOf = (sequence: number): Dot => ({ replica: replicaId(1 + (sequence % 3)), sequence });
 const entryOf = (sequence: number, payload: number): DotEntry<number> => ({ dot: dotOf(sequence), payload });

@@ -1,4 +1,4 @@
-import { dotDigest, type Digest } from './mixing.ts';
+import { dotDigest, type Digest } from './digest-hash.ts';
 import { dotToText, type Dot } from './dot.ts';
 
 /** A live write: its dot and its payload. */

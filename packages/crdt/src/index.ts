@@ -55,7 +55,7 @@ export {
   type MergeResult,
   type Value,
 } from './value.ts';
-export type { DiscardReason, DotAlias, WriterRegion, IncrementSum } from './type.ts';
+export type { DiscardReason, DotAlias, WriterRegion, IncrementSum } from './type-description.ts';
 export type { RegisterState } from './types/register.ts';
 export { valueTypes, type Part, type PartView, type TypedRequest, type ValueType } from './types/registry.ts';
 export {
@@ -75,7 +75,7 @@ export {
   type Operation,
   type OperationBody,
 } from './operation.ts';
-export { DotAliases } from './rename.ts';
+export { DotAliases } from './dot-aliases.ts';
 export {
   decodeRequest,
   encodeRequest,
@@ -102,7 +102,7 @@ export {
 export { documentDepthMax } from './document-content.ts';
 export { loadDocumentEngine, type DocumentEdit, type DocumentEngine, type TextEdits } from './document-engine.ts';
 export { addDigest, valueDigest } from './digest.ts';
-export type { Digest } from './mixing.ts';
+export type { Digest } from './digest-hash.ts';
 export { withoutSeen } from './without-seen.ts';
 export { isOrphan, joinValues, knowsWrite, type JoinResult, type JoinSide } from './join.ts';
 export { skippedDotsMin, undoStaleWrites } from './stale-writes.ts';

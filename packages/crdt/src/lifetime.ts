@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
-import { mixStamp } from './mixing.ts';
+import { mixStamp } from './digest-hash.ts';
 import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from './stamp.ts';
 
 /**

@@ -14,9 +14,9 @@ import {
   type PayloadCodec,
 } from './dot-store.ts';
 import { decodeLifetime, deleted, encodeLifetime, mergeLifetimes, mixLifetime, type Lifetime } from './lifetime.ts';
-import { mixWord } from './mixing.ts';
+import { mixWord } from './digest-hash.ts';
 import type { Stamp } from './stamp.ts';
-import type { DotRenamer, RemovedWrites, TypeDescription } from './type.ts';
+import type { DotRenamer, RemovedWrites, TypeDescription } from './type-description.ts';
 
 /** The state of an observed-remove type: each write stays until a write that observed it replaces or removes it. */
 export interface StoreState<Name extends string, Payload> extends Lifetime {

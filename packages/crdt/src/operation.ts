@@ -3,7 +3,7 @@ import type { CausalContext } from './context.ts';
 import { decodeDelete, deleteDelta, encodeDelete, type DeleteOperation } from './delete.ts';
 import { decodeDot, encodeDot, type Dot } from './dot.ts';
 import { decodeStamp, encodeStamp, stampBytes, type Stamp } from './stamp.ts';
-import type { RemovedWrites } from './type.ts';
+import type { RemovedWrites } from './type-description.ts';
 import { generationOfIncrement } from './types/counter/counter.ts';
 import { overwrites } from './types/register.ts';
 import { describe, typeAtIndex, valueTypes, type Part, type TypedWrite } from './types/registry.ts';

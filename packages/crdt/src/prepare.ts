@@ -4,7 +4,7 @@ import type { Dot } from './dot.ts';
 import { defaultLimits, type ValueLimits } from './limits.ts';
 import type { Operation } from './operation.ts';
 import type { Stamp } from './stamp.ts';
-import type { WriterRegion, Writer } from './type.ts';
+import type { WriterRegion, Writer } from './type-description.ts';
 import { describe, typeByRequestCode, type TypedRequest, type ValueType } from './types/registry.ts';
 import { partOf, valueType, visiblePart, type Value } from './value.ts';
 

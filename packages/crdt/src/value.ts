@@ -3,7 +3,7 @@ import type { CausalContext } from './context.ts';
 import type { Dot } from './dot.ts';
 import { latestStamp } from './lifetime.ts';
 import { compareStamps, stampMax, stampZero, type Stamp } from './stamp.ts';
-import type { Loss } from './type.ts';
+import type { Loss } from './type-description.ts';
 import { describe, typeAtIndex, valueTypes, type Part, type ValueType } from './types/registry.ts';
 
 /**

@@ -25,8 +25,8 @@ import { decodeEntryList, decodeRegionEntry } from './state/regions/region-entry
 import { decodeResult, type CommandResult } from './state/result.ts';
 import { decodeSession } from './state/sessions.ts';
 import { activeKeys, storedHeaders } from './state/stored.ts';
-import type { CrossPartitionTxn } from './state/transactions/spanning-txn.ts';
-import { decisionLayout, preparedLayout, waitingLayout } from './state/transactions/spanning.ts';
+import type { CrossPartitionTxn } from './state/transactions/cross-partition-txn.ts';
+import { decisionLayout, preparedLayout, waitingLayout } from './state/transactions/cross-partition-state.ts';
 import { decodeConflict } from './state/values/ledger.ts';
 import { stateKeys, versionKey, type StateKeys } from './store/keys.ts';
 import { isFinalized } from './state/cluster-version.ts';

@@ -43,7 +43,7 @@ export type { Narrowed } from './reads/narrowed.ts';
 export { replayAll } from './state/history/replay.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
-export { isOfKey, positionsOfKey } from './state/regions/seen-in.ts';
+export { isOfKey, positionsOfKey } from './state/regions/session-slices.ts';
 export { downgradeObstacles, isFinalizedStorage, storedFeatures } from './downgrade.ts';
 export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
@@ -58,7 +58,7 @@ export {
 export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
 export type { PeerMessage } from './turn/peer-message.ts';
 export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
-export { CongestionWindow, type Flow } from './turn/pace.ts';
+export { CongestionWindow, type Flow } from './turn/congestion-window.ts';
 export { orderIn } from './state/leases/lease-order.ts';
 export {
   isForeignLease,

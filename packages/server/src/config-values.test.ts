@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { BackgroundScrub } from './background.ts';
+import { BackgroundScrub } from './background-scrub.ts';
 import { describeConfig, loadConfig, type ServerConfig } from './config.ts';
 
 const single = { node: 'a', region: 'r', dataFolder: '/data/a', bootstrap: ['a'] };

@@ -6,7 +6,7 @@ import { Metrics } from './admin/metrics.ts';
 import { certificateMetrics } from './certificates.ts';
 import type { ClientGateway } from './clients/gateway.ts';
 import type { FrontEnds } from './front-ends/front-ends.ts';
-import type { HttpApi } from './http/face.ts';
+import type { HttpApi } from './http/http-api.ts';
 import type { TurnLoop } from './loop.ts';
 import type { Maintenance } from './maintenance/maintenance.ts';
 import type { NodeServerParts } from './node-parts.ts';

@@ -204,7 +204,7 @@ test('a fourth node joins, and a member leaves', async () => {
   });
 }, 20_000);
 
-test('a planned stop of the leader hands over before anybody notices an notReadyReason', async () => {
+test('a planned stop of the leader hands over before any node notices its absence', async () => {
   const region = await start();
   await region.set('a', 'k', 'v');
   const leader = await region.untilLeader();

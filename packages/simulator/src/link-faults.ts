@@ -1,5 +1,5 @@
 import { randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
-import { ask } from './clients/asking.ts';
+import { ask } from './clients/retrying-read.ts';
 import type { Links } from './links.ts';
 import type { LinkFaultKind } from './plan-regions.ts';
 import { calmLeftMs } from './plan.ts';

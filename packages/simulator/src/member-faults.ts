@@ -1,6 +1,6 @@
 import { randomChance, randomPick, replicaId, type NodeId, type SeededRandom } from '@skerry/base';
 import type { ControlOperation, MemberSpec, Replica } from '@skerry/replica';
-import { ask } from './clients/asking.ts';
+import { ask } from './clients/retrying-read.ts';
 import type { Machine } from './machine.ts';
 import { copiesLeftWithout, holdersIn } from './placement.ts';
 import type { World } from './world.ts';

@@ -1,6 +1,6 @@
 import { apply, forget, prepare, type ApplyOptions, type ApplyResult, type Plan } from '@skerry/delivery';
 import { Command, Option } from 'commander';
-import { describeFailure } from '../answers.ts';
+import { describeFailure } from '../print-responses.ts';
 import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { planJson, planText } from '../delivery/plan-output.ts';

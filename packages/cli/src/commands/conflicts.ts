@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { describeFailure } from '../answers.ts';
+import { describeFailure } from '../print-responses.ts';
 import {
   callOptions,
   onLongSession,
@@ -13,8 +13,8 @@ import {
 } from '../command.ts';
 import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';
 import { restorationOf, restore } from '../conflicts/restore.ts';
-import { lockKeySkipReason } from '../files/holds.ts';
-import { changeText, explainConflict } from '../conflicts/story.ts';
+import { lockKeySkipReason } from '../files/lock-keys.ts';
+import { changeText, explainConflict } from '../conflicts/explanation.ts';
 import type { ConflictRecord } from '../database.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';

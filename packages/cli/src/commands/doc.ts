@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { readProblem, readText } from '@skerry/base';
 import { Command } from 'commander';
-import { printUpdate, printView } from '../answers.ts';
+import { printUpdate, printView } from '../print-responses.ts';
 import {
   onSession,
   parseCount,

@@ -1,6 +1,6 @@
 import type { SkippedKey } from '@skerry/client';
 import { Command, Option } from 'commander';
-import { describeFailure } from '../answers.ts';
+import { describeFailure } from '../print-responses.ts';
 import {
   callOptions,
   onLongSession,

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { printSwap, printValue, printWrite } from '../answers.ts';
+import { printSwap, printValue, printWrite } from '../print-responses.ts';
 import {
   callOptions,
   onSession,

@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { printUpdate, printView } from '../answers.ts';
+import { printUpdate, printView } from '../print-responses.ts';
 import { onSession, withConnection, withDeadline, type CliContext, type Session } from '../command.ts';
 import type { Change, TypedValueType, ViewResult } from '../database.ts';
 import type { ExitCode } from '../exit-code.ts';

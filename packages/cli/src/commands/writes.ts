@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { printReceipt, printWrite } from '../answers.ts';
+import { printReceipt, printWrite } from '../print-responses.ts';
 import { callOptions, onSession, withConnection, withDeadline, withWaitRegions, type CliContext } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { CallFlags } from './call-flags.ts';

@@ -1,6 +1,6 @@
 import type { Database, ReadOptions, WriteOptions } from '../database.ts';
 import { cliType } from '../types/registry.ts';
-import { ByteSemaphore } from './byte-gate.ts';
+import { ByteSemaphore } from './byte-semaphore.ts';
 import { forEachLimited } from './pool.ts';
 import type { ExportedKey } from './records.ts';
 

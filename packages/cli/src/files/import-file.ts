@@ -4,7 +4,7 @@ import type { Terminal } from '../terminal.ts';
 import { applyStored, elementGate, type ApplyOptions } from './apply-record.ts';
 import { CorruptDataError } from './decompress.ts';
 import type { EntryEncoding } from './entry-encoding.ts';
-import { lockKeySkipReason } from './holds.ts';
+import { lockKeySkipReason } from './lock-keys.ts';
 import { keysIn } from './import-source.ts';
 import { LineError } from './lines.ts';
 import { forEachLimited } from './pool.ts';

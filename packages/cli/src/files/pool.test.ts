@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ByteSemaphore } from './byte-gate.ts';
+import { ByteSemaphore } from './byte-semaphore.ts';
 import { forEachLimited } from './pool.ts';
 
 test('no more is under way than its bytes allow, but for one item that is larger', async () => {

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { onSession, withConnection, withDeadline, type CliContext } from '../command.ts';
-import { printView } from '../answers.ts';
+import { printView } from '../print-responses.ts';
 import { bytesOf, readOptions, withReadFlags, type ReadFlags } from '../commands/call-flags.ts';
 import { onRead, onUpdate, viewResult, withUpdateFlags } from '../commands/typed.ts';
 import { exitCode } from '../exit-code.ts';

@@ -19,7 +19,7 @@ import { decodeLifetime, deleted, encodeLifetime, latestStamp, mergeLifetimes, w
 import { checkLimit, type ValueLimits } from '../limits.ts';
 import { isStoreSeen, mixStore, storeDots, storeKnows, storeWithoutSeen, type StoreState } from '../observed-remove.ts';
 import { stampZero, type Stamp } from '../stamp.ts';
-import type { Loss, Receiver, TypeDescription } from '../type.ts';
+import type { Loss, Receiver, TypeDescription } from '../type-description.ts';
 
 /** Automerge bytes: one or several changes, or a saved document. */
 export interface DocumentChunk {

@@ -3,7 +3,7 @@ import type { Dot } from '../dot.ts';
 import { outlivesDelete, written } from '../lifetime.ts';
 import { checkLimit } from '../limits.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../observed-remove.ts';
-import type { TypeDescription } from '../type.ts';
+import type { TypeDescription } from '../type-description.ts';
 
 /**
  * An enable-wins flag: an add-wins set with one possible element, whose live writes are enables. A disable removes only

@@ -6,7 +6,7 @@ import { latestStamp, written } from '../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../limits.ts';
 import { withDot, observedRemove, wasReplaced, type DeletedStore, type StoreState } from '../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
-import type { Loss, TypeDescription } from '../type.ts';
+import type { Loss, TypeDescription } from '../type-description.ts';
 
 /** One of the concurrent values of a multi-value register. */
 export interface Sibling {

@@ -1,9 +1,9 @@
 import { compareBytes, DecodeError, emptyBytes, type ByteReader, type ByteWriter } from '@skerry/base';
 import { compareDots, decodeDot, encodeDot, equalDots, type Dot } from '../dot.ts';
 import { checkLimit } from '../limits.ts';
-import { mixDot, mixStamp } from '../mixing.ts';
+import { mixDot, mixStamp } from '../digest-hash.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
-import type { DotRenamer, RemovedWrites, TypeDescription } from '../type.ts';
+import type { DotRenamer, RemovedWrites, TypeDescription } from '../type-description.ts';
 import { readUnsigned, writeUnsigned } from '../wide-integers.ts';
 
 /**

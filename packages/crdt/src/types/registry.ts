@@ -1,5 +1,5 @@
 import { DecodeError } from '@skerry/base';
-import type { TypeDescription } from '../type.ts';
+import type { TypeDescription } from '../type-description.ts';
 import { boundedCounter } from './bounded/bounded-counter.ts';
 import { counter } from './counter/counter.ts';
 import { document } from './document.ts';

@@ -5,7 +5,7 @@ import { compareDots, type Dot } from '../dot.ts';
 import { outlivesDelete, written } from '../lifetime.ts';
 import { checkLimit } from '../limits.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../observed-remove.ts';
-import type { TypeDescription } from '../type.ts';
+import type { TypeDescription } from '../type-description.ts';
 
 /**
  * An add-wins set: an observed-remove set without tombstones (Bieniusa et al. 2012), whose live writes are adds. An

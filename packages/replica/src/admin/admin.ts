@@ -1,4 +1,4 @@
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { NodeId, ReplicaId } from '@skerry/base';
 import { membersOf } from '@skerry/raft';
 import { isJoining, joiningConfig } from '../group/membership.ts';

@@ -1,6 +1,6 @@
 import type { Answer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Admin } from './admin.ts';
 import { frontEndIn } from './lock-regions.ts';

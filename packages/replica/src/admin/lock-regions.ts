@@ -4,12 +4,12 @@ import type { Partition } from '../partition.ts';
 import { needsOnePartition, type LockRegionCommand } from '../state/commands/lock-regions.ts';
 import { lockRegionRules } from '../state/lock-regions/status.ts';
 import { frontEndsOf, isLockStateDue, readLockState } from '../state/lock-regions/stored.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { errorAnswer, writeAnswer } from '../writes/answers.ts';
-import { ProxyWaiter } from '../writes/on-behalf.ts';
-import { newInternalClientId } from '../writes/own-client.ts';
+import { ProxyWaiter } from '../writes/proxy-waiter.ts';
+import { newInternalClientId } from '../writes/internal-client.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Admin } from './admin.ts';
 

@@ -1,5 +1,5 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import { dropCoveredMarks, sessionPositions } from '../offline/session-marks.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
@@ -16,7 +16,7 @@ import { ReplicationProgress } from './progress.ts';
 import { Synchronization } from './synchronization.ts';
 import { compareStamps } from '@skerry/crdt';
 import type { Admin } from './admin.ts';
-import type { SplitPolicy } from './growth.ts';
+import type { SplitPolicy } from './split-policy.ts';
 import { LockRegions } from './lock-regions.ts';
 
 type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;

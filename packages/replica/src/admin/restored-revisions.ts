@@ -1,6 +1,6 @@
 import type { Partition } from '../partition.ts';
-import { awaitsFinalization } from '../regions/earlier-lives.ts';
-import type { Responder } from '../turn/asking.ts';
+import { awaitsFinalization } from '../regions/earlier-incarnations.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Admin } from './admin.ts';
 
 export interface BackupRestore {

@@ -4,7 +4,7 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { currentRelease, isFinalized, isLater, releaseText, type ClusterVersion } from '../state/cluster-version.ts';
 import type { Announcement } from '../turn/announcement.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import { rosterMsMax } from '../turn/region-versions.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';

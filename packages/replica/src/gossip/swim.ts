@@ -21,7 +21,7 @@ import {
   type GossipMessage,
   type Purpose,
 } from './message.ts';
-import { FactStore, nameAfter, DisseminationQueue } from './news.ts';
+import { FactStore, nameAfter, DisseminationQueue } from './dissemination.ts';
 
 export type Health = 'alive' | 'suspect' | 'dead';
 

@@ -176,7 +176,7 @@ export class Membership {
   /**
    * Demotes the voters that should no longer host the partition, as soon as all their replacements are voters or become
    * voters in the same change. They remain learners until they have finished their work in progress, and then request
-   * removal (see `departure.ts`).
+   * removal (see `replica-removal.ts`).
    */
   #demotions({ voters }: ConfigState, change: readonly MemberChange[]): MemberChange[] {
     const votes = (id: NodeId): boolean =>

@@ -1,7 +1,7 @@
 import type { ReplicaId } from '@skerry/base';
 import { dotToText } from '@skerry/crdt';
 import type { Causality, ClientRequest } from '@skerry/api';
-import { causalityForSlice } from '../state/regions/seen-in.ts';
+import { causalityForSlice } from '../state/regions/session-slices.ts';
 import type { OfflineCore } from './core.ts';
 import type { Gates } from './gates.ts';
 import { neededPositions } from './session-marks.ts';

@@ -1,7 +1,7 @@
 import { applyOperation, type Value } from '@skerry/crdt';
 import type { HeldWrite, PendingWrites } from './pending.ts';
 import type { ReadAhead } from './read-ahead.ts';
-import { nameOf } from '../state/promotion/copies.ts';
+import { nameOf } from '../state/promotion/duplicate-writes.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 
 interface Parts {

@@ -3,7 +3,7 @@ import { membersOf } from '@skerry/raft';
 import { dotFromText, dotToText, type Dot } from '@skerry/crdt';
 
 import type { OfflineCore } from './core.ts';
-import { ReplicationWaits, type ReplicationWait } from './copy-waits.ts';
+import { ReplicationWaits, type ReplicationWait } from './replication-waits.ts';
 import type { HeldWrite } from './pending.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';

@@ -1,4 +1,4 @@
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { HybridClock } from '@skerry/crdt';
 import { ByteReader, ByteWriter } from '@skerry/base';
 import {
@@ -18,8 +18,8 @@ import {
 } from '@skerry/crdt';
 import { errorAnswer, keyReused, reusedId, writeAnswer } from '../writes/answers.ts';
 import { nodeRecordKey } from '../store/keys.ts';
-import { limitDetail } from '../writes/limited.ts';
-import { formatReceipt, versionOf } from '../state/names.ts';
+import { limitDetail } from '../writes/limit-detail.ts';
+import { formatReceipt, versionOf } from '../state/public-ids.ts';
 import type { OfflineCore } from './core.ts';
 import type { LocalViews } from './local-views.ts';
 import type { Promotions } from './promotions.ts';

@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import type { Answer, ClientRequest, ValueChange } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { isSeenIn } from '../state/regions/seen-in.ts';
+import { isSeenIn } from '../state/regions/session-slices.ts';
 import type { Turn } from '../turn/turn.ts';
 import { markBehind } from '../writes/answers.ts';
 import { afterOf, isKeyRead, isLocalWrite } from './scope.ts';

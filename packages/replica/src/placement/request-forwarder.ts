@@ -3,10 +3,10 @@ import { parseReceipt, ticketText, type After, type Answer, type Causality, type
 import { isHistoryQuery, mergeQuery, timedOutQuery } from '../reads/history-pages.ts';
 import { timedOutLeases } from '../reads/lease-reads.ts';
 import { mergeAnswers, timedOutList } from '../reads/merge.ts';
-import { parseLocalReceipt } from '../state/names.ts';
-import { isSeenIn, causalityForSlice } from '../state/regions/seen-in.ts';
+import { parseLocalReceipt } from '../state/public-ids.ts';
+import { isSeenIn, causalityForSlice } from '../state/regions/session-slices.ts';
 import { fromClientForm, rankOf, toClientForm } from '../state/slice.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import { markBehind, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';

@@ -1,6 +1,6 @@
 import { partitionId, type PartitionId } from '@skerry/base';
 import type { After, ClientRequest } from '@skerry/api';
-import { parseLocalReceipt, parseLocalTicket } from '../state/names.ts';
+import { parseLocalReceipt, parseLocalTicket } from '../state/public-ids.ts';
 import { singleKeysOf } from '../state/program/shape.ts';
 import { overlaps } from '../state/slice.ts';
 import type { Turn } from '../turn/turn.ts';

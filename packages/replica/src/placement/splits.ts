@@ -27,7 +27,7 @@ interface SplitsParts {
 
 /**
  * Splits partitions until the region has the number that partition 0 specifies. Each partition splits through its own
- * Raft log (`group/division.ts`). A node learns of a split from that log or from a snapshot, or, if it does not host
+ * Raft log (`group/partition-split.ts`). A node learns of a split from that log or from a snapshot, or, if it does not host
  * the partition, from the leader of one half.
  */
 export class Splits {

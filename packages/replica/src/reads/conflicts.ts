@@ -1,7 +1,7 @@
 import type { Partition } from '../partition.ts';
 import type { Answer, ConflictEntry, ReadOperation } from '@skerry/api';
 import { conflictEntry, conflictKey, decodeConflict } from '../state/values/ledger.ts';
-import type { ConflictCount } from '../state/values/losers.ts';
+import type { ConflictCount } from '../state/values/conflict-recorder.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeConflicts, positionOf } from './merge.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';

@@ -3,7 +3,7 @@ import { intervalOf, shareList, type Answer, type RangeOperation } from '@skerry
 import type { Partition } from '../partition.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { stateBytes } from '../state/history/selection.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { mergeQuery, timedOutQuery, type HistoryQuery } from './history-pages.ts';

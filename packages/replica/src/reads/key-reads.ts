@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import { localReadAnswer, readAnswer, timedOutRead } from '../writes/answers.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Partition } from '../partition.ts';
 import type { PeerMessage, ReadMessage } from '../turn/peer-message.ts';
 import type { Answer, ClientRequest } from '@skerry/api';

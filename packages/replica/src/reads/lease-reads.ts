@@ -3,7 +3,7 @@ import type { Answer, LeaseInfo, LeasesAnswer, LeasesOperation } from '@skerry/a
 import type { Partition } from '../partition.ts';
 import type { Lease } from '../state/leases/leases.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import { isForeignLease, leaseKeysOf, type LeaseUser } from '../writes/lease-keys.ts';
 

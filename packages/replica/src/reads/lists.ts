@@ -1,4 +1,4 @@
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import { compareText, Fifo, type PartitionId } from '@skerry/base';
 import { isTombstone, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';

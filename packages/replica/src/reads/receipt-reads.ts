@@ -1,7 +1,7 @@
 import type { Answer } from '@skerry/api';
 import type { Dot } from '@skerry/crdt';
-import type { Responder } from '../turn/asking.ts';
-import { versionOf } from '../state/names.ts';
+import type { Responder } from '../turn/responder.ts';
+import { versionOf } from '../state/public-ids.ts';
 import { withSubject } from '../writes/answers.ts';
 import type { Partition } from '../partition.ts';
 

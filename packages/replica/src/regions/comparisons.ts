@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
-import type { Comparison, AntiEntropy } from './exchange.ts';
+import type { Comparison, AntiEntropy } from './anti-entropy.ts';
 
 /**
  * Schedules the leader's comparisons with the regions in `header.uncompared`, which may have discarded writes that this

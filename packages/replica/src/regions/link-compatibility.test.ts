@@ -1,7 +1,7 @@
 import { fromHex, partitionId, regionId, replicaId, toHex } from '@skerry/base';
 import { CausalContext } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
-import { UnseenRemovals } from '../state/values/taken-away.ts';
+import { UnseenRemovals } from '../state/values/unseen-removals.ts';
 import { decodeLinkFrame, encodeLinkFrame, type LinkMessage } from './link-message.ts';
 
 const stamp = { wallMs: 7, counter: 1, replica: replicaId(9) };

@@ -2,7 +2,7 @@ import { DecodeError, nodeId, partitionId, regionId, replicaId, utf8Encode, type
 import { CausalContext, type Stamp } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { OriginPosition } from '../state/regions/region-log.ts';
-import { UnseenRemovals } from '../state/values/taken-away.ts';
+import { UnseenRemovals } from '../state/values/unseen-removals.ts';
 import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type LinkMessage } from './link-message.ts';
 
 const [r2, r3] = [regionId('r2'), regionId('r3')];

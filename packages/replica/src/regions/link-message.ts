@@ -34,7 +34,7 @@ import {
 import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
 import { nodesLayout, outLayout, positionsLayout, type Positions } from '../state/regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
-import { unseenRemovalsLayout, type UnseenRemovals } from '../state/values/taken-away.ts';
+import { unseenRemovalsLayout, type UnseenRemovals } from '../state/values/unseen-removals.ts';
 import { featuresLog } from '../state/legacy/features-log.ts';
 import { tagged } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';

@@ -1,10 +1,10 @@
 import { DecodeError, Slab, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes } from '../state/command.ts';
-import { DecodeBudget, keysToDecodeOf } from '../state/decoding.ts';
+import { DecodeBudget, keysToDecodeOf } from '../state/decode-budget.ts';
 import { decodeEntryList, decodeRegionEntry } from '../state/regions/region-entry.ts';
 import type { LogBatch } from '../ports/link.ts';
-import type { RegionHeartbeats } from './heard.ts';
+import type { RegionHeartbeats } from './region-heartbeats.ts';
 import type { LinkMessage } from './link-message.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';

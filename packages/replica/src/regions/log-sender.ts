@@ -1,7 +1,7 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { LinkMessage } from './link-message.ts';
-import type { Flow } from '../turn/pace.ts';
+import type { Flow } from '../turn/congestion-window.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
 /** A region that has not pulled for this long gets no more entries until it pulls again. */

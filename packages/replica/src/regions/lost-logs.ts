@@ -5,7 +5,7 @@ import { regions as regionCommands } from '../state/commands/regions.ts';
 import { remoteTxnFeature, safeEvictionFeature } from '../state/features.ts';
 import { isGone, isReplaced } from '../state/regions/ended-logs.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
-import type { RegionHeartbeats } from './heard.ts';
+import type { RegionHeartbeats } from './region-heartbeats.ts';
 import type { LinkMessage } from './link-message.ts';
 
 const checkEveryMs = 2_000;

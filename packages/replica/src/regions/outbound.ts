@@ -4,7 +4,7 @@ import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { RegionProgress } from '../turn/progress-message.ts';
 import { ClockOffsets } from './clock-offsets.ts';
 import { CommitTimes } from './commit-times.ts';
-import type { RegionHeartbeats } from './heard.ts';
+import type { RegionHeartbeats } from './region-heartbeats.ts';
 import type { LinkMessage } from './link-message.ts';
 
 interface OutboundParts {

@@ -8,11 +8,11 @@ import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord, RegionReport } from '../state/regions/region-record.ts';
 import { Announcements, type AnnouncementMessage } from './announcements.ts';
 import { Comparisons } from './comparisons.ts';
-import { ReturningRegions } from './returns.ts';
-import { AntiEntropyResponder } from './exchange-answers.ts';
-import { EarlierIncarnations } from './earlier-lives.ts';
-import { AntiEntropy } from './exchange.ts';
-import { RegionHeartbeats } from './heard.ts';
+import { ReturningRegions } from './returning-regions.ts';
+import { AntiEntropyResponder } from './anti-entropy-responder.ts';
+import { EarlierIncarnations } from './earlier-incarnations.ts';
+import { AntiEntropy } from './anti-entropy.ts';
+import { RegionHeartbeats } from './region-heartbeats.ts';
 import { LogReceiver } from './log-receiver.ts';
 import {
   decodeLinkFrame,

@@ -1,7 +1,7 @@
 import { NumberTable, type PartitionId } from '@skerry/base';
 import type { Answer, ChangesOperation, ClientRequest } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { DescendantRequests, isDescendantRequest } from '../placement/families.ts';
+import { DescendantRequests, isDescendantRequest } from '../placement/descendant-requests.ts';
 import { JoinedWatch } from '../placement/joined-watch.ts';
 import type { Places } from '../placement/places.ts';
 import { RequestForwarder } from '../placement/request-forwarder.ts';
@@ -9,7 +9,7 @@ import { afterOf, scopeOf, shortened } from '../placement/scope.ts';
 import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
 import { parseCursor } from '../reads/cursors.ts';
 import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { PeerRequests } from '../turn/peer-requests.ts';
 import type { Effects, RequestHandle } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -21,7 +21,7 @@ import { OpenRequest, type RequestTable } from './open-request.ts';
 import { regionCallOf, RegionStage } from './region-stage.ts';
 import { partitionsOf, routeOf, type Route } from './route.ts';
 import { ServeStage, type ServeParts } from './serve-stage.ts';
-import { LocalVisibility } from './shown-here.ts';
+import { LocalVisibility } from './local-visibility.ts';
 import { WaitStage } from './wait-stage.ts';
 
 /** The delay before an unlimited wait is retried, because a busy replica can reject it. */

@@ -6,7 +6,7 @@ import { orderMsMax, slackMs, type RequestForwarder } from '../placement/request
 import { afterOf, isKeyRead, isLocalWrite, shortened, partitionsSeenBy } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
-import { isSeenIn } from '../state/regions/seen-in.ts';
+import { isSeenIn } from '../state/regions/session-slices.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { OpenRequest } from './open-request.ts';
 import { partitionsOf, type Route } from './route.ts';

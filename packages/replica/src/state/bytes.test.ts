@@ -3,7 +3,7 @@ import { CausalContext, prepareOperation, type Operation, type Stamp, type Write
 import { expect, it } from 'vitest';
 import { commandBytes, decodeCommand, type Command } from './command.ts';
 import { decodeResult, encodeResult, type CommandResult } from './result.ts';
-import { UnseenRemovals } from './values/taken-away.ts';
+import { UnseenRemovals } from './values/unseen-removals.ts';
 import { noVoterRecord } from './regions/voter-record.ts';
 
 const text = (value: string): Uint8Array => utf8Encode(value);

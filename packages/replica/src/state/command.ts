@@ -13,7 +13,7 @@ import { programs, type ProgramCommand } from './commands/program.ts';
 import { promotions, type PromoteCommand } from './commands/promote.ts';
 import { regions, type RegionCommand } from './commands/regions.ts';
 import { remoteRemovals, type RemoveRemoteCommand } from './commands/remove-remote.ts';
-import { spanning, type CrossPartitionCommand } from './commands/spanning.ts';
+import { spanning, type CrossPartitionCommand } from './commands/cross-partition.ts';
 import { splits, type SplitCommand } from './commands/split.ts';
 import { transactions, type TxnCommand } from './commands/txn.ts';
 import { writes, type WriteCommand } from './commands/writes.ts';

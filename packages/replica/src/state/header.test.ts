@@ -4,7 +4,7 @@ import { simpleConfig } from '@skerry/raft';
 import { describe, expect, it } from 'vitest';
 import { decodeHeader, emptyHeader, encodeHeader, type StateHeader } from './header.ts';
 import { reseedingStages } from './legacy/records.ts';
-import { UnseenRemovals } from './values/taken-away.ts';
+import { UnseenRemovals } from './values/unseen-removals.ts';
 import { initialVersion } from './cluster-version.ts';
 import { noVoterRecord } from './regions/voter-record.ts';
 

@@ -34,7 +34,7 @@ import {
 } from './legacy/records.ts';
 import type { OriginState } from './regions/region-log.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
-import { UnseenRemovals, unseenRemovalsLayout } from './values/taken-away.ts';
+import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
 import { revisionsFeature } from './features.ts';
 import { historyFactsLayout, laterFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
 import { hasKey } from './slice.ts';

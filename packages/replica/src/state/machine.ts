@@ -3,7 +3,7 @@ import { isTombstone, registerValue, valueStamp, type Dot, type Value } from '@s
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { CommandId } from './command-id.ts';
-import type { DuplicateWrites } from './promotion/copies.ts';
+import type { DuplicateWrites } from './promotion/duplicate-writes.ts';
 import type { StateHeader } from './header.ts';
 import type { IdempotencyRecords } from './idempotency.ts';
 import type { KeyRecord } from './values/key-record.ts';
@@ -16,8 +16,8 @@ import type { Regions } from './regions/regions.ts';
 import type { Fields } from './record.ts';
 import type { CommandResult, TxnResult } from './result.ts';
 import type { Session, Sessions } from './sessions.ts';
-import type { TxnAttemptName } from './transactions/spanning-txn.ts';
-import type { CrossPartitionState } from './transactions/spanning.ts';
+import type { TxnAttemptName } from './transactions/cross-partition-txn.ts';
+import type { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { Values } from './values/values.ts';
 
 /** The results of one log entry's commands, apart from the changes to values. */

@@ -5,7 +5,7 @@ import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { decodeResult, encodeResult, isSmallResult, readBytes, resultLayout, type CommandResult } from './result.ts';
 import type { CommandId } from './command-id.ts';
-import { SequenceArchive, sequencesPerPage } from './old-numbers.ts';
+import { SequenceArchive, sequencesPerPage } from './sequence-archive.ts';
 
 /**
  * A client's session in one partition, which deduplicates its writes and keeps their results (Raft thesis, section

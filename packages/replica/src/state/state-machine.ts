@@ -4,7 +4,7 @@ import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
 import { commandBytes, decodeCommand, typeOf, type ClientCommand, type Command, type CommandId } from './command.ts';
-import { DuplicateWrites } from './promotion/copies.ts';
+import { DuplicateWrites } from './promotion/duplicate-writes.ts';
 import type { ScannedRecord } from './values/deleted-ranges.ts';
 import { encodeChanges, type AppliedChange } from './values/feed.ts';
 import { decodeHeader, emptyHeader, encodeHeader, keyFilterOf, type StateHeader } from './header.ts';
@@ -20,10 +20,10 @@ import type { BackupRecording } from './recording.ts';
 import { Regions } from './regions/regions.ts';
 import { isSmallResult, type CommandResult, type KeyedResult } from './result.ts';
 import { sessionCreatedMs, Sessions, type Session } from './sessions.ts';
-import { CrossPartitionState } from './transactions/spanning.ts';
-import type { ConflictCount } from './values/losers.ts';
+import { CrossPartitionState } from './transactions/cross-partition-state.ts';
+import type { ConflictCount } from './values/conflict-recorder.ts';
 import { Values } from './values/values.ts';
-import { hasMovedKey, lockRequestOf } from './wanted.ts';
+import { hasMovedKey, lockRequestOf } from './lock-request.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
 
 /** The result of applying one log entry. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { equalBytes, partitionId, replicaId, type PartitionId, type ReplicaId } from '@skerry/base';
 import type { LogBatch } from '../ports/link.ts';
-import { deliver, untilTrue, type RecordingEndpoint, type TestEndpoints } from './link-ends.ts';
+import { deliver, untilTrue, type RecordingEndpoint, type TestEndpoints } from './link-endpoints.ts';
 
 const p0 = partitionId(0);
 const p1 = partitionId(1);

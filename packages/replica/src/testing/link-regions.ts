@@ -4,7 +4,7 @@ import type { Replica } from '../replica.ts';
 import type { Now } from '../turn/replica-api.ts';
 import type { Answer, Operation } from '@skerry/api';
 import type { LinkEndpoint, LinkHarness } from './link-harness.ts';
-import { nextTurn } from './link-ends.ts';
+import { nextTurn } from './link-endpoints.ts';
 import { positionsOf, stateOf } from './regions-world.ts';
 import { World, type Call } from './world.ts';
 

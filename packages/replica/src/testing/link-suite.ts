@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { equalBytes } from '@skerry/base';
 import type { LinkHarness } from './link-harness.ts';
-import { deliver, TestEndpoints, introduce, nextTurn, patterned, text, texts, untilTrue } from './link-ends.ts';
+import { deliver, TestEndpoints, introduce, nextTurn, patterned, text, texts, untilTrue } from './link-endpoints.ts';
 import { describeLinkLog } from './link-log-suite.ts';
 
 export interface LinkSuiteOptions {

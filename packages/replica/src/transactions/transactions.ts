@@ -3,13 +3,13 @@ import type { ClientRequest, WriteId, WriteOperation } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
 import { commandIdOf } from '../state/command-id.ts';
 import type { CommandId } from '../state/command.ts';
-import { planOf, type CrossPartitionTxn } from '../state/transactions/spanning-txn.ts';
+import { planOf, type CrossPartitionTxn } from '../state/transactions/cross-partition-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 import type { WriteWaiter } from '../writes/waiting-writes.ts';
-import { RemoteTransactions } from './arriving.ts';
-import { TransactionRelay, type PartitionLocator } from './passing.ts';
-import { TicketResolver, type ReadParticipant } from './resolved.ts';
-import { CrossPartitionCalls } from './spanning-calls.ts';
+import { RemoteTransactions } from './remote-transactions.ts';
+import { TransactionRelay, type PartitionLocator } from './transaction-relay.ts';
+import { TicketResolver, type ReadParticipant } from './ticket-resolver.ts';
+import { CrossPartitionCalls } from './cross-partition-calls.ts';
 
 /**
  * The entry point for a node's work on cross-partition transactions: client calls, tickets, two-phase commit messages,

@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { LogBatch } from '../ports/link.ts';
 import type { LinkEffects } from './replica-api.ts';
-import { CongestionWindow } from './pace.ts';
+import { CongestionWindow } from './congestion-window.ts';
 
 type Collected = { readonly [Name in keyof LinkEffects]: LinkEffects[Name][number][] };
 

@@ -141,7 +141,7 @@ export type PeerMessage =
   | { readonly kind: 'unreached'; readonly members: readonly NodeId[] }
   | { readonly kind: 'gossip'; readonly message: GossipMessage }
   /**
-   * A Raft message from a node that has begun to leave the group `life` times. See `departure.ts` for this and the next
+   * A Raft message from a node that has begun to leave the group `life` times. See `replica-removal.ts` for this and the next
    * two.
    */
   | { readonly kind: 'raftOf'; readonly partition: PartitionId; readonly life: number; readonly message: Message }

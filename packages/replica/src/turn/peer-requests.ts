@@ -1,5 +1,5 @@
 import type { NodeId } from '@skerry/base';
-import { firstRequestNumber } from './asking.ts';
+import { firstRequestNumber } from './responder.ts';
 import type { PeerMessage } from './peer-message.ts';
 import type { Turn } from './turn.ts';
 

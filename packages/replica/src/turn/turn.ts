@@ -12,7 +12,7 @@ import { OtherWriters } from './other-writers.ts';
 import { RecoveryRecord } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
 import { Schedule } from './schedule.ts';
-import { HashRanges } from './slices.ts';
+import { HashRanges } from './hash-ranges.ts';
 import { RegionVersions } from './region-versions.ts';
 import { Versions } from './versions.ts';
 

@@ -3,7 +3,7 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import type { LogPosition, RoundPurpose, VoterMessage } from '../regions/link-message.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
-import { firstRequestNumber } from '../turn/asking.ts';
+import { firstRequestNumber } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import { compareSets } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';

@@ -4,7 +4,7 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { currentRelease } from '../state/cluster-version.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { compareSets } from './agreement.ts';

@@ -1,5 +1,5 @@
 import { registerValue, valueStamp, valueType, type Stamp, type Value } from '@skerry/crdt';
-import { versionOf } from '../state/names.ts';
+import { versionOf } from '../state/public-ids.ts';
 import type {
   Answer,
   KeyAnswer,

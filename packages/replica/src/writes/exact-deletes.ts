@@ -1,7 +1,7 @@
 import { randomHex, replicaId, type ClientId, type ReplicaId } from '@skerry/base';
 import { prepareOperation, stampAfter, valueStamp, type Value } from '@skerry/crdt';
 import { commandBytes } from '../state/command.ts';
-import { newInternalClientId, type IdSource } from './own-client.ts';
+import { newInternalClientId, type IdSource } from './internal-client.ts';
 
 /**
  * Builds deletes that remove one specific write, but no later write from any region. An ordinary delete gets the

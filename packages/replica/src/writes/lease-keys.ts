@@ -4,9 +4,9 @@ import { leasesPerRequestMax, noKey, type Answer, type ClientRequest } from '@sk
 import type { PartitionCore } from '../group/core.ts';
 import type { WaitingRead } from '../group/reads.ts';
 import type { StateMachine } from '../state/state-machine.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import { refusalOfLease } from '../turn/validate.ts';
-import { ProxyWaiter } from './on-behalf.ts';
+import { ProxyWaiter } from './proxy-waiter.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from './waiting-writes.ts';
 import type { Writes } from './writes.ts';
 

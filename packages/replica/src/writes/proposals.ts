@@ -1,13 +1,13 @@
 import { ByteReader, type ClientId, type NodeId, type ReplicaId } from '@skerry/base';
-import { ClientSequenceMap } from '../turn/by-sequence.ts';
-import { ProposalBatching } from './gathering.ts';
+import { ClientSequenceMap } from '../turn/client-sequence-map.ts';
+import { ProposalBatching } from './proposal-batching.ts';
 import { HistoryUpkeep } from './history-upkeep.ts';
-import { LeaseExpiry } from './lease-ends.ts';
+import { LeaseExpiry } from './lease-expiry.ts';
 import { LostLeases } from './lost-leases.ts';
 import type { PartitionCore, ProposalQueue } from '../group/core.ts';
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
-import { DecodeBudget, deletesToDecode, keysToDecode, readsToDecode } from '../state/decoding.ts';
+import { DecodeBudget, deletesToDecode, keysToDecode, readsToDecode } from '../state/decode-budget.ts';
 import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
 import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
 import { originOf } from '../state/regions/region-log.ts';

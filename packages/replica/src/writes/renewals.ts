@@ -1,6 +1,6 @@
-import type { Responder } from '../turn/asking.ts';
-import { ProxyWaiter } from './on-behalf.ts';
-import type { InternalCommandIds } from './own-client.ts';
+import type { Responder } from '../turn/responder.ts';
+import { ProxyWaiter } from './proxy-waiter.ts';
+import type { InternalCommandIds } from './internal-client.ts';
 import type { WriteOutcome, WriteRequest } from './waiting-writes.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
-import { InternalCommandIds } from './own-client.ts';
+import { InternalCommandIds } from './internal-client.ts';
 import { Renewals } from './renewals.ts';
 import {
   tell,

@@ -3,7 +3,7 @@ import type { WatchPage } from '@skerry/replica';
 import { expect, it } from 'vitest';
 import { OpenRequests } from '../requests.ts';
 import { RulesFeed } from './feed.ts';
-import { RulesCache } from './kept-rules.ts';
+import { RulesCache } from './rules-cache.ts';
 import { roleKey, schemaPrefix } from './records.ts';
 
 /** Starts a node's feed on this disk. `known` contains the rules that the feed has applied. */

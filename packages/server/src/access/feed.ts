@@ -1,7 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
-import type { RulesCache } from './kept-rules.ts';
+import type { RulesCache } from './rules-cache.ts';
 import { accessPrefix, type RuleChange } from './records.ts';
 
 const retryDelayMs = 200;

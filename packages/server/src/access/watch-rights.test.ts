@@ -2,7 +2,7 @@ import type { ClientRequest, NodeAnswer, RequestHandle, WatchPage } from '@skerr
 import { describe, expect, it } from 'vitest';
 import { OpenRequests } from '../requests.ts';
 import { RulesFeed } from './feed.ts';
-import { RulesCache } from './kept-rules.ts';
+import { RulesCache } from './rules-cache.ts';
 import { accessPrefix, roleKey } from './records.ts';
 import { Rights } from './rights.ts';
 import { AccessTable, anyone } from './table.ts';

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import type { ReplicaLike } from '../replica-like.ts';
-import { statusChanges, type StatusSnapshot } from './news.ts';
+import { statusChanges, type StatusSnapshot } from './status-changes.ts';
 
 const everyMs = 1_000;
 

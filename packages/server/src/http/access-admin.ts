@@ -3,7 +3,7 @@ import { markAudited } from '../access/audit-routes.ts';
 import { requireOperate, senderOf, setCaller } from '../access/callers.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import { accessEnabledKey } from '../access/records.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { HttpError } from './problem.ts';
 import { writeSystemRecord } from './system-records.ts';
 

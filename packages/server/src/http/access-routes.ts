@@ -14,7 +14,7 @@ import {
 } from '../access/records.ts';
 import { lockoutWarnings, prefixWarnings } from '../access/warnings.ts';
 import { AccessAdmin } from './access-admin.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { addIssuerRoutes, addLoginRoute } from './issuer-routes.ts';
 import { readJson } from './json.ts';
 import { nameIn } from './parameters.ts';

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { InjectOptions } from 'fastify';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Buffer.from('v'), version: '5' };
 const page: Answer = { kind: 'list', entries: [], next: null, timeout: false };

@@ -1,7 +1,7 @@
 import { partitionOf } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 
 const keyIn = (partition: number): string =>
   Array.from({ length: 20 }, (_, at) => `k${at}`).find((name) => partitionOf(name, 4) === partition) ?? '';

@@ -2,7 +2,7 @@ import { partitionId, replicaId } from '@skerry/base';
 import { partitionOf } from '@skerry/protocol';
 import type { KeyAnswer, Seen } from '@skerry/replica';
 import { afterEach, describe, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 
 type SeenPartition = Seen['partitions'][number];

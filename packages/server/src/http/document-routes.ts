@@ -5,7 +5,7 @@ import type { FastifyInstance, FastifyReply } from 'fastify';
 import { DocumentWorkers } from '../documents/document-workers.ts';
 import { DocumentError, type Chunk, type DocumentJob, type JobResults, type PatchFormat } from '../documents/jobs.ts';
 import type { ClientLimits } from '../limits.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody, problemOf, requireInTime } from './bodies.ts';
 import { failing } from './idempotency.ts';
 import { bodyText, readContentType } from './json.ts';

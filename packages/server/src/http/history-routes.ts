@@ -11,7 +11,7 @@ import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
 import { rollbackBytesMax } from '../heap.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
 import { sendLongList, type WithLongList } from './long-list.ts';
 import { MultiStepRequest } from './multi-step.ts';

@@ -4,7 +4,7 @@ import { httpLeaseBodySchema, leaseHandlePattern, type HttpLeaseResponse } from 
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../limits.ts';
-import type { HttpDispatcher, WriteOptions } from './asking.ts';
+import type { HttpDispatcher, WriteOptions } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { readJson } from './json.ts';
 import { countdown, pathRest, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';

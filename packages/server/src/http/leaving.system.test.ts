@@ -1,7 +1,7 @@
 import { parseTicket } from '@skerry/protocol';
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { until } from '../testing/until.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Buffer.from('v'), version: '5' };

@@ -1,7 +1,7 @@
 import type { FailedCondition, Idempotency } from '@skerry/protocol';
 import type { Answer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { carrierOf, failing } from './idempotency.ts';
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, type AddressInfo, type Socket } from 'node:net';
 import type { Answer } from '@skerry/replica';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { until } from '../testing/until.ts';
 
 const value = new Uint8Array(100_000).fill(120);

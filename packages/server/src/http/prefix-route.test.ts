@@ -1,7 +1,7 @@
 import { httpDeletedResponseSchema } from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 
 /** The keys, of any type, that the replica stores. */
 let keys: Set<string>;

@@ -1,7 +1,7 @@
 import type { HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { MultiStepRequest } from './multi-step.ts';
 import { countdown, timeoutMsOf } from './parameters.ts';

@@ -1,7 +1,7 @@
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { InjectOptions } from 'fastify';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Uint8Array.of(118), version: '5.1' };
 

@@ -2,7 +2,7 @@ import { tooStale, type HttpKeyResponse } from '@skerry/protocol';
 import type { KeyAnswer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keyBody, requireInTime } from './bodies.ts';
-import type { Representation } from './forms.ts';
+import type { Representation } from './content-negotiation.ts';
 import type { Parameters } from './parameters.ts';
 import { HttpError, receiptAddress } from './problem.ts';
 

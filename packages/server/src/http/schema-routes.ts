@@ -21,7 +21,7 @@ import { patternProblem, prefixesOf } from '../schemas/key-patterns.ts';
 import { SchemaTable } from '../schemas/schema-table.ts';
 import type { Schema } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, problemOf } from './bodies.ts';
 import { readJson } from './json.ts';
 import { nameIn, pathRest, readParameters } from './parameters.ts';

@@ -1,6 +1,6 @@
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import { afterEach, expect, test, vi } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { until } from '../testing/until.ts';
 import { SessionPool } from '../session-pool.ts';
 

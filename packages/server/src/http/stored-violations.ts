@@ -6,7 +6,7 @@ import { senderOf } from '../access/callers.ts';
 import type { SchemaTable } from '../schemas/schema-table.ts';
 import type { ValidationOptions } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, problemOf, requireInTime } from './bodies.ts';
 import { readTimeoutMsDefault } from './parameters.ts';
 

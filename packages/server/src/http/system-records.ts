@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import type { FastifyReply } from 'fastify';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 
 const timeoutMs = 10_000;

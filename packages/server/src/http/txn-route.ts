@@ -2,7 +2,7 @@ import { httpTxnBodySchema, type HttpCondition, type HttpTxnOperation } from '@s
 import type { Compare, TxnOperation } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime, txnBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';
 import { leaseFor } from './lease-routes.ts';

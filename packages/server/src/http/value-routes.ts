@@ -8,7 +8,7 @@ import {
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../limits.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody } from './bodies.ts';
 import { bytesOf, readJson } from './json.ts';
 import { pathRest, timeoutMsOf } from './parameters.ts';

@@ -9,7 +9,7 @@ import {
 } from '@skerry/protocol';
 import type { ConflictEntry, KeyAnswer, RegionStatus, ValueChange, ValueView } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const odd = Uint8Array.of(0xff, 0);

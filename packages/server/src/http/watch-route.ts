@@ -5,7 +5,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { callerOf, retryAfter } from '../access/callers.ts';
 import type { ClientLimits } from '../limits.ts';
 import type { RequestOwner } from '../requests.ts';
-import type { HttpDispatcher } from './asking.ts';
+import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, watchEvent } from './bodies.ts';
 import { readParameters } from './parameters.ts';
 import { HttpError } from './problem.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { nodeId, type NodeId } from '@skerry/base';
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
-import { untilCaughtUp } from '../folder/entering.ts';
+import { untilCaughtUp } from '../folder/membership.ts';
 import type { NodeServerParts } from '../node-parts.ts';
 import type { PeerHello } from '../peers/handshake.ts';
 import type { PeerMesh } from '../peers/mesh.ts';

@@ -4,7 +4,7 @@ import { closeWithReason, Keepalive, nodeCloseCode } from '@skerry/sockets';
 import type { RawData, WebSocket } from 'ws';
 import type { PeerLimits } from '../limits.ts';
 import type { HandshakeResult } from './greeting.ts';
-import { isUrgent, PeerSendQueue } from './lanes.ts';
+import { isUrgent, PeerSendQueue } from './send-queue.ts';
 
 /** The fragment size of large messages. At 2 Mbit/s, one fragment takes a third of the default `deadMs`. */
 const pieceBytes = 256 * 1_024;

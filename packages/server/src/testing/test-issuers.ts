@@ -2,7 +2,7 @@ import { utf8Encode } from '@skerry/base';
 import { exportJWK, generateKeyPair, SignJWT, type CryptoKey, type JWTHeaderParameters } from 'jose';
 import { Issuers } from '../access/jwt/issuers.ts';
 import { JwtCallers } from '../access/jwt/jwt-callers.ts';
-import type { FetchedKeys } from '../access/jwt/kept-keys.ts';
+import type { FetchedKeys } from '../access/jwt/signing-key-cache.ts';
 import type { SigningKey } from '../access/jwt/records.ts';
 import { AccessTable } from '../access/table.ts';
 

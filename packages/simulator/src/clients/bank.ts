@@ -1,7 +1,7 @@
 import { nodeId, randomChance, randomInt, randomPick, utf8Encode, type NodeId } from '@skerry/base';
 import { checkSum } from '@skerry/checkers';
 import type { Answer, TxnOperation } from '@skerry/replica';
-import { ask } from './asking.ts';
+import { ask } from './retrying-read.ts';
 import { textOf, type Caller } from './caller.ts';
 import type { Entry } from './journal.ts';
 import type { CallEnd } from './write-call.ts';

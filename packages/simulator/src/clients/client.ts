@@ -14,7 +14,7 @@ import type { Answer, ClientRequest, Seen, WriteOperation } from '@skerry/replic
 import { calmLeftMs, type OperationKind } from '../plan.ts';
 import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';
-import { ask } from './asking.ts';
+import { ask } from './retrying-read.ts';
 import { bytesOf, textOf, type Caller, type Load } from './caller.ts';
 import type { Entry } from './journal.ts';
 import { useBank } from './bank.ts';

@@ -1,5 +1,5 @@
 import { randomChance, randomInt, utf8Encode } from '@skerry/base';
-import { ask } from './asking.ts';
+import { ask } from './retrying-read.ts';
 import { textOf, type Caller } from './caller.ts';
 import type { CallEnd } from './write-call.ts';
 

@@ -1,5 +1,5 @@
 import type { Caller } from './caller.ts';
-import { ask } from './asking.ts';
+import { ask } from './retrying-read.ts';
 import type { Entry, Receipted } from './journal.ts';
 
 type Settled = NonNullable<Receipted['receipt']>;

@@ -1,7 +1,7 @@
 import { randomChance, randomInt, randomPick, utf8Encode } from '@skerry/base';
 import type { PlainAction } from '@skerry/checkers';
 import type { ValueChange, ValueType, ValueView, WriteOperation } from '@skerry/replica';
-import { ask } from './asking.ts';
+import { ask } from './retrying-read.ts';
 import { wordOf, type Caller } from './caller.ts';
 import type { Update } from './journal.ts';
 import { awaitReceipt } from './receipts.ts';

@@ -1,6 +1,6 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { ControlOperation } from '@skerry/replica';
-import { ask } from '../clients/asking.ts';
+import { ask } from '../clients/retrying-read.ts';
 import type { Counts } from '../clients/caller.ts';
 import type { Links } from '../links.ts';
 import type { ReturnsPlan } from '../plan-regions.ts';

@@ -2,7 +2,7 @@ import type { SeededRandom } from '@skerry/base';
 import { connectWith, SkerryError, type Client } from '@skerry/client';
 import { DeliveryError } from '@skerry/delivery';
 import type { System } from '../system.ts';
-import { ClientListeners } from '../users/doors.ts';
+import { ClientListeners } from '../users/client-listeners.ts';
 import { Road } from '../users/road.ts';
 import { UserProcess } from '../users/user-process.ts';
 import type { World } from '../world.ts';

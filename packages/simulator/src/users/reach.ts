@@ -1,5 +1,5 @@
 import type { System } from '../system.ts';
-import type { Roads } from './doors.ts';
+import type { Roads } from './client-listeners.ts';
 
 const lookEveryMs = 25;
 /** A region that is silent for less is no reason to leave it. */

@@ -1,7 +1,7 @@
 import { randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { UserFaultKind, UsersPlan } from '../plan-users.ts';
 import type { System } from '../system.ts';
-import type { Roads } from './doors.ts';
+import type { Roads } from './client-listeners.ts';
 import type { UserProcess } from './user-process.ts';
 
 interface Place {

@@ -5,7 +5,7 @@ import type { Journal } from '../clients/journal.ts';
 import type { UsersPlan } from '../plan-users.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
-import { ClientListeners, type Roads } from './doors.ts';
+import { ClientListeners, type Roads } from './client-listeners.ts';
 import { Evidence } from './evidence.ts';
 import { Reach } from './reach.ts';
 import { Road } from './road.ts';

@@ -2,7 +2,7 @@ import { randomChance, randomInt, randomPick, randomShuffle, type SeededRandom }
 import { SkerryError, type Client } from '@skerry/client';
 import { election, type Election, type Hold } from '@skerry/recipes';
 import type { System } from '../system.ts';
-import type { ClientListeners } from '../users/doors.ts';
+import type { ClientListeners } from '../users/client-listeners.ts';
 import type { RunViolation } from '../violation.ts';
 import { RoamingProcess } from './roaming-process.ts';
 

@@ -4,7 +4,7 @@ import { election, lock, type Hold, type Leader, type Waiting } from '@skerry/re
 import { describe, expect, it } from 'vitest';
 import { drawWorld } from '../draw-users.ts';
 import { System } from '../system.ts';
-import { ClientListeners } from '../users/doors.ts';
+import { ClientListeners } from '../users/client-listeners.ts';
 import type { World } from '../world.ts';
 import { withVoters } from './plan.ts';
 import { RoamingProcess } from './roaming-process.ts';

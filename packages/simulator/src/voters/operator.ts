@@ -1,6 +1,6 @@
 import { randomChance, randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
 import type { ControlOperation, StorageRecord } from '@skerry/replica';
-import { ask } from '../clients/asking.ts';
+import { ask } from '../clients/retrying-read.ts';
 import type { Links } from '../links.ts';
 import type { Machine } from '../machine.ts';
 import type { VotersPlan } from '../plan-regions.ts';

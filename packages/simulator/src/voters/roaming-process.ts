@@ -3,7 +3,7 @@ import { connectWith, type Client, type ConnectOptions, type Host } from '@skerr
 import type { Machine } from '../machine.ts';
 import type { Range } from '../range.ts';
 import type { System } from '../system.ts';
-import type { ClientListeners, Roads } from '../users/doors.ts';
+import type { ClientListeners, Roads } from '../users/client-listeners.ts';
 import { Road } from '../users/road.ts';
 import { UserProcess } from '../users/user-process.ts';
 import type { World } from '../world.ts';

@@ -5,7 +5,7 @@ import { LinkFaults } from '../link-faults.ts';
 import type { VotersPlan } from '../plan-regions.ts';
 import { askForSplits } from '../splits.ts';
 import { regionRandom, type System } from '../system.ts';
-import { ClientListeners } from '../users/doors.ts';
+import { ClientListeners } from '../users/client-listeners.ts';
 import { Road } from '../users/road.ts';
 import { UserProcess } from '../users/user-process.ts';
 import type { RunViolation } from '../violation.ts';

@@ -5,7 +5,7 @@ import type { Dot } from '../../dot.ts';
 import { written } from '../../lifetime.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from '../../stamp.ts';
-import type { TypeDescription, Writer } from '../../type.ts';
+import type { TypeDescription, Writer } from '../../type-description.ts';
 import {
   ask,
   receiveTransfers,

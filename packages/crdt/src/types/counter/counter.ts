@@ -39,11 +39,11 @@ import {
   type Lifetime,
 } from '../../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../../limits.ts';
-import { mixNumber, mixBigInt } from '../../mixing.ts';
+import { mixNumber, mixBigInt } from '../../digest-hash.ts';
 import type { Stamp } from '../../stamp.ts';
-import type { JoinPeer, Loss, Receiver, TypeDescription } from '../../type.ts';
+import type { JoinPeer, Loss, Receiver, TypeDescription } from '../../type-description.ts';
 import { readSigned, writeSigned } from '../../wide-integers.ts';
-import { resetCollectedIncrements } from './forgotten.ts';
+import { resetCollectedIncrements } from './collected-increments.ts';
 
 /**
  * One replica's increments, grouped into generations. A generation is identified (`name` in the code) by the sequence

@@ -1,6 +1,6 @@
 import { DecodeError, type ByteReader, type ByteWriter, type ReplicaId } from '@skerry/base';
 import type { Dot } from '../../dot.ts';
-import type { DotAlias, IncrementSum, RemovedWrites } from '../../type.ts';
+import type { DotAlias, IncrementSum, RemovedWrites } from '../../type-description.ts';
 import {
   decodeIncrements,
   encodeIncrements,

@@ -80,7 +80,7 @@ it('I11: a region that returns does not bring back what a listed region had dele
   bringsWhatWasDeleted([set('k', '5')], '5', get('k'));
 });
 
-// The delete refers to the increments as one sum, whose individual dots are unknown (state/values/taken-away.ts).
+// The delete refers to the increments as one sum, whose individual dots are unknown (state/values/unseen-removals.ts).
 it.each([1, 2])(
   'I11: a region that returns does not bring back a counter whose delete came without its %i increments',
   (count) => {

@@ -5,7 +5,7 @@ import type { AdoptedState, JoinedValues, MergedValues } from '../regions/region
 import { positionListLayout } from '../regions/region-log.ts';
 import { outLayout, positionsLayout } from '../regions/region-record.ts';
 import { endComparison } from '../regions/uncompared.ts';
-import { unseenRemovalsLayout } from '../values/taken-away.ts';
+import { unseenRemovalsLayout } from '../values/unseen-removals.ts';
 import { join, merge } from '../values/exchanged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
 

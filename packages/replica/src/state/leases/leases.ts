@@ -7,7 +7,7 @@ import { FirstKeys } from './first-keys.ts';
 import { LockDelays } from './lock-delays.ts';
 
 /**
- * The prefix of the internal leases that a leader uses as notes (`writes/lease-ends.ts`). Clients may not use it in
+ * The prefix of the internal leases that a leader uses as notes (`writes/lease-expiry.ts`). Clients may not use it in
  * lease names.
  */
 export const noteMark = '~';

@@ -3,8 +3,8 @@ import type { KeyRecord } from '../values/key-record.ts';
 import type { LateWriteContext } from '../values/late-writes.ts';
 import type { Machine } from '../machine.ts';
 import type { Effect } from '../regions/region-entry.ts';
-import { concernsRegister } from '../values/same.ts';
-import { removesUnseenWrite } from '../values/taken-away.ts';
+import { concernsRegister } from '../values/value-comparison.ts';
+import { removesUnseenWrite } from '../values/unseen-removals.ts';
 
 /* Writes that an evicted region offered before it was re-seeded. `commands.ts` explains why this directory exists. */
 

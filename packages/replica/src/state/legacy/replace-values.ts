@@ -11,7 +11,7 @@ import {
 } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import type { Positions } from '../regions/region-record.ts';
-import { sameDigest } from '../values/same.ts';
+import { sameDigest } from '../values/value-comparison.ts';
 
 /**
  * A page of values from the source region of a re-seeding, which replace the local ones. A null value means that the

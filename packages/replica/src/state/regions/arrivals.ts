@@ -6,7 +6,7 @@ import type { MachineParts } from '../machine-parts.ts';
 import type { EntryPosition } from './own-log.ts';
 import { decodeRegionEntry, type RegionEntry } from './region-entry.ts';
 import type { Values } from '../values/values.ts';
-import { isAsNew, type TxnWriteSet, type TxnWrite } from './whole.ts';
+import { isAsNew, type TxnWriteSet, type TxnWrite } from './write-set.ts';
 import { ownPartOf } from './own-part.ts';
 
 /** A log entry that is held back. */

@@ -10,7 +10,7 @@ import { EntryListWriter, type Effect, type RegionEntry, type SequenceRange } fr
 import { originOf, originState, type OriginState, type RegionLog } from './region-log.ts';
 import type { Positions } from './region-record.ts';
 import { dotsToSkip } from './skipped-dots.ts';
-import type { TxnWriteSet } from './whole.ts';
+import type { TxnWriteSet } from './write-set.ts';
 
 /** The position of an entry: a region log and a sequence number in it. */
 export interface EntryPosition {

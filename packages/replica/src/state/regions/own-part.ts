@@ -1,6 +1,6 @@
 import type { EntryPosition } from './own-log.ts';
 import type { RegionEntry } from './region-entry.ts';
-import type { TxnWriteSet } from './whole.ts';
+import type { TxnWriteSet } from './write-set.ts';
 
 /**
  * The part of a region-log entry that concerns one partition. Both halves of a split read the entries from before it.

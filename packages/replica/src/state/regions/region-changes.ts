@@ -3,7 +3,7 @@ import type { CausalContext, Stamp } from '@skerry/crdt';
 import type { RegionDirectoryEntry } from '../../ports/link.ts';
 import type { OriginPosition } from './region-log.ts';
 import type { Positions, EvictedRegion, RegionReport } from './region-record.ts';
-import type { UnseenRemovals } from '../values/taken-away.ts';
+import type { UnseenRemovals } from '../values/unseen-removals.ts';
 
 /*
  * The payloads of the Raft commands that change a partition's knowledge of other regions. `Regions` applies most of

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, DecodeError } from '@skerry/base';
 import { decodeDot, decodeOperation, encodeDot, encodeOperation, type Dot, type Operation } from '@skerry/crdt';
 import { readList } from '../fields.ts';
-import { trailingWriteSet, type TxnWriteSet } from './whole.ts';
+import { trailingWriteSet, type TxnWriteSet } from './write-set.ts';
 import { noteLayout, type Note } from '../history/note.ts';
 import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
 import { count, list, type Field } from '../record.ts';

@@ -8,7 +8,7 @@ import type { Batch } from '../batch.ts';
 import type { Command, CommandId } from '../command.ts';
 import { decodeRegionEntry, encodeRegionEntry } from './region-entry.ts';
 import { StateMachine, type AppliedBatch } from '../state-machine.ts';
-import { UnseenRemovals } from '../values/taken-away.ts';
+import { UnseenRemovals } from '../values/unseen-removals.ts';
 
 const remote = regionId('r2');
 const origin = replicaId(77);

@@ -2,7 +2,7 @@ import { DecodeError } from '@skerry/base';
 import { isFlags, type Compare, type TxnOperation } from '@skerry/api';
 import { stampFromText } from '@skerry/crdt';
 import { absentable, bool, bytes, oneOf, optional, text, union, type Alternatives, type Field } from '../record.ts';
-import { txnWriteFields, type TxnWrite } from '../regions/whole.ts';
+import { txnWriteFields, type TxnWrite } from '../regions/write-set.ts';
 
 const version: Field<string> = {
   write: (w, value) => w.text(value),

@@ -21,7 +21,7 @@ import type { Machine } from '../machine.ts';
 import type { JoinedValues, MergedValues } from '../regions/region-changes.ts';
 import type { Positions } from '../regions/region-record.ts';
 import { predates, requestComparisons } from '../regions/uncompared.ts';
-import { sameParts, sameRegister } from './same.ts';
+import { sameParts, sameRegister } from './value-comparison.ts';
 import { laterPositions } from './tombstones.ts';
 import { decodeExchanged, keptAttributes, type AttributedValue } from './attributes.ts';
 

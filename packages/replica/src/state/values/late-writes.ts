@@ -15,8 +15,8 @@ import {
 import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Promotion } from '../promotion/promotion.ts';
-import { isRegister, replacesRegister } from './same.ts';
-import { removesUnseenWrite } from './taken-away.ts';
+import { isRegister, replacesRegister } from './value-comparison.ts';
+import { removesUnseenWrite } from './unseen-removals.ts';
 import type { Effect } from '../regions/region-entry.ts';
 
 /**

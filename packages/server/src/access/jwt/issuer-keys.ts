@@ -1,6 +1,6 @@
 import { compactVerify, createLocalJWKSet } from 'jose';
 import { algorithms, type Jwt } from './jwt.ts';
-import type { SigningKeyCache } from './kept-keys.ts';
+import type { SigningKeyCache } from './signing-key-cache.ts';
 import type { IssuerRecord, SigningKey } from './records.ts';
 
 export interface KeysHost {

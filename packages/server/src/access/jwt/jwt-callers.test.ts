@@ -4,7 +4,7 @@ import { RenewableCaller } from '../caller-view.ts';
 import { bindingKey, issuerKey, roleKey } from '../records.ts';
 import { callerKey, type Caller } from '../table.ts';
 import { explain } from './explain.ts';
-import type { FetchedKeys } from './kept-keys.ts';
+import type { FetchedKeys } from './signing-key-cache.ts';
 
 const url = 'https://login.example.com';
 const corp = { url, audience: 'skerry', nameClaim: 'email' };

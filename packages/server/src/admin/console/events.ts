@@ -1,5 +1,5 @@
 import type { NodeStatus, RegionStatus } from '@skerry/replica';
-import { slowDiskMs } from '../news.ts';
+import { slowDiskMs } from '../status-changes.ts';
 
 /** The state of a node from which its events are derived. */
 export interface Observation {

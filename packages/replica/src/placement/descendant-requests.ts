@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import { parseTicket, ticketText, type Answer, type ClientRequest } from '@skerry/api';
 import { orderId, type LeaseOrder } from '../state/leases/lease-order.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import { writeAnswer } from '../writes/answers.ts';
 import { leaseKeysIn, withLeaseKeys } from '../writes/lease-keys.ts';

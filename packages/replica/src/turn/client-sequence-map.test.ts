@@ -1,6 +1,6 @@
 import type { ClientId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { ClientSequenceMap } from './by-sequence.ts';
+import { ClientSequenceMap } from './client-sequence-map.ts';
 
 it('is a map by both: counts each pair once, and forgets a client with its last sequence', () => {
   const [a, b] = ['a', 'b'] as ClientId[] as [ClientId, ClientId];

@@ -3,9 +3,9 @@ import type { WaitingRead } from '../group/reads.ts';
 import type { CommandId } from '../state/command.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
 import type { HeldKeys } from './held-keys.ts';
-import type { PartitionLocator } from './passing.ts';
-import type { Participant } from './spanning-calls.ts';
-import { ProxyWaiter } from '../writes/on-behalf.ts';
+import type { PartitionLocator } from './transaction-relay.ts';
+import type { Participant } from './cross-partition-calls.ts';
+import { ProxyWaiter } from '../writes/proxy-waiter.ts';
 
 const retryDelayMs = 50;
 

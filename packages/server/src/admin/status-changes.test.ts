@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { statusChanges } from './news.ts';
+import { statusChanges } from './status-changes.ts';
 
 const partition = (change = {}) => ({
   partition: 0,

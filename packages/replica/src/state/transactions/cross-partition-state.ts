@@ -13,8 +13,8 @@ import {
   type Ending,
   type Preparation,
   type TxnAttemptName,
-} from './spanning-txn.ts';
-import { trailingWriteSet, type TxnWriteSet } from '../regions/whole.ts';
+} from './cross-partition-txn.ts';
+import { trailingWriteSet, type TxnWriteSet } from '../regions/write-set.ts';
 
 /** This partition's prepared part of a transaction, which holds its locks until the transaction ends. */
 export interface PreparedPart {

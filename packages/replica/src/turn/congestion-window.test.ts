@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Lane, usualLines, type LineQuality } from '../../../../test/lib/lane.ts';
-import { CongestionWindow, type Flow } from './pace.ts';
+import { CongestionWindow, type Flow } from './congestion-window.ts';
 
 interface Sender {
   readonly flow: Flow;

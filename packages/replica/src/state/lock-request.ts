@@ -2,7 +2,7 @@ import { dotToText } from '@skerry/crdt';
 import type { Command } from './command.ts';
 import { lockOfLease, locksToEndLease, type LockSet } from './transactions/locks.ts';
 import type { Machine } from './machine.ts';
-import { partOf, textOfName, locksOfTxn } from './transactions/spanning-txn.ts';
+import { partOf, textOfName, locksOfTxn } from './transactions/cross-partition-txn.ts';
 
 /**
  * The key locks that a command needs. The command waits while a cross-partition transaction holds a conflicting lock.

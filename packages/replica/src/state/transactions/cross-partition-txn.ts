@@ -7,7 +7,7 @@ import { lockOfLease, type LockSet } from './locks.ts';
 import { bool, count, list, oneOf, optional, record, stamp, type Field, type Fields } from '../record.ts';
 import { errorCodes, txnResultLayout, type CommandErrorCode, type TxnResult } from '../result.ts';
 import { compareLayout, crossPartitionOperationLayout, type CrossPartitionOperation } from './txn-layout.ts';
-import type { TxnWriteSet, TxnWrite } from '../regions/whole.ts';
+import type { TxnWriteSet, TxnWrite } from '../regions/write-set.ts';
 
 /**
  * A transaction with keys in several partitions. Each participant prepares its part in its own Raft log, in ascending

@@ -17,7 +17,7 @@ import { pollUntil, untilDrained } from '../poll.ts';
 import { pathOf } from '../request-path.ts';
 import { addAccessRoutes } from './access-routes.ts';
 import { makeApp } from './app.ts';
-import { HttpDispatcher, type HttpDispatcherOptions } from './asking.ts';
+import { HttpDispatcher, type HttpDispatcherOptions } from './dispatcher.ts';
 import { conflictsBody, expectAnswer, keyAnswerOfTxn, keyBody, receiptBody, requireInTime, txnBody } from './bodies.ts';
 import { DocumentRoutes } from './document-routes.ts';
 import { addHistoryRoutes, type RollbackLimits } from './history-routes.ts';

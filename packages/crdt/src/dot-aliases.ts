@@ -2,7 +2,7 @@ import type { ReplicaId } from '@skerry/base';
 import type { CausalContext } from './context.ts';
 import { compareDots, equalDots, type Dot } from './dot.ts';
 import type { Operation, OperationBody } from './operation.ts';
-import type { DotAlias, DotRenamer } from './type.ts';
+import type { DotAlias, DotRenamer } from './type-description.ts';
 import { describe } from './types/registry.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { nodeId, partitionId, type NodeId } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nextLeaderTransfer, type LedGroup } from './leaders.ts';
+import { nextLeaderTransfer, type LedGroup } from './leader-balancer.ts';
 import { place } from './place.ts';
 
 const node = (number: number): NodeId => nodeId(`n${number}`);

@@ -1,8 +1,8 @@
 import type { NodeId, PartitionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import { commandBytes, type Command } from '../state/command.ts';
-import { idAt, participantsOf } from '../state/transactions/spanning-txn.ts';
+import { idAt, participantsOf } from '../state/transactions/cross-partition-txn.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
 
 /** Locates and reads the partitions that this node does not host. */

@@ -1,7 +1,7 @@
 import type { PartitionId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
 import { remoteTxnFeature, crossPartitionTxnFeature } from '../state/features.ts';
-import type { RegionHeartbeats } from '../regions/heard.ts';
+import type { RegionHeartbeats } from '../regions/region-heartbeats.ts';
 import type { OfflineCore } from '../offline/core.ts';
 import {
   idAt,
@@ -10,10 +10,10 @@ import {
   textOfName,
   locksOfTxn,
   type CrossPartitionTxn,
-} from '../state/transactions/spanning-txn.ts';
+} from '../state/transactions/cross-partition-txn.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Writes } from '../writes/writes.ts';
-import type { TransactionRelay, PartitionLocator } from './passing.ts';
+import type { TransactionRelay, PartitionLocator } from './transaction-relay.ts';
 
 /** The parts of a partition that a transaction needs. */
 export interface Participant extends OfflineCore {

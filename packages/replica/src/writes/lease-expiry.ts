@@ -1,7 +1,7 @@
 import { ByteReader, clientId, type ClientId } from '@skerry/base';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import { ExactDeletes } from './exact-deletes.ts';
-import { newInternalClientId } from './own-client.ts';
+import { newInternalClientId } from './internal-client.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';

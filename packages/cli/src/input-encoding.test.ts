@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { inputEncodingProblem, type RawProcessInput } from './given-text.ts';
+import { inputEncodingProblem, type RawProcessInput } from './input-encoding.ts';
 
 const latin1 = (...texts: readonly string[]): Uint8Array[] => texts.map((text) => Buffer.from(text, 'latin1'));
 const utf8 = (...texts: readonly string[]): Uint8Array[] => texts.map((text) => Buffer.from(text));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ProposalBatching } from './gathering.ts';
+import { ProposalBatching } from './proposal-batching.ts';
 
 /**
  * A leader whose entries are applied `roundMs` after they are proposed. Virtual time advances in steps of one

@@ -1,7 +1,7 @@
 import type { Answer, ClientRequest } from '@skerry/api';
 import type { PartitionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
-import type { Responder } from '../turn/asking.ts';
+import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Places } from '../placement/places.ts';
 import { partitionsSeenBy } from '../placement/scope.ts';

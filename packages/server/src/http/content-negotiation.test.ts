@@ -1,6 +1,6 @@
 import type { KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { HttpApiHarness } from '../testing/face-harness.ts';
+import { HttpApiHarness } from '../testing/http-api-harness.ts';
 
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: Buffer.from('1.10'), version: '5' };
 const json = 'application/json; charset=utf-8';

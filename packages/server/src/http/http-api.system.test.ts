@@ -11,7 +11,7 @@ import { OpenRequests } from '../requests.ts';
 import { defaultClientLimits } from '../limits.ts';
 import { silentLog } from '../testing/logs.ts';
 import { until } from '../testing/until.ts';
-import { HttpApi } from './face.ts';
+import { HttpApi } from './http-api.ts';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const found: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: utf8('v'), version: '5.1' };

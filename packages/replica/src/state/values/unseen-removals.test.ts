@@ -14,7 +14,7 @@ import {
   type WriteRequest,
 } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
-import { UnseenRemovals, removesUnseenWrite } from './taken-away.ts';
+import { UnseenRemovals, removesUnseenWrite } from './unseen-removals.ts';
 
 const bytes = utf8Encode('a');
 /** Avoids the replica's first sequence number, which a counter would immediately fold into its sum. */

@@ -26,10 +26,10 @@ import {
   type CrossPartitionTxn,
   type Vote,
   writeSetOf,
-} from '../transactions/spanning-txn.ts';
+} from '../transactions/cross-partition-txn.ts';
 import type { ReleaseHeldWrite, CrossPartitionOperation } from '../transactions/txn-layout.ts';
 import type { WriteResult } from '../values/values.ts';
-import { writeSetLayout, type TxnWriteSet } from '../regions/whole.ts';
+import { writeSetLayout, type TxnWriteSet } from '../regions/write-set.ts';
 import { isFinalized } from '../cluster-version.ts';
 
 /**

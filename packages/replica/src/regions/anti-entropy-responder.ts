@@ -6,7 +6,7 @@ import { userRange } from '../state/stored.ts';
 import { bucketOf } from '../state/values/digests.ts';
 import { bytesToDecode, decodeKeyRecord } from '../state/values/key-record.ts';
 import type { LinkMessage, PageFields } from './link-message.ts';
-import type { Flow } from '../turn/pace.ts';
+import type { Flow } from '../turn/congestion-window.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 import { encodeExchanged } from '../state/values/attributes.ts';
 

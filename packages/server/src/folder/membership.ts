@@ -3,7 +3,7 @@ import type { NodeId } from '@skerry/base';
 import type { NodeStatus, Storage } from '@skerry/replica';
 import type { Logger } from 'pino';
 import type { OpenRequests } from '../requests.ts';
-import { setSoleSurvivorDone } from './past.ts';
+import { setSoleSurvivorDone } from './directory-state.ts';
 
 /** The retry delay for requests that the node sends to its own replica. */
 const retryDelayMs = 100;

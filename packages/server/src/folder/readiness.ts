@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import { starting, type NotReadyReason } from './absence.ts';
+import { starting, type NotReadyReason } from './not-ready-reason.ts';
 
 /** An API that serves clients, such as the WebSocket gateway or the HTTP API. */
 export interface ClientApi {

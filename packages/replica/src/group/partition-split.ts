@@ -1,7 +1,7 @@
 import { logIndex, term, type SnapshotMessage } from '@skerry/raft';
 import type { PartitionCore } from './core.ts';
 import { StoredLog } from './stored-log.ts';
-import { SplitCopy, splitGeneration, MovedKeySweep } from '../state/half-copy.ts';
+import { SplitCopy, splitGeneration, MovedKeySweep } from '../state/split-copy.ts';
 import { decodeHeader } from '../state/header.ts';
 import { halvesOf } from '../state/slice.ts';
 import { raftKeys, stateKeys } from '../store/keys.ts';

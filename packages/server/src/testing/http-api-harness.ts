@@ -1,5 +1,5 @@
 import type { Answer, ClientRequest, Seen } from '@skerry/replica';
-import { HttpApi } from '../http/face.ts';
+import { HttpApi } from '../http/http-api.ts';
 import { defaultClientLimits, type ClientLimits } from '../limits.ts';
 import { Origins } from '../origins.ts';
 import { OpenRequests } from '../requests.ts';
