@@ -24,7 +24,10 @@ export async function compileTestProgram(name, entry = 'main') {
   return join(directory, 'dist', name, `${entry}.js`);
 }
 
-/** Compiles and bundles what changed, and resolves to the exit code. `./skerry` compares the stamp file's time with the sources'. */
+/**
+ * Compiles and bundles the changed sources, and resolves to the exit code. `./skerry` compares the modification time of
+ * the `stamp` file with those of the sources.
+ */
 async function compile() {
   // The first one takes half a minute, the others a second.
   if (!existsSync(stamp)) console.error('Building…');

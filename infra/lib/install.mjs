@@ -64,7 +64,7 @@ function manifestFiles() {
 function fingerprint(files) {
   const hash = createHash('sha256');
   for (const file of files) hash.update(file.slice(root.length)).update('\0').update(readFileSync(file)).update('\0');
-  // Native modules are built per platform and Node ABI; a folder copied from another machine is installed again.
+  // Native modules are built per platform and Node ABI, so a directory copied from another machine must be reinstalled.
   hash.update(`${process.platform} ${process.arch} ${process.versions.modules}`);
   return hash.digest('hex');
 }

@@ -2,7 +2,7 @@ import type { Plugin } from 'rolldown';
 
 const load = "await import('@automerge/automerge')";
 
-/** Where Automerge is not installed, a bundler may warn, and whoever uses a document is told. */
+/** The handler for a failed import. If Automerge is not installed, a bundler may warn, and using a document throws. */
 const orSay = `{
   throw new Error('JSON documents need Automerge: npm install @automerge/automerge', { cause });
 }`;

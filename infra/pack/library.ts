@@ -12,7 +12,7 @@ import { Declarations } from './types.ts';
 const keptApart = ['@automerge/automerge', 'bufferutil', 'utf-8-validate', 'msgpackr-extract'];
 
 interface Code {
-  /** Folders in `packages`; each becomes a file of that name. What several need is in files that they share. */
+  /** Directories in `packages`. Each becomes a file of the same name, and their common code goes into shared files. */
   readonly names: readonly string[];
   /** Packages of this repository that stay imports by name. */
   readonly apart: readonly string[];
@@ -82,7 +82,7 @@ interface Manifest {
 }
 
 export interface Library {
-  /** Its folder in `packages`, and in `dist`. */
+  /** The name of the library's directory, in both `packages` and `dist`. */
   readonly name: string;
   readonly forBrowsers: boolean;
   /** Packages of this repository that are installed beside it: its objects are theirs. */

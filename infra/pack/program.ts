@@ -44,11 +44,11 @@ export async function bundleProgram(repository: string, folder: string, bundled:
   await build(join(cli, 'main.js'), 'skerry', {
     codeSplitting: false,
     banner: "#!/usr/bin/env node\n'use strict';",
-    // For `npm start`, which goes on until this has ended.
+    // `npm start` awaits this promise, so that it runs until the command has finished.
     footer: 'module.exports = exports.start(__dirname);',
   });
   chmodSync(join(folder, 'skerry.cjs'), 0o755);
-  // A map goes on to what is added meanwhile: such a program may start others.
+  // A separate program may start further ones. Iterating over a `Map` also visits the entries added during the loop.
   for (const [file, name] of programs) {
     if (name !== 'skerry.cjs')
       await build(file, basename(name, '.mjs'), { codeSplitting: false, format: 'esm', entryFileNames: '[name].mjs' });

@@ -10,9 +10,9 @@ interface Declared {
 const statement = /^(import|export)( type)? (?:(\*)|\{([^}]*)\}) from '([^']+)';?$/gm;
 
 /**
- * Copies the declarations that an index needs, and no others, out of this repository's packages: an import by a package's name becomes
- * one by path, of the file that declares what is imported. So whoever uses the types needs none of the private packages, nor
- * what only their other files know.
+ * Copies only the declarations that an index file needs from this repository's packages. An import by package name is
+ * rewritten to the path of the file that declares the imported name. Users of the types therefore need neither the
+ * private packages nor the dependencies of those packages' other files.
  */
 export class Declarations {
   readonly #packages: string;

@@ -43,7 +43,7 @@ export interface Step {
   readonly durationMs: number;
 }
 
-/** What a generator says. Edges come while a run goes on; each order ends with `done`, `outcome` or `failed`. */
+/** A message from a load generator. `edge` is sent during a run. Each order ends with `done`, `outcome` or `failed`. */
 export type Report =
   | { readonly report: 'edge'; readonly edge: 'open' | 'close' }
   | { readonly report: 'done'; readonly result: readonly GeneratorResult[] | null }
@@ -51,7 +51,7 @@ export type Report =
   | { readonly report: 'failed'; readonly why: string };
 
 export interface GeneratorResult extends LoadResult {
-  /** Processor time of the generator in the window, milliseconds. */
+  /** The generator's CPU time during the window, in milliseconds. */
   readonly processorMs: number;
   /** Share of the window in which its event loop had work; near 1: the generator was the bottleneck. */
   readonly busy: number;
@@ -65,11 +65,11 @@ process.on('message', (order: Order) => {
     say({ report: 'failed', why: error instanceof Error ? (error.stack ?? '') : String(error) }),
   );
 });
-// Whoever started this process is gone.
+// Exit when the parent process is gone.
 process.on('disconnect', () => process.exit(1));
 
 function say(report: Report): void {
-  // Whoever asked may be gone, and this process with it in a moment.
+  // The parent may already be gone, in which case this process is about to exit.
   if (process.connected) process.send?.(report);
 }
 

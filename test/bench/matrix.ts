@@ -33,7 +33,7 @@ type MatrixOptions = Pick<
 > &
   Pick<Flags, 'warmUpSeconds' | 'rate' | 'connections' | 'profile' | 'primeSeconds'> & { readonly folder: string };
 
-/** Every workload at every load; systems are started anew for each number of keys and size of values. */
+/** Measures every workload at every load level. Systems are restarted for each key count and value size. */
 export async function measureMatrix(
   systems: readonly SystemUnderTest[],
   options: MatrixOptions,

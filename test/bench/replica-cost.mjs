@@ -1,10 +1,13 @@
 /**
- * CPU microseconds that a quorum-less write costs each of three replicas, without sockets and disks: in one process, under
- * virtual time, timed by the processor time of the process. Says less than `budget.mjs`, and the same on a busy machine.
+ * Measures the CPU microseconds that a quorum-less write costs each of three replicas, without sockets or disks. The
+ * replicas run in one process under virtual time, and are timed by the process's CPU time. This covers less than
+ * `budget.mjs`, but gives the same result on a busy machine.
  *
  *   node test/bench/replica-cost.mjs [--rounds 150] [--batch 256] [--value-bytes 256] [--keys 10000]
  *
- * accept: a node that is cut off acknowledges. promote: it hands over what it holds. flow: both, as long as there is a quorum.
+ * - accept: a partitioned node acknowledges writes.
+ * - promote: the node submits its pending writes.
+ * - flow: both steps, while there is a quorum.
  */
 import { join, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -57,7 +60,7 @@ for (let pass = 1; pass <= 3; pass++) {
   measure('flow', () => writeInRounds(true));
 }
 
-/** `run` answers for how many writes the time went. */
+/** `run` returns the number of writes by which to divide the time. */
 function measure(what, run) {
   for (const machine of machines) machine.cpuMicros = 0;
   const count = run();

@@ -1,7 +1,8 @@
 /**
- * What it costs one node to store a set, by number of keys: journal and tree in a real folder, fed as a replica feeds it
- * (log, feed, values, digests, receipts), as fast as the disk takes it, without raft and sockets. Prints CPU microseconds
- * and bytes handed to the file system per set, and how long commits take.
+ * Measures the cost of storing a set on one node, by number of keys. The journal and the tree are in a real directory,
+ * and receive the records that a replica writes (log, feed, values, digests, receipts) as fast as the disk allows,
+ * without Raft or sockets. Prints the CPU microseconds and the bytes passed to the file system per set, and the commit
+ * latency.
  *
  *   node test/bench/storage-cost.mjs [--keys 10000,1000000] [--sets 300000] [--file-mib 8,32] [--value-bytes 256]
  */

@@ -18,7 +18,7 @@ const mebibyte = 1_024 * 1_024;
 interface Run {
   readonly name: string;
   readonly ms: number;
-  /** Processor time of the command and of all nodes, which a busy machine does not change much. */
+  /** The CPU time of the command and of all nodes, which other load on the machine barely affects. */
   readonly busyMs: number;
   readonly commandMiB: number;
   /** The most that any node had, memory maps aside. */
@@ -88,7 +88,7 @@ async function runAll(keys: number, say: (line: string) => void): Promise<Found>
     await run(source, `saved ${keys} keys`, 'save', file, ...ofKeys);
     await run(source, `whole: ${keys} keys`, 'verify', file);
     await run(source, `${keys} already existed`, 'restore', file, '--mode', 'merge', ...ofKeys);
-    // All of them are written anew, so that there is something to bring back.
+    // Overwrite every key, so that the rewind has something to restore.
     await fill(source, keys, say);
     await run(source, `restored ${keys} keys`, 'restore', file, '--mode', 'rewind', '--yes', ...ofKeys);
     await withRegion({}, (target) => run(target, `restored ${keys} keys`, 'restore', file, '--as', 'new', ...ofKeys));

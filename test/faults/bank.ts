@@ -32,8 +32,8 @@ class Books {
 }
 
 /**
- * The bank test: clients move money between accounts that lie in all partitions, while nodes are killed. Whoever reads all accounts in
- * one transaction sees the same sum, in a second region, too.
+ * The bank test: clients transfer money between accounts in all partitions while nodes are killed. A transaction that
+ * reads all accounts must always see the same sum, in a second region too.
  */
 export const bank: Scenario = {
   name: 'bank',
@@ -45,7 +45,7 @@ export const bank: Scenario = {
       const books = new Books();
       const [region, otherRegion] = [cluster.region(0), cluster.region(1)];
       const clients = await Promise.all(
-        // Who went on in the other region would move money there at the same time.
+        // Disable failover, because a client that moved to the other region would transfer money there concurrently.
         Array.from({ length: clientCount }, (_, i) => region.client(rotated(region.nodes, i), { failover: false })),
       );
       const [first] = clients as [Client];

@@ -9,7 +9,7 @@ import { pause } from './lib/until.ts';
 const trials = 12;
 const [second, hour, tenYears] = [1, 3_600, 10 * 365 * 24 * 3_600];
 
-/** Fault F9: wall clocks only; whoever sets a clock leaves the monotonic one alone. */
+/** Fault F9. Only wall clocks are changed, because setting a clock does not affect the monotonic clock. */
 export const clockFaults: Scenario = {
   name: 'clock-faults',
   summary: 'wall clocks off by a second, an hour, ten years; steps to and fro, drift, restarts with the clock set back',
@@ -79,7 +79,8 @@ function hurtsOf(clocks: Clocks): Hurt[] {
       },
     },
     {
-      // What it wrote an hour from now must not be stamped over by what it writes an hour ago.
+      // Writes made after the clocks are set back must not get earlier timestamps than those made while they were
+      // ahead.
       name: 'all nodes an hour ahead, then killed and started with their clocks set back',
       make: async (scene) => {
         const { region } = scene;

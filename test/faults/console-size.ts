@@ -21,7 +21,7 @@ interface Wanted {
   readonly text?: string;
 }
 
-/** What somebody does, and by what it is seen to be answered. */
+/** A user action, and the element (`there`) that shows that the page has responded. */
 interface Step {
   readonly name: string;
   /** Nothing where it is only waited. */
@@ -142,7 +142,7 @@ const searchOfAll = [
   },
 ] as const satisfies readonly Step[];
 
-/** Runs in the page: from the click to the frame that has the answer in it. */
+/** Runs in the page. Measures the time from the click to the first frame that shows the result. */
 function answerMs({ name, click, write, there }: Step): Promise<number> {
   const find = ({ selector, text = '' }: Wanted): HTMLElement | undefined =>
     [...document.querySelectorAll<HTMLElement>(selector)].find((each) => each.textContent.includes(text));

@@ -149,7 +149,7 @@ async function isVoter(region: Region, node: RegionNode): Promise<boolean> {
   );
 }
 
-/** What was there is kept, for whoever wants to look at it. The check itself does not. */
+/** Checks that the node set its damaged data aside for later inspection, and then deletes that data. */
 function asideProblems(node: RegionNode): string[] {
   const aside = /moved the old data to (\S+)/.exec(node.log.slice(node.log.lastIndexOf('moved the old data')))?.[1];
   if (aside === undefined) return ['the damaged data was not set aside'];

@@ -20,8 +20,9 @@ import { until } from './lib/until.ts';
 const dataFile = 'data.mdb';
 const pageBytes = 4_096;
 /**
- * What a node ends with whose data or identity is not what it should be: EX_DATAERR, EX_CONFIG, and EX_SOFTWARE where its
- * leader tells it that it acknowledged what it does not have: only an old copy of its folder explains that, or a bug.
+ * The exit codes of a node whose data or identity is wrong: EX_DATAERR, EX_SOFTWARE and EX_CONFIG. EX_SOFTWARE means
+ * that the leader reports acknowledged entries that the node lacks, which only an old copy of its data directory, or a
+ * bug, can cause.
  */
 const refusals = [65, 70, 78];
 

@@ -58,7 +58,7 @@ function hurtsOf(disks: FailingDisks): Hurt[] {
       disks.fail(node, call, { error: eio, once });
       await endsByItself(node, scene);
       if (!once) {
-        // Its supervisor starts it anew while the disk still fails.
+        // The supervisor restarts the node while its disk is still failing.
         node.start({ env: disks.envFrom(call, eio) });
         const code = await Promise.race([
           node.ended,
@@ -95,7 +95,7 @@ function hurtsOf(disks: FailingDisks): Hurt[] {
         return async () => {
           disks.heal(node, 'write');
           if (node.isRunning) return;
-          // LMDB overwrites its own memory with the text of some of these errors. Then nobody may go on in that process.
+          // LMDB overwrites its own memory with the text of some of these errors, so the process must not continue.
           await endsByItself(node, scene);
           node.start();
         };
@@ -128,7 +128,10 @@ async function nodeOf({ region }: Scene, whose: 'leader' | 'follower'): Promise<
   return whose === 'leader' ? leader : (region.others(leader)[0] as RegionNode);
 }
 
-/** What it holds is then known to nobody: it must not answer anything more. */
+/**
+ * Checks that the node exits by itself. After a disk failure its stored state is unknown, so it must not serve
+ * requests.
+ */
 async function endsByItself(node: RegionNode, { sometimes, problem }: Scene): Promise<void> {
   const code = await until('it to end', () => !node.isRunning, 10_000).then(
     () => node.ended,

@@ -19,7 +19,8 @@ export const failoverHungDisk: Scenario = {
           region: { env: (node) => disks.env(node) },
           hurt: (leader) => disks.hang(leader.name),
           heal: async (leader, { region, hurtMs, load }) => {
-            // Until then it may go on leading: a majority without it makes its writes durable.
+            // The node may keep leading until another one takes over, because a majority without it makes its writes
+            // durable.
             await region.leader(region.others(leader));
             replaced.push(performance.now() - hurtMs);
             await load.next(performance.now());

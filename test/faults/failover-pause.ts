@@ -5,13 +5,16 @@ import type { RegionNode } from './lib/region-node.ts';
 import type { Scenario } from './lib/scenario.ts';
 import { pause, until } from './lib/until.ts';
 
-/** How long the old leader stays away beyond the first write without it, drawn anew each time. */
+/**
+ * The maximum time that the old leader stays paused after writes have resumed without it. Each trial picks a random
+ * time.
+ */
 const pauseMsMax = 1_500;
 
 /**
- * The paused leader still thinks that it leads when it goes on, and finds reads in its sockets that were sent while
- * others wrote without it: each must be answered with what they wrote, or later. In every other trial it is cut off as
- * well, so that nothing in its sockets tells it of the new leader.
+ * When the paused leader resumes, it still considers itself the leader. Its sockets hold reads that were sent while the
+ * other nodes committed writes without it, and each read must return those writes or later ones. In every second trial
+ * the old leader is also partitioned, so that no buffered message reveals the new leader.
  */
 export const failoverPause: Scenario = {
   name: 'failover-pause',

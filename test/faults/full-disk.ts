@@ -85,7 +85,8 @@ async function fillAgainAndAgain(
     );
     // A follower that cannot write does not learn what was committed: its clients read at another node.
     readers.begin(way.who === 'all' ? region.nodes : region.others(leader));
-    // Asked by a call of its own: every writer may be waiting for the answer to what it sent before the disk was full.
+    // Probe with a separate call, because every writer may still be waiting for a write that it sent before the disk
+    // filled.
     await until('writes to be refused', async () => (await refusedAt(hurt, region)).length === 0);
     await pause(loadMs);
     note(await readers.end());
@@ -121,7 +122,7 @@ async function fillAgainAndAgain(
       `fill ${trial}: ${writers.acknowledged.length} writes, ${writers.refused.get('STORAGE_FULL')} refused, ${violations.length} violations so far`,
     );
   }
-  // Also by a node that starts anew.
+  // The acknowledged writes must also survive a restart.
   for (const node of region.nodes) {
     await node.kill();
     node.start();

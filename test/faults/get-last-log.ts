@@ -59,7 +59,10 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
   return judge(log, claims, journalsIn(region.folder), trials);
 }
 
-/** A log that begins with this machine's own and goes on like it, several records a second with equal time stamps. */
+/**
+ * A log that starts with this machine's own log and grows in the same format, with several records per second that
+ * share a timestamp.
+ */
 class GrowingLog {
   readonly file: string;
   readonly #source: readonly string[];

@@ -13,7 +13,7 @@ const beforeMs = 5_000;
 const patienceMs = 180_000;
 const values = { count: 2_000, bytes: 10_000 };
 
-/** A region of three nodes gets three more, and gives them up again, while clients go on. */
+/** A three-node region grows to six nodes and shrinks back to three while clients keep writing. */
 export const growth: Scenario = {
   name: 'growth',
   summary: `${partitions} partitions on ${copies} of three nodes, then of six, then of three again, under load from 50 clients: no call fails`,

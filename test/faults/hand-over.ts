@@ -61,7 +61,7 @@ export const handOver: Scenario = {
         violations.push(...judgeRound(round, await dumpsOf(region, prefix)));
         acknowledged += round.acknowledgements.length;
         orders.push(...ordered.map(({ orderedMs, answeredMs }) => answeredMs - orderedMs));
-        // Only now: right after a stall of this process its answers are still to be taken in.
+        // Compute the timings only now, because right after this process stalls it still has responses to process.
         for (const trial of ordered) {
           timed.push(timeOf(trial, round, stalls));
           say(describe(trial, timed.at(-1) as Timed));

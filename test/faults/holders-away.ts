@@ -8,7 +8,7 @@ import { until } from './lib/until.ts';
 
 const partitions = 4;
 const copies = 3;
-/** What "goes on" may take at most on a busy machine: a sync, and a question to other nodes. */
+/** The latency limit for a local get or set on a busy machine. It allows for a sync and a request to other nodes. */
 const atOnceMs = 500;
 const patienceMs = 60_000;
 
@@ -22,7 +22,7 @@ interface Times {
 interface Trial {
   readonly prefix: string;
   readonly partition: number;
-  /** One of those that go on is killed meanwhile, and starts again. */
+  /** Whether one of the remaining nodes is killed and restarted during the trial. */
   readonly restarts: boolean;
   readonly count: number;
 }

@@ -32,7 +32,7 @@ const foreignClients: readonly ForeignClient[] = [
   { name: 'EventSource', language: 'node', use: useEventSource },
 ];
 
-/** Whoever speaks HTTP is understood: one trial is every client once. */
+/** Checks that common HTTP clients work with Skerry. One trial runs every client once. */
 export const httpClients: Scenario = {
   name: 'http-clients',
   summary: 'ten HTTP clients that people use write, read, swap, delete and watch, each in its own manner',

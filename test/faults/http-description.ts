@@ -2,12 +2,15 @@ import { ForeignClients } from './lib/foreign-clients.ts';
 import { withRegion } from './lib/region.ts';
 import type { Scenario } from './lib/scenario.ts';
 
-/** Beyond what the trials take: looking at what each operation says of itself, and calls that follow from answers. */
+/**
+ * The time allowed in addition to the trials, for the cases derived from each operation's description and for calls
+ * that follow from responses.
+ */
 const secondsMax = 120;
 
 /**
- * An outside property tester makes requests of the OpenAPI description, good and bad ones: no answer is an internal error or one
- * that the description does not have. One trial is one request of each operation, of those drawn at random.
+ * An external property tester generates valid and invalid requests from the OpenAPI description. No response may be an
+ * internal error or be missing from the description. One trial is one random request per operation.
  */
 export const httpDescription: Scenario = {
   name: 'http-description',

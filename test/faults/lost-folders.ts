@@ -7,7 +7,7 @@ import { until } from './lib/until.ts';
 
 const writes = 50;
 const patienceMs = 60_000;
-/** Which nodes lose their folders, and in which order all three are started. */
+/** The nodes that lose their data directories, and (in `orders`) the order in which all three are started. */
 const losses = [[0], [1], [2], [0, 1], [0, 2], [1, 2], [0, 1, 2]];
 const orders = [
   [0, 1, 2],

@@ -11,7 +11,10 @@ const p99MsMax = 100;
 const warmUpMs = 3_000;
 /** A loud client that is not done by then is ended; how far it came is a figure. */
 const loudMsMax = 30_000;
-/** What it has begun goes on for a while: leases end, a log is taken in. */
+/**
+ * How long to keep measuring after the loud client stops, because its effects last: leases expire, and a log is
+ * ingested.
+ */
 const afterMs = 6_000;
 
 /** One trial is one call of the loud client. */
@@ -62,7 +65,8 @@ async function runRow(
   clearInterval(sampling);
   await quiet.stop();
   const termAfter = await region.term();
-  // From when it was due: what is sent late because nothing was answered is late, too.
+  // Measure from when the write was due, so that a write that was sent late because responses stalled also counts as
+  // late.
   const delays = quiet.done.filter(([, dueMs]) => dueMs >= fromMs).map(([, dueMs, , ackMs]) => ackMs - dueMs);
   const failures = Object.entries(failed).map(([code, times]) => `${times} ended with ${code}`);
   return {

@@ -9,7 +9,7 @@ import { pause, until } from './lib/until.ts';
 
 const mebibyte = 1_024 * 1_024;
 const openingAtOnce = 200;
-/** More than two rounds of the node's pings, after which a socket that does not answer is closed. */
+/** Longer than two of the node's ping intervals, after which it closes an unresponsive socket. */
 const idleMs = 25_000;
 
 /** Fault F12. One trial is one idle socket. */

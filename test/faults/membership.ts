@@ -76,7 +76,7 @@ export const membership: Scenario = faultScenario(
   },
 );
 
-/** Afterwards three voters are left, and whoever is none is stopped. */
+/** Wraps a membership change as a fault. After healing, three voters remain and all other nodes are stopped. */
 function changing(name: string, act: (scene: Scene) => Promise<void>): Hurt {
   return {
     name,
@@ -119,7 +119,10 @@ function spareOf({ region }: Scene): RegionNode {
   return spare;
 }
 
-/** With an empty folder, under a new incarnation, which the others must be told: its former one may have been back since. */
+/**
+ * Starts the node with an empty data directory, as a new incarnation. The other nodes must be given its new identity,
+ * because the previous incarnation may have rejoined in the meantime.
+ */
 function startAnew(node: RegionNode): void {
   removeTestDirectory(node.dataFolder);
   node.start({ args: ['--join', '--bootstrap', ''] });

@@ -64,7 +64,7 @@ async function run(region: Region, { trials, say }: ScenarioContext): Promise<Re
   );
 }
 
-/** Puts back the data directories as version 0.1 left them. */
+/** Restores the data directories to the state in which version 0.1 left them. */
 function resetDirectories({ nodes }: Region): void {
   for (const { dataFolder } of nodes) {
     removeTestDirectory(dataFolder);

@@ -11,7 +11,7 @@ import { pause, until } from './lib/until.ts';
 
 const daySeconds = 86_400;
 const tombstoneKeepMs = 500;
-/** Logs are cut while the regions are apart, so that they compare states. */
+/** The small log limit truncates the region logs while the regions are partitioned, which forces anti-entropy. */
 const settings = { partitions: 2, timing: { tombstoneKeepMs }, limits: { regionLogBytesMax: 2_000 } };
 const keysPerRound = 60;
 

@@ -56,7 +56,7 @@ async function cutAgainAndAgain(
     };
     await region.ready();
     await region.settled();
-    // What this one accepts stays pending until after the cut; the other two go on committing.
+    // This node's writes stay pending until after the power cut, while the other two nodes keep committing.
     const lonely = region.nodes[trial % 3] as RegionNode;
     const others = region.others(lonely).map(({ name }) => name);
     await lonely.cut(others);

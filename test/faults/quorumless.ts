@@ -14,7 +14,7 @@ const patienceMs = 20_000;
 interface Times {
   readonly localReads: number[];
   readonly localWrites: number[];
-  /** How long after its time a consistent call that cannot be was answered. */
+  /** How long after its timeout each consistent call without a quorum returned. */
   readonly late: number[];
   /** From starting the other nodes to the end of the calls that waited for them. */
   readonly waited: number[];

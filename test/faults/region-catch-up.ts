@@ -22,8 +22,9 @@ const shortVariant = { operations: 6_000, keyCount: 1_500, beforeMs: 1_000, writ
 type Plan = typeof shortVariant;
 
 /**
- * All nodes of one region are killed, the others go on for many operations, and it comes back. Two processes write to the
- * live regions at a steady rate all the time; their speed while it catches up is compared with that of before.
+ * Kills all nodes of one region, runs many operations in the other regions, and then restarts it. Two processes write
+ * to the live regions at a steady rate throughout, and their speed during the catch-up is compared with their speed
+ * before it.
  */
 export const regionCatchUp: Scenario = {
   name: 'region-catch-up',
@@ -41,7 +42,7 @@ interface CatchUp {
   readonly perSecond: number;
   /** From the start of the processes to the first operation that was caught up. */
   readonly startMs: number;
-  /** Processor time of the region's nodes per operation, microseconds: whoever leads, and the mean of the others. */
+  /** CPU microseconds per operation on the region's leader. `followerMicros` is the mean of the other nodes. */
   readonly leaderMicros: number;
   readonly followerMicros: number;
   /** Of the live regions' clients: while it caught up against before. */

@@ -10,8 +10,8 @@ import { pause } from './lib/until.ts';
 const writesPerSecond = 2_000;
 const lengthMs = 20_000;
 /**
- * What is promised is steady load. A process runs cold code at first, which takes many times as long, until the compilers have
- * been through it: with nine nodes and four measuring processes on few processors that takes some 15 s.
+ * The target applies to steady load. A new process is many times slower until the JIT has compiled its code, which
+ * takes about 15 s with nine nodes and four measuring processes on a few cores.
  */
 const warmUpMs = 20_000;
 const p99MsMax = 50;

@@ -14,7 +14,7 @@ const callersPerRegion = 8;
 const warmUpMs = 1_000;
 const awayMs = 2_000;
 
-/** Each caller has the nodes of its own region first, then those of the others, and calls as fast as it is answered. */
+/** Each caller lists the nodes of its own region before those of the others, and calls in a closed loop. */
 export const regionStop: Scenario = {
   name: 'region-stop',
   summary:

@@ -11,7 +11,10 @@ const valueBytes = 4_000;
 const megabytes = 50;
 const shortMegabytes = 2;
 const partitions = 4;
-/** What passes more than the values have: keys, stamps, heartbeats, and whatever would be sent twice. */
+/**
+ * The maximum ratio of transferred bytes to value bytes. The overhead is keys, timestamps, heartbeats and
+ * retransmissions.
+ */
 const passedMax = 1.2;
 
 /** Fault F4: what the regions say to each other takes its time, and fills the line. */
@@ -85,7 +88,7 @@ async function run(
       { name: 'time to catch up', value: seconds * 1_000, unit: 'ms' },
       { name: 'speed against that of the line', value: share, unit: 'times' },
       { name: 'bytes that passed, against those of the values', value: passed, unit: 'times' },
-      // The cut ended those that there were: one is made anew from each side.
+      // The partition closed the existing connections, so each side opens one new connection.
       { name: 'connections made meanwhile', value: made, unit: 'count' },
     ],
     violations,

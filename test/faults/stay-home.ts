@@ -12,9 +12,9 @@ import { pause } from './lib/until.ts';
 /** Some ten minutes. */
 const trials = 70;
 const racerCount = 4;
-/** Little is answered on a busy machine; that is what it is for. */
+/** The minimum is low because this scenario deliberately runs on a busy machine. */
 const callsPerSecondMin = 10;
-/** How long the races go on after the region was healed. */
+/** How long the races continue after the region has healed. */
 const afterMs = 1_000;
 
 /**

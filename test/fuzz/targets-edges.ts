@@ -131,7 +131,7 @@ function jsonTargets(): Target[] {
   ];
 }
 
-/** Whoever reads the file makes sure that it holds an object. */
+/** Skips values other than objects, because the code that reads the file rejects them before `loadConfig`. */
 function loadFile(text: string): void {
   const file: unknown = JSON.parse(text);
   if (typeof file === 'object' && file !== null && !Array.isArray(file))

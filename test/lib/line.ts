@@ -68,7 +68,7 @@ export class Line {
     for (const direction of [this.#there, this.#back]) direction.cut(true);
   }
 
-  /** What was on the way comes out, and all goes on. */
+  /** Delivers the data that was in transit, and resumes forwarding. */
   heal(): void {
     for (const direction of [this.#there, this.#back]) direction.cut(false);
   }
@@ -218,7 +218,7 @@ class Way {
     });
   }
 
-  /** The first packet opens the connection. Bytes follow when the answer to it is back. */
+  /** Simulates the handshake: the first packet opens the connection, and data follows one round trip later. */
   open(connect: () => void): void {
     this.#put(connect, this.#direction.enterNothing());
     this.#from.pause();

@@ -37,7 +37,7 @@ export function commandsOf(file: SourceFile, programs: readonly string[]): Docum
   let inBlock = false;
   const lines = file.text.split('\n');
   for (const [i, first] of lines.entries()) {
-    // A backslash at its end goes on with the next line, which is no command of its own.
+    // A trailing backslash continues the command on the next line, which is not a separate command.
     let line = first;
     for (let next = i + 1; line.endsWith('\\'); next++) line = line.slice(0, -1) + (lines[next] ?? '');
     // The blocks of numbered steps are indented.

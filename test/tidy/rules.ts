@@ -127,7 +127,7 @@ export function testDirectoryFindings(file: SourceFile): Finding[] {
   }));
 }
 
-/** Folders of somebody's machine have no place in a repository. */
+/** Finds absolute paths that are specific to one machine, which do not belong in a repository. */
 export function machinePathFindings(file: SourceFile): Finding[] {
   const pattern = /(?<![\w.@~$}-])\/(?:work|root|home\/\w+|Users\/\w+|mnt\/\w+)\/\w/;
   return findLines(

@@ -3,17 +3,19 @@ import { outputOf, returnAt, type Effect, type Model, type Operation } from './m
 import { versionsOf } from './version-order.ts';
 
 /**
- * Writes that need not come next, because another one does as well. A write is blind if it observes nothing, and unseen if besides
- * no operation observes the value that it leaves and its answer has no version.
+ * Prunes the linearizability search by skipping a write when another choice for the next operation is at least as good.
+ * A write is *blind* if it observes nothing. A blind write is *unseen* if no operation observes its value and its
+ * response has no version.
  *
- * - An unseen write of unknown outcome need never happen: taken out of an order, what comes after it up to the next write does
- *   not exist, or need not have happened either.
- * - An unseen write that can come next may come right before any blind write that comes next: what that one leaves is the
- *   same, and where the unseen one was it is missed no more than above.
- * - Of two equal writes that can come next, the one that is over first may come first: they can change places.
+ * - An unseen write with an unknown outcome never has to take effect. If it is removed from an order, any operation
+ *   between it and the next write is optional too.
+ * - An unseen write that can come next may be placed directly before any blind write that comes next. The blind write
+ *   leaves the same value, and removing the unseen write from its later position is harmless, as above.
+ * - If two equal writes can come next, the one that returns first may be placed first, because they are
+ *   interchangeable.
  *
- * Each rule points to a choice that comes earlier in one order, unseen before seen and then by the return. So the earliest of all is
- * never refused, and no order is lost but for one that does as well.
+ * Each rule prefers a choice that is earlier in one total order: unseen before seen, then by return time. The earliest
+ * choice is therefore never pruned, and every pruned order has an equivalent that is still searched.
  */
 export class Choices {
   readonly #isBlind: readonly boolean[];

@@ -260,7 +260,7 @@ describe('the key-value model', () => {
         { outcome: 'read', value: 'a', version: '8' },
       ]),
     ).toBe('violated');
-    // The version of an unanswered write is between those of its neighbours.
+    // A write without a response has a version between those of its neighbors.
     const unanswered = [{ op: 'delete', key: 'k' }, null] as [Parameters<typeof model.step>[1], null];
     expect(
       judge(set('a', '9'), unanswered, [

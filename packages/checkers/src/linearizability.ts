@@ -124,8 +124,9 @@ class Search<State, Input, Output> {
   }
 
   /**
-   * Where to go on after a change of state: at a read that fits what is there now, if one may come next. It has no second choice
-   * (see below), and behind the writes that are open beside it, all their orders would be tried before it.
+   * Returns the entry at which the search resumes after a state change: a read that matches the current state, if one
+   * may come next. Such a read is a forced choice (see `#place`). If it were tried after the concurrent writes, the
+   * search would first explore all their orders.
    */
   #first(): Entry {
     for (let entry = this.#end.next; entry.kind === 'call'; entry = entry.next) {
@@ -153,9 +154,9 @@ class Search<State, Input, Output> {
     }
     // Where it has no effect, an operation that need not have happened would only lose its chance to have one later.
     if (idle && completion.kind === 'unknown') return 'next';
-    // A legal operation that has no effect, here or anywhere, may as well come first: in any order that goes on from
-    // here it can be moved to the front, where it changes nothing for the others. So there is no second choice. That it
-    // has none here is not enough: a write of the value that is there may be needed later.
+    // A legal read-only operation can always be placed first: in any order that continues from here, moving it to the
+    // front changes nothing for the others. No alternative needs to be tried. Having no effect in this state only is
+    // not enough, because a write of the current value may be needed later.
     const forced = idle && completion.kind === 'returned' && this.#model.readOnly(input, completion.output);
     this.#linearized.toggle(entry.index);
     if (!this.#cache.add(this.#linearized, step.state)) {

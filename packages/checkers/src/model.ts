@@ -22,11 +22,11 @@ export interface Model<State, Input, Output> {
   /** True if an operation with this output leaves every state as it is, wherever it takes effect. */
   readOnly(input: Input, output: Output): boolean;
   /**
-   * The version that the answer carried, if the model holds operations to rising ones: after a legal step with version v,
-   * no step with a lower version is legal, nor ever will be. Undefined if the answer had none.
+   * Returns the version in the response, if the model requires versions to increase: after a legal step with version v,
+   * no step with a lower version is ever legal. Returns undefined if the response had no version.
    */
   versionOf(output: Output): Version | undefined;
-  /** Holds wherever the operation takes effect; null is an answer that nobody saw. */
+  /** The operation's effect, which is the same at every position in an order. A null output means no response. */
   effect(input: Input, output: Output | null): Effect;
   /** One line for people: `set(a, "1")`, `get(a) -> "1"`. */
   describe(input: Input, output: Output | null): string;

@@ -97,7 +97,7 @@ function mayHaveSeen(later: Write, earlier: Write, isolations: readonly Isolatio
   );
 }
 
-/** Last stamp wins. */
+/** Checks a register: the write with the latest timestamp wins. */
 function judgeRegister({ before, writes }: KeyHistory, after: ShownOf<'register'> | null): string[] {
   const initial = before as ShownOf<'register'> | null;
   const isDelete = ({ action }: Write): boolean => (action as ActionOf<'register'>).value === null;

@@ -28,7 +28,7 @@ function read(id: number, span: readonly [number, number], value: string | null)
   };
 }
 
-/** The same operations, the version of one answer being another one's, or one that nobody got. */
+/** Replaces the version in one response with another operation's version, or with one that no operation received. */
 function withAnotherVersion(random: Random, operations: readonly KeyValueOperation[]): KeyValueOperation[] {
   const victim = randomInt(random, 0, operations.length - 1);
   return operations.map((operation, index): KeyValueOperation => {
@@ -60,7 +60,7 @@ describe('the order of versions', () => {
     expect(seen.ok).toBeGreaterThan(5000);
   });
 
-  // Seed 361943849: another region's writes arrive together while a delete is open whose answer has no version.
+  // Seed 361943849: another region's writes arrive together during a delete whose response has no version.
   const countOf = 32;
   const arrivals = Array.from({ length: countOf }, (_, i) => write(i, [10 + i, 100 + i], `v${i}`, `${200 + i}`));
   const unversioned: KeyValueOperation = { ...write(900, [1, 60], ''), input: { op: 'delete', key: 'k' } };

@@ -3,9 +3,10 @@ import { outputOf, type Model, type Operation } from './model.ts';
 import { compareVersions, type Version } from './version.ts';
 
 /**
- * The operations of a partition whose answers carry versions, lowest first. One of a lower version has no place any more after
- * one of a higher version ({@link Model.versionOf}), so an order that goes past it is given up there. Otherwise that would show
- * only at its return: behind n writes that are open beside it, after all 2^n choices of which of them came before.
+ * Orders the operations of a partition by the versions in their responses, lowest first. An operation cannot follow one
+ * with a higher version ({@link Model.versionOf}), so the search abandons an order as soon as it skips such an
+ * operation. Otherwise the search would fail only at that operation's return, after trying all 2^n subsets of the n
+ * concurrent writes.
  */
 export class VersionOrder {
   /** Indexes of the operations, by version. */
@@ -49,7 +50,7 @@ export class VersionOrder {
   }
 }
 
-/** By operation; undefined where no answer told one. */
+/** Returns each operation's version, or undefined if no response reported one. */
 export function versionsOf<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],

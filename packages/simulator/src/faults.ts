@@ -38,7 +38,7 @@ export class Faults {
     if (this.#kinds.length > 0) this.#next();
   }
 
-  /** The safety phase is over: everything works again, and goes on working. */
+  /** Ends the safety phase: heals all faults and injects no more. */
   heal(): void {
     this.#stopped = true;
     const { machines, network } = this.#world;
@@ -171,7 +171,10 @@ export class Faults {
     }
   }
 
-  /** The others of the region go on with what needs no quorum, and keep it for the holders. */
+  /**
+   * Crashes all replicas of one partition. The region's other nodes keep accepting quorum-less writes, and store them
+   * for hinted handoff.
+   */
   #takeHoldersAway(forMs: number): void {
     const { members, machines, sometimes } = this.#world;
     const count = partitionCountIn(this.#world);

@@ -2,8 +2,9 @@ import type { NodeId } from '@skerry/base';
 import type { DirectoryEntry } from '@skerry/replica';
 
 /**
- * Which data folder each peer has, as a server remembers it on disk: a node that comes back under its name with another
- * one has forgotten votes and acknowledged entries, and is refused until the operator has replaced the member.
+ * Tracks the identity of each peer's data directory, as a server does on disk. A node that returns under the same name
+ * with a different directory has forgotten its votes and acknowledged entries, so it is rejected until an operator
+ * replaces the member.
  */
 export class Incarnations {
   readonly #known: Map<NodeId, number> = new Map();
@@ -19,7 +20,8 @@ export class Incarnations {
   learn(entries: readonly DirectoryEntry[]): void {
     const directory = new Map(entries.map(({ node, replica }): [NodeId, number | null] => [node, replica]));
     for (const [node, replica] of directory) {
-      // null: some group still counts on a member that nobody can name. Whoever is known stays, and nobody else comes.
+      // Null means that a group still relies on a member whose identity is unknown. Keep the known identity, so that no
+      // other one is admitted.
       if (replica !== null) this.#known.set(node, replica);
     }
     for (const node of this.#directory.keys()) if (!directory.has(node)) this.#known.delete(node);

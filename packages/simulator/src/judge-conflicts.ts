@@ -15,7 +15,9 @@ import type { Committed } from './observer.ts';
 import type { RunViolation } from './violation.ts';
 import type { World } from './world.ts';
 
-/** I7, I8 in the region where a write was made; of one that was put back to a backup, since then. */
+/**
+ * Checks I7 and I8 in the region that accepted each write. In a restored region, only writes after the restore count.
+ */
 export function judgeCommitted(journal: Journal, { observer, index, firstLife }: World): RunViolation[] {
   const committed = observer.committed.slice(firstLife?.committedCount);
   const written = journal.entries.flatMap((entry) => {

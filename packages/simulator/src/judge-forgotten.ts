@@ -5,8 +5,9 @@ import type { RunViolation } from './violation.ts';
 import type { World } from './world.ts';
 
 /**
- * Keys at which an older write of an evicted region came after a delete was forgotten, with the version that it fell from. Stamps did not
- * choose there (docs/limits.md): that is all that an eviction excuses.
+ * The keys at which an evicted region's older write arrived after a tombstone was collected, each with the version from
+ * which the key regressed. Last-writer-wins does not hold for these keys (docs/limits.md). This is the only anomaly
+ * that an eviction excuses.
  */
 export type Fallen = ReadonlyMap<string, string>;
 
@@ -77,7 +78,10 @@ export function judgeGone({ region, observer, firstLife }: World, isJudged: (key
   });
 }
 
-/** A region that has kept its disks is never taken for one that was put back to a backup: it would lose its leases. */
+/**
+ * Checks that a region that kept its disks is never mistaken for one restored from a backup, which would lose its
+ * leases.
+ */
 export function judgeLogs({ region, machines, plan, firstLife }: World): RunViolation[] {
   if (firstLife !== null || plan.faults.has('disksLost') || plan.faults.has('wipe')) return [];
   const states = [...machines.values()].flatMap(

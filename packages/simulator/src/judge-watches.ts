@@ -104,7 +104,7 @@ function positionsOf(cursor: string | null, { partitionCount, splits }: Plan): n
   if (cursor === null) return [];
   const texts = cursor.slice(cursor.indexOf(':') + 1).split(/[._]/);
   const positions: number[] = [];
-  // A partition that the cursor does not know yet goes on from where the one is that it will come of.
+  // A partition that the cursor does not list yet starts at the position of the partition that it will split from.
   for (let id = 0, modulus = partitionCount; id < (splits?.count ?? partitionCount); id++) {
     if (id === 2 * modulus) modulus *= 2;
     const part = texts[id] ?? '';

@@ -63,7 +63,8 @@ export function judge(system: System, journal: Journal): Verdict {
           return found === null ? [] : [{ node: machine.name, found }];
         }),
   );
-  // A region that is put back loses acknowledged writes, and its sessions read backwards: there the model alone judges registers.
+  // A restored region loses acknowledged writes, and its sessions read backwards. In such runs only the merge model
+  // checks registers.
   if (worlds.every(({ firstLife }) => firstLife === null))
     violations.push(...judgeRegisters(system, journal, { lists, conflicts }));
   violations.push(...judgeLosers(journal, conflicts), ...checkMerges(journal, { lists, conflicts }));
@@ -75,7 +76,10 @@ function node({ label }: Entry): string | undefined {
   return dataFolderOf(label);
 }
 
-/** It was asked of this region, and had no answer from it after it was put back to a backup. */
+/**
+ * Whether the call was sent to this region before any restore from a backup. A read must not have ended after the
+ * restore.
+ */
 function isOfFirstLife({ region, invokedAt, end, input }: Entry, { index, firstLife }: World): boolean {
   const endAt = firstLife?.position ?? Number.POSITIVE_INFINITY;
   return region === index && invokedAt < endAt && (input.op !== 'get' || (end?.at ?? 0) < endAt);
@@ -89,8 +93,8 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: 
   const regions = new Map(worlds.map(({ region, index }) => [index, region] as const));
   const region = (entry: Entry): string => regions.get(entry.region) ?? '';
   const facts = withoutFallen(factsOf(journal.history(({ process }) => process, node, { region })), fallen);
-  // Of a key on a lease nobody writes down the end, and an evicted region may have ended it in entries that it keeps no more.
-  // What the recipes of real clients write stands in no journal.
+  // The journal does not record the expiry of a leased key, and an evicted region may have expired it in entries that
+  // it no longer keeps. The journal also omits the keys that the recipes of real clients write.
   const recorded = system.plan.users === null ? null : new Set(journal.entries.map(({ input }) => input.key));
   const isLeftOut = (key: string): boolean =>
     isTyped(key) || (system.evicted.size > 0 && key.startsWith('lease-')) || (recorded !== null && !recorded.has(key));
@@ -125,7 +129,8 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: 
   );
 
   const isAlone = ({ copies }: Entry): boolean => copies === 1;
-  // The other copy of a retried write was promoted: this node took it under a stamp of its own, by which it may lose here until then.
+  // Another copy of this retried write was promoted. This node accepted the write with its own timestamp, by which it
+  // may lose locally until the promotion.
   const acknowledgedBy = (entry: Entry): string | undefined =>
     entry.retried && entry.accepted !== null && entry.accepted.version !== entry.receipt?.version
       ? undefined
@@ -160,7 +165,10 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: 
   return [...violations, ...judgeRefused(journal, sightings)];
 }
 
-/** What a consistent call saw that went by two nodes, the one that answered may not have seen: it is in a session of its own. */
+/**
+ * A retried consistent call forms its own session, because the responding node may not have seen what the call saw
+ * through the other node.
+ */
 function sessionAtNode(entry: Entry): string {
   return entry.consistent && entry.retried ? aloneOf(entry) : `${entry.process}@${entry.label}`;
 }
@@ -202,7 +210,7 @@ export function historyIn(world: World, journal: Journal, system: Pick<System, '
   return withoutVersionsOf(history, fallenIn(system));
 }
 
-/** What came into a region from others, in its own log: by whom it was written tells the stamp. */
+/** Returns the writes from other regions that this region committed. A write's timestamp identifies its origin. */
 function arrivalsIn(
   { index, observer, firstLife }: World,
   journal: Journal,
@@ -256,7 +264,10 @@ function passingIn(committed: readonly Committed[], journal: Journal, region: nu
   return passing;
 }
 
-/** A local read shows a pending write with the stamp that it was accepted with; what counts is the one it got at last. */
+/**
+ * Replaces the versions of reads with final ones, because a local read reports a pending write with the timestamp that
+ * it was accepted with.
+ */
 function withFinalVersions(facts: Facts, journal: Journal): Facts {
   const finals = new Map<string, { final: string | undefined; accepted: string | null }>();
   for (const { input, receipt, accepted } of journal.entries) {
@@ -269,8 +280,8 @@ function withFinalVersions(facts: Facts, journal: Journal): Facts {
   const reads = facts.reads.flatMap((read) => {
     const found = finals.get(`${read.key}=${read.value}`);
     if (found === undefined) return [read];
-    // Shown with a stamp that was clamped later on, or as a copy of a retried write that turned out to be one: by that
-    // stamp the node was right to take it for the latest.
+    // Ignore a read whose timestamp was clamped later, or that showed a copy of a retried write which turned out to be
+    // a duplicate. By that provisional timestamp, the node was right to treat the write as the latest.
     const isProvisional =
       read.version !== found.final && !(found.final === undefined && read.version === found.accepted);
     return isProvisional ? [] : [{ ...read, version: found.final }];

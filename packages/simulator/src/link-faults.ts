@@ -30,7 +30,7 @@ export class LinkFaults {
     if (this.#kinds.length > 0) this.#next();
   }
 
-  /** The safety phase is over. An eviction that is under way goes on. */
+  /** Ends the safety phase. An eviction that is in progress continues. */
   heal(): void {
     this.#stopped = true;
     this.#links.healAll();

@@ -47,7 +47,7 @@ export class Links {
   readonly #directions: Map<string, Direction> = new Map();
   /** The node at the other end, by `machine|region`. */
   readonly #targets: Map<string, Machine> = new Map();
-  /** What each process believes: regions that it was told are up. */
+  /** The regions that each process has been notified are up. */
   readonly #up: Set<string> = new Set();
 
   constructor(options: LinksOptions) {
@@ -145,7 +145,7 @@ export class Links {
   #send(direction: Direction, machine: Machine, frame: Uint8Array): void {
     const { random, plan } = this.#options;
     if (direction.cut) return;
-    // The production link copies, too: the frame may be a view of what the replica goes on using.
+    // Copy the frame, as the production link does, because it may be a view of a buffer that the node reuses.
     const own = frame.slice();
     if (direction.first.length < keptMax) direction.first.push(own);
     else {

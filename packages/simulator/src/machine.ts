@@ -57,7 +57,7 @@ export class Machine {
   readonly clock: WallClock;
   /** Counts starts of the process. */
   life = 0;
-  /** Counts data folders. */
+  /** The number of the current data directory. It increases with each wipe. */
   incarnation = 1;
   paused = false;
   /** The process ends after so many more steps of carrying out what its turns came to; null: it does not. */
@@ -102,7 +102,7 @@ export class Machine {
     return this.replica !== null;
   }
 
-  /** Names one run of the process over one data folder. */
+  /** Identifies one run of the process on one data directory. */
   get label(): string {
     return `${this.name}#${this.incarnation}.${this.life}`;
   }

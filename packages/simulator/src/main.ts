@@ -12,13 +12,16 @@ export interface Host {
   readonly note: (line: string) => void;
   /** Milliseconds from any origin. */
   readonly elapsedMs: () => number;
-  /** Milliseconds of processor time that this process has used: what a rate per core is made of, whoever else computes. */
+  /**
+   * The CPU time that this process has used, in milliseconds. Rates per core use it, so that other load does not affect
+   * them.
+   */
   readonly processorMs: () => number;
   /** For seeds that nobody named. */
   readonly freshSeed: () => number;
   /** Of the sources that run; null if nobody knows. */
   readonly commit: () => string | null;
-  /** Paths are from the repository's folder. */
+  /** Paths are relative to the repository root. */
   readonly readFile: (path: string) => string;
   readonly writeFile: (path: string, text: string) => void;
 }
@@ -33,7 +36,9 @@ export interface SimSummary {
   seconds: number;
   sometimes: Record<string, number>;
   processorSeconds: number;
-  /** On one core, by processor time: of all worlds, and as if all took as long as the median one. */
+  /**
+   * Seeds per minute of CPU time on one core, based on the mean run. `medianSeedsPerMinute` is based on the median run.
+   */
   seedsPerMinute: number;
   medianSeedsPerMinute: number;
 }

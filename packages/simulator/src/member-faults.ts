@@ -40,8 +40,8 @@ export class MemberFaults {
   }
 
   /**
-   * All disks but that of `survivor` are lost. The region goes on with what that has, by the operator's word, and takes the
-   * others in anew.
+   * Loses every disk except that of `survivor`. The operator restarts the region from the survivor's data, and adds the
+   * other nodes again.
    */
   loseOthers(survivor: Machine): void {
     const { members } = this.#world;
@@ -130,8 +130,8 @@ export class MemberFaults {
   }
 
   /**
-   * A removed node is switched off and its disk emptied when all members have said for a while that it has left all
-   * groups, and that their disks know: one that restarts before that needs the old members to go on.
+   * Stops and wipes a removed node once all members have reported for a while that it has left every group, and that
+   * this is on their disks. A member that restarts before then still needs the old members to make progress.
    */
   #retire(machine: Machine, goneForMs: number): void {
     const { machines, members, queue, trace } = this.#world;

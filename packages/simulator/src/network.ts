@@ -57,7 +57,7 @@ export class Network {
   readonly #options: NetworkOptions;
   readonly #directions: Map<string, Direction> = new Map();
   readonly #pairs: Map<string, Pair> = new Map();
-  /** What each process believes: the connection it was told of, by `node|peer`. */
+  /** The connection that each process was last notified of, by `node|peer`. */
   readonly #believed: Map<string, number> = new Map();
   #nextConnection = 1;
   /** The features that every node announces. */

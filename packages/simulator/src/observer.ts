@@ -51,9 +51,9 @@ interface GenerationHash {
 }
 
 /**
- * Watches what the machines write and send, which no client sees, and tells the checkers of what must hold at every step:
- * one leader per term (I1), equal logs and committed changes (I2), equal state at equal applied index, region logs in order
- * and without gaps (I10), stamps within their limits.
+ * Observes the disk writes and messages of the machines, which clients cannot see, and feeds them to the checkers of
+ * the invariants that must hold at every step: one leader per term (I1), matching logs and committed changes (I2),
+ * equal state at equal applied index, region logs in order and without gaps (I10), and timestamps within their limits.
  */
 export class Observer {
   readonly violations: RunViolation[] = [];
@@ -197,7 +197,10 @@ export class Observer {
     this.#states = new StateChecker({ explains: this.#explains });
   }
 
-  /** One node goes on alone, and says so in its state and log without an entry: all others are gone, and nobody can differ. */
+  /**
+   * Resets the checkers for a sole-survivor recovery, which changes the node's state and log without a log entry. All
+   * other nodes are gone, so no replica can disagree.
+   */
   standsAlone(): void {
     this.#logs.standsAlone();
     this.#states = new StateChecker({ explains: this.#explains });
@@ -274,7 +277,7 @@ export class Observer {
     }
   }
 
-  /** The limit for stamps that the leader put into an entry. */
+  /** Records the timestamp limit that the leader wrote into an entry. */
   #noteClamp(place: { partition: number; index: number }, kind: number, data: Uint8Array): void {
     if (kind === 1 && decodeConfigState(new ByteReader(data)).votersOutgoing.length > 0)
       this.#sometimes.saw('joint configuration');
@@ -299,7 +302,8 @@ export class Observer {
       const version = stampToText(stamp);
       const { wallMs } = stamp;
       const tooFar = this.#clamps.committed({ partition, index, key, wallMs, version, limitMs });
-      // Stamps of other regions may lie ahead, and raise those of this one, also where they change nothing.
+      // Timestamps from other regions may be ahead, and they advance this region's timestamps even if their writes
+      // change nothing.
       if (this.#plan.others.length === 0) this.#judge(tooFar);
       this.committed.push({
         partition,

@@ -14,13 +14,13 @@ import type { World } from './world.ts';
 
 const salt = 59 * 2 ** 33;
 
-/** The same world with more nodes than copies: partitions are placed, and move as nodes come and go, at the beginning already. */
+/** Adds partition placement to a plan. Partitions are placed from the start, and move as nodes join and leave. */
 export function withPlacement(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + salt);
   const nodeCount = randomPick(random, [3, 3, 3, 4, 5]);
   const spareCount = randomInt(random, 1, 12 - nodeCount);
   const faults = new Set<FaultKind>([...plan.faults, 'members']);
-  // No node holds everything, and could go on alone.
+  // Sole-survivor recovery is impossible, because no node holds every partition.
   faults.delete('disksLost');
   const isFar = plan.others.length > 0;
   const places = drawPlaces(random, plan);

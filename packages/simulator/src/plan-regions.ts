@@ -32,10 +32,10 @@ export interface RegionsPlan {
   readonly others: readonly RegionShape[];
   /** Types of values beside the register that the clients use. */
   readonly types: readonly Exclude<ValueType, 'register' | 'boundedCounter'>[];
-  /** Chance that a client goes on in another region, each time it thinks. */
+  /** The probability that a client moves to another region, each time it chooses its next call. */
   readonly moveChance: number;
   readonly link: LinkPlan;
-  /** Absent: all regions know each other from the start, and none is put back to a backup. */
+  /** If absent, all regions know each other from the start, and none is restored from a backup. */
   readonly returns?: ReturnsPlan;
   /** Present in the `--voters` mode, which has a workload and a checker of its own. */
   readonly voters?: VotersPlan;

@@ -33,7 +33,7 @@ export const laterFaultKinds = ['tornWrite', 'writeError', 'syncError'] as const
 export const lastFaultKind = 'readError';
 /** In worlds with real clients only. */
 export const userWorldFaultKind = 'disksLost';
-/** In regions with more nodes than copies only: all holders of a partition go at once. */
+/** Only with partition placement: all replicas of a partition fail at the same time. */
 export const placementFaultKind = 'holdersAway';
 export type FaultKind =
   | (typeof faultKinds)[number]

@@ -155,7 +155,7 @@ function noteRepairs({ machines, sometimes }: System): void {
   }
 }
 
-/** What a lost data folder alone was known to hold may be lost. */
+/** Marks the pending writes that only a lost data directory was known to hold as allowed to be lost. */
 function forsake(journal: Journal, folder: string): void {
   for (const update of journal.updates) {
     if (

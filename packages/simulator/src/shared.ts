@@ -15,7 +15,10 @@ export interface Shared {
   readonly position: () => number;
   /** Watches the logs that go from region to region. */
   readonly regionLogs: RegionLogChecker;
-  /** Regions that may show parts of others' transactions: they take values by comparing states, or one of them was evicted. */
+  /**
+   * Regions that may show other regions' transactions partially, because they receive values through anti-entropy or
+   * one of the regions was evicted.
+   */
   readonly inParts: Set<RegionId>;
   /** Regions that were evicted at some time: others end their leases. */
   readonly evicted: ReadonlySet<RegionId>;

@@ -24,7 +24,7 @@ export function withSplits(plan: Plan): Plan {
   const safetyMs = plan.users === null ? calmMs + faultyMs : plan.safetyMs;
   const splits = { count, atMs: randomInt(random, 0, Math.floor(safetyMs * 0.7)) };
   const faults = new Set(plan.faults);
-  // A node that goes on alone cannot tell which partitions the others had made.
+  // A sole survivor cannot know which partitions the other nodes had created.
   faults.delete('disksLost');
   return {
     ...plan,

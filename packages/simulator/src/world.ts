@@ -31,11 +31,11 @@ interface OpenRequest {
   over: boolean;
 }
 
-/** Who waits for an answer. */
+/** The callbacks of a caller that is waiting for a response. */
 export interface Caller {
   /**
-   * May come more than once only for a watch. `label` names the process and the data folder that answered, `seen` what it
-   * had applied by then; null where there is one region only.
+   * Called more than once only for a watch. `label` identifies the process and the data directory that responded.
+   * `seen` is what the node had applied by then, or null if there is only one region.
    */
   onAnswer(answer: Answer, label: string, seen: Seen | null): void;
   /** The connection to the node is gone. */
@@ -47,7 +47,7 @@ export interface ClientPort {
   started(machine: Machine): void;
   /** `reset`: its kernel lives. */
   crashed(machine: Machine, reset: boolean): void;
-  /** True if the answer was for one of them. */
+  /** Returns true if the response was for a real client. */
   answered(machine: Machine, answer: Effects['answers'][number]): boolean;
   /** Members, leaders or regions are others now. */
   learned(machine: Machine, effects: Effects): void;
@@ -91,7 +91,7 @@ export class World {
   readonly random: SeededRandom;
   /** Nodes that are members of the region, or shall be when the change under way is done. */
   readonly members: Set<NodeId>;
-  /** Answers get lost on their way to the client. */
+  /** Whether responses can be lost on their way to the client. */
   losesAnswers = false;
   /** Called when a process ended by itself in the middle of a turn. */
   onCrashInTurn: (machine: Machine) => void = () => {};
@@ -105,7 +105,7 @@ export class World {
   readonly ownWrites: OwnWrites | null;
   /** null: the region records no history. */
   readonly writers: Writers | null;
-  /** How it was when the region was put back to a backup; null: it never was. */
+  /** The region's state just before it was restored from a backup, or null if it was never restored. */
   firstLife: FirstLife | null = null;
   /** Restores after which the nodes started without `--restored`. */
   untoldRestores = 0;
@@ -182,7 +182,8 @@ export class World {
     this.trace.line(`crash ${machine.label}${reset ? '' : ' (power)'}`);
     // What it has applied it may have sent, also if no batch has it yet.
     this.ownWrites?.collect(machine);
-    // Clients may have read it, too; and if the region is put back first, no restart applies it again.
+    // Clients may have read the unsaved state too. If the region is restored before the node restarts, that state is
+    // never applied again.
     if (this.plan.returns !== undefined) this.observer.written(machine, machine.takeUnsaved());
     machine.crash();
     this.clientPort?.crashed(machine, reset);
@@ -195,7 +196,7 @@ export class World {
     }
   }
 
-  /** The data folder of a node that is down is gone; it will start as another incarnation. */
+  /** Deletes the data directory of a stopped node. The node will restart as a new incarnation. */
   wipe(machine: Machine): void {
     this.trace.line(`wipe ${machine.label}`);
     machine.wipe();
@@ -213,7 +214,7 @@ export class World {
     this.observer.putBack(disks);
   }
 
-  /** Sends a request; the answer or the loss is told later, or nothing ever is. */
+  /** Sends a request. The caller later receives the response, a notice that the connection was lost, or nothing. */
   request(name: NodeId, request: ClientRequest, caller: Caller): RequestHandle {
     const handle = this.#nextHandle++;
     const machine = this.machine(name);
@@ -233,7 +234,7 @@ export class World {
     return handle;
   }
 
-  /** True if the data folder of this process (`node#incarnation.life`) is gone. */
+  /** Whether the data directory of the process `label` (`node#incarnation.life`) has been wiped. */
   isWipedSince(label: string): boolean {
     const [name, rest = ''] = label.split('#');
     return this.machine(name as NodeId).incarnation !== Number.parseInt(rest, 10);

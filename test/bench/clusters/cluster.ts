@@ -1,6 +1,6 @@
 import type { Target } from '../sessions/session.ts';
 
-/** What a system answers for before it answers. Only like is compared with like. */
+/** The durability that a system guarantees before it responds. Only systems with the same durability are compared. */
 export type Durability = 'synced on a majority' | 'synced on one' | 'in memory, synced later';
 
 /** A system with certain settings that can be started on this machine. */
@@ -22,7 +22,7 @@ export interface SystemUnderTest {
 
 export interface StartOptions {
   readonly nodes: number;
-  /** On the disk that is measured; a folder of its own. */
+  /** A dedicated directory on the disk that is being measured. */
   readonly folder: string;
   /** For Node, where the system runs on it. */
   readonly nodeArgs: readonly string[];

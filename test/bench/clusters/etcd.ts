@@ -6,7 +6,7 @@ import { ServerProcess } from './server-process.ts';
 /** Its history of revisions grows with every write of a run; the default of 2 GiB would end a long one. */
 const quotaBytes = 8 * 2 ** 30;
 
-/** etcd syncs its log on a majority before it answers; there is no other setting. */
+/** etcd always syncs its log on a majority before it responds. */
 export function etcdSystem(program: string, version: string): SystemUnderTest {
   return {
     id: 'etcd',

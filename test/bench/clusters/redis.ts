@@ -4,7 +4,7 @@ import { freePorts } from '../../lib/ports.ts';
 import type { SystemUnderTest } from './cluster.ts';
 import { ServerProcess } from './server-process.ts';
 
-/** One server; Redis has no quorum. `always`: it syncs before it answers. */
+/** A single server, because Redis has no quorum. With `always`, it syncs before it responds. */
 export function redisSystem(program: string, version: string, appendfsync: 'always' | 'everysec'): SystemUnderTest {
   return {
     id: `redis-${appendfsync}`,

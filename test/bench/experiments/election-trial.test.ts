@@ -30,7 +30,7 @@ test('without pre-vote, equal timeouts split the vote again and again, and sprea
 
 test('an election takes at least a question and an answer from each of two others, and a seed repeats it', () => {
   const first = electionTrial(wide, 5);
-  // Asked in advance and then for votes: four servers each, one of them gone, two answers needed.
+  // The pre-vote and the vote each send four requests (one to the crashed server) and need two responses.
   expect(first.messages).toBeGreaterThanOrEqual(2 * (4 + 2));
   expect(electionTrial(wide, 5)).toEqual(first);
   expect(electionTrial({ ...wide, preVote: false }, 5).messages).toBeLessThan(first.messages);

@@ -14,7 +14,7 @@ export interface ElectionSettings {
 export interface ElectionTrial {
   /** From the crash of the leader to a new leader; null: there was none within {@link giveUpMs}. */
   readonly electedMs: number | null;
-  /** Messages about votes that were sent in that time, answers included. */
+  /** The number of vote and pre-vote messages sent in that time, including responses. */
   readonly messages: number;
   readonly winner: NodeId | null;
 }

@@ -18,8 +18,8 @@ export interface RestartOptions {
 }
 
 /**
- * A node of a region under load is killed, started again, and made the leader as soon as it can be. For each round, the sets in each
- * second from the start of its process on; those that another leader answered count for none.
+ * Kills a node of a region under load, restarts it, and makes it the leader as soon as possible. Returns, for each
+ * round, the number of sets in each second since the process started. Sets that another leader served are not counted.
  */
 export async function measureRestarts({ rounds, folder, say }: RestartOptions): Promise<number[][]> {
   const region = await Region.start({ folder, settings: { unsafeFaultInjection: false } });
@@ -35,7 +35,7 @@ export async function measureRestarts({ rounds, folder, say }: RestartOptions): 
       }
     };
     const calls = Promise.all(Array.from({ length: inFlight }, call));
-    // Whoever waits for them below hears of a failure.
+    // A failure surfaces where `calls` is awaited below.
     calls.catch(() => {});
     await pause(lifeSeconds * 1_000);
     const lives: number[][] = [];

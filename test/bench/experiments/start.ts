@@ -18,7 +18,7 @@ const programs = {
 
 export interface Start {
   readonly program: string;
-  /** Of all nodes together, until they answer consistent calls. */
+  /** The total CPU time of all nodes until they serve consistent calls. */
   readonly processorMsToReady: number;
   /** In each second from the start of the nodes on. */
   readonly seconds: readonly { readonly sets: number; readonly processorMs: number }[];

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 
-/** What a disk has done since the system started, whoever asked it to; NaN where the system does not tell. */
+/** A disk's activity since boot, from all processes. A value is NaN if the operating system does not report it. */
 export interface DiskCounters {
   readonly writtenBytes: number;
   /** Orders to make everything durable that was written before. */

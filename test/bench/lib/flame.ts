@@ -10,7 +10,7 @@ export interface CpuProfile {
   readonly timeDeltas: readonly number[];
 }
 
-/** A function as it was called from where it stands in the graph; calls from the same place are one. */
+/** A function at one position in the call graph. Calls with the same stack share one frame. */
 interface Frame {
   readonly name: string;
   /** File and line, for the tooltip. */

@@ -11,7 +11,7 @@ class VirtualTime implements LoadTime {
     this.#timers.push({ atMs: this.#nowMs + ms, run });
   };
 
-  /** A call that is answered after `ms`, or fails. */
+  /** A call that succeeds, or fails with `error`, after `ms`. */
   readonly answer = (ms: number, error: Error | null = null): Promise<void> =>
     new Promise((resolve, reject) => {
       this.after(ms, () => {
@@ -110,7 +110,7 @@ test('an open loop makes its calls when they are due, however slow the answers a
 test('a stall counts for every call that was due in it, not only for the one that met it', async () => {
   const time = new VirtualTime();
   const stallEndMs = 600;
-  // Nothing is answered before 600 ms; after that at once. A generator that waits would see one slow call.
+  // No response arrives before 600 ms, and later ones are immediate. A closed-loop generator would see one slow call.
   const call = (): Promise<void> => time.answer(Math.max(1, stallEndMs - time.now()));
   const load = { callsPerSecond: 1_000, durationMs: 1_000, drainMs: 1_000 };
   const latency = Histogram.from((await time.finish(openLoop(call, load, time))).latency);
@@ -185,7 +185,7 @@ test('loads follow each other on time, though answers to the one before are stil
   const results = await time.finish(openLoops(call, loads, time));
   expect(madeInSecond).toEqual([100, 200, 400]);
   expect(results.map(({ completed }) => completed)).toEqual([100, 200, 400]);
-  // Answered one and a half seconds later: in the second and third second since each load began.
+  // Responses take 1.5 s, so they fall in the second and third second after each load began.
   expect(results[0]?.perSecond).toEqual([0, 50, 50, 0]);
 });
 

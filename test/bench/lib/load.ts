@@ -23,15 +23,21 @@ export interface LoadResult {
   /** Calls that succeeded within the window. */
   readonly completed: number;
   readonly failed: number;
-  /** Open loop: calls that were never answered, or not in time. They count as failed. */
+  /** Open loop only: calls that received no response in time. They count as failed. */
   readonly unanswered: number;
   /** Why the first one failed; null: none did. */
   readonly firstError: string | null;
-  /** Closed loop: from call to answer. Open loop: from the moment the call was due, so that a stall counts for all. */
+  /**
+   * In a closed loop, the time from call to response. In an open loop, it starts when the call was due, so that a stall
+   * counts against every call that it delays.
+   */
   readonly latency: HistogramData;
   /** Open loop: how long after it was due the generator made a call. Large: the generator was the bottleneck. */
   readonly lateness: HistogramData;
-  /** Successes in each second since the window opened, by when they were answered. Open loop: those after its end too. */
+  /**
+   * Successful calls per second since the window opened, by the time of their response. An open loop includes responses
+   * that arrive after the window.
+   */
   readonly perSecond: readonly number[];
   /** Open loop: of the calls that were due in each second and succeeded; NaN: none did. */
   readonly p99MsPerSecond: readonly number[];
@@ -57,7 +63,7 @@ export class Tally {
   unanswered = 0;
   firstError: string | null = null;
 
-  /** `afterMs`: how long answers may come after the window. */
+  /** `afterMs` is how long after the window responses may still arrive. */
   constructor(windowMs: number, afterMs = 0) {
     this.windowMs = windowMs;
     this.perSecond = Array.from({ length: Math.ceil((windowMs + afterMs) / 1_000) }, () => 0);
@@ -98,8 +104,8 @@ export class Tally {
 }
 
 /**
- * `inFlight` callers, each of which makes its next call when the one before is answered. It finds the greatest
- * throughput; its latencies are those at that throughput and not those of clients that come by themselves.
+ * Runs `inFlight` callers, each of which makes its next call when the previous one completes. This finds the maximum
+ * throughput. The latencies apply at that throughput, and not to clients that arrive independently.
  */
 export async function closedLoop(
   call: Call,
@@ -109,7 +115,7 @@ export async function closedLoop(
   const openMs = time.now() + warmUpMs;
   const closeMs = openMs + measureMs;
   const tally = new Tally(measureMs);
-  // A timer can come late on a busy machine; an answer may show first that the moment is there.
+  // A timer can fire late on a busy machine, so a response may be the first sign that the window has opened or closed.
   const isPast = { open: false, close: false };
   const passed = (edge: 'open' | 'close'): void => {
     if (isPast[edge]) return;
@@ -149,7 +155,7 @@ export async function closedLoop(
 export interface OfferedLoad {
   readonly callsPerSecond: number;
   readonly durationMs: number;
-  /** How long after the end answers are waited for; later ones are failures. */
+  /** How long to wait for responses after the load ends. Later responses count as failures. */
   readonly drainMs: number;
   readonly onEdge?: Window['onEdge'];
 }
@@ -225,8 +231,8 @@ export function openLoop(
 }
 
 /**
- * The same call while fewer than `openMax` wait for an answer; more fail at once. A client that falls behind an offered load
- * for a minute would hold so many calls that the generator runs out of memory.
+ * Wraps `call` so that it fails immediately while `openMax` calls are outstanding. Otherwise a client that lags behind
+ * the offered load for a minute would hold enough calls to exhaust the generator's memory.
  */
 export function withOpenMax(call: Call, openMax: number): Call {
   let open = 0;
@@ -239,7 +245,7 @@ export function withOpenMax(call: Call, openMax: number): Call {
   };
 }
 
-/** Offered loads one after the other without a pause: what one leaves unanswered the next one meets. */
+/** Runs offered loads back to back, so that each one inherits the backlog of the previous one. */
 export function openLoops(call: Call, loads: readonly OfferedLoad[], time: LoadTime = realTime): Promise<LoadResult[]> {
   let beginMs = 0;
   const running = loads.map((load) => {

@@ -23,7 +23,7 @@ export interface Measurement {
   readonly successes: readonly number[];
   /** Of open loops. */
   readonly p99MsPerSecond: readonly number[];
-  /** Microseconds of processor time, all servers together. */
+  /** The total CPU time of all servers per call, in microseconds. */
   readonly serverUsPerCall: number;
   /** The same for each server. */
   readonly usPerCallByServer: readonly number[];
@@ -66,7 +66,7 @@ export class MeasuredSystem {
     this.#quietMsMax = quietMsMax;
   }
 
-  /** `profileFolder`: every process leaves a profile of its processor time there when it ends. */
+  /** If `profileFolder` is set, every process writes a CPU profile there when it exits. */
   static async start(system: SystemUnderTest, options: StartMeasured): Promise<MeasuredSystem> {
     const { nodes, folder, connections = 1, profileFolder = null, quietMsMax = defaultQuietMsMax } = options;
     const home = join(folder, `${system.id}-${nodes}`);

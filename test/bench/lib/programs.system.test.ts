@@ -17,7 +17,7 @@ afterEach(() => {
   removeTestDirectory(folder);
 });
 
-/** A program that says this version; returns its folder. */
+/** Creates a program that prints this version, and returns its directory. */
 function install(version: string): string {
   const home = join(folder, version);
   mkdirSync(home);

@@ -68,7 +68,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** The folder of the repository; this file may run from the sources or from their build. */
+/** The repository root. This file may run from the sources or from the build output. */
 export const repositoryRoot: string = ['../../..', '../../../../..']
   .map((path) => fileURLToPath(new URL(path, import.meta.url)))
   .find((folder) => isRepository(folder)) as string;

@@ -4,12 +4,13 @@ import type { Effects, PeerMessage } from '@skerry/replica';
 const slowness = 8;
 
 /**
- * Microseconds of a processor for what a node does. Three nodes and 256 calls in flight come to about what
- * `node test/bench/budget.mjs set` prints of real processes; how often each thing is done comes from the real code.
+ * The CPU microseconds of each kind of work on a node. With three nodes and 256 calls in flight, they roughly match
+ * what `node test/bench/budget.mjs set` reports for real processes. The real code determines how often each kind
+ * occurs.
  */
 const costUs = {
   turn: 60,
-  /** Of a client or of another node's client: reading it, the session, the answer. */
+  /** A request from a client, direct or forwarded: decoding, session handling and the response. */
   request: 14,
   frame: 15,
   message: 2,

@@ -7,7 +7,9 @@ export const gainMin = 1.8;
 
 const sizes = [3, 6, 12];
 const ways: readonly Way[] = ['straight', 'one node'];
-/** At each node. More would add a little for all sizes alike: the processors are busy. */
+/**
+ * Calls in flight per node. The CPUs are already busy, so more calls would add only a little, equally for all sizes.
+ */
 const inFlight = 1_024;
 const region = { partitions: 48, replication: 3 };
 

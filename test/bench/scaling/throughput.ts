@@ -9,7 +9,7 @@ export interface Throughput {
   readonly nodes: number;
   readonly way: Way;
   readonly setsPerSecond: number;
-  /** The busy share of the processors: of the least and of the most busy node. */
+  /** The CPU utilization of the least busy and of the busiest node. */
   readonly busy: readonly [number, number];
   /** Partitions that a node leads: fewest and most. */
   readonly led: readonly [number, number];

@@ -25,13 +25,13 @@ export interface VirtualRegionOptions {
   readonly replication: number;
 }
 
-/** What reaches a process, and what its processor takes for it. */
+/** An input to a process, and the CPU time that it costs. */
 interface Arrival {
   readonly ms: number;
   readonly handle: (now: Now) => void;
 }
 
-/** The production replica on a machine with one processor, which is busy for as long as its work costs. */
+/** A production node on a simulated single-core machine, which stays busy for the CPU cost of each piece of work. */
 class Machine {
   readonly replica: Replica;
   readonly #region: VirtualRegion;

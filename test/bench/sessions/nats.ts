@@ -7,7 +7,7 @@ export const natsBucket = 'bench';
 export async function natsSession(endpoints: readonly string[]): Promise<Session> {
   const connection = await connect({ servers: [...endpoints] });
   const kvm = new Kvm(connection);
-  // Any replica may answer a direct get; the other kind goes to the leader of the stream, which does not ask a quorum.
+  // Any replica may serve a direct get. Other gets go to the stream's leader, which does not consult a quorum.
   const byAnyone = await kvm.open(natsBucket, { allow_direct: true });
   const byLeader = await kvm.open(natsBucket, { allow_direct: false });
   const swap: Session['swap'] = async (key, value, read) => {

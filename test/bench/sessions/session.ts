@@ -35,6 +35,6 @@ export interface Target {
   readonly library?: string;
   /** Connections of one generator; calls are dealt out in turn. */
   readonly connections: number;
-  /** What Skerry is shown, and whom it believes. Default: nothing. */
+  /** The CA to trust and the access token to present to Skerry. Default: none. */
   readonly credentials?: { readonly tls: { readonly ca: string }; readonly accessToken: string };
 }

@@ -100,7 +100,7 @@ export class PatroniMember {
       throw new Error(`${this.name} refused a write\n${this.log}`);
   }
 
-  /** Asks PostgreSQL itself, whatever Patroni believes. */
+  /** Queries PostgreSQL directly, regardless of the role that Patroni reports. */
   async isWritable(): Promise<boolean> {
     return (await this.#query('select pg_is_in_recovery()')) === 'f\n';
   }

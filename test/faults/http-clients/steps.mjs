@@ -12,8 +12,9 @@ export const settings = { port: 8080, name: 'é 😀', rate: 1.5 };
 export const bytes = Uint8Array.of(0xff, 0, 0xc3, 0x28, 0x0d, 0x0a);
 
 /**
- * What every client must manage, in its own manner. `put` sends an object or bytes as the client does unless told otherwise, `get` takes
- * the answer as it gives it, `raw` the bytes. Each resolves to the status and what else there is, errors included.
+ * The steps that every client must pass, each with its own defaults. `put` sends an object or bytes in the client's
+ * default way, `get` returns the body as the client parses it, and `raw` returns the bytes. Each resolves to the status
+ * and the rest of the response, even for an error status.
  */
 export async function tryAll(client, { put, get, raw, post, remove }) {
   const key = at(client, oddKey);

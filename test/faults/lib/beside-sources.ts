@@ -1,7 +1,10 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** The path of a plain JavaScript file of this folder; this one may run from the sources or from a build in the `dist` of a folder of `test`. */
+/**
+ * Returns the path of a plain JavaScript file in this source directory. This module may run from the sources, or from
+ * the `dist` of a directory in `test`.
+ */
 export function besideSources(name: string): string {
   const found = [`./${name}`, `../../../../faults/lib/${name}`]
     .map((path) => fileURLToPath(new URL(path, import.meta.url)))

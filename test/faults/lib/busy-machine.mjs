@@ -1,4 +1,4 @@
-// Takes a processor for itself, on and off, until its parent goes away or the time that it was given is over.
+// Occupies one core intermittently, until the parent process exits or the given time has passed.
 const [busyMs, idleMs, forMs] = process.argv.slice(2).map(Number);
 const endMs = performance.now() + forMs;
 process.on('disconnect', () => process.exit(0));

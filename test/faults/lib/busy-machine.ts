@@ -7,10 +7,13 @@ const program = besideSources('busy-machine.mjs');
 const [busyMs, idleMs] = [80, 160];
 /** However the check ends, the processes end after so long. */
 const forMsMax = 30 * 60_000;
-/** This process stands still for so long at most, and goes on for so long between. */
+/** The maximum length of a stall of this process, and how long it runs between stalls. */
 const [stallMsMax, betweenStallsMs] = [400, 2_500];
 
-/** A machine with other work: processes that take every processor on and off, and an event loop, this one, that stands still now and then. */
+/**
+ * Simulates a busy machine: child processes occupy every core intermittently, and this process's event loop stalls
+ * occasionally.
+ */
 export class BusyMachine {
   readonly #burners: readonly ChildProcess[];
   #stalling: NodeJS.Timeout | null = null;

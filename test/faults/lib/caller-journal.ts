@@ -56,7 +56,7 @@ export class CallerJournal {
   readonly #receipts: { readonly accepted: Accepted; readonly settled: Promise<boolean> }[] = [];
   readonly #givenUp = new AbortController();
   readonly #finals = new FinalVersions();
-  /** By caller: the call that is not answered yet. */
+  /** The outstanding call of each caller. */
   readonly #open = new Map<string, string>();
 
   constructor(prefix: string, refusals: ReadonlySet<string>) {
@@ -73,7 +73,7 @@ export class CallerJournal {
     return [...this.#open].map(([caller, what]) => `${caller} ${what}`).join('; ');
   }
 
-  /** A consistent read; null: it was not answered in time. */
+  /** Records a consistent read. Resolves to null if no response arrived in time. */
   async read(client: Client, caller: string, key: string, send: () => Promise<Response>): Promise<Response | null> {
     const call = this.#history.invoke(caller, { op: 'get', key }, nodeOf(client));
     return this.#answered(caller, `get ${key}`, async () => {
@@ -213,7 +213,10 @@ export class CallerJournal {
     };
   }
 
-  /** Runs a call and counts it if it was answered; an error that this round does not expect is a problem. */
+  /**
+   * Runs a call, and counts it if it received a response. An error that this round does not expect is recorded as a
+   * problem.
+   */
   async #answered<T>(caller: string, what: string, run: () => Promise<T | null>): Promise<T | null> {
     const sentMs = performance.now();
     this.#open.set(caller, `${what}, since ${Math.round(sentMs - this.startMs)} ms`);
@@ -231,7 +234,7 @@ export class CallerJournal {
       this.count(code);
       const isExpected = this.#refusals.has(code) || code === 'TIMEOUT';
       if (!isExpected) this.problems.push(`${caller}, ${what}: ${String(error)}`);
-      // Whoever was refused at once comes back a little later.
+      // Back off briefly, because the call may have been rejected immediately.
       await new Promise((resolve) => setTimeout(resolve, 5));
       return null;
     } finally {

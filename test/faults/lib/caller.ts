@@ -127,7 +127,7 @@ export class CallerAtNode implements Caller {
   }
 
   async step(step: number, journal: CallerJournal): Promise<void> {
-    // Answers from memory come so fast that nobody else would get a turn.
+    // Responses from memory arrive so fast that this caller would starve the others without a pause.
     await pause(paceMs);
     const own = `${journal.prefix}local/${this.name}`;
     const shared = `${journal.prefix}local/shared/${step % sharedKeys}`;

@@ -30,7 +30,7 @@ export interface CallerRound {
   readonly versions: readonly VersionRecord[];
   readonly additions: readonly Addition[];
   readonly problems: readonly string[];
-  /** Calls that were answered, and in how long. */
+  /** The number of calls that received a response, within `seconds`. */
   readonly calls: number;
   readonly seconds: number;
   /** How often a call came to what it rarely comes to: `notApplied`, `undecided`, `refused`, a code. */
@@ -46,8 +46,8 @@ interface Running {
 const patienceMs = 45_000;
 
 /**
- * Callers for whom the world may be broken: their calls time out, stay undecided or are refused, and are recorded so, for
- * the same checkers that judge the simulator. Whoever wants to know how fast a region is takes `Load` instead.
+ * Clients for runs with faults. Their calls may time out, stay undecided or be rejected, and each outcome is recorded
+ * for the same checkers that the simulator uses. To measure a region's speed, use `Load` instead.
  */
 export class Callers {
   readonly #region: Region;
@@ -68,7 +68,8 @@ export class Callers {
     { roaming = 12, atEachNode = 2, mixed = true, roam = false, refusals = [] }: CallersOptions = {},
   ): Promise<Callers> {
     const nodes = region.running;
-    // Those of a region that is lost go on in another one, where they find other values: these stay, to be judged.
+    // Clients of a lost region would fail over to another one and find different values there. Keep these clients in
+    // their region, so that their history can be checked.
     const staying = { discover: false };
     const rotated = (by: number): typeof nodes => [
       ...nodes.slice(by % nodes.length),
@@ -84,7 +85,7 @@ export class Callers {
     return new Callers(region, callers, await region.client(nodes, staying), refusals);
   }
 
-  /** All begin, under keys with `prefix`; returns once each was answered. */
+  /** Starts all callers on keys under `prefix`, and resolves once each has had a write acknowledged. */
   async begin(prefix: string): Promise<void> {
     if (this.#running !== null) throw new Error('the callers call already');
     const journal = new CallerJournal(prefix, this.#refusals);

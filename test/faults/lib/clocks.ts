@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Asked of the program that comes with it, since its folder depends on the machine. */
+/** Gets the path of libfaketime from the `faketime` program, because its directory depends on the machine. */
 function findLibrary(): string | null {
   const { stdout } = spawnSync('faketime', ['-f', '+1h', 'sh', '-c', 'echo $LD_PRELOAD'], { encoding: 'utf8' });
   const preloaded = (stdout ?? '').trim().split(/[\s:]+/);

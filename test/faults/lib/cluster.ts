@@ -34,7 +34,7 @@ export class Cluster {
     this.#broker = broker;
   }
 
-  /** Starts all nodes and waits until each region answers and hears of all others. */
+  /** Starts all nodes, and waits until each region serves calls and is in contact with all others. */
   static async start(options: ClusterOptions = {}): Promise<Cluster> {
     for (let attempt = 1; ; attempt++) {
       const cluster = await Cluster.plan(options);
@@ -103,7 +103,7 @@ export class Cluster {
     return this.regions.filter((other) => other !== region);
   }
 
-  /** All nodes that run answer consistent calls, and hear of every other region. */
+  /** Waits until all running nodes serve consistent calls and are in contact with every other region. */
   async joined(timeoutMs = 60_000): Promise<void> {
     await Promise.all(this.regions.map((region) => region.ready(timeoutMs)));
     await until(
@@ -190,7 +190,10 @@ function areLevel(statuses: readonly Status[]): boolean {
   );
 }
 
-/** Runs `use` with a cluster and ends it. Its folder stays, for its logs, when `use` fails or returns violations. */
+/**
+ * Runs `use` with a cluster, and then stops it. If `use` fails or returns violations, the directory with the logs is
+ * kept.
+ */
 export async function withCluster<T extends { readonly violations: readonly string[] }>(
   options: ClusterOptions,
   use: (cluster: Cluster) => Promise<T>,

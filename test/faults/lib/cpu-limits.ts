@@ -7,7 +7,7 @@ process.on('exit', () => {
   for (const group of made) tryTo(() => rmdirSync(group));
 });
 
-/** A control group of the processor for one node; null where this machine or this user has none. */
+/** A CPU cgroup for one node. `create` returns null if this machine or user cannot create one. */
 export class CpuLimit {
   readonly #group: string;
   readonly #isUnified: boolean;
@@ -33,7 +33,7 @@ export class CpuLimit {
     return ['sh', '-c', `echo $$ > ${join(this.#group, 'cgroup.procs')} && exec "$@"`, 'sh'];
   }
 
-  /** All threads of its processes together get `percent` of one processor. */
+  /** Limits all threads of the group's processes to `percent` of one core in total. */
   hold(percent: number): void {
     const quotaUs = Math.round((periodUs * percent) / 100);
     if (this.#isUnified) writeFileSync(join(this.#group, 'cpu.max'), `${quotaUs} ${periodUs}`);

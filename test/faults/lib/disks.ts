@@ -8,7 +8,10 @@ process.on('exit', () => {
   for (const folder of mounted) spawnSync('umount', ['-l', folder]);
 });
 
-/** A file system of its own for one node, which a check may hurt; unmounted with this process at the latest. */
+/**
+ * A dedicated file system for one node, into which a scenario can inject faults. It is unmounted at the latest when
+ * this process exits.
+ */
 abstract class Disk {
   readonly folder: string;
 
@@ -107,7 +110,10 @@ export class SmallDisk extends Disk {
   }
 }
 
-/** One disk for each of `count` nodes named as a `Region` names them, in a new folder; null where they cannot be had. */
+/**
+ * Creates one disk for each of `count` nodes in a new directory, using the node names of `Region`. Returns null if the
+ * disks cannot be created.
+ */
 export function disksFor<D extends PowerDisk | SmallDisk>(
   count: number,
   create: (folder: string) => D | null,

@@ -1,4 +1,4 @@
-/** Collects what did not hold, so that a check tells all of it and goes on. */
+/** Collects failed expectations, so that a scenario can continue and report all of them. */
 export class Expectations {
   readonly problems: string[] = [];
 

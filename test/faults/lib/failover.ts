@@ -14,7 +14,7 @@ export interface Failover {
   /** Called before the load begins. */
   readonly prepare?: (leader: RegionNode, region: Region) => Promise<void>;
   readonly hurt: (leader: RegionNode) => void;
-  /** Called when writes go on; resolves to what is wrong beyond what the load shows. */
+  /** Called once writes have resumed. Resolves to any violations in addition to those that the load detects. */
   readonly heal: (leader: RegionNode, trial: Trial) => Promise<string[]>;
   /** Figures beyond those of the load, asked for at the end. */
   readonly figures?: () => readonly Figure[];
@@ -23,7 +23,7 @@ export interface Failover {
 export interface Trial {
   readonly region: Region;
   readonly load: Load;
-  /** When the leader was hurt; `performance.now()`. */
+  /** When the fault was injected into the leader, by `performance.now()`. */
   readonly hurtMs: number;
 }
 

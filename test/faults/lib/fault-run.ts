@@ -9,12 +9,12 @@ import { withLastWords } from './last-words.ts';
 import { spread, type Figure, type Report, type Scenario, type ScenarioContext } from './scenario.ts';
 import { pause } from './until.ts';
 
-/** One way to hurt a region. */
+/** One kind of fault to inject into a region. */
 export interface Hurt {
   readonly name: string;
   /** How long it lasts before it is healed. Milliseconds, default 1,000. */
   readonly lastsMs?: number;
-  /** Makes the fault and returns how to undo it. By then the region must be able to answer again. */
+  /** Injects the fault, and returns a function that heals it. After healing, the region must be able to serve again. */
   readonly make: (scene: Scene) => Promise<Heal>;
 }
 
@@ -53,7 +53,7 @@ interface Pace {
   readonly warmUpMs: number;
   /** A fault lasts so long at most. */
   readonly lastsMsMax: number;
-  /** How long the callers go on after all of them are served again. */
+  /** How long the callers keep running after all of them are served again. */
   readonly afterMs: number;
 }
 
@@ -61,7 +61,7 @@ const fullPace: Pace = { warmUpMs: 300, lastsMsMax: Number.POSITIVE_INFINITY, af
 /** For the test tiers, where other tests may run beside it: no trial is void. */
 const shortPace: Pace = { warmUpMs: 50, lastsMsMax: 1_500, afterMs: 50 };
 
-/** A scenario that hurts one region in the ways of `run`, one after the other, round and round. */
+/** Builds a scenario that injects the faults of `run` into one region, one at a time and in rotation. */
 export function faultScenario(
   { name, summary, trials }: Pick<Scenario, 'name' | 'summary' | 'trials'>,
   run: FaultRun,
@@ -162,7 +162,7 @@ async function oneTrial(
   return round;
 }
 
-/** For whoever looks into a violation: `skerry check history` reads them, too. */
+/** Saves the histories for investigating a violation. `skerry check history` can read these files. */
 function keepHistories({ prefix, history, local }: CallerRound, { folder }: Region): void {
   const name = prefix.replace('/', '');
   writeFileSync(join(folder, `${name}-consistent.jsonl`), encodeHistory(history));

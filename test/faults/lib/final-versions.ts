@@ -7,8 +7,8 @@ interface Ended {
 }
 
 /**
- * The versions that quorum-less writes ended with. A write by a clock that was fast is acknowledged with a stamp ahead of
- * time, and promoted with one that is not: whoever compares versions must take the final one wherever the value was seen.
+ * The final versions of quorum-less writes. A node with a fast clock acknowledges a write with a future timestamp,
+ * which is clamped at promotion. Version comparisons must use the final version wherever the value was seen.
  */
 export class FinalVersions {
   /** By key and value, which is written once: null where only an upper bound is known. */

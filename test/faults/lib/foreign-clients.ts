@@ -9,8 +9,8 @@ const installMsMax = 300_000;
 const clientMsMax = 120_000;
 
 /**
- * HTTP clients that people use, as their registries have them, in a folder of their own below `node_modules`: what they need is no
- * dependency of Skerry.
+ * Common third-party HTTP clients, installed from their registries into a separate directory under `node_modules`, so
+ * that they do not become dependencies of Skerry.
  */
 export class ForeignClients {
   /** Their scripts run there. */
@@ -46,7 +46,10 @@ export class ForeignClients {
     return join(this.folder, 'python', 'bin', program);
   }
 
-  /** What a program of the folder prints. Rejects with what it complains of. */
+  /**
+   * Runs a program in the clients' directory and resolves to its standard output. Rejects with its error output if it
+   * fails.
+   */
   async run(program: string, args: readonly string[], msMax = clientMsMax): Promise<string> {
     try {
       const { stdout } = await run(program, args, {

@@ -17,9 +17,10 @@ export interface LongestGap {
 }
 
 /**
- * A stall counts as the machine's when a process that the acknowledgement needs (`nodes` and the one that measures) had
- * no processor or collected garbage, when the one that measures was busy, or for as long as a sync took more than
- * `usualSyncMs`. A node that is busy by itself, and syncs that take as long as usual, are the hand-over's own.
+ * Finds the longest gap between acknowledgements in the window. A stall is attributed to the machine if a process that
+ * the acknowledgement needs (`nodes` and the measuring process) was waiting for a CPU or collecting garbage, if the
+ * measuring process was busy, or for the time by which a sync exceeded `usualSyncMs`. A node's own work and syncs of
+ * normal length are attributed to the leadership transfer.
  */
 export function longestGap(
   acknowledgements: readonly Acknowledgement[],

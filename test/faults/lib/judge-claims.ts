@@ -10,11 +10,11 @@ export interface ClaimedLog {
 
 export interface ClaimJudgement {
   readonly violations: readonly string[];
-  /** Calls that were answered. */
+  /** The number of calls that received a response. */
   readonly calls: number;
   /** Callers that were killed in a call. */
   readonly cutShort: number;
-  /** Answers that died with their caller. */
+  /** The number of responses that were lost because their caller was killed. */
   readonly lost: number;
 }
 

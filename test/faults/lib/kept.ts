@@ -2,11 +2,11 @@ import { clientId } from '@skerry/base';
 import { newClientId, RawCaller } from './raw-caller.ts';
 import type { Region } from './region.ts';
 
-/** What a region of three nodes holds of everything, for whoever opens its folders later. */
+/** The data of every kind that a three-node region holds, for tests that later open its data directories. */
 export interface Kept {
   /** Registers, by key; null: deleted. */
   readonly registers: Readonly<Record<string, string | null>>;
-  /** A write that n1 alone holds when its folder is closed, and its receipt. */
+  /** A pending write that only n1 holds when it stops, and its receipt. */
   readonly pending: { readonly key: string; readonly value: string; readonly receipt: string };
   /** Who added ten to the counter `kept/once`, as its sequence 1. */
   readonly client: string;

@@ -28,7 +28,7 @@ const points = {
 const puts = (batch, key) => batch.some((write) => write.value !== null && key.test(write.key));
 const deletes = (batch, key) => batch.some((write) => write.value === null && key.test(write.key));
 
-/** The kind of a record of the journal; what a start writes anew is one piece. */
+/** Returns the kind of a journal record, or null for the rewrite at startup, which consists of a single piece. */
 const kindOf = (pieces) => (pieces.length > 1 ? ['file', 'batch', 'end'][pieces[0][26]] : null);
 
 /** Steps below the storage port: module, class, method, and whether a call is one. */

@@ -2,7 +2,7 @@ import type { Region } from './region.ts';
 
 const charactersMax = 2_000;
 
-/** `error` with the ends of the nodes' logs in its message, for a check whose folder does not stay. */
+/** Appends the end of each node's log to the message of `error`, for tests that do not keep their directory. */
 export function withLastWords(error: Error, region: Region): Error {
   const words = region.nodes.map((node) => `\n--- ${node.crash ?? node.name}\n${node.log.slice(-charactersMax)}`);
   error.message += words.join('');

@@ -21,7 +21,7 @@ export interface Acknowledgement {
 export interface Round {
   readonly prefix: string;
   readonly acknowledgements: readonly Acknowledgement[];
-  /** Calls that rejected, timed out or answered what cannot be. */
+  /** Calls that were rejected, timed out or returned an impossible result. */
   readonly failures: readonly string[];
   /** Shared keys, where calls meet; for the linearizability checker. */
   readonly history: History;
@@ -34,9 +34,9 @@ export interface Round {
 const hotKeys = 12;
 
 /**
- * Clients that write as fast as they are answered: each sets and swaps keys of its own, whose end is known exactly, and
- * keys that all share, whose history is judged. All values are unique. A chain of swaps of one client alone can only be
- * refused if a swap was lost or applied twice.
+ * Closed-loop writers. Each client sets and swaps its own keys, whose final values are known exactly, and shared keys,
+ * whose history is checked. All values are unique. In one client's private chain of swaps, a swap can be refused only
+ * if an earlier one was lost or applied twice.
  */
 export class Load {
   readonly #clients: readonly Client[];

@@ -40,7 +40,7 @@ async function call(spec, caller, ending) {
       const text = await getLastLog(witnessed, spec.server, raw);
       const to = linesIn(raw);
       write({ kind: 'given', from: to - linesIn(text), to, text });
-      // Whoever got nothing leaves the processor to others.
+      // A caller that received nothing yields the CPU to the others.
       if (text === '') await pause(Math.random() * pauseMsMax);
     } catch (error) {
       write({ kind: 'failed', message: error instanceof Error ? error.message : String(error) });
@@ -63,7 +63,7 @@ function linesIn(text) {
 
 const ending = new AbortController();
 process.once('SIGTERM', () => ending.abort());
-// Whoever started these is gone.
+// Exit when the parent process is gone.
 process.once('disconnect', () => process.exit());
 const spec = /** @type {CallersSpec} */ (JSON.parse(process.argv[2] ?? ''));
 await Promise.all(Array.from({ length: spec.callers }, (_, caller) => call(spec, caller, ending.signal)));

@@ -113,7 +113,7 @@ async function storeLarge() {
   for (const key of largeKeys) await client.set(key, new Uint8Array(largeBytes).fill(65));
 }
 
-/** Asks and never reads what is answered. */
+/** Sends requests and never reads the responses. */
 async function unread() {
   const socket = new WebSocket(endpoints[0] ?? '', { perMessageDeflate: false });
   await once(socket, 'open');

@@ -33,11 +33,11 @@ interface Told {
 
 /** A process with a client that does one thing very often. It ends with this one. */
 export class LoudCaller {
-  /** Calls that were answered. */
+  /** The number of calls that received a response. */
   done = 0;
   /** By code: how many were not. */
   failed: Readonly<Record<string, number>> = {};
-  /** Resolves when all was answered, or the process is gone. */
+  /** Resolves when all calls have completed, or the process has exited. */
   readonly ended: Promise<void>;
   readonly #child: ChildProcess;
 

@@ -15,7 +15,7 @@ export class MemoryLimit {
   static create(bytes: number): MemoryLimit | null {
     const name = `skerry-${process.pid}-memory`;
     try {
-      // Version 1 allows a group below the one that this process is in, so the limits of that one go on to hold.
+      // cgroup v1 allows a child of this process's own group, so the limits of that group still apply.
       const [, own] = /^\d+:memory:(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8')) ?? [];
       if (own === undefined) writeFileSync(join(root, 'cgroup.subtree_control'), '+memory', { flag: 'r+' });
       const group = own === undefined ? join(root, name) : join(root, 'memory', own, name);

@@ -12,7 +12,7 @@ export interface Caller {
   readonly pinned: boolean;
 }
 
-/** A write as far as its own answer tells of it. */
+/** A write, with only the facts that its own response reported. */
 interface Noted {
   readonly write: Write;
   /** By which the fate of an undecided one can be found. */
@@ -21,7 +21,7 @@ interface Noted {
   readonly receipt: string | null;
 }
 
-/** What any answer to a write has. */
+/** The fields that all write responses share. */
 interface Answered {
   readonly valid: boolean;
   readonly outcome?: string;
@@ -58,7 +58,7 @@ export class Journal {
       if (!isApplied) this.undecided++;
       const write = { key, action, region, session, pinned, consistent, fromMs, toMs, isApplied };
       this.#noted.push({
-        // The stamp of a quorum-less write may still be clamped.
+        // The timestamp of a quorum-less write may still be clamped.
         write: { ...write, version: consistent && isApplied ? version : null },
         ticket: ticket ?? null,
         receipt: receipt ?? null,
@@ -84,8 +84,8 @@ export class Journal {
   }
 
   /**
-   * Finds out, when all is healed, what became of each write: of the undecided ones by their tickets, of the quorum-less
-   * ones by their receipts. `clients`: one of each region. Begins anew.
+   * Determines the outcome of each write after all faults have healed: of undecided writes by ticket, and of
+   * quorum-less writes by receipt. `clients` has one client per region. Clears the journal for the next round.
    */
   async settle(clients: readonly Client[]): Promise<Write[]> {
     const noted = this.#noted;
@@ -126,7 +126,7 @@ export class Journal {
       case 'merged':
         return write;
       case 'superseded':
-        // A later one was there: it stands in its place, under its own version.
+        // A later write already existed, and the key keeps that write's value and version.
         if (write.action.type !== 'register') this.problems.push(`${write.key}: a ${write.action.type} was superseded`);
         return write;
       default:

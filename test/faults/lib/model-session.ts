@@ -155,7 +155,7 @@ export class ModelSession {
     return this.#journal.write(this.#caller, write, call);
   }
 
-  /** What a valid read answers; null: there was none in time. */
+  /** Resolves to the response of a valid read, or to null if none arrived in time. */
   async #read<T extends { readonly valid: boolean }>(call: () => Promise<T>): Promise<T | null> {
     try {
       const answer = await call();

@@ -17,8 +17,9 @@ export interface OneId {
 }
 
 /**
- * Two clients that both believe to be the one of an id, as after a copy of a running machine: under each sequence one adds 1 and
- * the other 1,000 to one counter, at once and at different nodes. Just one of both takes effect (I7), and both are told so.
+ * Runs two clients with the same client ID, as after a running machine is cloned. For each sequence number, one adds 1
+ * and the other adds 1,000 to the same counter, concurrently and at different nodes. Exactly one of the two increments
+ * must take effect (I7), and both clients must get that result.
  */
 export async function addUnderOneId(
   region: Region,
@@ -64,18 +65,18 @@ interface Addition {
   readonly sequence: number;
 }
 
-/** What an answer says: the total after it; where to ask for the end of a quorum-less one. */
+/** The relevant parts of a response: the total after the increment, and the receipt of a quorum-less write. */
 interface Told {
   readonly total: string | null;
   readonly receipt: string | null;
 }
 
-/** Stays with its node as long as that answers. */
+/** One of the two clients. It stays with its node for as long as that node responds. */
 class Twin {
   readonly #region: Region;
   #node: RegionNode;
   #caller: RawCaller | null = null;
-  /** Why there was no answer, or which. */
+  /** The last failure: why no response arrived, or the unexpected response. */
   #last = 'none';
 
   constructor(region: Region, node: RegionNode) {

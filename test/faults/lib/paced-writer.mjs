@@ -1,8 +1,8 @@
 // @ts-check
 /**
- * A process of its own that writes at a steady rate: `node paced-writer.mjs SPEC`, where SPEC is a `WriterSpec` as JSON.
- * Tells when each write was due, sent and acknowledged, by the clock that all processes of the machine share. Writes until
- * it is told `stop`, and ends when all is answered. Plain JavaScript, as `log-callers.mjs`.
+ * A separate process that writes at a steady rate: `node paced-writer.mjs SPEC`, where SPEC is a `WriterSpec` as JSON.
+ * It reports when each write was due, sent and acknowledged, by a clock that all processes on the machine share. It
+ * writes until it receives `stop`, and exits when all writes have completed. Plain JavaScript, like `log-callers.mjs`.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { connect } from '@skerry/client';

@@ -10,7 +10,7 @@ export interface WriterSpec {
   readonly prefix: string;
   readonly keyCount: number;
   readonly perSecond: number;
-  /** Writes that may be unanswered at once. */
+  /** The maximum number of writes in flight. */
   readonly openMax: number;
   /** How many regions each write waits for. Default 1. */
   readonly regions?: 1 | 'majority';
@@ -62,7 +62,7 @@ class Measuring<Message extends object> {
       });
       child.once('exit', (code) => reject(new Error(`${program} ended: ${code}`)));
     });
-    // Whoever waits for it is told; nobody else needs to know.
+    // Avoid an unhandled rejection. Callers that await `ready` still get the error.
     this.#ready.catch(() => {});
   }
 
@@ -104,7 +104,7 @@ export class PacedWriter {
     return `${this.prefix}${number % keyCount}`;
   }
 
-  /** Resolves when every write is answered. */
+  /** Resolves when every write has completed. */
   stop(): Promise<void> {
     return this.#process.stop();
   }

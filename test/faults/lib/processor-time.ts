@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 /** Clock ticks of `/proc` in a second: fixed by the ABI of Linux, whatever the kernel's own rate. */
 const ticksPerSecond = 100;
 
-/** Processor time that a process has used so far, in all its threads, milliseconds; NaN where it is not told. */
+/** Returns the CPU time that all threads of a process have used, in milliseconds, or NaN if it is unavailable. */
 export function processorMs(pid: number | null): number {
   try {
     // The second field is a name in brackets that may hold anything.

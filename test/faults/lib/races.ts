@@ -23,7 +23,7 @@ export class Races {
   readonly #home: string;
   readonly #problems: string[] = [];
   readonly #loops: Promise<void>;
-  /** Who was answered by another region. */
+  /** The clients that another region served. */
   readonly #strayed = new Set<string>();
   /** By name: who was told that it created it. */
   readonly #winners = new Map<string, string[]>();

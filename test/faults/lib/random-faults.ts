@@ -34,7 +34,10 @@ export class RandomFaults {
     this.#clocks = clocks;
   }
 
-  /** One fault after the other until `isOver`; some go on while the next one begins. At the end all of them are undone. */
+  /**
+   * Injects one fault after another until `isOver` returns true. Some faults overlap with later ones, and all are
+   * healed at the end.
+   */
   async run(isOver: () => boolean): Promise<readonly Isolation[]> {
     this.#isolations = [];
     const ends: End[] = [];

@@ -42,7 +42,10 @@ export class RawCaller {
     return { caller, welcome: await Promise.race([welcomed, caller.#ended]) };
   }
 
-  /** Blocking unless told; rejects when the connection ends before the answer. */
+  /**
+   * Sends a request, which blocks unless `timeoutMs` is set. Rejects if the connection closes before the response
+   * arrives.
+   */
   ask(request: Pick<RequestMessage, 'operation' | 'id'> & { readonly timeoutMs?: number }): Promise<Answer> {
     const requestId = ++this.#last;
     const { timeoutMs = null, ...rest } = request;

@@ -65,7 +65,7 @@ export interface Status {
   }[];
 }
 
-/** For what a node is told to do. Long, as a machine with other work may leave it without a processor for seconds. */
+/** The timeout for commands to a node. It is long because a busy machine may deny the node a CPU for seconds. */
 const orderTimeoutMs = 30_000;
 
 /** Ended with this process, however that ends: a child of its own with an IPC channel stops when the channel closes. */
@@ -190,17 +190,17 @@ export class RegionNode {
     this.#child?.kill('SIGCONT');
   }
 
-  /** null: it does not answer. */
+  /** Resolves to null if the node does not respond. */
   async status(timeoutMs = 1_000): Promise<Status | null> {
     return (await this.#ask('/status', { timeoutMs })) as Status | null;
   }
 
-  /** Its process answers, whether or not it serves anybody. */
+  /** Whether the process responds to `/livez`, even if it serves no clients yet. */
   async isUp(): Promise<boolean> {
     return (await this.#ask('/livez', {})) !== null;
   }
 
-  /** It answers consistent calls, as its own health answer says; `local`: calls that need no quorum. */
+  /** Whether `/readyz` reports that the node serves consistent calls or, for `local`, calls that need no quorum. */
   async isReady(mode: 'consistent' | 'local' = 'consistent'): Promise<boolean> {
     return (await this.#ask(`/readyz?mode=${mode}`, {})) !== null;
   }

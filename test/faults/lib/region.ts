@@ -15,7 +15,9 @@ export interface RegionOptions {
   readonly spares?: number;
   /** Three for each node: for clients, for peers, for administration. Default: free ones. */
   readonly ports?: readonly number[];
-  /** Where data, settings and logs go; a new temporary folder unless told, removed by {@link Region.remove}. */
+  /**
+   * The directory for data, settings and logs, which {@link Region.remove} deletes. Default: a new temporary directory.
+   */
   readonly folder?: string;
   /** Fields of the server's configuration beyond addresses and names. */
   readonly settings?: Readonly<Record<string, unknown>>;
@@ -127,7 +129,7 @@ export class Region {
     return new Region(regionName, home, nodes);
   }
 
-  /** Starts all nodes and waits until each answers consistent calls. */
+  /** Starts all nodes, and waits until each serves consistent calls. */
   static async start(options: RegionOptions = {}): Promise<Region> {
     for (let attempt = 1; ; attempt++) {
       const region = await Region.plan(options);
@@ -160,7 +162,7 @@ export class Region {
     return this.nodes.filter((node) => !nodes.includes(node));
   }
 
-  /** All nodes that run answer consistent calls. */
+  /** Waits until all running nodes serve consistent calls. */
   async ready(timeoutMs = 60_000): Promise<void> {
     for (const node of this.running) {
       await until(
@@ -194,7 +196,7 @@ export class Region {
     return Math.max(...statuses.flatMap((status) => status?.partitions.map(({ term }) => term) ?? []));
   }
 
-  /** Waits for a node that leads partition 0, and is sure of it. `among`: who may answer. */
+  /** Waits until one of the nodes in `among` leads partition 0 and reports a quorum. */
   async leader(among: readonly RegionNode[] = this.running): Promise<RegionNode> {
     return until('a leader', async () => {
       const statuses = await Promise.all(among.map((node) => node.status()));
@@ -282,7 +284,10 @@ function isQuiet({ partitions }: Status): boolean {
   );
 }
 
-/** Runs `use` with a region and ends it. Its folder stays, for its logs, when `use` fails or returns violations. */
+/**
+ * Runs `use` with a region, and then stops it. If `use` fails or returns violations, the directory with the logs is
+ * kept.
+ */
 export async function withRegion<T>(options: RegionOptions, use: (region: Region) => Promise<T>): Promise<T> {
   const region = await Region.start(options);
   try {

@@ -27,13 +27,13 @@ const belatedMsMax = 200;
 
 const none: LineFault = {};
 
-/** A fault of all lines of one node, whoever has dialled; `node` null: of all lines. */
+/** A fault on all connections of one node, inbound and outbound. If `node` is null, it applies to all connections. */
 interface Fault {
   readonly node: string | null;
   readonly fault: LineFault;
 }
 
-/** The name in the hello with which whoever dialled begins. */
+/** Matches the node name in the hello message that the dialing node sends first. */
 const helloName = /"node":"([^"]+)"/;
 const helloBytesMax = 4_096;
 
@@ -69,7 +69,10 @@ class Relay {
   readonly #server: Server;
   #current: Fault = { node: null, fault: none };
   readonly #sockets = new Set<Socket>();
-  /** What came on them was dropped: to go on would be to lose bytes in the middle, which TCP never does. */
+  /**
+   * Sockets whose data was dropped. They must be closed, because resuming would lose bytes mid-stream, which TCP never
+   * does.
+   */
   readonly #torn = new Set<Socket>();
 
   constructor({ owner, port, target, isFramed }: RelayOptions) {
@@ -194,7 +197,7 @@ export class Relays {
     };
   }
 
-  /** Of connections between `node` and its peers, whoever has dialled; null: between all nodes. */
+  /** Sets the fault on the connections between `node` and its peers, inbound and outbound. Null selects all nodes. */
   peers(node: string | null, fault: LineFault): void {
     for (const relay of this.#peers.values()) relay.set({ node, fault });
   }

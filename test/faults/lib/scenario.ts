@@ -14,7 +14,7 @@ export interface ScenarioContext {
   readonly link?: LinkKind;
   /** Of a check that draws what it does: where it begins. Default: its own. */
   readonly seed?: number;
-  /** Of a check that hurts in several ways: only those whose names have this text in them. */
+  /** For a scenario with several kinds of fault: run only those whose names contain this text. */
   readonly only?: string;
   /** The variant for the test tiers: fewer keys, shorter faults. */
   readonly short?: boolean;

@@ -1,5 +1,5 @@
-// Loaded into a node by `--import`: a signal stops its event loop for a second, while its other threads go on, as a long
-// computation or a collection of garbage would.
+// Loaded into a node with `--import`. A signal blocks the node's event loop for a second while its other threads keep
+// running, like a long computation or a garbage collection.
 const stallMs = Number(process.env.STALL_MS ?? '1000');
 const never = new Int32Array(new SharedArrayBuffer(4));
 

@@ -30,7 +30,7 @@ export function watchStalls(tell) {
   }).observe({ entryTypes: ['gc'] });
 }
 
-/** For how long the main thread has been ready and waited for a processor; Linux counts it (sched-stats.rst). */
+/** Returns how long the main thread has been runnable but waiting for a CPU, as Linux counts it (sched-stats.rst). */
 function waitedMs() {
   try {
     return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[1]) / 1e6;

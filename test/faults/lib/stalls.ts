@@ -3,9 +3,13 @@ import { besideSources } from './beside-sources.ts';
 import type { RegionOptions } from './region.ts';
 
 /**
- * A time in which a process did not go on. `sync`: a storage transaction; `garbage`: a collection; `starved`: it was
- * ready to run and had no processor; `busy`: its event loop was late for another reason. Milliseconds since 1970, so
- * that those of several processes can be laid beside each other.
+ * A period in which a process made no progress. Times are milliseconds since the Unix epoch, so that they are
+ * comparable across processes.
+ *
+ * - `sync`: a storage transaction.
+ * - `garbage`: a garbage collection.
+ * - `starved`: the process was runnable but had no CPU.
+ * - `busy`: its event loop was late for another reason.
  */
 export interface Stall {
   readonly kind: 'sync' | 'garbage' | 'starved' | 'busy';
@@ -21,7 +25,7 @@ export interface StallOf extends Stall {
 /** The process that makes the load and takes the times. */
 export const generator = 'load';
 
-/** What kept the nodes, and the process that measures them, from going on: so that a gap can be laid to its cause. */
+/** Collects the stalls of the nodes and of the measuring process, so that a gap can be attributed to its cause. */
 export class Stalls {
   readonly #all: StallOf[] = [];
 

@@ -2,7 +2,10 @@ import type { Client } from '@skerry/client';
 import type { Cluster } from './cluster.ts';
 import type { Shown } from './plain-model.ts';
 
-/** What typed reads answer otherwise than `shown`, key by key: of each node's local view, and consistent ones of each region. */
+/**
+ * Returns the typed reads that differ from `shown`. Each key is read locally at every node, and consistently in every
+ * region.
+ */
 export async function typedReadProblems(cluster: Cluster, shown: ReadonlyMap<string, Shown>): Promise<string[]> {
   const problems: string[] = [];
   for (const region of cluster.regions) {

@@ -15,7 +15,7 @@ export async function until<T>(
   }
 }
 
-/** For faults that last a given time. Whoever waits for something uses {@link until}. */
+/** For faults that last a fixed time. To wait for a condition, use {@link until}. */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -20,13 +20,13 @@ export interface WritersOptions {
   /** Clients of quorum-less writes at each node. */
   readonly quorumlessPerNode: number;
   readonly valueBytes?: number;
-  /** What a write may be refused with, after which its client goes on. */
+  /** The error codes with which a write may be rejected. The client continues after them. */
   readonly refusals?: readonly string[];
 }
 
 /**
- * Clients that write as fast as they are answered and remember what was acknowledged, each under keys of its own: one
- * new key per write, and one that it overwrites again and again.
+ * Closed-loop writers that record their acknowledged writes. Each client has its own keys: a new key per write, and one
+ * key that it overwrites repeatedly.
  */
 export class Writers {
   readonly acknowledged: Acknowledged[] = [];
@@ -73,7 +73,7 @@ export class Writers {
     return this.#problems;
   }
 
-  /** The nodes are gone: what is not answered yet never will be. */
+  /** Stops the writers without waiting for outstanding writes. Use it when the nodes are gone and can never respond. */
   async abandon(): Promise<string[]> {
     this.#stopping = true;
     await Promise.all(this.#clients.map((client) => client.close()));

@@ -96,7 +96,7 @@ function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** What stands in no place by right. */
+/** Unexpected values to substitute for valid ones. */
 const junk: readonly unknown[] = [
   null,
   true,

@@ -65,7 +65,7 @@ export class WebServer {
     return this.#nginx?.stderr.match(/\(SIGHUP\) received/g)?.length ?? 0;
   }
 
-  /** Whether every replaced worker has exited. Until then, it can still answer with the previous release. */
+  /** Whether every replaced worker has exited. Until then, an old worker can still serve the previous release. */
   get isSettled(): boolean {
     return (this.#nginx?.stderr.match(/worker process \d+ exited/g)?.length ?? 0) >= this.reloads;
   }

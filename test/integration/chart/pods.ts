@@ -20,8 +20,8 @@ const token = 'of-the-service-account';
 const scalePath = '/apis/apps/v1/namespaces/shop/statefulsets/north/scale';
 
 /**
- * The pods of the chart as processes of this machine: their command and environment as rendered, with folders for volumes and
- * ports of loopback for names. Of Kubernetes there is one answer, how many replicas the StatefulSet wants.
+ * Runs the chart's pods as local processes, with their rendered command and environment. Directories replace volumes,
+ * and loopback ports replace host names. The mock Kubernetes API serves only the StatefulSet's desired replica count.
  */
 export class Pods {
   /** Null: the pod is not allowed to ask. */

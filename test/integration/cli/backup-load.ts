@@ -137,7 +137,7 @@ function changesOf(db: Client, { caller, round }: { readonly caller: number; rea
   ];
 }
 
-/** A key that hangs on a lease, and goes with it. */
+/** Writes a key that is attached to a lease, and then deletes it by revoking the lease. */
 function leased(db: Client, key: string, value: string): (() => Made)[] {
   let lease: Awaited<ReturnType<Client['lease']>>;
   return [

@@ -34,7 +34,10 @@ function linesOf({ file }: Saved): Line[] {
   return lines.map((line) => JSON.parse(line) as Line);
 }
 
-/** What no restoration brings back: what hung on a lease would have no holder, and a bounded counter is made by adding to it. */
+/**
+ * Returns the keys that a restore omits: leased keys, which would have no lease holder, and bounded counters at zero,
+ * because a bounded counter is created by adding to it.
+ */
 function leftOut(saved: Saved): [string, KeyValue][] {
   return linesOf(saved).flatMap(({ key = '', value, lease, view }): [string, KeyValue][] => {
     if (lease !== undefined) return [[key, value ?? '']];

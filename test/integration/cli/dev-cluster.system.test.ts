@@ -36,7 +36,7 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
     expect(await dev.skerry('kv', 'get', 'a')).toEqual({ code: 0, out: 'one\n', err: '' });
     expect(await dev.skerry('kv', 'del', 'a')).toEqual({ code: 0, out: 'deleted\n', err: '' });
     expect(await dev.skerry('kv', 'del', 'a')).toEqual({ code: 0, out: 'there was no such key\n', err: '' });
-    // Whoever is inside finds the lock taken; it is free again afterwards.
+    // The nested command finds the lock held. The lock is free again afterwards.
     const inside = ['lock', 'l', '--no-wait', '--', process.execPath, entry, 'lock', 'l', '--no-wait'];
     expect(await dev.skerry(...inside, '--', 'true')).toEqual({
       code: 2,
@@ -72,7 +72,7 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
     });
     expect(await dev.skerry('receipt', 'wait', receipt, '--no-wait')).toMatchObject({ code: 3 });
 
-    // Back when it returns: each of them answers at once.
+    // The command returns only when the nodes are back, so each of them responds immediately.
     expect(await dev.skerry('chaos', 'restart', 'region-1-2', 'region-1-3')).toMatchObject({ code: 0 });
     expect(await dev.skerry('kv', 'get', 'b', '--no-wait')).toMatchObject({ code: 2 });
     expect(await dev.skerry('receipt', 'wait', receipt)).toMatchObject({

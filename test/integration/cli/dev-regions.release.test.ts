@@ -68,7 +68,7 @@ describe('skerry dev with several regions', { timeout: 180_000 }, () => {
     await at(dev, 2, 'kv', 'set', 'a', 'meanwhile');
     await untilRead(dev, 3, 'a', 'meanwhile');
 
-    // Commands whose home is the lost region go on elsewhere, and say so; or stay, if told to.
+    // A command whose home region is lost fails over and prints a warning. With `--no-failover`, it waits instead.
     const endpoints = dev.nodes().map(({ client }) => client);
     const words = ['kv', 'get', 'a', '--home', 'region-1', '--endpoint', endpoints.join(',')];
     const away = await dev.skerry(...words, '-o', 'json');

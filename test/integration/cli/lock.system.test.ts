@@ -17,7 +17,7 @@ afterAll(() => dev.stop());
 
 const patience = { timeout: 20_000, interval: 20 };
 
-/** Prints whether the process whose id stands in the file runs. One that ended may wait for its exit code to be asked for (Z). */
+/** Prints whether the process whose ID is in the file is running. A zombie (state Z) counts as exited. */
 const look = `
   const { readFileSync } = require('node:fs');
   let stat = ') Z';

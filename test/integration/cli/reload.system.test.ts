@@ -31,7 +31,7 @@ test('a node takes up its settings on SIGHUP, and goes on with those from before
       `{ node: a, region: north, bootstrap: [a], clientPort: 0, peerPort: 0, adminPort: 0, dataFolder: ${join(folder, 'data')}, ${more} }\n`,
     );
   settings('logLevel: info');
-  // Its own session: the terminal of whoever runs the test is not the node's.
+  // Start the node in its own session, so that it does not share the test runner's terminal.
   const child = spawn(process.execPath, [entry, 'server', '--config', file], { detached: true, stdio: 'pipe' });
   node = child;
   let log = '';

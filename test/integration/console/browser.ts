@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { expect } from 'vitest';
 
-/** A folder for pictures of what is walked through; null: none are taken. */
+/** The directory for screenshots of the visited views. If null, none are taken. */
 const pictures = process.env['SKERRY_SCREENSHOTS'] ?? null;
 const widths = [1_280, 390] as const;
 const height = 800;

@@ -206,7 +206,7 @@ async function peerCloseOf(node: ErrorNode, frames: readonly (string | object)[]
   return reason.toString().split(':', 1)[0] ?? '';
 }
 
-/** The code that a request of these elements is refused with; the connection must go on. */
+/** Returns the error code with which the node rejects a raw request. The connection must stay usable. */
 async function refusalOf(node: ErrorNode, request: Parameters<typeof packWire>[0]): Promise<string> {
   const client = await node.client();
   client.socket.send(packWire([request]));

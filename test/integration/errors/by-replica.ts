@@ -25,7 +25,7 @@ const addressless = { peerUrl: 'ws://127.0.0.1:9', clientUrl: '', adminUrl: '', 
 /** The disk counts as full from the start: less is left than the reserve. */
 const full: NodeOptions = { reserveBytes: 2 ** 50 };
 
-/** What a replica answers. */
+/** Ways to provoke the errors that a replica returns. */
 export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
   BAD_REQUEST: [
     {
@@ -413,7 +413,7 @@ export const byReplica: Partial<Record<ErrorCode, readonly Provocation[]>> = {
         client.request(1, get);
         client.request(2, { kind: 'status' });
         await until('an answer', () => client.of('answer').length === 1);
-        // It waits for the answer to the get, which does not come without a quorum.
+        // The stop waits for the response to the get, which cannot complete without a quorum.
         void node.server.stop();
         client.request(3, { kind: 'status' });
         await until('an answer', () => client.of('answer').length === 2);

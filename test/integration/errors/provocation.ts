@@ -33,7 +33,7 @@ export async function ask(
   return client.of('answer')[0]?.answer ?? null;
 }
 
-/** The code of the error that `operation` is answered with. */
+/** Returns the error code in the response to `operation`. */
 export async function codeOf(...args: Parameters<typeof ask>): Promise<string> {
   const answer = await ask(...args);
   return answer?.kind === 'error' ? answer.code : `no error but ${answer?.kind}`;
@@ -53,7 +53,7 @@ export async function goodbyeTo(
   return reason.startsWith(`${code}: `) ? code : `${code}, but the close says ${JSON.stringify(reason)}`;
 }
 
-/** The code of the problem that an HTTP request is answered with; its status must be that of the table. */
+/** Returns the code in the problem response to an HTTP request. The HTTP status must match the status in the body. */
 export async function problemOf(url: string, init: RequestInit = {}): Promise<string> {
   const response = await fetch(url, init);
   const problem = (await response.json()) as { code?: string; status?: number };

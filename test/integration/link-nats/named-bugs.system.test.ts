@@ -29,7 +29,7 @@ describe.skipIf(!hasNatsServer)('as others saw it (skipped without nats-server)'
     server.restoreStore();
     await server.start();
 
-    // The stream ends at 100 now. Its reader is ahead of it, and its publisher believes it to be at 150.
+    // The stream now ends at 100. Its reader is ahead of it, and its publisher assumes that it ends at 150.
     one.publishEach(151, 160);
     await until('read on', () => two.lastEntry === 160);
     expect(two.entries).toEqual(range(1, 160));

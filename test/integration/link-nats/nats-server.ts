@@ -30,7 +30,7 @@ export interface NatsServerOptions {
 
 const running = new Set<NatsServer>();
 
-/** A real nats-server on ports and a folder of its own, which outlive its process. */
+/** A real nats-server with its own ports and directory, which it keeps across restarts. */
 export class NatsServer {
   readonly port: number;
   readonly folder: string;
@@ -156,7 +156,7 @@ export async function removeServers(): Promise<void> {
 function greets(port: number, sign: 'connect' | 'data'): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = dial(port, '127.0.0.1');
-    // An answer later than this is asked for again.
+    // Give up on a slow connection, so that the caller retries.
     const timer = setTimeout(() => socket.destroy(), 1000);
     socket.once(sign, () => {
       resolve(true);

@@ -28,7 +28,7 @@ export class Party {
   /** `+region` and `-region`. */
   readonly news: string[] = [];
   published = 0;
-  /** How long its event loop stands still at every batch. */
+  /** How long the party blocks its event loop for each batch. */
   blockMs = 0;
 
   constructor(region: string, options: PartyOptions) {

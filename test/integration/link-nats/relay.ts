@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
 /**
- * Stands between a client and a nats-server and understands what the server says, so that it can withhold some of it:
- * with {@link swallow} on, messages of JetStream consumers are dropped, while heartbeats, answers and everything else
- * pass. To the reader the consumer looks well and idle.
+ * A proxy between a client and a nats-server that parses the server's messages, so that it can drop some. With {@link
+ * swallow} on, it drops the messages of JetStream consumers, and forwards heartbeats, responses and everything else.
+ * The consumer then looks healthy and idle to the reader.
  */
 export class Relay {
   swallow = false;

@@ -60,7 +60,7 @@ describe.skipIf(!hasNatsServer)('a stream (skipped without nats-server)', () => 
     const { config } = await admin.streams.info(streamName);
     await admin.streams.delete(streamName);
     await admin.streams.add({ name: config.name, subjects: config.subjects });
-    // Sequence 101, where the old reader would go on, is entry 51 here.
+    // Sequence 101, where the old reader would resume, holds entry 51 in this stream.
     await admin.repeat(one, [...range(1, 50), ...range(1, 200)]);
     await until('the new came', () => two.lastEntry === 200);
     expect(two.entries.slice(0, 100)).toEqual(range(1, 100));

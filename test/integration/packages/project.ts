@@ -8,7 +8,7 @@ import { createTestDirectory, removeTestDirectory } from '../../lib/directories.
 
 export const repository: string = fileURLToPath(new URL('../../..', import.meta.url));
 
-/** Somebody else's project: an empty folder outside the repository. */
+/** A user's project: an empty directory outside the repository. */
 export class Project {
   readonly folder: string = createTestDirectory('project');
   readonly #running = new Set<ChildProcess>();

@@ -17,8 +17,8 @@ import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess, type CommandResult } from '../cli/dev-process.ts';
 
 /**
- * Three regions of one node each, as processes, with certificates for nodes and callers and with access rules: whoever may, runs
- * the tutorial there; whoever may not gets nowhere, whatever way it comes.
+ * Runs three single-node regions as processes, with node and client certificates and with access rules. An authorized
+ * client can complete the tutorial, and an unauthorized one is rejected on every route.
  */
 const basePort = await freeBasePort();
 const operator = 'the-token-to-begin-with';
@@ -130,7 +130,7 @@ describe('no token, or one that was made up, gets nowhere', () => {
     // The console is a page for all, and shows what it may ask.
     expect(await ask(`${admin}/`, null)).toMatchObject({ status: 200 });
     expect(await skerry(accessToken ?? '', 'kv get app/mode')).toMatchObject({ code: 1, out: '' });
-    // Whoever watches over processes needs none.
+    // A process supervisor needs no token.
     expect(await ask(`${admin}/livez`, null)).toMatchObject({ status: 200 });
   });
 });
@@ -233,7 +233,7 @@ describe('a token of a role with a limit', () => {
   });
 
   test('is told when to come again by HTTP and the command line, and metrics name it', async () => {
-    // The first answer is paid for in a minute.
+    // At 1 byte per second, the first response uses up about a minute of the budget.
     const token = await tokenWith('heavy', '--bytes-per-second 1');
     expect((await skerry(token, 'access self')).out).toContain('rate limit per node: 1 bytes/s');
     expect(await skerry(token, 'kv get app/mode')).toMatchObject({ code: 0 });

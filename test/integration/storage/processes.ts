@@ -22,7 +22,7 @@ export function hasCommand(name: string): boolean {
   return spawnSync('which', [name]).status === 0;
 }
 
-/** Mounts a tmpfs of its own on a new folder; null where this user may not. */
+/** Mounts a dedicated tmpfs on a new directory. Returns null if this user may not mount. */
 export function mountTmpfs(bytes: number): { readonly folder: string; unmount(): void } | null {
   const folder = createTestDirectory('storage');
   if (spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${bytes}`, 'tmpfs', folder]).status !== 0) {

@@ -7,9 +7,9 @@ import type { Region, RegionOptions } from '../../faults/lib/region.ts';
 import { createTestDirectory } from '../../lib/directories.mjs';
 
 const home = join(import.meta.dirname, 'testdata');
-/** What LMDB and the node make anew. */
+/** Lock files, which LMDB and the node recreate. */
 const passing = ['data.mdb-lock', 'LOCK'];
-/** Entries are few, so that snapshots and the compaction of the log have their part in the folders. */
+/** Few log entries are kept, so that the data directories also exercise snapshots and log compaction. */
 export const settings: NonNullable<RegionOptions['settings']> = { partitions: 2, limits: { logKeepEntries: 20 } };
 
 /** The directory of a fixture: `release-VERSION` was written by a release, and `format-NUMBER` by a commit between releases. */

@@ -1,4 +1,4 @@
-/** What is to find a planted bug. */
+/** The test harness that should detect a mutation. */
 export type Bench =
   /** Worlds of the simulator, from seed 1 on, until one is judged broken. */
   | { readonly kind: 'simulator' }
@@ -6,11 +6,11 @@ export type Bench =
   | { readonly kind: 'clients' }
   /** The same, and clients move money between accounts in all partitions. */
   | { readonly kind: 'bank' }
-  /** The same, in regions with more nodes than copies. */
+  /** Simulation runs with partition placement. */
   | { readonly kind: 'placement' }
   /** The same, and partitions split. */
   | { readonly kind: 'splits' }
-  /** The same, and regions evict each other, meet late, and are put back to backups. */
+  /** Simulation runs in which regions evict each other, meet late, and are restored from backups. */
   | { readonly kind: 'returns' }
   /** Real clients wait for a majority of regions while the voters change. */
   | { readonly kind: 'voters' }
@@ -22,7 +22,7 @@ export type Bench =
   | { readonly kind: 'rollouts' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
   | { readonly kind: 'raft' }
-  /** Unit tests: files, from the repository's folder. */
+  /** Unit tests. The paths in `files` are relative to the repository root. */
   | { readonly kind: 'tests'; readonly files: readonly string[] };
 
 /** One place of production code, and what stands there instead. `find` occurs exactly once in the file. */

@@ -16,7 +16,7 @@ export interface Call {
 export type CallEnd =
   | { readonly kind: 'ok'; readonly at: number; readonly output: KeyValueOutput }
   | { readonly kind: 'fail'; readonly at: number }
-  /** Never answered, or answered `undecided`. */
+  /** The call received no response, or the response was `undecided`. */
   | { readonly kind: 'open' };
 
 /** All calls of a history, in order of invocation. */
@@ -57,14 +57,14 @@ export function isWrite(input: KeyValueInput): boolean {
 export type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
 
 /**
- * The operations that the consistent view of one region must explain (I3), ids being call numbers:
+ * Returns the operations that one region's consistent view must explain (I3). Their IDs are call numbers.
  *
- * - consistent calls, and quorum-less writes as writes that end at their promotion;
- * - not: calls that had no effect (I8 looks after them), reads without an answer, reads of a local view;
- * - for each write sent to another region, one of unknown outcome: it may be merged in here at any time after it
- *   was sent, or lose. A swap that was not refused there arrives as a plain write of its new value.
+ * - Consistent calls are included. A quorum-less write is included as a write that ends at its promotion.
+ * - Calls that had no effect (I8 checks these), reads without a response and local reads are excluded.
+ * - A write sent to another region is included with an unknown outcome, because it may be merged here at any time after
+ *   it was sent, or lose the merge. A swap that was not refused there arrives as a plain write of its new value.
  *
- * `region` undefined takes all calls as sent to one region.
+ * If `region` is undefined, all calls are treated as sent to one region.
  */
 export function linearizableOperations(history: History, region?: string): KeyValueOperation[] {
   const operations: KeyValueOperation[] = [];

@@ -9,15 +9,15 @@ export interface History {
 }
 
 /**
- * One end of a call, in Jepsen's words.
+ * The invocation or completion of a call, in Jepsen's terms.
  *
  * - `invoke`: the call was sent.
- * - `accepted`: a quorum-less write was acknowledged by its node. The call stays open: in the consistent view it ends
- *   with its promotion (I3), which is its `ok`.
- * - `ok`: it took effect, or was answered, between its invocation and here.
- * - `fail`: it had no effect and never will (`notApplied`; for a quorum-less write `superseded` or `rejected`, which
- *   the consistent view never shows).
- * - `info`: the outcome stays unknown (`undecided`, a crash). So it is for calls that the history leaves open.
+ * - `accepted`: a node acknowledged a quorum-less write. The call stays open, because in the consistent view it ends
+ *   with its promotion (I3), which is recorded as its `ok`.
+ * - `ok`: the call took effect, or read its result, between its invocation and this event.
+ * - `fail`: the call had no effect and never will. This means `notApplied` or, for a quorum-less write, `superseded` or
+ *   `rejected`; the consistent view never shows such a write.
+ * - `info`: the outcome remains unknown (`undecided`, or a crash). Calls that the history leaves open count as `info`.
  */
 export type HistoryEvent =
   | InvokeEvent

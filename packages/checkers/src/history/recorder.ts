@@ -7,9 +7,9 @@ import type { History, HistoryEvent, InvokeEvent } from './events.ts';
 export type CallOptions = Pick<InvokeEvent, 'consistent' | 'node' | 'region'>;
 
 /**
- * Collects a history from clients that run at once. Call {@link invoke} before a request is sent and complete the
- * handle after its answer has come, never the other way round: the recorded interval must contain the true one, or
- * the checkers raise false alarms.
+ * Records a history from concurrent clients. Call {@link invoke} before sending a request, and complete the handle only
+ * after the response has arrived. The recorded interval must contain the real one, or the checkers report false
+ * violations.
  */
 export class HistoryRecorder {
   readonly #nowMs: () => number;
@@ -41,7 +41,7 @@ type CompletionEvent =
   | { readonly kind: 'fail' }
   | { readonly kind: 'info' };
 
-/** A recorded call whose answer is awaited. It is completed once, by `ok`, `fail` or `info`. */
+/** A recorded call that is waiting for its response. Complete it once, with `ok`, `fail` or `info`. */
 export class OpenCall {
   readonly #record: (completion: CompletionEvent) => void;
   #state: 'open' | 'accepted' | 'completed' = 'open';

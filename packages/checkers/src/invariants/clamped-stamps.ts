@@ -1,21 +1,22 @@
 import type { Violation } from './facts.ts';
 
 /**
- * No committed stamp lies further ahead than the leader's clock and the skew that clocks may have, which
- * the leader writes into each entry as a limit. Between regions stamps may come from anywhere, so it speaks of one region.
+ * Checks that no committed timestamp exceeds the leader's clock plus the allowed clock skew. The leader writes this
+ * limit into each entry. The check applies to a single region only, because timestamps from other regions are not bound
+ * by the limit.
  */
 export class ClampChecker {
   /** By partition and index: entries of several terms may have stood there, so the highest limit counts. */
   readonly #limits: Map<string, number> = new Map();
-  /** By partition: of the stamps committed so far. */
+  /** The highest committed timestamp of each partition. */
   readonly #highestWallMs: Map<number, number> = new Map();
   /** By partition: the highest limit of any entry. */
   readonly #highestLimitMs: Map<number, number> = new Map();
   readonly #promises: boolean;
 
   /**
-   * `promises`: there are transactions over several partitions. What such a one writes is told its stamp by an earlier entry, under
-   * another leader perhaps, and whatever is written later counts on from that.
+   * Set `promises` if the run has cross-partition transactions. Such a transaction's writes get their timestamp from an
+   * earlier entry, possibly under another leader, and later timestamps continue from it.
    */
   constructor({ promises }: { readonly promises: boolean } = { promises: false }) {
     this.#promises = promises;
@@ -28,13 +29,13 @@ export class ClampChecker {
     this.#highestLimitMs.set(partition, Math.max(this.#highestLimitMs.get(partition) ?? 0, limitMs));
   }
 
-  /** `half` has come of `whole`, and counts on from its stamps. */
+  /** Records that partition `half` was split from `whole`, and so continues from its timestamps. */
   split(half: number, whole: number): void {
     for (const highest of [this.#highestWallMs, this.#highestLimitMs])
       highest.set(half, Math.max(highest.get(half) ?? 0, highest.get(whole) ?? 0));
   }
 
-  /** The highest that a stamp of this entry may be: below its limit, or counted on from what is committed. */
+  /** The highest timestamp allowed in this entry: its limit, or the highest committed timestamp if that is higher. */
   limitAt(partition: number, index: number): number {
     const own = this.#limits.get(`${partition}/${index}`) ?? 0;
     const earlier = this.#promises ? (this.#highestLimitMs.get(partition) ?? 0) : 0;
@@ -51,7 +52,7 @@ export class ClampChecker {
   }): Violation | null {
     const { partition, index, key, wallMs, version, limitMs } = change;
     this.#highestWallMs.set(partition, Math.max(this.#highestWallMs.get(partition) ?? 0, wallMs));
-    // A stamp that counted on from the highest may have carried into the next millisecond.
+    // Incrementing the highest timestamp may carry into the next millisecond.
     if (wallMs <= limitMs + 1) return null;
     return {
       invariant: 'clamp',

@@ -13,10 +13,10 @@ export interface WriteFact {
   readonly key: string;
   /** What the key holds after it; null for a delete. */
   readonly value: string | null;
-  /** That of the answer; of a quorum-less write the final one, once its receipt told it. */
+  /** The version in the response. For a quorum-less write, the final version once its receipt has reported it. */
   readonly version: Version | undefined;
   readonly consistent: boolean;
-  /** `noEffect`: `notApplied` or `refused`. `undecided` includes calls that were never answered. */
+  /** `noEffect` covers `notApplied` and `refused`. `undecided` includes calls that never received a response. */
   readonly outcome: 'applied' | 'accepted' | 'noEffect' | 'undecided';
   readonly invokedAt: number;
   /** When it was acknowledged: of a quorum-less write, by its node. Infinite if it was not. */
@@ -30,7 +30,7 @@ export interface ReadFact extends Seen {
   readonly region: string | undefined;
   readonly key: string;
   readonly consistent: boolean;
-  /** The answer said that it may be older than what the session has seen. */
+  /** The response reported that it may be older than data that the session has already seen. */
   readonly behind: boolean;
   readonly invokedAt: number;
   readonly returnedAt: number;
@@ -87,7 +87,7 @@ export function factsOf(history: History): Facts {
  * in no log and no dump, I8 says.
  */
 export function coversWrite(seen: Seen, write: Seen & { readonly key: string }, writes: readonly WriteFact[]): boolean {
-  // The write itself; a clamped stamp may by now be below the one it was accepted with.
+  // The value is the write itself. Clamping may have lowered its timestamp since it was accepted.
   if (seen.value === write.value) return true;
   if (seen.version !== undefined && write.version !== undefined)
     return compareVersions(seen.version, write.version) > 0;
@@ -135,7 +135,7 @@ function writeFact(call: Call): WriteFact | null {
   const value = input.op === 'set' ? input.value : input.op === 'swap' ? input.newValue : null;
   const consistent = invoke.consistent !== false;
   const base = { process, node, region, key: input.key, value, consistent, invokedAt };
-  // A write that was superseded was acknowledged all the same, and whoever saw it in a local view saw rightly.
+  // A superseded write was still acknowledged, so a local read that returned it was correct.
   if (accepted !== null) {
     const version = end.kind === 'ok' ? (end.output.version ?? accepted.version) : accepted.version;
     return { ...base, version, outcome: end.kind === 'ok' ? 'applied' : 'accepted', acknowledgedAt: accepted.at };

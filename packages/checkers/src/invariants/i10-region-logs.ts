@@ -38,7 +38,10 @@ export class RegionLogChecker {
   /** Logs of which a number may stand for two entries. */
   readonly #reused: Set<number> = new Set();
 
-  /** A node is put back to a backup: it begins anew with what it has, and writes once more under numbers of its region's `logs`. */
+  /**
+   * Records that a node was restored from a backup. The node restarts from the backup's positions, and reuses sequence
+   * numbers in its region's `logs`.
+   */
   putBack(node: string, logs: readonly number[]): void {
     for (const name of this.#known.keys()) if (name.startsWith(`${node}/`)) this.#known.delete(name);
     for (const origin of logs) this.#reused.add(origin);

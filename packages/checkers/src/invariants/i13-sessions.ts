@@ -9,9 +9,9 @@ interface Known extends Seen {
 }
 
 /**
- * I13: a client session reads its own writes and never reads backwards, also across nodes and regions (Terry et al.
- * 1994: read your writes, monotonic reads); an answer that says `behind` is excused. A session is a process; what it
- * learnt before it asked for a read must be in that read, or something later.
+ * I13: a client session reads its own writes and never reads backwards, even across nodes and regions (Terry et al.
+ * 1994: read your writes, monotonic reads). Responses marked `behind` are exempt. Each process is one session. A read
+ * must return the value that the session knew before it sent the read, or a later one.
  */
 export function checkSessions({ writes, reads }: Facts): Violation[] {
   const known = new Map<string, Known[]>();
@@ -24,7 +24,7 @@ export function checkSessions({ writes, reads }: Facts): Violation[] {
   for (const write of writes) {
     if (Number.isFinite(write.acknowledgedAt)) learn({ ...write, what: 'wrote', knownAt: write.acknowledgedAt });
   }
-  // An answer that was behind was delivered, but the session did not thereby forget what it knew.
+  // A response marked `behind` reaches the client, but does not replace what the session already knew.
   for (const read of reads) if (!read.behind) learn({ ...read, what: 'read', knownAt: read.returnedAt });
 
   return reads

@@ -27,7 +27,10 @@ export class LogChecker {
     };
   }
 
-  /** One node goes on alone and takes changes of members out of its log; the disks of the others are gone, and their logs with them. */
+  /**
+   * Forgets all entries after a sole-survivor recovery. The survivor removes membership changes from its log, and the
+   * other nodes' logs are lost with their disks.
+   */
   standsAlone(): void {
     this.#entries.clear();
   }

@@ -2,9 +2,9 @@ import { compareVersions } from '../version.ts';
 import { showSeen, type Dump, type DumpEntry, type Violation, type WriteFact } from './facts.ts';
 
 /**
- * I9: when writing has stopped and links have healed, all nodes of all regions hold the same state, and it equals the
- * merge of all acknowledged writes. For registers the merge is the write with the last stamp; a write that nobody
- * acknowledged may have won.
+ * I9: once writes have stopped and links have healed, all nodes of all regions hold the same state, which equals the
+ * merge of all acknowledged writes. For a register, the merge is the write with the latest timestamp; an unacknowledged
+ * write may also have won.
  */
 export function checkConvergence(writes: readonly WriteFact[], dumps: readonly Dump[]): Violation[] {
   const keys = new Set([...dumps.flatMap((dump) => [...dump.entries.keys()]), ...writes.map((write) => write.key)]);

@@ -16,7 +16,7 @@ import { checkSessions } from './i13-sessions.ts';
 class Script {
   readonly recorder = new HistoryRecorder({ nowMs: () => 0 });
 
-  /** Writes `value` and is answered with `version`; null deletes. */
+  /** Records a write of `value` that is acknowledged with `version`. A null value is a delete. */
   wrote(process: string, value: string | null, version: string, options: CallOptions = {}): this {
     this.recorder.invoke(process, writeOf(value), options).ok({ outcome: 'applied', version });
     return this;
@@ -114,7 +114,7 @@ describe('I4 and I5', () => {
         dump('n2', { value: '3', version: '11' }),
       ]),
     ).toEqual([]);
-    // A clamped stamp may end below the one that was acknowledged.
+    // Clamping may make the final timestamp lower than the acknowledged one.
     expect(checkAcknowledgedWrites(writes, [dump('n1', { value: '2', version: '9' })])).toEqual([]);
   });
 

@@ -11,20 +11,21 @@ export function timed(operation: Operation<unknown, unknown>, effect: Effect): T
 }
 
 /**
- * True if `candidate` can leave any linearization of itself and the `rest` without harm, all on one register.
+ * Returns true if removing `candidate` from any linearization of it and `rest` leaves a valid linearization. All
+ * operations are on one register.
  *
- * If it leaves no value, the others go on as before. If it leaves v, its absence is felt only by an operation that
- * observes v and comes after it and before the next that leaves a value. There is none if everyone who observes v
+ * If the candidate writes no value, the others are unaffected. If it writes v, its removal affects only an operation
+ * that observes v and is ordered between it and the next write. No such operation exists if every observer of v either
  *
- * - was over before the candidate was called, so it comes first; or
- * - was called after a certain write was over that was itself called after the candidate was over, so that the write
- *   comes between them.
+ * - returned before the candidate was called, and so is ordered before it; or
+ * - was called after the return of a completed write that was itself called after the candidate returned, so that this
+ *   write is ordered between them.
  *
- * From the next value on, all is as before. What is optional and would now find its old value is left out of the
- * linearization, as it may be. Versions only get less constrained: they still rise.
+ * Nothing changes from the next write on. An optional operation that would now find its expected value can be left out
+ * of the linearization. Versions still increase, because removal only relaxes their constraints.
  *
- * That is sound, but would reduce every stale read to a lone read of a value from nowhere, true and useless. So in the
- * second case another write of v, from which the observer may have had it, must stay.
+ * This rule is sound, but it would shrink every stale read to a single read of a value that was never written, which
+ * explains nothing. In the second case, therefore, another write of v that the observer could have read must remain.
  */
 export function isDroppable(candidate: TimedEffect, rest: readonly TimedEffect[]): boolean {
   const { leaves } = candidate;

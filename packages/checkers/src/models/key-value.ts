@@ -12,13 +12,13 @@ export type KeyValueInput =
   | { readonly op: 'delete'; readonly key: string }
   | { readonly op: 'append'; readonly key: string; readonly value: string };
 
-/** `version` is what the answer carried; leave it out where the answer had none. */
+/** `version` is the version in the response. Omit it if the response had none. */
 export type KeyValueOutput =
   | {
       readonly outcome: 'read';
       readonly value: string | null;
       readonly version?: Version | undefined;
-      /** The answer says itself that it may be older than the session has seen (I13). */
+      /** The response reported that it may be older than data that the session has already seen (I13). */
       readonly behind?: boolean | undefined;
     }
   | { readonly outcome: 'applied'; readonly version?: Version | undefined }
@@ -31,7 +31,7 @@ export type KeyValueOutput =
 /** What one key holds. */
 export interface KeyValueState {
   readonly value: string | null;
-  /** The version of the value, once an answer has told it. */
+  /** The version of the value, once a response has reported it. */
   readonly version: Version | undefined;
   /** The last version known before: that of the value is above it. */
   readonly above: Version | undefined;
@@ -75,7 +75,7 @@ function written(state: KeyValueState, value: string | null, version: Version | 
   return isAbove(version, above) ? { ok: true, state: { value, version, above } } : illegal;
 }
 
-/** A read of a value whose write was never answered is the first to tell its version. */
+/** Applies a read. If the value's write had no response, the read is the first operation to reveal its version. */
 function seen(state: KeyValueState, version: Version | undefined): Step<KeyValueState> {
   if (version === undefined || version === state.version) return { ok: true, state };
   if (state.version !== undefined || !isAbove(version, state.above)) return illegal;

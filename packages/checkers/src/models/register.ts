@@ -11,7 +11,7 @@ export type RegisterInput =
 export type RegisterOutput =
   | { readonly outcome: 'read'; readonly value: string | null }
   | { readonly outcome: 'applied' }
-  /** The old value did not match. `current`, where the answer named it, is what was there instead. */
+  /** The old value did not match. `current` is the actual value, if the response included it. */
   | { readonly outcome: 'refused'; readonly current?: string | null | undefined };
 
 /** One register with compare-and-swap, empty at first: what Jepsen's etcd histories use. */

@@ -6,7 +6,7 @@ export interface RandomHistoryOptions {
   readonly operationCount: number;
   readonly keys: readonly string[];
   readonly values: readonly string[];
-  /** Whether answers carry versions. */
+  /** Whether responses carry versions. */
   readonly versions: boolean;
   /** How many time units a call takes at most: the longer, the more overlap. */
   readonly durationMax: number;
@@ -18,11 +18,14 @@ interface Planned {
   readonly effectAt: number;
   readonly returnAt: number;
   readonly answered: boolean;
-  /** Only an operation without an answer may have no effect. */
+  /** False only for an operation without a response. */
   readonly applied: boolean;
 }
 
-/** Operations that a real store answered at a random instant of each call: linearizable by construction. */
+/**
+ * Generates a history that is linearizable by construction: a store executes each operation at a random instant of its
+ * call.
+ */
 export function randomLinearizable(random: Random, options: RandomHistoryOptions): KeyValueOperation[] {
   const planned = Array.from({ length: options.operationCount }, (): Planned => {
     // Fractions keep all instants apart.
@@ -72,7 +75,7 @@ export function randomLinearizable(random: Random, options: RandomHistoryOptions
     });
 }
 
-/** The same history with one answer changed, which may or may not leave it linearizable. */
+/** Returns the history with one response changed. The result may or may not be linearizable. */
 export function perturb(
   random: Random,
   operations: readonly KeyValueOperation[],

@@ -27,7 +27,10 @@ export function useBank(client: Caller): void {
   read(client, [from, to], (values) => transfer(client, [from, to], values));
 }
 
-/** A single account, without a transaction: what was moved is seen from the answer on, also in the local view of the node that gave it (`at`). */
+/**
+ * Reads one account without a transaction. A transfer must be visible once it is acknowledged, including in the local
+ * view of the node that acknowledged it (`at`).
+ */
 function look(client: Caller, key: string, at: NodeId | null): void {
   const { journal, world } = client.load;
   const consistent = at === null;

@@ -36,7 +36,7 @@ export interface Caller {
   drawTimeoutMs(): number | null;
   /** What the session has seen, and the node has to have applied for a read; nothing where there is one region. */
   patience(key: string, timeoutMs: number | null): Pick<ClientRequest, 'after' | 'timeoutMs'>;
-  /** An answer of a node that had applied this was taken. */
+  /** Records that the client accepted a response from a node that had applied the positions in `seen`. */
   saw(seen: Seen): void;
   /** A quorum-less write was accepted. */
   wrote(receipt: string, isMoot: () => boolean): void;

@@ -36,7 +36,7 @@ export class Client implements Caller {
   readonly #token: Token = new Token();
   #load: Load;
   #id: ClientId;
-  /** By partition: the next sequence, and those without an answer. */
+  /** For each partition: the next sequence number, and the sequence numbers that await a response. */
   #sequences: Map<number, { next: number; readonly open: Set<number> }> = new Map();
   #openCalls = 0;
   /** The node it likes, as its connection is there. */

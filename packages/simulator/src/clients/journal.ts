@@ -28,7 +28,10 @@ export interface Update extends Receipted {
 export interface Entry extends Receipted {
   readonly call: number;
   readonly process: string;
-  /** Index of the region that it was sent to; of a real client's, that answered: -1 until that is known. */
+  /**
+   * The index of the region that the call was sent to. For a real client it is the region that responded, or -1 until
+   * that is known.
+   */
   region: number;
   /** One of the reads that one call came to: a page of a list, a transaction. Such calls do not ask for what the session saw. */
   readonly listed: boolean;
@@ -38,9 +41,9 @@ export interface Entry extends Receipted {
   readonly timeMs: number;
   /** Nodes whose local views a read merged; 1 otherwise. */
   readonly copies: number;
-  /** Who answered, as `node#incarnation.life`. */
+  /** The process that responded, as `node#incarnation.life`. */
   label: string | null;
-  /** It may have taken effect by way of another node than the one that answered. */
+  /** The call may have taken effect through a node other than the one that responded. */
   retried: boolean;
   accepted: { readonly at: number; readonly version: string | null } | null;
   end: { readonly kind: 'ok' | 'fail'; readonly at: number; readonly output: KeyValueOutput | null } | null;
@@ -188,8 +191,8 @@ export class Journal {
 }
 
 /**
- * The version that the write has in the end. The stamp that a superseded write was accepted with says nothing about order
- * if a clock was wrong: it would have been clamped.
+ * Returns the write's final version. If a clock was wrong, the timestamp with which a superseded write was accepted
+ * does not determine its order, because promotion would have clamped it.
  */
 function acceptedVersion(entry: Entry): string | undefined {
   return (entry.receipt?.state === 'promoted' ? entry.receipt.version : null) ?? undefined;

@@ -42,7 +42,7 @@ export function awaitReceipt(
       }
       if (answer.state === 'accepted' || answer.timeout) return false;
       load.counts.open--;
-      // The dot needs to be asked for no more: what it came to stands in the logs that this node has applied.
+      // The session no longer needs to wait for the dot, because its outcome is in the logs that this node has applied.
       if (seen !== null) client.saw(seen);
       entry.receipt = { state: answer.state, version: answer.version };
       switch (answer.state) {

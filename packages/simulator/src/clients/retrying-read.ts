@@ -2,15 +2,15 @@ import { randomInt, type NodeId, type SeededRandom } from '@skerry/base';
 import type { Answer, ClientRequest, Seen } from '@skerry/replica';
 import type { World } from '../world.ts';
 
-/** Asks until a node answers: for what changes nothing and may be asked as often as one likes. */
+/** Retries a request until a node responds. Use it only for requests that change nothing and are safe to repeat. */
 export function ask(options: {
   readonly world: World;
   readonly random: SeededRandom;
   readonly request: Pick<ClientRequest, 'operation' | 'timeoutMs' | 'after'>;
   readonly pickNode: (world: World) => NodeId;
-  /** False: the answer does not count, ask again. */
+  /** Returns false to discard the response and retry. */
   readonly onAnswer: (answer: Answer, label: string, seen: Seen | null) => boolean;
-  /** True ends it without an answer. */
+  /** Returns true to stop retrying without a response. */
   readonly isMoot?: () => boolean;
 }): void {
   const { world, random, request, pickNode, onAnswer, isMoot = () => false } = options;

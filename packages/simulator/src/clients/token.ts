@@ -14,7 +14,7 @@ export class Token {
   readonly #positions: Map<number, Map<Seen['partitions'][number]['positions'][number]['origin'], number>> = new Map();
   #own: OwnWrite[] = [];
 
-  /** An answer was handed out by a node that had applied this. */
+  /** Merges in the positions that a node had applied when it sent a response. */
   fold({ partitions }: Seen): void {
     for (const { partition, positions } of partitions) {
       const known = this.#positions.get(partition) ?? new Map();

@@ -28,14 +28,16 @@ export interface WriteCallOptions {
   readonly timeoutMs: number | null;
   readonly pickNode: (world: World) => NodeId;
   readonly onEnd: (end: CallEnd) => void;
-  /** An answer that no node may give. */
+  /** Called for a response that no correct node would send. */
   readonly onAnomaly: (message: string) => void;
 }
 
 /** Refusals of a node that did nothing with the request. */
 const refusals = new Set(['OVERLOADED', 'STORAGE_FULL', 'PENDING_FULL']);
 
-/** One write until its end: sent, sent again elsewhere when the answer stays away, its ticket resolved. */
+/**
+ * Drives one write to completion: sends it, retries at another node if no response arrives, and resolves its ticket.
+ */
 export class WriteCall {
   readonly #options: WriteCallOptions;
   readonly #ticket: string;
@@ -60,7 +62,7 @@ export class WriteCall {
     return 'consistent' in operation && !operation.consistent;
   }
 
-  /** The region was put back to a backup since, and would take a retry for a new write. */
+  /** Whether the region was restored from a backup since the call began. It would then treat a retry as a new write. */
   get #isOfLostLife(): boolean {
     return this.#options.world.firstLife !== this.#life;
   }
@@ -131,7 +133,7 @@ export class WriteCall {
     this.#end({ kind: 'answer', answer, label, seen, fenced: this.#resolving, retried });
   }
 
-  /** No answer will come, or none has come for long. */
+  /** Handles an attempt whose connection was lost, or that has had no response for too long. */
   #silent(attempt: number): void {
     if (this.#over || attempt !== this.#attempts) return;
     const { random, timeoutMs } = this.#options;

@@ -55,8 +55,9 @@ export class Backup {
   }
 
   /**
-   * All nodes start with these disks. As a rule they are told so, and clients go on at once. Where other regions have all that this one ever
-   * wrote, it may have to notice by itself; then clients are kept away until it is level with them, as docs/lost-disks.md asks.
+   * Restarts all nodes from the backup's disks. Usually the nodes get `--restored`, and clients resume immediately. If
+   * other regions have everything that this region ever wrote, it may instead have to detect the restore itself.
+   * Clients are then kept out until it has caught up, as docs/lost-disks.md requires.
    */
   restore(): void {
     const { world, journal, counts, random, survivor } = this.#options;

@@ -26,7 +26,7 @@ export function judgeByModel(system: System, conflicts: readonly Conflict[]): Ru
   for (const { observer, index } of system.worlds) {
     for (const { key, version, home, typed } of observer.committed) {
       if (home !== index || typed || logged.has(`${key} ${version}`)) continue;
-      // It stands in no log: all that is known of it is that older registers may lose to it.
+      // This write is in no region log, so the model knows only that older registers may lose to it.
       add(key, { name: version, version, leaves: 'tombstone', takes: [], isSure: false, isInLedger: false });
     }
   }

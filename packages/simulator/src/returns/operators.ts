@@ -99,7 +99,7 @@ export class Operators {
     });
   }
 
-  /** A region that was put back may have forgotten whom it was told of. */
+  /** Adds the other regions again, because a region restored from a backup may have forgotten that they were added. */
   introduceAgain(world: World): void {
     const { plan } = this.#options;
     for (const { region, index } of this.#system.worlds)

@@ -3,14 +3,17 @@ import { dotToText, stampToText, type Operation } from '@skerry/crdt';
 import { decodeRegionEntry } from '@skerry/replica';
 import type { Machine } from '../machine.ts';
 
-/** An effect that a region committed first, and where it stands in that region's log. */
+/** A write that originated in a region, and its position in that region's log. */
 export interface OwnWrite {
   readonly key: string;
   readonly op: Operation;
   readonly partition: number;
   readonly origin: ReplicaId;
   readonly number: number;
-  /** False: its region was put back to before it, and no other one was known to have it, or its dot was given twice. */
+  /**
+   * False if the write may be lost: its region was restored to an earlier point and no other region was known to have
+   * it, or its dot was assigned twice.
+   */
   isSure: boolean;
 }
 
@@ -57,7 +60,10 @@ export class OwnWrites {
     });
   }
 
-  /** The region begins again at an earlier place of its logs. `keptOf`: so many entries of a log are in its backup, or abroad. */
+  /**
+   * Records that the region restarts at an earlier position of its logs. `keptOf` returns how many entries of a write's
+   * log survive in the backup or in other regions.
+   */
   putBack(keptOf: (write: OwnWrite) => number): void {
     for (const write of this.all) write.isSure &&= write.number <= keptOf(write);
     this.#read.clear();

@@ -9,8 +9,9 @@ const types = ['multiRegister', 'counter', 'set', 'flag', 'document'] as const;
 const memberFaults: ReadonlySet<string> = new Set(['wipe', 'members', 'disksLost']);
 
 /**
- * The same world with two to four small regions that lose each other and meet again: they evict each other in every one, know only some of
- * the others at first in half of them, and in half of them one is put back to a backup.
+ * Changes a plan to two to four small regions that lose contact and reconnect. Regions evict each other in every run.
+ * In half of the runs they initially know only some of the others, and in half of the runs one is restored from a
+ * backup.
  */
 export function withReturns(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + salt);

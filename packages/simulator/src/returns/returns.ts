@@ -5,7 +5,7 @@ import { regionRandom, type System } from '../system.ts';
 import { Backup, hasBegun } from './backup.ts';
 import { Operators } from './operators.ts';
 
-/** Clients go on for so long in a region that was put back, once they are let in. */
+/** How long clients keep running in a restored region after it admits them again. */
 const afterOpeningMs = 1_500;
 const closedMsMax = 60_000;
 
@@ -31,7 +31,10 @@ export function startReturns(system: System, { journal, counts }: { journal: Jou
   queue.at(restore.backupAtMs, backUp);
 }
 
-/** Call it when the faults are over: a region that was put back late, or is still closed, gets its share of calls, too. */
+/**
+ * Call this after the faults have ended, so that a region that was restored late, or is still closed, also receives
+ * calls.
+ */
 export async function runUntilOpen(system: System): Promise<void> {
   const { queue, worlds } = system;
   if (worlds.every(({ firstLife }) => firstLife === null)) return;

@@ -66,7 +66,10 @@ export class ClientListeners implements ClientPort {
     this.#fronts.get(machine)?.learned(effects);
   }
 
-  /** Whoever only changes nodes has two connections for a moment. */
+  /**
+   * Detects direct connections to leaders. Only lasting connections count, because a client that switches nodes briefly
+   * has two.
+   */
   #lookForShortcuts(machine: Machine, open: ReadonlyMap<Machine, number>): void {
     const { queue, sometimes, worlds } = this.#system;
     const since = queue.nowMs - besidesMs;

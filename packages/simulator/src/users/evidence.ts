@@ -32,7 +32,7 @@ export class Evidence {
     return this.#clock();
   }
 
-  /** A consistent call was answered elsewhere. */
+  /** Records that a region other than the client's home region served a consistent call. */
   away(user: User, what: string, region: string): void {
     if (!this.#reach.wasGone(user.name, user.home))
       this.#say('home', user, `a consistent ${what} was answered by ${region}, and its home was there all the time`);

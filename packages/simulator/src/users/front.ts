@@ -52,7 +52,7 @@ export class Front implements ConnectionHost {
     const { machine, region, plan } = options;
     this.#life = machine.life;
     this.#members = new MembersView(region, plan.partitionCount);
-    // Whoever calls these runs within an input of the machine.
+    // These callbacks are only called while the machine is already handling an input.
     this.requests = new OpenRequests(
       {
         request: (handle, request) => machine.replica?.request(firstHandle + handle, request, machine.now),

@@ -22,7 +22,7 @@ export class Reach {
     this.#roads.set(user, roads);
   }
 
-  /** True if no node of the region could have answered that user, for longer than patience asks, at some time until now. */
+  /** Whether, at any time so far, no node of the region could respond to the user for at least `patienceMs`. */
   wasGone(user: string, region: number): boolean {
     return this.#gone.has(`${user} ${region}`);
   }

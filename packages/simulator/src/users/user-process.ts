@@ -68,7 +68,7 @@ export class UserProcess implements Host {
     this.#enter('sockets', { atMs: this.#options.queue.nowMs, run });
   }
 
-  /** The client's caller goes on after so long. */
+  /** Suspends the application that uses the client for `ms`. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       this.setTimer(ms, resolve);

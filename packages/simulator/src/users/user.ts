@@ -10,11 +10,11 @@ export interface UserLoad {
   readonly journal: Journal;
   readonly counts: Counts;
   readonly regions: readonly string[];
-  /** A user was answered by another region than its home. */
+  /** Called when a region other than the user's home region served a call. */
   readonly onAway: (user: User, what: string, region: string) => void;
 }
 
-/** An answer names the region that gave it. */
+/** A response, with the region that sent it. */
 type Answered = Response & { readonly region?: string | null | undefined };
 
 /** A real client and its process; every call is written down as the judge wants it. */
@@ -92,7 +92,10 @@ export class User {
   }
 }
 
-/** Where a call was answered, for clients whose answers do not say; null: the client moved meanwhile. */
+/**
+ * Returns the region that served a call, for responses that do not report it. Returns null if the client moved
+ * meanwhile.
+ */
 function regionOf(db: Client, before: string | null): string | null {
   const now = db.connection?.region ?? null;
   return now === before ? now : null;

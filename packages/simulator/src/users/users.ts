@@ -81,7 +81,10 @@ export class Users {
     await this.#ended(stock.finish(user.db, { isWhole }));
   }
 
-  /** Time goes on until a call has ended: a read may wait for what its session saw in a region that lost it. */
+  /**
+   * Advances virtual time until a call has finished. A read may wait for writes that its session saw and that the
+   * region has since lost.
+   */
   async #ended<T>(call: Promise<T>): Promise<T> {
     const { queue } = this.#system;
     let isOpen = true;

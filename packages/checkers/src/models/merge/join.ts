@@ -11,14 +11,16 @@ export interface View {
 }
 
 /**
- * The merge rule: names remember, stamps choose.
+ * The merge rule: names (dots) record what each side has seen, and timestamps break ties.
  *
- * - What both have stays.
- * - What one has stays if the other has never seen its name. Else the other has seen it go, and it goes here, too.
- * - Then stamps choose among the registers that are left, and the last delete that is remembered has a say.
+ * - A record that both sides have is kept.
+ * - A record that only one side has is kept if the other side has never seen its name. Otherwise the other side has
+ *   seen it removed, and it is removed here too.
+ * - Timestamps then select among the remaining registers, and the last remembered delete competes with them.
  *
- * A write, an entry of a log, a late promotion and a page of state are all a join. Answers names that this region refused for the sake of
- * a delete or of a document that is over: others may know nothing of that, and must be told.
+ * A write, a log entry, a late promotion and a page of state are all applied as a join. Returns the names that this
+ * region rejected because of a delete or an ended document. Other regions may not know of the rejection and must be
+ * notified.
  */
 export function join(region: Region, key: number, theirs: View & { readonly deleted: Stamp }): Name[] {
   const state = region.key(key);
@@ -49,7 +51,9 @@ export function join(region: Region, key: number, theirs: View & { readonly dele
   return [...refused, ...choose(region, key)];
 }
 
-/** The latest of each slot stays, unless it is older than the delete. Answers what the delete refused. */
+/**
+ * Keeps the latest record of each slot, unless it is older than the delete. Returns the names that the delete rejected.
+ */
 function choose(region: Region, key: number): Name[] {
   const { living, deleted } = region.key(key);
   const latest = new Map<string, Stamp>();

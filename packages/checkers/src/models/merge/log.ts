@@ -4,8 +4,9 @@ import { deedsOf, isSpent, type Call, type Stored, type Total } from './records.
 import type { Entry, KeptLog, Region } from './region.ts';
 
 /**
- * Writes into the region's log how `names` stand: with their records, or gone. Registers of the key and documents that build on one of the
- * names are in the entry, too: whoever hears that something is gone hears at once what took its place.
+ * Appends the current state of `names` to the region's log: each name with its record, or as removed. The entry also
+ * carries the key's registers and the documents that build on one of the names, so that a region learns of a removal
+ * and of its replacement in the same entry.
  */
 export function tell(region: Region, key: number, said: { names: readonly Name[]; deeds?: readonly Call[] }): void {
   const { names, deeds = [] } = said;
@@ -20,7 +21,7 @@ export function tell(region: Region, key: number, said: { names: readonly Name[]
   append(region, region.log, { key, living, names, deleted: state.deleted, deeds });
 }
 
-/** The next entries of another region's log, from whoever has them. Answers whether any was new. */
+/** Applies the next entries of another region's log, which any region may relay. Returns whether any entry was new. */
 export function hear(region: Region, log: Writer, { first, entries }: KeptLog): boolean {
   const known = region.position(log) + 1 - first;
   if (log === region.log || known < 0 || known >= entries.length) return false;
@@ -41,7 +42,10 @@ export function answer(region: Region, key: number, refused: readonly Name[]): v
     tell(region, key, { names: refused });
 }
 
-/** A log may be cut at any time: whoever lacks entries takes the state. `first` is the first entry that is left. */
+/**
+ * Truncates a log so that `first` is its first entry. This is safe at any time, because a region that lacks entries
+ * falls back to a state transfer.
+ */
 export function cutLog(region: Region, log: Writer, first: number): void {
   const kept = region.logs.get(log);
   if (kept === undefined || first <= kept.first) return;
@@ -62,7 +66,7 @@ function isEnding(region: Region, record: Stored): record is Total {
   return record.kind === 'total' && isSpent(record) && (record.isClosed || record.log === region.log);
 }
 
-/** Answers the totals that end by the word of this region. */
+/** Drops the totals that are fully reset and finished, and returns those that this region owns and thereby closes. */
 function endTotals(region: Region, key: number): Map<Name, Total> {
   const ended = new Map<Name, Total>();
   for (const [name, record] of region.key(key).living) {

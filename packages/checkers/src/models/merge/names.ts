@@ -1,6 +1,6 @@
 import type { Branded } from '@skerry/base';
 
-/** A node, or one life of a region: whoever numbers its own writes. */
+/** A source of writes with its own sequence numbers: a node, or one incarnation of a region. */
 export type Writer = Branded<number, 'Writer'>;
 /** The n-th write of a writer: what one write is called everywhere, for ever. */
 export type Name = Branded<number, 'Name'>;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { judgeByRule, type RuledWrite } from './opinion.ts';
 
-/** Its stamp follows its name. */
+/** Builds a write whose timestamp sorts like its name. */
 const write = (name: string, leaves: RuledWrite['leaves'], more: Partial<RuledWrite> = {}): RuledWrite => ({
   name,
   version: name,

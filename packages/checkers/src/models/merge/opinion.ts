@@ -6,9 +6,12 @@ import { Region } from './region.ts';
 /** A write of one key that a real region committed, in the words of the rule. */
 export interface RuledWrite {
   readonly name: string;
-  /** Its stamp, as a text that sorts. */
+  /** The write's timestamp, as a sortable string. */
   readonly version: string;
-  /** An element stands beside others; of registers and their tombstones stamps choose one. */
+  /**
+   * The record that the write leaves. Elements coexist; among registers and their tombstones, the latest timestamp
+   * wins.
+   */
   readonly leaves: 'element' | 'register' | 'tombstone' | null;
   /** Names of what its writer saw and took away. */
   readonly takes: readonly string[];
@@ -21,7 +24,9 @@ export interface RuledWrite {
 interface Reading {
   readonly leaves: (write: RuledWrite) => boolean;
   readonly takes: (write: RuledWrite) => boolean;
-  /** Every delete is remembered, and every register meets all others. Else stamps choose nothing. */
+  /**
+   * If true, every delete is remembered and every register competes with all others. If false, timestamps are ignored.
+   */
   readonly choose: boolean;
 }
 
@@ -30,15 +35,17 @@ const every = (): boolean => true;
 const sure = ({ isSure }: RuledWrite): boolean => isSure;
 
 /**
- * What is wrong with `alive`, the names that real regions have at a key when they are level; names that no write has are passed over. The
- * rule leaves open only what hangs on when deletes were forgotten, and on writes that are not sure.
+ * Returns the violations in `alive`, the names that the real regions hold at a key after they have converged. Names
+ * that belong to no write are ignored. The rule allows several outcomes only where they depend on when tombstones were
+ * collected, or on writes that may have been lost (`isSure` is false).
  */
 export function judgeByRule(writes: readonly RuledWrite[], alive: readonly string[]): string[] {
   const may = joined(writes, { leaves: every, takes: sure, choose: false });
   const must = joined(writes, { leaves: sure, takes: every, choose: false });
   const byStamp: Reading = { leaves: every, takes: () => false, choose: true };
   const chosen = joined(writes, byStamp);
-  // A restored region promotes a pending write of its backup again, under the same name and possibly a lower stamp.
+  // A restored region promotes a pending write from its backup again, under the same name and possibly with a lower
+  // timestamp.
   const isLatest = (write: RuledWrite): boolean => {
     if (!chosen.has(write.name)) return false;
     const withoutCopies = writes.filter((other) => other === write || other.name !== write.name);

@@ -41,7 +41,7 @@ export function digestOf(region: Region, key: number): string {
   return lines.toSorted().join('\n');
 }
 
-/** The region begins to take the state of another one, page by page. It goes on with its own life meanwhile. */
+/** Starts a page-by-page transfer of another region's state. The receiving region keeps operating meanwhile. */
 export function beginTaking(region: Region, id: number, opening: Opening): void {
   region.taking = { ...opening, id, next: 0 };
 }
@@ -54,7 +54,8 @@ export function takePage(region: Region, id: number, page: Page): void {
   const { taking } = region;
   const { key, seen, positions } = page;
   if (taking === null || taking.id !== id || taking.next !== key) return;
-  // The giver was put back to a backup in between, and may lack records whose names it had seen: the exchange has to begin anew.
+  // The sender was restored from a backup meanwhile, and may lack records whose names it had seen. The exchange must
+  // restart.
   if (taking.life !== page.life) return;
   // What was the same when the page was asked for has changed since.
   if (page.living === null && page.digest !== digestOf(region, key)) return;

@@ -27,8 +27,8 @@ export interface Cut {
 }
 
 /**
- * All increments of one region at a counter, under the name of the first. Only that region changes `count`, `sum` and `last`; whoever
- * resets the counter notes in `cut` and `singles` what he saw.
+ * All of one region's increments to a counter, stored under the name of the first. Only that region changes `count`,
+ * `sum` and `last`. A reset records the increments that it saw in `cut` and `singles`.
  */
 export interface Total {
   readonly kind: 'total';
@@ -52,7 +52,7 @@ export interface Total {
 export type Stored = Item | Total;
 export type Living = ReadonlyMap<Name, Stored>;
 
-/** Stamps choose among the records of one slot; those without one stand side by side. */
+/** Returns the record's slot. Within a slot the latest timestamp wins; records without a slot (null) coexist. */
 export function slotOf(record: Pick<Item, 'kind' | 'type' | 'value'> | Total): string | null {
   if (record.kind === 'total') return null;
   if (record.type === 'register') return 'register';

@@ -8,7 +8,7 @@ import { Witness } from './witness.ts';
 export interface KeyState {
   /** A name that was seen and has no record here is gone, and cannot come back. */
   readonly living: Map<Name, Stored>;
-  /** Stamp of the last delete. A help to memory: it may be forgotten at any time, and is 0 then. */
+  /** The timestamp of the last delete. It is only a hint: it may be forgotten at any time, which resets it to 0. */
   deleted: Stamp;
 }
 
@@ -42,7 +42,7 @@ export interface Taking extends Opening {
   next: number;
 }
 
-/** What became of a call, for its other copies and for whoever saw one of them. */
+/** The outcome of a call, kept for its duplicates and for later writes that saw one of them. */
 export interface Outcome {
   /** Absent: somebody who saw it took its place before it came. */
   readonly name?: Name;
@@ -64,7 +64,7 @@ export class Region {
   readonly seen: Names;
   /** Writes that its nodes have handed in, under the names that those gave them. Of no interest to other regions. */
   readonly handedIn: Names;
-  /** No stamp that the region has ever had is later. */
+  /** An upper bound on every timestamp that the region has ever held. */
   clock: Stamp = 0;
   readonly outcomes: Map<Call, Outcome>;
   /** By calls that have not come yet: what changes that came before them call the beginning of their document. */
@@ -125,8 +125,9 @@ export class Region {
 }
 
 /**
- * All nodes of a region are put back to `backup`. What is written from now on has new names. A region that is told begins a new log at
- * once; one that is not, when it hears of more entries of its log than it has (`hearOfOwnLog`).
+ * Restores all nodes of a region from `backup`. Subsequent writes get new names. A region that is notified of the
+ * restore (`isTold`) starts a new log immediately. Otherwise it starts one when it learns that another region has more
+ * entries of its log than it has itself (`hearOfOwnLog`).
  */
 export function restored(backup: Region, writer: Writer, isTold: boolean): Region {
   const region = new Region(writer, backup);

@@ -146,7 +146,8 @@ describe('a state that comes in pages', () => {
 });
 
 describe('stamps', () => {
-  // The region had a stamp from the future, deleted and forgot: its next write must not fall below what others remember.
+  // The region deleted a value with a future timestamp and then forgot the delete. Its next write must still be later
+  // than the delete that other regions remember.
   test('r2 deletes what a node with a clock ahead wrote, forgets that, and writes y: r1 remembers the delete, and takes y', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
@@ -161,7 +162,8 @@ describe('stamps', () => {
     scene.heal();
   });
 
-  // Under its old name x would win over z at r1, by its new stamp, and then go, since r2 has seen that name go: both were lost.
+  // If x kept its old name, its new timestamp would beat z at r1. Then x would be removed too, because r2 has seen that
+  // name removed, and both values would be lost.
   test('r1 is put back to a backup, and promotes x once more, with another stamp: it is a new write, with a name of its own', () => {
     const scene = new Scene({ isTold: false });
     const { r1, r2 } = scene;

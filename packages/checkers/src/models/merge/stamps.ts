@@ -5,15 +5,15 @@ export type Stamp = number;
 
 const stampsPerTick = 1_000;
 
-/** How far ahead of the region's clock a write may be stamped that was taken without a quorum. */
+/** How far a quorum-less write's timestamp may be ahead of the region's clock. */
 export const ticksAheadMax = 10;
 
-/** The writer's first stamp that is after `floor`, and no earlier than the tick `now`. */
+/** Returns the writer's first timestamp that is after `floor` and no earlier than the tick `now`. */
 export function stampAfter(floor: Stamp, now: number, writer: Writer): Stamp {
   return Math.max(Math.floor(floor / stampsPerTick) + 1, now) * stampsPerTick + writer;
 }
 
-/** The last stamp that is not from the future at the tick `now`. */
+/** Returns the latest timestamp that does not count as being in the future at the tick `now`. */
 export function latestAt(now: number): Stamp {
   return (now + ticksAheadMax) * stampsPerTick;
 }

@@ -5,7 +5,7 @@ import type { Stamp } from './stamps.ts';
 export interface KeyWitness {
   /** Deeds that have had their effect here. */
   readonly deeds: Set<Call>;
-  /** Like the stamp of the last delete, and never forgotten. */
+  /** The timestamp of the last delete. Unlike `KeyState.deleted`, it is never forgotten. */
   lastDelete: Stamp;
   /** How far others were in each log when pages of this key were read there. */
   readonly readAt: Map<Writer, number>;

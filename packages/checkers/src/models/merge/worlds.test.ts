@@ -5,7 +5,7 @@ import { planOf, runPlan, type Plan } from './worlds/run.ts';
 import { shrinkPlan, tellScene } from './worlds/shrink.ts';
 import { steps } from './worlds/steps.ts';
 
-// MERGE_FIRST=S MERGE_SEEDS=1 runs the world of seed S; a larger MERGE_SEEDS goes on from there.
+// MERGE_FIRST=S MERGE_SEEDS=1 runs only seed S. A larger MERGE_SEEDS also runs the seeds that follow it.
 const first = Number(env['MERGE_FIRST'] ?? 1);
 const worldsUsual = 2_000;
 const worlds = Number(env['MERGE_SEEDS'] ?? worldsUsual);

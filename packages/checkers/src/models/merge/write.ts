@@ -17,7 +17,7 @@ export interface Overtaken {
 export interface Write {
   readonly call: Call;
   readonly key: number;
-  /** Given by who took the write, with the stamp. */
+  /** Assigned together with the timestamp, by the node or region that accepted the write. */
   readonly name: Name;
   readonly stamp: Stamp;
   readonly makes: Omit<Item, 'stamp' | 'deed'> | null;
@@ -35,7 +35,7 @@ export interface Write {
   readonly deed: Call;
 }
 
-/** The write takes effect, once. Answers the stamp that it has from then on. */
+/** Applies the write at most once, and returns its final timestamp. */
 export function apply(region: Region, write: Write, now: number): Stamp {
   if (region.knowsWrite(write.name)) return 0;
   region.handedIn.add(write.name);
@@ -65,9 +65,10 @@ function applyFirst(region: Region, write: Write, now: number): Stamp {
 }
 
 /**
- * A second copy, which the client sent to another node when it heard nothing from the first; or somebody who saw the write has taken its
- * place before it came. It writes nothing. But what its node saw and took away is gone for those who asked there; of registers stamps have
- * decided already, and only a delete takes them.
+ * Applies a duplicate: either the client retried at another node after getting no response, or a write that saw this
+ * one replaced it before it arrived. A duplicate writes no value. The records that it explicitly removes are still
+ * removed, because clients of its node saw them disappear. Timestamps have already decided among registers, so only a
+ * delete removes those.
  */
 function applyCopy(region: Region, write: Write): Stamp {
   const { key, name, removes } = write;
@@ -141,8 +142,9 @@ function takenBy(region: Region, write: Write): { gone: Name[]; living: Map<Name
 }
 
 /**
- * The stamp under which a write takes effect. It is above those of all that the write takes the place of, whatever clocks said. One from
- * the future is brought down, to the first after all that the region has ever had: what was forgotten here may be remembered elsewhere.
+ * Returns the timestamp with which a write takes effect. It is later than the timestamps of all records that the write
+ * replaces, regardless of the clocks. A future timestamp is clamped to the first one after every timestamp that the
+ * region has ever held, because other regions may remember a delete that this region has forgotten.
  */
 export function finalStamp(region: Region, { key, name, stamp, takes, overtakes }: Write, now: number): Stamp {
   const here = region.key(key).living;
@@ -157,9 +159,10 @@ export function finalStamp(region: Region, { key, name, stamp, takes, overtakes 
 }
 
 /**
- * A name has one stamp, for ever, where stamps choose: a write that takes effect under another stamp than its node gave it has another
- * name, too. Else a region that is put back to a backup, and promotes the write once more, would bring it down to another stamp: it would
- * win there over what has taken its place elsewhere, and then go as well, since its name was seen to go.
+ * Where timestamps decide, a name must keep one timestamp forever, so a write whose final timestamp differs from the
+ * one that its node assigned needs a new name. Otherwise a region that is restored from a backup could promote the
+ * write again and clamp it to a different timestamp. The write would then beat the value that replaced it elsewhere,
+ * and be removed itself because its name was seen removed.
  */
 export function needsNewName({ makes, removes, stamp }: Write, final: Stamp): boolean {
   if (removes === 'key') return final !== stamp;

@@ -25,7 +25,7 @@ export function heal(world: World): void {
   judgeLevel(world);
 }
 
-/** One round. Answers whether all regions had the same before they took states. */
+/** Runs one round of exchanges. Returns whether the regions already agreed before any state transfer. */
 function exchangeAll(world: World): boolean {
   const regions = world.places.map(({ region }) => region);
   const pairs = regions.flatMap((to) => regions.filter((from) => from !== to).map((from) => ({ to, from })));

@@ -23,14 +23,15 @@ export interface Fact extends Pick<Deed, 'id' | 'key' | 'asked' | 'saw' | 'after
 export interface Shown {
   /** Deeds that are there. */
   readonly alive: ReadonlySet<Call>;
-  /** Stamp of the last delete that was ever known there. */
+  /** The timestamp of the last delete that was ever known at that location. */
   readonly lastDelete: Stamp;
   readonly where: string;
 }
 
 /**
- * Every write that has had its effect somewhere is there, or was taken away by somebody who had seen it and has had his effect there, too.
- * Where stamps choose, it may instead have lost to something later that its writer had not seen; then it is in a ledger.
+ * Checks that every write that took effect at a location is either still present, or was removed by an operation that
+ * had seen it and also took effect there. Where timestamps decide, the write may instead have lost to a later write
+ * that its writer had not seen; it must then be in a conflict ledger.
  */
 export function explain(world: World, facts: readonly Fact[], { alive, lastDelete, where }: Shown): void {
   const taken = takenBy(facts);
@@ -41,7 +42,7 @@ export function explain(world: World, facts: readonly Fact[], { alive, lastDelet
     if (asked.type === 'register' && isKept) {
       const beats = (one: Fact): boolean => one.stamp > fact.stamp && !fact.after.has(one.id);
       if (facts.some((one) => one.asked.type === 'register' && beats(one))) continue;
-      // Of deletes some are known here by their stamp alone.
+      // Some deletes are known here only by their timestamp.
       const deletes = world.deeds.filter((one) => one.key === key && one.asked.action === 'delete');
       if (deletes.some((one) => one.stamp <= lastDelete && beats(one))) continue;
     }
@@ -88,7 +89,7 @@ function isInLedger(world: World, deed: Call): boolean {
 
 /** What must hold at any time. Looks at the keys where something has happened. */
 export function judgeNow(world: World, areAllLevel = false): void {
-  // A log goes on from a backup, and nobody has noticed: until states are exchanged, others may lack something.
+  // A log continues from a backup and no region has noticed. Other regions may lack writes until states are exchanged.
   if (!world.options.isTold && world.mayBeLost.size > 0 && !areAllLevel) return;
   for (const place of world.places) {
     if (place.region.witness.hasLostTwice)
@@ -127,7 +128,10 @@ function factsAt(world: World, region: Region, key: number): Deed[] {
   return [...region.witness.key(key).deeds].map((id) => world.deed(id));
 }
 
-/** What was done in a region that was put back to a backup since may have taken away nothing. */
+/**
+ * Returns the writes that are definitely removed. A removal may have been lost if its region was later restored from a
+ * backup.
+ */
 function takenForGood(world: World, facts: readonly Fact[]): Set<Call> {
   return takenBy(facts.filter(({ id }) => !world.mayBeLost.has(id)));
 }

@@ -36,7 +36,10 @@ export interface Sight {
 
 export type Sights = ReadonlyMap<Name, Sight>;
 
-/** What a node shows at a key: what is committed in `base`, with the writes that it holds on top. Answers these, too. */
+/**
+ * Returns a node's view of a key: the committed records in `base`, overlaid with the node's pending writes. Also
+ * returns those pending writes, as `waiting`.
+ */
 export function look(
   base: Region,
   key: number,

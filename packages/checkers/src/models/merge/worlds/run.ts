@@ -56,7 +56,7 @@ function optionsFrom(random: Random): WorldOptions {
     types,
     forgetsNotes: randomChance(random, 1 / 4),
     isSkewed: randomChance(random, 1 / 3),
-    // A limit: a region that goes on with a running total under the name of another life loses some of it.
+    // Known limit: a region loses increments if it continues a running total that an earlier incarnation named.
     isTold: randomChance(random, 1 / 2) || types.includes('counter'),
   };
 }

@@ -11,7 +11,7 @@ import { acceptAt, handIn, writeAt } from './writing.ts';
 
 export interface SceneOptions {
   readonly keys?: number;
-  /** Regions that are put back to a backup are told so. */
+  /** Whether a region is notified that it was restored from a backup. */
   readonly isTold?: boolean;
 }
 
@@ -161,7 +161,7 @@ export class NodePlayer {
     this.#at.node.ahead = 500;
   }
 
-  /** It goes on with what was committed until now. */
+  /** Partitions the node from its region. The node continues from the state committed so far. */
   isCutOff(): void {
     const { region } = this.#at.place;
     this.#at.node.base = new Region(region.writer, region);

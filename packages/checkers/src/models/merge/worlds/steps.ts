@@ -56,10 +56,10 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     return deed && `${place.name}: node ${node.writer} alone takes ${told(deed)}`;
   },
 
-  /** The client has had no answer, and asks another node of the region. */
+  /** The client received no response, and retries at another node of the region. */
   retry(world, [a, b]) {
-    // Two limits. Of a register that two nodes took, one of them with a clock far ahead, an older value may be left; and a region that was
-    // put back to a backup without being told may promote both copies.
+    // Skip two known limits. If two nodes accepted a register write and one has a clock far ahead, an older value may
+    // remain. A region that was restored from a backup without being notified may promote both copies.
     if (world.options.isSkewed || !world.options.isTold) return null;
     const open = world.deeds.filter(({ node, isOver }) => node !== null && !isOver);
     if (open.length === 0) return null;
@@ -110,7 +110,10 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     return `${name}: node ${old.writer} is permanently lost`;
   },
 
-  /** A region asks another one for a log, be it that of a third one. The answer may come late, twice, or never. */
+  /**
+   * A region requests a log from another region, possibly a third region's log. The response may be delayed, duplicated
+   * or lost.
+   */
   pull(world, [a, b, c]) {
     const from = pick(world.places, b);
     const news = ({ region }: Place): Writer[] =>
@@ -223,7 +226,7 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     return `${place.name} is restored from its backup`;
   },
 
-  /** Now and then all is well, and life goes on. */
+  /** Occasionally heals all faults and lets the regions converge before the run continues. */
   rest(world, [a]) {
     if (a % 3 > 0) return null;
     heal(world);

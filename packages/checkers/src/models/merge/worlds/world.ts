@@ -13,7 +13,7 @@ export interface WorldOptions {
   readonly forgetsNotes: boolean;
   /** Some nodes have clocks that are far ahead. */
   readonly isSkewed: boolean;
-  /** A region that is put back to a backup is told so. */
+  /** Whether a region is notified that it was restored from a backup. */
   readonly isTold: boolean;
 }
 
@@ -36,9 +36,9 @@ export interface Deed {
   /** It has had its effect somewhere. */
   isHere: boolean;
   hasNewName: boolean;
-  /** The client has given up: its region was put back to a backup. */
+  /** The client has given up, because its region was restored from a backup. */
   isOver: boolean;
-  /** A region that was put back to a backup has promoted it once more, under another name: that is a deed of its own. */
+  /** The separate `Deed` that was recorded when a restored region promoted this write again under another name. */
   again: Call | null;
 }
 
@@ -131,7 +131,7 @@ export class World {
     for (const node of place.nodes) this.loseDisk(node);
     for (const deed of this.deeds) if (deed.place === place) deed.isOver = true;
     place.region = restored(region, this.newWriter(), isTold);
-    // A region that is not told goes on with what waited for its quorum then.
+    // A region that is not notified of the restore keeps the writes that were pending when the backup was taken.
     place.nodes = held.map((writes) => ({ ...this.newNode(), held: isTold ? [] : [...writes] }));
     Object.assign(place, unwatched(keys));
   }

@@ -83,7 +83,7 @@ function prepare(world: World, seen: { meaning: Meaning; sights: Sights }, begin
     const begun = record?.kind === 'item' ? record.begun : [];
     if (record !== null) for (const deed of deedsOf(record)) saw.add(deed);
     if (held !== null) {
-      // Whoever replaces a write that waits takes away what that one takes away, too.
+      // A write that replaces a pending write also removes everything that the pending write removes.
       overtakes.push({ call: held.call, begun, amount: held.adds }, ...held.overtakes);
       takes.push(...held.takes);
       for (const [total, cut] of held.resets) if (!resets.has(total)) resets.set(total, cut);
@@ -151,7 +151,7 @@ function note(world: World, asked: Pick<Deed, 'key' | 'asked' | 'place' | 'node'
   return deed;
 }
 
-/** A node hands in a write, and its region commits it. Answers whether it was new. */
+/** A node submits a pending write, and its region commits it. Returns whether the write was new. */
 export function handIn(world: World, place: Place, write: WitnessedWrite): boolean {
   const { region } = place;
   if (region.knowsWrite(write.name)) return false;
@@ -170,7 +170,8 @@ export function handIn(world: World, place: Place, write: WitnessedWrite): boole
   let done = deed;
   if (!deed.isHere) Object.assign(deed, { ...seen, stamp: final, isHere: true, hasNewName });
   else if (hasNewName || deed.hasNewName) {
-    // Its region was put back to a backup, and promotes it once more: whoever replaced it meanwhile has not seen this one.
+    // The region was restored from a backup and promotes the write again. A write that replaced it meanwhile has not
+    // seen this second promotion.
     done = note(world, { ...deed, node: null }, seen);
     Object.assign(done, { stamp: final, isHere: true });
     deed.again = done.id;
@@ -191,7 +192,8 @@ function whatItSaw(world: World, { region }: Place, write: WitnessedWrite): Seen
     if (again !== null) for (const set of [saw, after]) set.add(again);
   }
   if (!region.outcomes.has(write.call)) return { saw, after };
-  // What comes too late takes nothing away, unless it is there for that: then whatever stamps do not decide on, and with a key its register.
+  // A late duplicate removes nothing, unless it is an explicit removal. In that case it removes the records that
+  // timestamps do not decide and, if it deletes the key, the register too.
   for (const one of saw) {
     const { type, action } = world.deed(one).asked;
     const isMark = action === 'remove' || action === 'disable' || action === 'reset';
