@@ -1,12 +1,12 @@
 import type { Allocation } from '../../test/bench/experiments/allocation.ts';
 import type { Elections } from '../../test/bench/experiments/election.ts';
-import { pagingFigures, pagingReport, pagingTable, type PagingData } from '../../test/bench/experiments/paging.ts';
+import { pagingFigures, pagingReport, type PagingData } from '../../test/bench/experiments/paging.ts';
 import type { Ramp } from '../../test/bench/experiments/ramp.ts';
 import type { Guarded } from '../../test/bench/experiments/secure.ts';
 import type { Start } from '../../test/bench/experiments/start.ts';
 import {
   bound,
-  measuredText,
+  shown,
   withBaselineVersion,
   withCurrentTargets,
   type Figure,
@@ -36,38 +36,46 @@ function publishedVerdictOf({ id, verdict }: Figure<string>): PublishedVerdict {
   return unreliableTargets.has(id) && (verdict === 'aim' || verdict === 'reach') ? 'unreliable' : verdict;
 }
 
-/** The runs that the README and the performance page quote. A run that was never saved is null. */
+/** A saved run that has targets. */
+interface Run {
+  /** Of its files in {@link directory}. */
+  readonly name: 'fleet' | 'paging' | 'figures';
+  readonly saved: Saved;
+  readonly figures: readonly Figure<string>[];
+}
+
+/** The runs that the README and the performance page quote. A run that was never saved is null, and is not in `runs`. */
 interface Published {
   readonly fleet: Saved<FleetData> | null;
-  readonly paging: Saved<PagingData> | null;
   readonly quick: Saved<reports.FiguresData>;
-  /** Of all three runs. */
-  readonly figures: readonly Figure<string>[];
+  readonly runs: readonly Run[];
 }
 
 function loadPublished(files: Files): Published {
   const optional = (name: string): Saved | null =>
     files.read(`${directory}/${name}.json`) === null ? null : load(files, name);
-  const fleet = optional('fleet') as Published['fleet'];
-  const paging = optional('paging') as Published['paging'];
+  const fleet = optional('fleet') as Saved<FleetData> | null;
+  const paging = optional('paging') as Saved<PagingData> | null;
   const quick = loadFigures(files);
-  const figures = [
-    ...(fleet === null ? [] : withBaselineVersion(fleetFigures(fleet), fleet.systems)),
-    ...(paging === null ? [] : pagingFigures(paging)),
-    ...quick.figures,
-  ];
-  return { fleet, paging, quick, figures };
+  const runs: Run[] = [];
+  if (fleet !== null)
+    runs.push({ name: 'fleet', saved: fleet, figures: withBaselineVersion(fleetFigures(fleet), fleet.systems) });
+  if (paging !== null) runs.push({ name: 'paging', saved: paging, figures: pagingFigures(paging) });
+  runs.push({ name: 'figures', saved: quick, figures: quick.figures });
+  return { fleet, quick, runs };
 }
 
 const fleetHeadline = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs', 'idleCpuPercent'] as const;
 
-function fleetSection(fleet: Saved<FleetData>, shown: Parameters<typeof fleetTable>[1]): string[] {
-  return [`${workloadOf(fleet)} ${legendOf(fleet)}`, fleetTable(fleet, shown), provenanceOf(fleet)];
+function fleetSection(fleet: Saved<FleetData>): string[] {
+  const table = fleetTable(fleet, { rows: fleetHeadline, systems: ['skerry', 'skerry-etcd', 'etcd'] });
+  return [`${workloadOf(fleet)} ${legendOf(fleet)}`, table, provenanceOf(fleet)];
 }
 
 /** The README's headline figures: those that a reader who compares stores looks for first, whether good or bad. */
 export function headlineFigures(files: Files): string {
-  const { fleet, quick, figures } = loadPublished(files);
+  const { fleet, quick, runs } = loadPublished(files);
+  const figures = runs.flatMap((run) => run.figures);
   const ratios = (...parts: readonly (readonly [id: FigureId, peer: string])[]): string =>
     parts
       .flatMap(([id, peer]) => {
@@ -85,7 +93,7 @@ export function headlineFigures(files: Files): string {
     `- Quorum-less writes: ${ratios(['weak-set-vs-redis-always', 'Redis with fsync'])}. Local reads: ${ratios(['local-get-vs-redis', 'Redis'])}.`,
   ];
   return [
-    ...(fleet === null ? [] : fleetSection(fleet, { rows: fleetHeadline, systems: ['skerry', 'skerry-etcd', 'etcd'] })),
+    ...(fleet === null ? [] : fleetSection(fleet)),
     'Throughput at saturation, through the native protocol unless stated otherwise (higher is better):',
     throughput.join('\n'),
     `Sequential writes have a median latency of ${ratios(['single-set-latency-vs-etcd', 'etcd'])} (lower is better).\n${reports.methodOf(quick)}`,
@@ -94,37 +102,41 @@ export function headlineFigures(files: Files): string {
   ].join('\n\n');
 }
 
-/** The generated sections of the performance page: the fleet, the etcd API, and all figures grouped by their verdicts. */
+const introductions: Readonly<Record<Run['name'], string>> = {
+  fleet:
+    '## A fleet\n\n[These results](benchmarks/fleet.md) compare the cost of many instances that load and watch a prefix.',
+  paging:
+    '## The etcd API\n\n[These results](benchmarks/paging.md) compare ranges and paging with etcd. The next section covers throughput.',
+  figures:
+    '## Throughput and latency\n\n[These results](benchmarks/figures.md) compare the native protocol and the etcd port with etcd, NATS KV, Redis and an earlier release.',
+};
+
+/** The generated sections of the performance page. Each links to the figures of one run, and repeats only the targets that it did not meet. */
 export function performanceSections(files: Files): string {
-  const { fleet, paging, quick, figures } = loadPublished(files);
-  const list = (title: string, ...verdicts: readonly PublishedVerdict[]): string[] => {
-    const lines = figures.filter((figure) => verdicts.includes(publishedVerdictOf(figure))).map(lineOf);
-    return lines.length === 0 ? [] : [title, lines.join('\n')];
-  };
-  const systems = ['skerry', 'skerry-etcd', 'etcd', 'nats-always'];
-  const rows = [...fleetHeadline, 'memoryKB', 'joinSeconds'] as const;
-  const details = 'The [fleet results](benchmarks/fleet.md) add each round, the stretch targets and any failures.';
+  const { quick, runs } = loadPublished(files);
+  const warning = reports.clientWarningOf(quick);
+  return [...runs.flatMap(summaryOf), ...(warning === null ? [] : [warning])].join('\n\n');
+}
+
+function summaryOf({ name, saved, figures }: Run): string[] {
+  const targets = figures.filter(({ reach }) => reach !== null);
+  const having = (...verdicts: readonly PublishedVerdict[]): Figure<string>[] =>
+    targets.filter((figure) => verdicts.includes(publishedVerdictOf(figure)));
+  const list = (title: string, verdict: PublishedVerdict): string[] =>
+    having(verdict).length === 0 ? [] : [title, having(verdict).map(lineOf).join('\n')];
   return [
-    ...(fleet === null ? [] : ['## A fleet', ...fleetSection(fleet, { rows, systems }), details]),
-    '## The etcd API',
-    '[All figures](#all-figures) has the throughput of the etcd port and of the native protocol.',
-    ...(paging === null ? [] : [pagingTable(paging), provenanceOf(paging)]),
-    '## All figures',
-    `${reports.methodOf(quick)}\nQuartiles are in parentheses.`,
-    ...list('Targets met:', 'aim', 'reach'),
-    ...list('Targets met only in some runs:', 'unreliable'),
+    `${introductions[name]}\nSkerry meets ${having('aim', 'reach').length} of ${targets.length} targets.`,
     ...list('Targets missed:', 'missed'),
-    ...list('Without a target:', 'no target'),
+    ...list('Targets met only in some runs:', 'unreliable'),
     ...list('Not measured:', 'not measured'),
-    provenanceOf(quick),
-  ].join('\n\n');
+    // The linked page has the provenance. A doubtful run shows it here too, for its warning.
+    ...(saved.changed || isBusy(saved) ? [provenanceOf(saved)] : []),
+  ];
 }
 
 function lineOf(figure: Figure<string>): string {
-  const { label, value, note, reach, aim } = figure;
-  const stretch = aim === null ? '' : `; stretch target ${bound(figure, aim)}`;
-  const target = reach === null ? stretch : `; target ${bound(figure, reach)}`;
-  return `- ${label}: ${value === null ? note : measuredText(figure)}${target}`;
+  const { label, value, note, reach } = figure;
+  return `- ${label}: ${value === null ? note : shown(figure, value)}; target ${bound(figure, reach)}`;
 }
 
 function provenanceOf(saved: Saved): string {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { figureKinds, figuresOf, figureTable } from './figures.ts';
+import { figureKinds, figureSections, figuresOf } from './figures.ts';
 
 describe('figuresOf', () => {
   test('lists every figure, also those that were not found', () => {
@@ -25,29 +25,38 @@ describe('figuresOf', () => {
   });
 });
 
-describe('figureTable', () => {
+describe('figureSections', () => {
+  /** The title of the section that has the figure, and the cells after its label. */
   const rowOf = (findings: Parameters<typeof figuresOf>[0], label: string): string[] => {
-    const line =
-      figureTable(figuresOf(findings))
-        .split('\n')
-        .find((row) => row.includes(label)) ?? '';
-    return line.split('|').map((cell) => cell.trim());
+    const sections = figureSections(figuresOf(findings)).split('## ');
+    const [title = '', ...lines] = (sections.find((section) => section.includes(label)) ?? '').split('\n');
+    const cells = (lines.find((line) => line.includes(label)) ?? '').split('|').slice(2, -1);
+    return [title, ...cells.map((cell) => cell.trim())];
   };
 
-  test('shows reach, aim, the figure with its quartiles, and the verdict', () => {
+  test('shows the verdict, the figure with its quartiles, both targets and the figure before the warm-up', () => {
     const spread = { median: 26.123, q1: 25.5, q3: 27, min: 25, max: 27.5 };
-    expect(
-      rowOf({ 'get-vs-etcd': { value: 26.123, spread, cold: 2 } }, 'get throughput, relative to etcd').slice(2, 7),
-    ).toEqual(['≥ 8×', '≥ 20×', '26.12× (25.5× to 27×)', 'stretch target met', '2×']);
+    expect(rowOf({ 'get-vs-etcd': { value: 26.123, spread, cold: 2 } }, 'get throughput, relative to etcd')).toEqual([
+      'Targets met',
+      '26.12× (25.5× to 27×)',
+      '≥ 8×; stretch ≥ 20×',
+      'stretch target met; 2× before warm-up',
+    ]);
+  });
+
+  test('begins with the missed targets, and omits empty columns', () => {
+    const findings = { idle: { value: 1 }, heap: { value: 900 }, 'set-vs-etcd': { value: 2 } };
+    expect(figureSections(figuresOf(findings))).toMatch(/^## Targets missed\n\n.*\n.*\n\| node memory/);
+    expect(rowOf(findings, 'set throughput, relative to etcd')).toEqual(['Without a target', '2×']);
   });
 
   test('does not round a share up to all', () => {
-    expect(rowOf({ 'ramp-success': { value: 0.999999 } }, 'share of the peak')[4]).toBe('99.99 %');
-    expect(rowOf({ 'ramp-success': { value: 1 } }, 'share of the peak')[4]).toBe('100 %');
+    expect(rowOf({ 'ramp-success': { value: 0.999999 } }, 'share of the peak')[1]).toBe('99.99 %');
+    expect(rowOf({ 'ramp-success': { value: 1 } }, 'share of the peak')[1]).toBe('100 %');
   });
 
   test('says why a figure is missing', () => {
     const row = rowOf({ 'set-vs-nats-always': { value: null, note: 'too old' } }, 'both syncing');
-    expect(row.slice(4, 8)).toEqual(['–', 'not measured', '', 'too old']);
+    expect(row).toEqual(['Not measured', '', 'too old']);
   });
 });

@@ -1,4 +1,4 @@
-import { textTable } from './lib/table.ts';
+import { filledTable } from './lib/table.ts';
 import type { Spread } from './lib/statistics.ts';
 
 /** A figure and its targets. */
@@ -237,35 +237,33 @@ function verdictOf({ reach, aim, lowerIsBetter }: FigureKind, value: number | nu
   return meets(reach) ? 'reach' : 'missed';
 }
 
-const verdictLabels: Readonly<Record<Verdict, string>> = {
-  aim: 'stretch target met',
-  reach: 'target met',
-  missed: 'missed',
-  'no target': 'no target',
-  'not measured': 'not measured',
-};
+const verdictSections: readonly (readonly [title: string, verdicts: readonly Verdict[]])[] = [
+  ['Targets missed', ['missed']],
+  ['Targets met', ['aim', 'reach']],
+  ['Without a target', ['no target']],
+  ['Not measured', ['not measured']],
+];
 
-const targetHeader = ['figure', 'target', 'stretch target', 'measured', 'result'];
-
-function targetCells(figure: Figure<string>): string[] {
-  const { label, reach, aim, verdict } = figure;
-  const stretch = aim === reach ? '' : bound(figure, aim);
-  return [label, bound(figure, reach), stretch, measuredText(figure), verdictLabels[verdict]];
+/** Markdown: one section for each verdict, beginning with the missed targets. */
+export function figureSections(figures: readonly Figure<string>[]): string {
+  return verdictSections
+    .flatMap(([title, verdicts]) => {
+      const rows = figures.filter(({ verdict }) => verdicts.includes(verdict)).map(cellsOf);
+      return rows.length === 0 ? [] : [`## ${title}`, filledTable(['figure', 'measured', 'target', 'notes'], rows)];
+    })
+    .join('\n\n');
 }
 
-/** Markdown. */
-export function figureTable(figures: readonly Figure[]): string {
-  const rows = figures.map((figure) => {
-    const { cold, note } = figure;
-    return [...targetCells(figure), cold === null ? '' : shown(figure, cold), note];
-  });
-  return textTable([...targetHeader, 'before warm-up', 'notes'], rows);
-}
-
-/** The same for experiments without a warm-up. */
-export function targetTable(figures: readonly Figure<string>[]): string {
-  const rows = figures.map((figure) => [...targetCells(figure), figure.note]);
-  return textTable([...targetHeader, 'notes'], rows);
+function cellsOf(figure: Figure<string>): string[] {
+  const { label, value, reach, aim, cold, verdict, note } = figure;
+  const stretch = aim === null || aim === reach ? '' : `stretch ${bound(figure, aim)}`;
+  const notes = [
+    verdict === 'aim' ? 'stretch target met' : '',
+    cold === null ? '' : `${shown(figure, cold)} before warm-up`,
+    note,
+  ];
+  const joined = (parts: readonly string[]): string => parts.filter((part) => part !== '').join('; ');
+  return [label, value === null ? '' : measuredText(figure), joined([bound(figure, reach), stretch]), joined(notes)];
 }
 
 /** The value with its unit, and its quartiles if it has any. */
@@ -281,7 +279,7 @@ export function bound(figure: FigureKind, value: number | null): string {
   return mark + shown(figure, value);
 }
 
-function shown({ unit }: FigureKind, value: number): string {
+export function shown({ unit }: FigureKind, value: number): string {
   switch (unit) {
     case 'ratio':
       return `${Number(value.toFixed(2))}×`;

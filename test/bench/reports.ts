@@ -4,7 +4,8 @@ import { electionPlots, electionTable, rampPlots, rampTable } from './experiment
 import type { Ramp } from './experiments/ramp.ts';
 import { secureLines, type Guarded } from './experiments/secure.ts';
 import { startTable, type Start } from './experiments/start.ts';
-import { figureTable, withBaselineVersion, type Figure } from './figures.ts';
+import { figureSections, withBaselineVersion, type Figure } from './figures.ts';
+import { bottleneckLegend, shortBottleneck } from './lib/bottleneck.ts';
 import type { Measurement } from './lib/measured-system.ts';
 import type { Results, SystemDescription } from './lib/results.ts';
 import { describe, describeCpu, type Series } from './lib/rounds.ts';
@@ -24,43 +25,59 @@ export interface FiguresData {
 }
 
 export function figuresReport(data: FiguresData, subtitle: string): Results {
-  const { figures, series, ramps } = data;
+  const { series, ramps } = data;
+  const hasRates = Object.keys(series).length > 0;
+  const figures = hasRates ? data.figures.map(withoutRates) : data.figures;
   const page = [
     methodOf(data),
     'Higher is better for throughput and goodput, and lower for all other figures. Quartiles are in parentheses.',
-    figureTable(withBaselineVersion(figures, data.systems)),
-    ...(Object.keys(series).length === 0 ? [] : ['## Rates and CPU time', seriesTable(series)]),
+    figureSections(withBaselineVersion(figures, data.systems)),
+    ...(hasRates ? ['## Rates and CPU time', bottleneckLegend, seriesTable(series)] : []),
     ...(ramps.length === 0 ? [] : ['## Load ramp on five nodes', rampTable(ramps)]),
   ].join('\n\n');
   const plots = Object.entries(ramps.length === 0 ? {} : rampPlots(ramps, subtitle));
   const named = Object.fromEntries(plots.map(([name, svg]) => [`figures-${name}`, svg]));
-  return { name: 'figures', title: 'Benchmark results', page, plots: named, isTimed: true, data };
+  return { name: 'figures', title: 'Throughput and latency', page, plots: named, isTimed: true, data };
 }
 
-/** The sentences that must accompany the figures wherever they appear. */
-export function methodOf({ method, systems }: Pick<FiguresData, 'method' | 'systems'>): string {
-  const peers = systems.filter(({ id }) => id === 'etcd' || id === 'nats-always');
-  const clients = peers.every(({ client }) => client === 'Go')
-    ? 'etcd and NATS are driven through their Go clients, and Redis through ioredis.'
+/** Drops a note that has only the rates or latencies of the two sides, because the table of rates lists them. */
+function withoutRates(figure: Figure): Figure {
+  const isRate = (part: string): boolean => /^[\w-]+ (?:\d+\/s|[\d.]+ ms)$/.test(part);
+  return figure.note.split('; ').every(isRate) ? { ...figure, note: '' } : figure;
+}
+
+function peersOf(systems: FiguresData['systems']): SystemDescription[] {
+  return systems.filter(({ id }) => id === 'etcd' || id === 'nats-always');
+}
+
+/** The warning that must accompany the figures wherever they appear, or null if the comparison was fair. */
+export function clientWarningOf({ systems }: Pick<FiguresData, 'systems'>): string | null {
+  return peersOf(systems).every(({ client }) => client === 'Go')
+    ? null
     : '**These figures flatter Skerry: etcd and NATS were driven through their Node clients, which limit their throughput.**';
+}
+
+export function methodOf({ method, systems }: Pick<FiguresData, 'method' | 'systems'>): string {
+  const clients =
+    clientWarningOf({ systems }) ?? 'etcd and NATS are driven through their Go clients, and Redis through ioredis.';
   return [
     `All systems share one machine and take turns in windows of ${method.seconds} s. A ratio is the median of ${method.rounds} rounds.`,
     'Unless stated otherwise, the load is 256 calls in flight on three nodes, with 10,000 keys and 256-byte values.',
-    ...(peers.length === 0 ? [] : [clients]),
+    ...(peersOf(systems).length === 0 ? [] : [clients]),
   ].join('\n');
 }
 
 function seriesTable(byLoad: FiguresData['series']): string {
-  const header = ['load', 'system', 'calls/s', 'p50 ms', 'p99 ms', 'CPU µs per call (client + servers)', 'bottleneck'];
+  const header = ['load', 'system', 'calls/s', 'p50 ms', 'p99 ms', 'CPU µs per call (client + servers)', 'CPU use'];
   const rows = Object.entries(byLoad).flatMap(([load, series]) =>
     series.map(({ system, perSecond, p50Ms, p99Ms, rounds, bottleneck }) => [
-      load.replace(/-(\d+)$/, ', $1 in flight'),
+      load.replace(/-256$/, '').replace(/-(\d+)$/, ', $1 in flight'),
       system,
       Math.round(perSecond.median).toLocaleString('en'),
       p50Ms.median.toFixed(2),
       p99Ms.median.toFixed(2),
       describeCpu(rounds),
-      bottleneck,
+      shortBottleneck(bottleneck),
     ]),
   );
   return textTable(header, rows);

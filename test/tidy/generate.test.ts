@@ -72,7 +72,8 @@ describe('benchmark text', () => {
     expect(headlineFigures(savedWith(0.1))).toContain('`npm run bench -- --quick`');
     expect(headlineFigures(savedWith(0.1))).toContain('Consistent writes: 7× etcd. Through the etcd port: 3× etcd.');
     expect(headlineFigures(savedWith(0.1))).not.toContain('A hint');
-    expect(headlineFigures(savedWith(3))).toContain('A hint, not a result');
+    for (const text of [headlineFigures, performanceSections])
+      expect(text(savedWith(3))).toContain('A hint, not a result');
   });
 
   test('says that the figures flatter Skerry if etcd was driven through Node', () => {
@@ -91,10 +92,9 @@ describe('benchmark text', () => {
 
   test('names the versions that the saved run compared', () => {
     const files = savedWith(0.1);
-    for (const text of [performanceSections(files), benchmarkPages(files)[0]?.render(null)]) {
-      expect(text).toContain('consistent set throughput, relative to Skerry 1.7');
+    expect(benchmarkPages(files)[0]?.render(null)).toContain('consistent set throughput, relative to Skerry 1.7');
+    for (const text of [performanceSections(files), benchmarkPages(files)[0]?.render(null)])
       expect(text).not.toContain('previous release');
-    }
     expect(headlineFigures(files)).toContain('with Skerry 1.8.0 (commit abc)');
   });
 
@@ -110,8 +110,10 @@ describe('benchmark text', () => {
     const fleet = fleetDataOf({ skerry: [{ eventCpuUs: 0.5 }], 'skerry-etcd': [{ eventCpuUs: 2 }], etcd: [{}] });
     const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
     files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, changed: true, ...fleet }));
-    for (const text of [headlineFigures(files), performanceSections(files)])
-      expect(text).toMatch(/^(## A fleet\n\n)?10 instances[^]*0\.5 \(0\.50×\) +\| 2 \(2\.00×\)[^]*uncommitted changes/);
+    expect(headlineFigures(files)).toMatch(/^10 instances[^]*0\.5 \(0\.50×\) +\| 2 \(2\.00×\)[^]*uncommitted changes/);
+    expect(performanceSections(files)).toMatch(
+      /^## A fleet[^#]*Targets missed:\n\n- server CPU per delivered event \(etcd port\).*: 2×[^#]*uncommitted changes/,
+    );
     expect(headlineFigures(files)).toContain('misses 2 of');
   });
 
@@ -121,9 +123,30 @@ describe('benchmark text', () => {
     const saved = JSON.parse(files.read(path) ?? '') as object;
     const figures = [{ ...figuresOf({ 'set-vs-etcd': { value: 2 } })[0], reach: 3, verdict: 'missed' }];
     files.write(path, JSON.stringify({ ...saved, figures }));
-    expect(performanceSections(files)).toContain(
-      'Without a target:\n\n- consistent set throughput, relative to etcd: 2×\n',
+    expect(performanceSections(files)).not.toContain('Targets missed');
+    expect(benchmarkPages(files)[0]?.render(null)).toMatch(
+      /## Without a target[^#]*consistent set throughput, relative to etcd \| 2× /,
     );
+  });
+
+  test('on the performance page counts the targets that are met, and links to their figures', () => {
+    const text = performanceSections(savedWith(0.1));
+    expect(text).toMatch(/\(benchmarks\/figures\.md\).*\nSkerry meets 1 of \d+ targets/);
+    expect(text).not.toContain('consistent set throughput, relative to');
+  });
+
+  test('omits a note that only repeats the table of rates, but not one that reports failures', () => {
+    const files = savedWith(0.1);
+    const path = 'docs/benchmarks/figures.json';
+    const figures = figuresOf({
+      'set-vs-etcd': { value: 2, note: 'skerry 222/s; etcd 111/s' },
+      'get-vs-etcd': { value: 2, note: 'skerry 444/s, 3 calls failed; etcd 333/s' },
+    });
+    const saved = JSON.parse(files.read(path) ?? '') as object;
+    files.write(path, JSON.stringify({ ...saved, figures, series: { 'set-256': [] } }));
+    const page = benchmarkPages(files)[0]?.render(null);
+    expect(page).not.toContain('222/s');
+    expect(page).toContain('skerry 444/s, 3 calls failed');
   });
 
   test('has one page for each saved run', () => {

@@ -1,5 +1,5 @@
 import type { SystemUnderTest } from '../clusters/cluster.ts';
-import { judged, targetTable, type Figure, type FigureKind } from '../figures.ts';
+import { figureSections, judged, type Figure, type FigureKind } from '../figures.ts';
 import type { Flags } from '../flags.ts';
 import { MeasuredSystem } from '../lib/measured-system.ts';
 import type { Results } from '../lib/results.ts';
@@ -89,7 +89,7 @@ async function measureTurn(measured: MeasuredSystem, { keys, pageSize }: PagingL
   };
 }
 
-export function pagingTable({ load, rounds, turns }: PagingData): string {
+function pagingTable({ load, rounds, turns }: PagingData): string {
   const [keys, pagedKeys] = [load.keys, pagedFactor * load.keys].map((count) => count.toLocaleString('en'));
   const labels: Readonly<Record<Read, string>> = {
     oneFirst: `1 key of ${keys}, first call`,
@@ -132,7 +132,7 @@ export function pagingReport({ load, rounds, turns }: PagingData): Results {
     'error' in turn ? [`${systemName(turn.system)}, round ${turn.round}: \`${turn.error}\``] : [],
   );
   const failures = problems.length === 0 ? [] : ['## Failures', problems.map((line) => `- ${line}`).join('\n')];
-  const page = [pagingTable(data), '## Targets', targetTable(figures), ...failures].join('\n\n');
+  const page = [pagingTable(data), figureSections(figures), ...failures].join('\n\n');
   const title = 'Ranges and paging';
   return { name: 'paging', title, page, plots: {}, isTimed: true, data: { ...data, figures }, problems };
 }

@@ -1,4 +1,4 @@
-import { judged, targetTable, type Figure, type FigureKind, type Finding } from '../figures.ts';
+import { figureSections, judged, type Figure, type FigureKind, type Finding } from '../figures.ts';
 import type { Results } from '../lib/results.ts';
 import { sum } from '../lib/statistics.ts';
 import { textTable } from '../lib/table.ts';
@@ -126,8 +126,7 @@ export function fleetReport({ load, rounds, turns, idleRatios }: FleetData): Res
   const page = [
     `${workloadOf(data)} ${legendOf(data)}`,
     fleetTable(data, { rows: Object.keys(metrics) as FleetMetric[], systems: systemsOf(turns) }),
-    '## Targets',
-    targetTable(figures),
+    figureSections(figures),
     ...(failures.length === 0 ? [] : ['## Failures', failures.join('\n')]),
   ].join('\n\n');
   const problems = failureLines(turns.filter(isOwn));

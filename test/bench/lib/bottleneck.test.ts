@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { bottleneckOf } from './bottleneck.ts';
+import { bottleneckOf, shortBottleneck } from './bottleneck.ts';
 
 test.each([
   [0.99, 10_000, 'its client (99 % busy)'],
@@ -11,3 +11,11 @@ test.each([
     expect(bottleneckOf([{ clientBusy, perSecond, serverUsPerCall: 80, clientUsPerCall: 20 }], 2)).toBe(by);
   },
 );
+
+test.each([
+  ['network and disk waits (CPU 30 % busy)', '30 %'],
+  ['CPU (85 % busy)', '85 %'],
+  ['its client (97 % busy)', 'limited by its client (97 % busy)'],
+])('a table shows "%s" as "%s"', (bottleneck, cell) => {
+  expect(shortBottleneck(bottleneck)).toBe(cell);
+});

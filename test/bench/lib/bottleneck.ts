@@ -19,6 +19,13 @@ export function bottleneckOf(
   return `network and disk waits (CPU ${share} busy)`;
 }
 
+export const bottleneckLegend = `The bottleneck is the CPU if its use reaches ${100 * machineBusyMax} %, and otherwise network and disk waits.`;
+
+/** Shortens a result of {@link bottleneckOf} to the CPU use, which {@link bottleneckLegend} explains. A saturated client stays named. */
+export function shortBottleneck(bottleneck: string): string {
+  return /^(?:CPU|network).*?(\d+ %)/.exec(bottleneck)?.[1] ?? `limited by ${bottleneck}`;
+}
+
 function mean(values: readonly number[]): number {
   return sum(values) / values.length;
 }

@@ -7,3 +7,10 @@ export function textTable(header: readonly string[], rows: readonly (readonly st
   const rule = `| ${widths.map((width) => '-'.repeat(width)).join(' | ')} |`;
   return [line(cells[0] as string[]), rule, ...cells.slice(1).map(line)].join('\n');
 }
+
+/** A {@link textTable} without the columns that are empty in every row. */
+export function filledTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
+  const isFilled = header.map((_, column) => rows.some((row) => (row[column] ?? '') !== ''));
+  const filled = (row: readonly string[]): string[] => row.filter((_, column) => isFilled[column]);
+  return textTable(filled(header), rows.map(filled));
+}
