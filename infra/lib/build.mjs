@@ -61,9 +61,9 @@ function isBundled() {
   return inputs.every((file) => timeOf(file) < bundledMs);
 }
 
-/** @param {string} folder */
-function filesIn(folder) {
-  return existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : [];
+/** @param {string} directory */
+function filesIn(directory) {
+  return existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : [];
 }
 
 /**

@@ -71,10 +71,10 @@ function fingerprint(files) {
 
 /**
  * @param {readonly string[]} manifests
- * @param {string} stamp
+ * @param {string} fingerprint
  */
-function isInstalled(manifests, stamp) {
-  if (!existsSync(stampFile) || readFileSync(stampFile, 'utf8') !== stamp) return false;
+function isInstalled(manifests, fingerprint) {
+  if (!existsSync(stampFile) || readFileSync(stampFile, 'utf8') !== fingerprint) return false;
   return manifests
     .filter((file) => file.endsWith('package.json'))
     .filter((file) => Object.keys(JSON.parse(readFileSync(file, 'utf8')).dependencies ?? {}).length > 0)

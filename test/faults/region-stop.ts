@@ -103,13 +103,13 @@ async function once(
   for (const caller of callers) caller.stop();
   await Promise.all(running);
   // Each ticket and receipt is of the region that its caller was in; a client that knows all finds it.
-  const asker = await lost.client(cluster.nodes);
-  const writes = await journal.settle(cluster.regions.map(() => asker));
+  const resolver = await lost.client(cluster.nodes);
+  const writes = await journal.settle(cluster.regions.map(() => resolver));
   await cluster.level();
   const views = await localViews(cluster, prefix);
   const problems = [...callers.flatMap((caller) => caller.problems), ...journal.problems, ...viewDifferences(views)];
   problems.push(...(await judge(writes, views)));
-  await Promise.all([asker, ...callers.map(({ client }) => client)].map((client) => client.close()));
+  await Promise.all([resolver, ...callers.map(({ client }) => client)].map((client) => client.close()));
   const acknowledged = callers.reduce((sum, caller) => sum + caller.acknowledged.length, 0);
   return { problems: problems.slice(0, 20), acknowledged, unsent, undecided: journal.undecided };
 }

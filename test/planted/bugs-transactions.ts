@@ -51,7 +51,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     bench: bank,
   },
   {
-    name: 'spanning-half-abroad',
+    name: 'spanning-half-replicated',
     what: 'Another region takes the rest of a transaction for there when the first part has come.',
     edits: [
       {

@@ -100,7 +100,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   partitionsWanted: splitFeature,
   splitBegin: splitFeature,
   splitClose: splitFeature,
-  goByNames: causalMergeFeature,
+  enableCausalMerge: causalMergeFeature,
   joinValues: causalMergeFeature,
   newLog: causalMergeFeature,
   nextLog: causalMergeFeature,

@@ -86,7 +86,7 @@ export class Lists {
   }
 
   *#serve(listing: Listing): Steps<void> {
-    const { operation, scope, callers: callers } = listing;
+    const { operation, scope, callers } = listing;
     const { prefix, after, limit, keysOnly } = operation;
     this.#waiting.delete(nameOf(listing));
     const parts = inScope(this.#partitions, scope).map((one) => new ListPart(one, operation));

@@ -4,7 +4,7 @@ import { usesCausalMerge, causalMergeFeature } from '../state/features.ts';
 /*
  * Decides when a partition's leader switches from the legacy merge rule of 0.1 to causal-context merge.
  *
- * The switch is always the `goByNames` command in the Raft log, and never a default of the initial state. A replica of any release starts
+ * The switch is always the `enableCausalMerge` command in the Raft log, and never a default of the initial state. A replica of any release starts
  * from an empty state on the legacy rule, so any other default would give two replicas different states for the same log.
  */
 

@@ -88,7 +88,7 @@ export class RegionLinks {
   }
 
   elected(): void {
-    if (startsOnCausalMerge(this.#partition)) this.#partition.proposals.proposeOwn({ kind: 'goByNames' });
+    if (startsOnCausalMerge(this.#partition)) this.#partition.proposals.proposeOwn({ kind: 'enableCausalMerge' });
     // A write made before its partition knows the other regions reaches them only by anti-entropy, without its author.
     // A guarded write would be accepted as in a cluster of one region.
     const { turn, state } = this.#partition;
@@ -431,7 +431,7 @@ export class RegionLinks {
   #reconcile(): void {
     const { state, id, proposals, regionState } = this.#partition;
     const { regions } = state.header;
-    if (isSwitchDue(this.#partition)) proposals.proposeOwn({ kind: 'goByNames' });
+    if (isSwitchDue(this.#partition)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
     if (id === 0) return this.#addConfigured();
     for (const { region, urls, evicted, changedAt } of regionState.regions.values()) {
       const known = regions.get(region);

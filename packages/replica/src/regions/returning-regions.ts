@@ -171,7 +171,7 @@ export class ReturningRegions {
     if (origin !== state.header.origin || origin === this.#ending) return;
     // Only 0.2 and later have --restored, and the operator passes it to every node, so the switch waits for no member.
     const mayBegin = proposals.isLogRestored ? !usesCausalMerge(state.header) : isSwitchDue(this.#partition);
-    const commands = mayBegin ? [{ kind: 'goByNames' } as const] : [];
+    const commands = mayBegin ? [{ kind: 'enableCausalMerge' } as const] : [];
     if (commands.length === 0 && !usesCausalMerge(state.header)) return;
     const kind = this.#nextLogKind();
     if (kind === null) return;

@@ -252,7 +252,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   partitionsWanted: [{ kind: 'partitionsWanted', count: 8 }],
   splitBegin: [{ kind: 'splitBegin', modulus: 4 }],
   splitClose: [{ kind: 'splitClose', modulus: 4 }],
-  goByNames: [{ kind: 'goByNames' }],
+  enableCausalMerge: [{ kind: 'enableCausalMerge' }],
   joinValues: [
     {
       kind: 'joinValues',

@@ -12,7 +12,7 @@ export type RegionCommand =
   | ({ readonly kind: 'remote' } & LogSegment)
   | ({ readonly kind: 'regionSet' } & RegionChange)
   | ({ readonly kind: 'retain' } & Reports)
-  | { readonly kind: 'goByNames' }
+  | { readonly kind: 'enableCausalMerge' }
   | { readonly kind: 'safeEviction' }
   /** Discards the held-back transactions of this log, because their missing parts will never arrive. */
   | { readonly kind: 'discardHeld'; readonly origin: ReplicaId }
@@ -51,7 +51,7 @@ export const regions: Changes<RegionCommand> = {
     },
     apply: ({ regions: all }, reports) => all.retain(reports),
   },
-  goByNames: {
+  enableCausalMerge: {
     code: 46,
     fields: {},
     apply({ regions: all, outcome }) {

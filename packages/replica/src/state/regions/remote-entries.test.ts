@@ -105,7 +105,7 @@ describe("entries of another region's log, and what is written for them (I7, I10
     expect(machine.state.read('k1')).toBeNull();
   });
 
-  it('sends remote of a promoted write that lost only that it is settled: the tombstone it lost to may be gone there', () => {
+  it('replicates only the dot of a promoted write that lost, because other regions may have collected the tombstone', () => {
     const machine = new Machine();
     const id = (sequence: number): CommandId => ({ client: clientId('0'.repeat(32)), sequence, answeredBelow: 0 });
     machine.apply(
