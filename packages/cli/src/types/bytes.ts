@@ -1,3 +1,6 @@
-export function includes(all: readonly Uint8Array[], one: Uint8Array): boolean {
-  return all.some((each) => Buffer.compare(each, one) === 0);
+/** The elements of `all` that are not among `others`. */
+export function without(all: readonly Uint8Array[], others: readonly Uint8Array[]): Uint8Array[] {
+  const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
+  const excluded = new Set(others.map(textOf));
+  return all.filter((element) => !excluded.has(textOf(element)));
 }

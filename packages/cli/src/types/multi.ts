@@ -4,7 +4,7 @@ import type { CliContext } from '../command.ts';
 import { bytesOf } from '../commands/call-flags.ts';
 import { onUpdate, readCommand, withUpdateFlags } from '../commands/typed.ts';
 import type { ViewResult } from '../database.ts';
-import { includes } from './bytes.ts';
+import { without } from './bytes.ts';
 import type { CliTypeOf } from './type.ts';
 
 const bytes = { as: 'bytes' as const };
@@ -17,7 +17,7 @@ export const multi: CliTypeOf<'multiRegister'> = {
   /** The first value replaces all existing values, and the others are added as its siblings. */
   changesTo({ values }, shown) {
     const now = shown?.type === 'multiRegister' ? shown : null;
-    const isSame = now?.values.length === values.length && values.every((value) => includes(now.values, value));
+    const isSame = now?.values.length === values.length && without(values, now.values).length === 0;
     if (isSame) return [];
     return values.map((value, i) => ({
       type: 'multiRegister',

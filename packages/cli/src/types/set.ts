@@ -5,7 +5,7 @@ import { bytesOf, readOptions, withReadFlags, type ReadFlags } from '../commands
 import { onRead, onUpdate, viewResult, withUpdateFlags } from '../commands/typed.ts';
 import { exitCode } from '../exit-code.ts';
 import { formatJson } from '../output.ts';
-import { includes } from './bytes.ts';
+import { without } from './bytes.ts';
 import type { ChangeOf, CliTypeOf } from './type.ts';
 
 const bytes = { as: 'bytes' as const };
@@ -20,10 +20,7 @@ export const set: CliTypeOf<'set'> = {
     // An empty set is created by adding an element and removing it again.
     if (now?.type !== 'set' && elements.length === 0) return [add(Buffer.of()), remove(Buffer.of())];
     const had = now?.type === 'set' ? now.elements : [];
-    return [
-      ...elements.filter((element) => !includes(had, element)).map(add),
-      ...had.filter((element) => !includes(elements, element)).map(remove),
-    ];
+    return [...without(elements, had).map(add), ...without(had, elements).map(remove)];
   },
   restore(loser) {
     const elements = loser.type === 'set' ? loser.elements : [];
