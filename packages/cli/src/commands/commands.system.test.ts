@@ -1,10 +1,11 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nodeId } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import type { Member } from '@skerry/protocol';
+import { openStorage } from '@skerry/storage-lmdb';
 import type { Command } from 'commander';
 import { afterEach, describe, expect, test } from 'vitest';
 import { buildProgram, runCli } from '../program.ts';
@@ -342,6 +343,17 @@ describe('server', () => {
     const run = await skerry([...words.split(' '), '--data-folder', join(folder.path, 'a')]);
     expect(run.errors()).toContain('--via leads to region region-1 of cluster c');
     expect(run.db.calls.map(([name]) => name)).not.toContain('changeMembers');
+  });
+
+  test('leaves the data of a node without peers in place when it refuses to rebuild it', async () => {
+    using folder = temporaryFolder();
+    const events = { onFull: () => {}, onCorrupt: () => {} };
+    await (await openStorage({ folder: folder.path, events })).close();
+    const before = readdirSync(folder.path);
+    const words = 'server --node a --region region-1 --bootstrap a --rebuild --data-folder';
+    const run = await skerry([...words.split(' '), folder.path]);
+    expect(run.errors()).toContain('cannot rebuild a node that has no peers');
+    expect(readdirSync(folder.path)).toEqual(before);
   });
 
   test('refuses to rebuild when it is told of nobody who has the data', async () => {

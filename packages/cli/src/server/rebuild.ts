@@ -29,8 +29,6 @@ export async function rebuildNode(
   peers: RebuildPeers,
   signal: AbortSignal,
 ): Promise<{ config: ServerConfig; replica: number }> {
-  if (config.peers.length === 0)
-    throw new CliError('cannot rebuild a node that has no peers: no other node has its data');
   const storage = await openStorage({ folder: config.dataFolder, events: { onFull: () => {}, onCorrupt: () => {} } });
   const { replica } = storage.identity;
   await storage.close();

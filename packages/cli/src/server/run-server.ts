@@ -5,6 +5,7 @@ import type { Terminal } from '../terminal.ts';
 import { onHangUp } from './hang-up.ts';
 import { rebuildNode, setDataAside, type RebuildPeers } from './rebuild.ts';
 import { stopSignal } from './stop-signal.ts';
+import { CliError } from '../exit-code.ts';
 
 export interface RunServerOptions {
   readonly terminal: Terminal;
@@ -104,6 +105,8 @@ export async function compact(config: ServerConfig, options: RunServerOptions): 
 }
 
 async function prepareRebuild(config: ServerConfig, peers: RebuildPeers, terminal: Terminal): Promise<ServerConfig> {
+  if (config.peers.length === 0)
+    throw new CliError('cannot rebuild a node that has no peers: no other node has its data');
   const aside = setDataAside(config.dataFolder);
   terminal.err(aside === null ? `${config.dataFolder} contains no data yet\n` : `moved the old data to ${aside}\n`);
   const { config: joining, replica } = await rebuildNode(config, peers, terminal.interrupted);
