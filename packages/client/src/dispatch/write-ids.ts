@@ -6,10 +6,17 @@ import type { Host } from '../host.ts';
 import type { Link } from '../connection/link.ts';
 import { newClientId, Session } from '../session/session.ts';
 
+/**
+ * A session is replaced after this time. A region cannot promote the pending writes of an expired session that began
+ * long ago (`timing.sessionIdleQuorumlessMs`), however recent those writes are.
+ */
+const sessionAgeMsMax = 24 * 3_600_000;
+
 /** Assigns the write IDs of one region, on all routes, so that the region recognizes a retry and applies the write once. */
 export class WriteIds {
   readonly #host: Host;
   #session: Session | null = null;
+  #sessionStartMs = 0;
   /** The region refused a session based on the last welcome, so the next welcome starts a new one. */
   #isDoubtful = false;
 
@@ -19,7 +26,11 @@ export class WriteIds {
 
   /** The welcome of `main` supplies the region's time for a new session. */
   assign(entry: CallEntry, region: RegionId, main: Link): void {
-    this.#session ??= new Session(newClientId(main.serverNowMs(this.#host.nowMs()), this.#host.random), region);
+    const nowMs = this.#host.nowMs();
+    if (this.#session === null || nowMs - this.#sessionStartMs > sessionAgeMsMax) {
+      this.#session = new Session(newClientId(main.serverNowMs(nowMs), this.#host.random), region);
+      this.#sessionStartMs = nowMs;
+    }
     const session = this.#session;
     entry.id ??= { session, sequence: session.allocate(entry.request.partition ?? 0) };
   }

@@ -32,6 +32,7 @@ import { updateRequestOf } from '../state/values/write-request.ts';
 import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/values/view.ts';
 import { numberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
+import { sessionCreatedMs } from '../state/sessions.ts';
 
 /** The components of a partition that a quorum-less write passes through. */
 export interface QuorumlessPartition extends OfflineCore {
@@ -98,6 +99,7 @@ export class QuorumlessWrites {
     // Without a quorum, only a real write can record an idempotency key.
     if (idempotency !== undefined && idempotency.mode !== 'write')
       return answer(writeAnswer(operation.kind, '', noEarlierAttempt));
+    if (hasExpiredSession(partition, id)) return answer(errorAnswer('SESSION_EXPIRED', 'the session has expired'));
     const { limits } = this.#turn.options;
     if (this.#turn.storageFull) return answer(errorAnswer('STORAGE_FULL', 'the disk of this node is full'));
     if (partition.pending.isFull(limits)) {
@@ -238,6 +240,11 @@ export class QuorumlessWrites {
       dot,
     };
   }
+}
+
+/** True if promotion would reject the write. The client must learn that now, and retry in a new session. */
+function hasExpiredSession({ state }: QuorumlessPartition, { client }: WriteId): boolean {
+  return sessionCreatedMs(client) < state.header.sessionQuorumlessHorizonMs && state.sessions.find(client) === null;
 }
 
 /**

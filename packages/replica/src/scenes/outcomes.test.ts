@@ -137,6 +137,15 @@ describe('outcomes', () => {
     });
   });
 
+  it('a quorum-less write whose session is too old to be promoted is refused, not acknowledged', () => {
+    const world = new World({ timing: { sessionIdleMs: 1_000, sessionIdleQuorumlessMs: 3_000 } });
+    world.awaitLeader();
+    world.settle(world.call('n1', set('k', 'a')));
+    world.run(6_000);
+    expect(world.settle(world.call('n1', set('k', 'c', false)))).toMatchObject({ code: 'SESSION_EXPIRED' });
+    expect(valueOf(world.settle(world.call('n1', get('k', false))))).toBe('a');
+  });
+
   it('an OVERLOADED node refuses at once and recovers', () => {
     const world = new World({ limits: { requestsOpenMax: 5 } });
     world.awaitLeader();
