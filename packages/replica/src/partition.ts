@@ -49,8 +49,9 @@ export interface PartitionOptions {
 const pruneEveryMs = 250;
 
 /**
- * This node's replica of one partition. It connects Raft with the state machine, the pending writes and the requests in
- * progress.
+ * This node's replica of one partition. It connects Raft with the state machine, the pending writes (quorum-less writes
+ * that are not committed yet) and the requests in progress. A *turn* is one iteration of the event loop, and a *dot* is
+ * the unique ID of a write.
  */
 export class Partition implements OfflineCore {
   readonly id: PartitionId;
@@ -93,6 +94,7 @@ export class Partition implements OfflineCore {
   readonly #host: PartitionHost;
   readonly #events: PartitionEvents<Partition>;
   readonly #committed: CommittedEntries;
+  /** The active one (0 or 1) of the two storage slots for the state. An incoming snapshot is staged in the other. */
   #generation: number;
   #storageHealthy = true;
   #snapshotInstalled = false;
@@ -208,6 +210,7 @@ export class Partition implements OfflineCore {
       this.turn.schedule.wake(this.id);
     switch (message.kind) {
       case 'raft':
+      // A Raft message that also carries the sender's membership generation (see `ReplicaRemoval`).
       case 'raftOf': {
         const heard = this.departure.filterIncoming(from, message);
         if (heard === null) return;
@@ -226,7 +229,8 @@ export class Partition implements OfflineCore {
         return;
       case 'settled':
         this.promotions.copyWaits.confirm(from, message.dots);
-        // Only a hint node settles writes here. A replica settles them from its own log, together with the state.
+        // Only a node that stores these writes as hints, without hosting the partition, settles them here. A replica
+        // settles them from its own log, together with the state.
         if (this.#host.isAway(this.id)) for (const dot of message.dots) this.#settle(dot);
         return;
       case 'leave':
@@ -242,6 +246,7 @@ export class Partition implements OfflineCore {
         this.#sender.acknowledged(from, message.transfer, message.number);
         return;
       case 'relay':
+        // `note` marks a frame that the leader passes on to its followers. Only the leader takes an unmarked frame.
         if (message.note !== this.isLeader) this.links.receive(message.region, message.frame);
         return;
       case 'transfer':
@@ -256,6 +261,9 @@ export class Partition implements OfflineCore {
     if (node === this.leader) this.#resendToLeader();
   }
 
+  /**
+   * `reset` is true if the peer closed the connection, so its process has probably exited. It is false after a timeout.
+   */
   peerDown(node: NodeId, reset: boolean): void {
     if (this.isLeader) this.raft.reportUnreachable(node);
     this.#sender.peerDown(node);
@@ -263,11 +271,14 @@ export class Partition implements OfflineCore {
     if (reset && node === this.leader) this.raft.leaderLost();
   }
 
-  /** Brings Raft up to the node's tick, and runs the periodic checks if they are due. */
+  /**
+   * Brings Raft up to the node's tick, and runs the upkeep (periodic timeouts, retries and compaction) if it is due.
+   */
   tick(): void {
     const { raft } = this;
     const { schedule, slices, roundTrips, options } = this.turn;
-    // A placeholder must not touch the storage, because a split is building the real partition there.
+    // A partition that a split has yet to create is only a placeholder. It must not touch the storage, where the split
+    // builds its state.
     if (!schedule.isUpkeepDue(this.id) || !slices.has(this.id)) return;
     raft.setRoundTrip(roundTrips.toMajorityMs(this.config) / options.timing.tickMs);
     this.#reads.tick();
@@ -430,7 +441,10 @@ export class Partition implements OfflineCore {
     for (const { context, index } of output.readStates) this.#reads.answered(context, index);
   }
 
-  /** Any replica that has the entry may become the leader, and must then not send it to a node of an earlier release. */
+  /**
+   * Raises the node's cluster version when the entry is appended, before it commits. Any replica that has the entry may
+   * become the leader, and must then not send it to a node of an earlier release.
+   */
   #noteVersions(entries: readonly Entry[]): void {
     for (const { kind, data } of entries) {
       const version = kind === 'normal' ? clusterVersionIn(data) : null;
@@ -462,7 +476,8 @@ export class Partition implements OfflineCore {
         this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
       for (const { id, result } of batch.results) this.writes.applied(id, result);
       for (const { dot } of batch.settled) this.#settle(dot);
-      // Anti-entropy can bring promotions that other regions received before this region lost its disks.
+      // Anti-entropy, which ends with `adopt`, can bring writes that other regions received before this region lost its
+      // disks.
       if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleKnown();
       this.heldKeys.applied();
       this.#events.onApplied(this, batch);
@@ -472,6 +487,7 @@ export class Partition implements OfflineCore {
     return !this.division.isDue;
   }
 
+  /** Releases the pending write, whose outcome is now decided, and resumes the requests that wait for it. */
   #settle(dot: Dot): void {
     const held = this.pending.count === 0 ? null : this.pending.release(dot);
     this.promotions.settled(dot, held);
@@ -491,6 +507,7 @@ export class Partition implements OfflineCore {
       this.proposals.resigned();
       this.links.resigned();
       const { commit, lastIndex } = this.raft.status();
+      // Without `dotTerm`, the next leader may reuse the dots of these uncommitted entries (see `skipped-dots.ts`).
       if (lastIndex > commit && this.state.header.dotTerm === undefined)
         recordResignation(this.turn, this.id, { term: this.#ledTerm, commit });
     }
@@ -557,7 +574,8 @@ export class Partition implements OfflineCore {
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
     this.turn.versions.raise(this.state.header.clusterVersion);
-    // Save in the same batch, so that a restart does not mistake the sender's feed for this node's.
+    // Save in the same batch, so that a restart does not mistake the sender's feed (the changes that watches read) for
+    // this node's.
     this.#host.saveState();
     this.clock.observe(this.state.header.clock);
     // Otherwise this node, if elected, would continue from its older cluster time, and leases would expire late.
@@ -621,7 +639,7 @@ export class Partition implements OfflineCore {
     };
   }
 
-  /** Dots known to be settled. */
+  /** The dots of the writes whose outcome the applied state has decided. */
   get context(): CausalContext {
     return this.state.header.context;
   }

@@ -51,9 +51,9 @@ import type { Release } from './state/cluster-version.ts';
 const fullHandOverMs = 3_000;
 
 /**
- * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and
- * {@link flush} returns the resulting {@link Effects}. Methods that take `now` may be called any number of times in a turn.
- * The caller invokes `flush` once at the end of the turn.
+ * One node, with its replicas of all partitions, as a deterministic state machine: methods take events, and {@link
+ * flush} returns the resulting {@link Effects}. Methods that take `now` may be called any number of times in a turn
+ * (one iteration of the event loop). The caller invokes `flush` once at the end of the turn.
  */
 export class Replica {
   readonly #turn: Turn;
@@ -174,6 +174,7 @@ export class Replica {
     const partitions = this.#partitions;
     for (let id = 0; id < slices.count; id++) partitions.push(this.#open(id as PartitionId));
     // A sole survivor may lack entries that other regions already have, exactly as a backup does.
+    // It therefore gets a new writer ID too, so that its writes do not reuse dots.
     const writer = options.restoredAs ?? (options.isSoleVoter === true ? randomWriter(options.random) : null);
     if (writer === null) return;
     const logs = partitions.map(({ state: { header } }) => ({ origin: header.origin, lastDot: header.lastDot }));
@@ -308,7 +309,7 @@ export class Replica {
     if (!this.#keyReads.receive(partition, from, message)) partition.receive(from, message);
   }
 
-  /** The words that this node adds to its handshake, for the {@link acceptsReplacement} of its peers. */
+  /** The tokens that this node adds to its handshake, for the {@link acceptsReplacement} of its peers. */
   admissionWords(): string[] {
     return this.#admin.replacements.words();
   }
@@ -323,7 +324,7 @@ export class Replica {
     return this.#admin.replacements.accept(peer, words, this.#admin.members);
   }
 
-  /** A connection to `node` is up. `features` are the words of its handshake. */
+  /** A connection to `node` is up. `features` are the tokens of its handshake. */
   peerUp(node: NodeId, now: Now, features: ReadonlySet<string>): void {
     this.#turn.now = now;
     this.#turn.connected.add(node);

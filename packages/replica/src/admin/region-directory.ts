@@ -143,6 +143,7 @@ export class RegionDirectory {
     ];
   }
 
+  /** The region-log positions that this node's clients may have seen, for their session tokens. */
   seen(): Seen {
     const {
       restored: { writer: replica },

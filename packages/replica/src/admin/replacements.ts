@@ -41,7 +41,7 @@ export class Replacements {
   }
 
   /**
-   * Returns the handshake words. They include the epoch, because the log indices of different epochs cannot be
+   * Returns the handshake tokens. They include the epoch, because the log indices of different epochs cannot be
    * compared.
    */
   words(): string[] {
@@ -60,7 +60,7 @@ export class Replacements {
     this.#turn.store.put(admittedKey, encoded(count, this.#ownIndex));
   }
 
-  /** True if the words of the peer's handshake show that it has replaced the incarnation that this node knows. */
+  /** True if the tokens of the peer's handshake show that it has replaced the incarnation that this node knows. */
   accept(
     { node, replica }: { readonly node: NodeId; readonly replica: ReplicaId },
     words: ReadonlySet<string>,

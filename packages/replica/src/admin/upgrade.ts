@@ -21,6 +21,7 @@ const lookEveryMs = 20;
 /** Announcements are repeated, because messages between nodes may be lost. */
 const repeatEveryMs = 250;
 
+/** `isOrdered` means that an operator requested the version, so that it also spreads to upgraded regions. */
 const ordered: ClusterVersion = { release: currentRelease, isOrdered: true };
 
 /**

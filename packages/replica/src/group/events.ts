@@ -27,9 +27,9 @@ export interface PartitionHost {
    * applied twice after a crash if they were saved without its applied index.
    */
   saveState(): void;
-  /** See `Places.pushTargetsOf`. */
+  /** The nodes to which pending writes are pushed. See {@link Places.pushTargetsOf}. */
   keepersOf(partition: PartitionId, least: number): Iterable<NodeId>;
-  /** See `Places.isRemote`. */
+  /** True if this node does not host the partition. */
   isAway(partition: PartitionId): boolean;
   /** See `Places.replicasOf`. */
   replicasOf(partition: PartitionId): readonly NodeId[];

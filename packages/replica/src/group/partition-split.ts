@@ -30,6 +30,7 @@ export class PartitionSplit {
     this.#sweep = new MovedKeySweep(partition.state);
   }
 
+  /** True if the log has reached the entry at which the partition splits, so that no later entry may be applied yet. */
   get isDue(): boolean {
     return this.#partition.state.header.split.stage === 'due';
   }

@@ -16,7 +16,7 @@ export interface LifeBegun {
   readonly life: number;
 }
 
-/** The members of `Partition` that a departure uses. */
+/** The members of `Partition` that a removal uses. */
 interface Part extends PartitionCore {
   afterDisk(effect: LifeBegun): void;
 }
@@ -117,7 +117,7 @@ export class ReplicaRemoval {
     if (this.isPaused && life === this.#generation) turn.send(leader, { kind: 'leave', partition: id, life });
   }
 
-  /** Cancels the departure, because the replica is needed again. */
+  /** Cancels the removal, because the replica is needed again. */
   stay(): void {
     this.#pausedSinceMs = null;
   }

@@ -5,8 +5,8 @@ import { claimOn, isAccepting, lockRegionOf, mergeRules, ruleFor, type LockRecor
 import { otherRecords, ownRecord, peersOf } from './stored.ts';
 
 /**
- * The reason why this region must reject a guarded write to these keys, or null if it may apply the write. Call it when
- * the write is applied.
+ * The reason why this region must reject a guarded write (one with a condition, lease or session) to these keys, or
+ * null if it may apply the write. Call it when the write is applied.
  */
 export function refusalOfGuardedWrite(machine: Machine, intervals: readonly KeyInterval[]): Rejection | null {
   if (intervals.length === 0 || machine.header.regions.size === 0) return null;

@@ -8,7 +8,10 @@ export class BudgetExceeded extends Error {
 
 const { scannedKeysMax, deletedKeysMax, deletedKeyBytesMax } = programLimits;
 
-/** Counts the work and the result of one program. The counts depend only on replicated state, so all replicas stop at the same step. */
+/**
+ * Counts the work and the result size of one program (an etcd or Consul transaction). The counts depend only on
+ * replicated state, so all replicas stop at the same step.
+ */
 export class Budget {
   readonly #resultBytesMax: number;
   #resultBytes = 0;

@@ -58,8 +58,9 @@ const holdingFailures = {
 } as const;
 
 /**
- * The engine of programs and native transactions. It runs steps on an overlay and changes nothing. The caller commits the overlay
- * if there are no failures, so a request that fails leaves no trace (I14).
+ * The engine of programs (the step lists that etcd and Consul requests become) and native transactions. It runs steps
+ * on an overlay and changes nothing. The caller commits the overlay if there are no failures, so a request that fails
+ * leaves no trace (I14).
  */
 export class Evaluation {
   readonly overlay: Overlay;

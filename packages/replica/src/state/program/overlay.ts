@@ -38,7 +38,9 @@ export interface Put {
 
 const missing: Contents = { type: null, value: null, flags: 0n, lease: null, lockIndex: 0 };
 
-/** The writes of one program on top of the committed state, which stays unchanged until {@link commit}. */
+/**
+ * The uncommitted writes of one transaction on top of the committed state, which stays unchanged until {@link commit}.
+ */
 export class Overlay {
   readonly #machine: Machine;
   readonly #budget: Budget;

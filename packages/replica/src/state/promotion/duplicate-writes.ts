@@ -41,9 +41,10 @@ const aliasLayout = record<DotAlias>({
 });
 
 /**
- * Tracks duplicates of quorum-less writes. If a client retries a write at a second node, each node assigns its own dot,
- * and only the first to be promoted takes effect. Later writes at the second node refer to the other dot, so this class
- * maps it to the promoted one. Otherwise an acknowledged removal would leave its element in the set (I7, I11).
+ * Tracks duplicates of quorum-less writes. If a client retries a write at a second node, each node assigns its own dot
+ * (unique write ID), and only the first to be promoted (committed through Raft) takes effect. Later writes at the
+ * second node refer to the other dot, so this class maps it to the promoted one. Otherwise an acknowledged removal
+ * would leave its element in the set (I7, I11).
  */
 export class DuplicateWrites {
   readonly #keys: StateKeys;

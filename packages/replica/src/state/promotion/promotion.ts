@@ -2,7 +2,10 @@ import { DecodeError, type ByteReader, type ByteWriter } from '@skerry/base';
 import { decodeOperation, decodeStamp, encodeOperation, encodeStamp, type Operation, type Stamp } from '@skerry/crdt';
 import type { Field } from '../record.ts';
 
-/** The content of a pending write, as the `promote` command carries it. */
+/**
+ * The content of a pending write, as the `promote` command carries it. Promotion commits a quorum-less write through
+ * Raft.
+ */
 export interface Promotion {
   readonly key: string;
   /** The operation, with the timestamp that the accepting node assigned. */

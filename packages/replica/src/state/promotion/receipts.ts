@@ -5,7 +5,10 @@ import type { ReceiptState } from '@skerry/api';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { client, list, optional, stamp, text, encoded, decoded } from '../record.ts';
 
-/** The outcome of a quorum-less write. */
+/**
+ * The final outcome of a quorum-less write. {@link ReceiptState} defines the states; `merged` means that an update of a
+ * type other than a register took effect, and implies no conflict.
+ */
 export interface ReceiptRecord {
   readonly state: Exclude<ReceiptState, 'accepted' | 'unknown'>;
   /** The timestamp of the key's resulting value: that of this write, or of the write that superseded it. */
@@ -13,7 +16,9 @@ export interface ReceiptRecord {
   readonly reason: string | null;
 }
 
-/** Identifies a client's write. All duplicates of the write have the same sequence number. */
+/**
+ * Identifies a client's write. If the client retries it at several nodes, each copy has its own dot but the same ID.
+ */
 export interface WriteName {
   readonly client: ClientId;
   readonly sequence: number;
@@ -21,6 +26,7 @@ export interface WriteName {
 
 /** A stored receipt. */
 export interface SettledReceipt {
+  /** The unique ID that the accepting node gave the write: a writer ID and a sequence number. */
   readonly dot: Dot;
   readonly receipt: ReceiptRecord;
   /** The client's write that was promoted under this dot. Null for a duplicate and for a rejected write. */
@@ -29,7 +35,10 @@ export interface SettledReceipt {
 
 const stampOrNone = optional(stamp);
 const reasonOrNone = optional(text);
-/** The keys of a page, in its order. They have a record of their own, because 0.2 must be able to read the page. */
+/**
+ * The user key of each receipt on a page, in the same order. The keys are in a separate storage record, because the
+ * page must keep a format that 0.2 can read.
+ */
 const keysLayout = list(optional(text));
 
 const states = ['promoted', 'merged', 'superseded', 'rejected'] as const;
@@ -55,13 +64,17 @@ interface Range {
 }
 
 /**
- * The receipts of one partition's settled quorum-less writes, stored in pages of {@link receiptsPerPage}. They are
- * numbered in the order of settling, so that the oldest can be dropped.
+ * The receipts of one partition's settled quorum-less writes, stored in pages of {@link receiptsPerPage}. A write is
+ * *settled* once the Raft log has decided its outcome, even if that is a rejection. Receipts are numbered in that
+ * order, so that the oldest can be dropped.
  */
 export class Receipts {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  /** Shared with the header, which stores it. `first` is always the start of a page. */
+  /**
+   * The range of retained receipt numbers. This object belongs to the partition's `StateHeader`, and is saved with it.
+   * `first` is always the start of a page.
+   */
   readonly #numbers: { first: number; next: number };
   readonly #index: Map<number, PageIndex> = new Map();
   /** The last page, which is not full yet. */
@@ -111,7 +124,7 @@ export class Receipts {
     return this.#searchDot(dot)?.settled.receipt ?? null;
   }
 
-  /** The receipt of the first duplicate of the write to be promoted, or null if it is no longer retained. */
+  /** The receipt of the copy of a retried write that was promoted first, or null if it is no longer retained. */
   firstOf({ client, sequence }: WriteName): SettledReceipt | null {
     const found = this.#search(
       ({ clients }) => isWithin(clients.get(client), sequence),

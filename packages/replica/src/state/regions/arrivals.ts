@@ -187,7 +187,7 @@ export class Arrivals {
     this.#newlyUnblocked = [];
   }
 
-  /** Returns the dots that applied entries have settled since the last call. */
+  /** Returns the dots (unique write IDs) and keys of the writes that were applied since the last call. */
   takeSettled(): readonly { readonly dot: Dot; readonly key: string }[] {
     const settled = this.#settled;
     if (settled.length > 0) this.#settled = [];

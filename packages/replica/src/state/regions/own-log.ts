@@ -19,8 +19,8 @@ export interface EntryPosition {
 }
 
 /**
- * Builds the entries of this region's own log while a batch of commands is applied. The effects of each command form
- * one entry.
+ * Builds the entries of this region's own log while a batch of commands is applied. Other regions replicate that log.
+ * The effects of each command form one entry, and each write has a dot (the log's ID and a sequence number).
  */
 export class OwnLog {
   readonly #header: StateHeader;
@@ -88,6 +88,7 @@ export class OwnLog {
     if (this.#header.regions.size > 0) this.#effects.push({ key, op });
   }
 
+  /** Adds the dot of a write that had no effect, so that other regions do not wait for it. */
   settle(dot: Operation['dot']): void {
     this.#isEmpty = false;
     if (this.#header.regions.size > 0) this.#settled.push(dot);

@@ -182,6 +182,7 @@ export class Regions {
     if (origin === header.origin || (region !== this.own && !header.regions.has(region))) return [];
     const state = header.origins.get(origin) ?? originState(region);
     const known = state.applied - first + 1;
+    // `known` counts the entries of the segment that have already arrived. It is negative after a gap.
     if (known < 0 || known >= entries.length || state.region !== region) return [];
     header.origins.set(origin, state);
     header.replicaRegions.set(origin, region);

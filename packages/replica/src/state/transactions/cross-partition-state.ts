@@ -20,6 +20,7 @@ import { trailingWriteSet, type TxnWriteSet } from '../regions/write-set.ts';
 export interface PreparedPart {
   /** The message for the next participant, including this partition's vote. */
   readonly preparation: Preparation;
+  /** The keys that are locked for reading and writing. */
   readonly touch: LockSet;
 }
 

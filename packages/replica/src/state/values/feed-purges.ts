@@ -13,8 +13,9 @@ interface FeedPurge {
 const layout = record<FeedPurge>({ below: stamp, index: count });
 
 /**
- * The purges whose values the feed may still have. The history's purges do not suffice, because a region can be without history, and
- * forgets all but its latest purges. Like the feed, these records belong to one node and are not part of the replicated state.
+ * The purges whose values the feed (the stored changes that watches read) may still have. The history's purges do not
+ * suffice, because a region can be without history, and forgets all but its latest purges. Like the feed, these records
+ * belong to one node and are not part of the replicated state.
  */
 export class FeedPurges {
   readonly #parts: MachineParts;

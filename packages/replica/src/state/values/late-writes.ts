@@ -26,8 +26,8 @@ import type { Effect } from '../regions/region-entry.ts';
 export type LateWriteContext = Pick<StateHeader, 'collected' | 'context'>;
 
 /**
- * Returns the timestamp with which a promotion takes effect. Returns null if the value that the write was based on has
- * been deleted and the tombstone has been collected.
+ * Returns the timestamp with which a promotion (a quorum-less write that is being committed) takes effect. Returns null
+ * if the value that the write was based on has been deleted and the tombstone has been collected.
  */
 export function finalStamp(
   { op, base, baseDeleted }: Promotion,
