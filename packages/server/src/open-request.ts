@@ -6,14 +6,17 @@ import type { Caller } from './access/table.ts';
 import type { Admitted, Flow } from './admission/admission-queue.ts';
 import type { Rights } from './access/rights.ts';
 
-/** Receives responses. `tag` is the number that the owner gave to the request. */
+/**
+ * The connection or API call that opened a request, and receives its responses. `tag` identifies the request; see
+ * {@link OpenRequest.tag}.
+ */
 export interface RequestOwner {
   onAnswer(tag: number, answer: NodeAnswer): void;
-  /** Grants the owner credit: it may have this many requests open in the admission queue. */
+  /** Grants the owner flow-control credit: it may have this many requests open in the admission queue `queueId`. */
   onCredit?(queue: number, requests: number): void;
   /**
-   * The client's own time limit, if the request's timeout only detects a missing quorum. That timeout then restarts whenever the
-   * request's queue makes progress.
+   * The client's overall timeout, as a duration. It is set if the request's own `timeoutMs` serves only to detect a
+   * missing quorum. That shorter timeout then restarts whenever the request's queue makes progress, up to this limit.
    */
   readonly deadlineMs?: number | undefined;
 }
@@ -23,16 +26,18 @@ export class RequestSource {
   readonly owner: RequestOwner;
   /** Null for the node itself, which needs neither rights nor admission. */
   readonly caller: Caller | null;
-  /** Indexed like the node's admission queues. Sources that share this list share their part of the node's capacity. */
+  /**
+   * The client's {@link Flow} (its requests and credit) in each admission queue that it has used, at the index of that
+   * queue. Admission control treats each such array as one client, so sources that share it share one client's
+   * capacity.
+   */
   readonly flows: Flow<OpenRequest>[];
   /** A connection orders its requests and receives credit. Other sources share their flows with all requests of their caller. */
   readonly isConnection: boolean;
   readonly open: LinkedList<OpenRequest> = new LinkedList();
-  /**
-   * The writes that wait for schema validation (`validating`), and those that wait for the node's own access queries
-   * (`held`).
-   */
+  /** Writes that wait for schema validation, and later writes of the same keys. Null until first needed. */
   validating: HeldWrites | null = null;
+  /** Likewise for requests that wait for their authorization queries; see {@link OpenRequest.authorizationQueries}. */
   held: HeldWrites | null = null;
   #tagMax = -1;
 
@@ -56,10 +61,15 @@ export class RequestSource {
   }
 }
 
-/** The record of one request, from the socket to the response. */
+/**
+ * The state of one request, from its arrival until its last response. {@link Admitted} documents the fields that
+ * admission control maintains, and {@link Linked} those that link the request into its source's list.
+ */
 export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
+  /** The node's ID for the request, unique across all clients. The replica's responses carry it. */
   readonly handle: RequestHandle;
   readonly source: RequestSource;
+  /** The client's ID for the request, unique only within its connection. It is 0 for a request without a connection. */
   readonly tag: number;
   readonly request: ClientRequest;
   /**
@@ -69,19 +79,31 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   arrivedMs: number;
   /** Filters the responses for the caller. Null if the caller may see everything. */
   show: ResponseFilter | null = null;
-  /** The caller's rights when the request was passed on, if `show` needs them. */
+  /**
+   * The caller's rights when the request was passed to the replica. `responseFilter` uses them if the token expires
+   * before the response.
+   */
   admittedRights: Rights | null = null;
   /** True for an administrative operation that reached the replica. The audit log records its result. */
   isAudited = false;
-  /** The node's own requests that this one waits for. */
+  /**
+   * The reads that the node issued itself to authorize or validate this request, such as a lookup of a lease's keys.
+   * They are canceled together with this request.
+   */
   queries: readonly RequestHandle[] | null = null;
   /** True if the response goes through the `ResponsePacer`. */
   isPaced = false;
+  /**
+   * The size of the request, which counts against its queue's memory limit. It is measured only for reads in a patient
+   * queue (see `OpenRequests`).
+   */
   waitingBytes = 0;
   flow: Flow<OpenRequest> | null = null;
   phase: Admitted<OpenRequest>['phase'] = 'started';
+  /** True if the request uses one of the slots that are reserved for clients with few requests. */
   isInReserve = false;
   startedMs = 0;
+  /** How many requests of the queue had finished when this one started. */
   finishedBefore = 0;
   list: LinkedList<OpenRequest> | null = null;
   previous: OpenRequest | null = null;
@@ -99,7 +121,7 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
     this.arrivedMs = nowMs;
   }
 
-  /** The time limit, counted from the arrival. */
+  /** The effective timeout, counted from the arrival; see {@link RequestOwner.overallTimeoutMs}. */
   get timeoutMs(): number | null {
     const { timeoutMs } = this.request;
     const { deadlineMs } = this.source.owner;

@@ -10,11 +10,13 @@ import type { OpenRequest } from './open-request.ts';
 /**
  * - `serve`: all partitions of the request are on this node.
  * - `forward`: some are on other nodes.
- * - `family`: the request names an initial partition that has split, and each descendant gets its own copy.
+ * - `family`: the request names an initial partition that has split, so it is sent to each descendant.
  */
 export type Route = 'serve' | 'forward' | 'family';
 
-/** The route stage. A sub-request is never forwarded again: its sender chose this node. */
+/**
+ * The route stage. A sub-request (its `partitions` is not null) is never forwarded again: its sender chose this node.
+ */
 export function routeOf(open: OpenRequest, { turn, regionState }: PartitionCore, places: Places): Route {
   if (open.partitions !== null || (places.remoteCount === 0 && !turn.slices.isSplit)) return 'serve';
   // These need a region with one partition, and the serve stage refuses them in any other.

@@ -50,6 +50,7 @@ export class RequestRouter {
   readonly #forwarder: RequestForwarder;
   readonly #families: DescendantRequests;
   readonly #localVisibility: LocalVisibility;
+  /** Watches whose events this node merges from sub-requests. */
   readonly #joined: Map<RequestHandle, JoinedWatch> = new Map();
   readonly #lagging: LaggingWatches;
 
@@ -96,6 +97,7 @@ export class RequestRouter {
     return this.#open.size;
   }
 
+  /** True if work is left for another flush. This is unrelated to the `behind` flag of a response. */
   get isBehind(): boolean {
     const { leaseReads, programs } = this.#serveStage;
     return this.subRequests.isBehind || this.#waitStage.isBehind || leaseReads.isBehind || programs.isBehind;
@@ -123,6 +125,7 @@ export class RequestRouter {
   /** Returns false if one of the partitions is not on this node. */
   #subRequest(handle: RequestHandle, { request, partitions, isHinted }: Assignment): boolean {
     if (isHinted !== true && partitions.some((id) => this.#parts.places.isRemote(id))) return false;
+    // The receiving node has admitted the whole request, so the limits do not apply again to these parts of it.
     const isPart =
       scopeOf(request.operation, this.#turn) === 'all' ||
       request.operation.kind === 'watch' ||
@@ -169,6 +172,7 @@ export class RequestRouter {
     return next;
   }
 
+  /** Keeps the request in the table while it waits for other regions. */
   #park(open: OpenRequest): OpenRequest {
     const parked = this.#successorOf(open);
     parked.stage = 'regions';
@@ -316,7 +320,7 @@ export class RequestRouter {
     this.#routeAgain(this.#takeOpen(isHeld), this.#parts.watches.detachWatches(partition));
   }
 
-  /** `half` has split off `whole`. Every open request is routed again, to the partitions that now have its keys. */
+  /** `child` has split off `parent`. Every open request is routed again, to the partitions that now have its keys. */
   split(half: PartitionId, whole: PartitionId): void {
     this.#forwarder.inherit(half, whole);
     const calls = this.#takeOpen((open) => open.stage !== 'regions' && partitionsOf(open, this.#turn).length > 0);

@@ -113,6 +113,7 @@ export class ServeStage {
     else answer = writeAnswer((operation as WriteOperation).kind, ticket, end);
     if (answer.kind === 'error' && operation.kind === 'update')
       return withLimitDetail(answer, operation, { ...options, read: this.#readValue });
+    // After a split, include the lease order, which the forwarding node passes on to the other descendants.
     const at = open.partitions?.[0];
     return end.kind === 'leaseOrder' && at !== undefined && slices.descendantsOf(at).length > 1
       ? withOrder(answer, end)

@@ -45,9 +45,10 @@ export interface Condition {
 }
 
 /**
- * The wait stage, which implements I13 for every operation: a request proceeds once its partitions have applied what `after` names, or
- * is marked `behind` when its time is up. The replica that serves a partition waits for it. The receiving node waits for the other
- * partitions that the response shows, such as those of a transaction.
+ * The wait stage, which implements session guarantees (I13) for every operation. A request's `after` lists the log
+ * positions that its session has seen. The request proceeds once its partitions have applied them, or is marked
+ * `behind` when its time is up. The replica that serves a partition waits for it. The receiving node waits for the
+ * other partitions that the response shows, such as those of a transaction.
  */
 export class WaitStage {
   readonly #turn: Turn;
@@ -135,6 +136,7 @@ export class WaitStage {
     // A remote node enforces the limit itself, and its response needs time to arrive.
     const graceMs = [...missing.keys()].some((id) => places.isRemote(id)) ? slackMs : 0;
     this.#turn.at(now.monoMs + limitMs + graceMs, () => {
+      // With `once`, remember the positions that did not arrive, so that later requests do not wait for them again.
       if (after.once === true && isWanted())
         for (const [id, marks] of missing)
           if (!places.isRemote(id)) this.#parts.partitions[id]?.causality.missed(marks);

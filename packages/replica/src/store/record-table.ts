@@ -99,7 +99,7 @@ export class RecordTable {
     bytes[at] = superseded;
   }
 
-  /** Returns the dirty records, which stay in the table until {@link durable} is called for `batch`. */
+  /** Returns the dirty records, which stay in the table until {@link onDurable} is called for `batch`. */
   save(batch: number): StorageWrite[] {
     const from = this.#unsavedFrom;
     const writes: StorageWrite[] = [];

@@ -2,9 +2,9 @@ import { compareText } from '@skerry/base';
 import type { StorageRange, StorageReader, StorageRecord } from '../ports/storage.ts';
 
 /**
- * Scans a range of `under`, merged with an overlay. `over` yields the overlay's keys in that range, in scan order. For
- * those keys, `valueOf` supplies the value, or null for a deleted key. It is called lazily, when the scan reaches the
- * key.
+ * Scans a range of `base`, merged with an overlay. `overlayKeys` yields the overlay's keys in that range, in scan
+ * order. For those keys, `valueOf` supplies the value, or null for a deleted key. It is called lazily, when the scan
+ * reaches the key.
  */
 export function* scanOver(
   under: Pick<StorageReader, 'scan'>,

@@ -113,8 +113,7 @@ export class StagedStore implements StorageReader {
   }
 
   /**
-   * Like {@link defer}, for a value that changes more often than it is saved. `make` encodes it when it is read or
-   * saved.
+   * Like {@link defer}, for a value that changes more often than it is saved. `encode` runs when it is read or saved.
    */
   deferLazy(key: string, make: () => Uint8Array): void {
     this.#defer(key, make);
@@ -135,7 +134,7 @@ export class StagedStore implements StorageReader {
     this.#defer(key, null);
   }
 
-  /** Tracks deferred writes for `follower` until the returned function is called. */
+  /** Tracks deferred writes in `tracker` until the returned function is called. */
   trackChanges(follower: ChangeTracker): () => void {
     this.#trackers = [...this.#trackers, follower];
     return () => {
@@ -188,7 +187,7 @@ export class StagedStore implements StorageReader {
   }
 
   /**
-   * Returns the next batch, or null if it is empty. Its writes are valid only until {@link durable} is called for it.
+   * Returns the next batch, or null if it is empty. Its writes are valid only until {@link onDurable} is called for it.
    */
   takeBatch(): { readonly id: number; readonly writes: readonly StorageWrite[] } | null {
     if (!this.hasBatch) return null;

@@ -66,10 +66,10 @@ export function needsAtomicReplication(txn: CrossPartitionTxn, partitions: reado
 }
 
 /**
- * The open client calls for cross-partition transactions whose home partition this node hosts. The node sends a
- * transaction to its first participant, and each participant forwards it to the next. The result arrives through the
- * home partition's log. As with any other write, the client gets it only when all of its writes are visible through
- * this node.
+ * The open client calls for cross-partition transactions whose home partition this node hosts. The home partition is
+ * that of the transaction's first key, and records the decision. The node sends a transaction to its first participant,
+ * and each participant forwards it to the next. The result arrives through the home partition's log. As with any other
+ * write, the client gets it only when all of its writes are visible through this node.
  */
 export class CrossPartitionCalls {
   readonly #partitions: readonly Participant[];
@@ -77,7 +77,7 @@ export class CrossPartitionCalls {
   readonly #places: PartitionLocator;
   #calls: Call[] = [];
   #withheld: WithheldResult[] = [];
-  /** When `txnAbroad` was last sent to each home partition. */
+  /** When the command that enables atomic replication (`txnAbroad`) was last sent to each home partition. */
   readonly #featureRequestedMs: Map<PartitionId, number> = new Map();
 
   constructor(partitions: readonly Participant[], passing: TransactionRelay, places: PartitionLocator) {

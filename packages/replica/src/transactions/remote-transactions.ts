@@ -29,9 +29,7 @@ const lateAfterMs = 10_000;
 const retryMsMin = 20;
 const retryMsMax = 2_000;
 
-/**
- * The latest attempt to apply a transaction. `waitMs` is its backoff, and `againMs` is the time of the next attempt.
- */
+/** The latest attempt to apply a transaction. */
 interface Attempt {
   readonly sequence: number;
   readonly waitMs: number;
@@ -153,6 +151,7 @@ export class RemoteTransactions {
       home,
       plan: planOf(places, this.#slices.roots),
       compares: [],
+      // A `letIn` operation applies one write that its partition has held back.
       then: sorted.map(({ written }) => ({ kind: 'letIn', name, isLate, ...written })),
       otherwise: [],
       places: sorted.map(({ place }) => place),

@@ -31,9 +31,10 @@ interface WithheldResult {
 }
 
 /**
- * Resolves the ticket of a write. The home partition knows a transaction's result before the other partitions have
- * applied their writes. This node therefore first reads the transaction's keys consistently in those partitions, and
- * only then reports the result, so that later reads through this node see all of the writes.
+ * Resolves a ticket, which a client receives for a write whose outcome is undecided. The home partition knows a
+ * transaction's result before the other partitions have applied their writes. This node therefore first reads the
+ * transaction's keys consistently in those partitions, and only then reports the result, so that later reads through
+ * this node see all of the writes.
  */
 export class TicketResolver {
   readonly #partitions: readonly ReadParticipant[];

@@ -129,6 +129,8 @@ export class TransactionRelay {
         return this.send(next, { kind: 'txnPrepare', id: idAt(txn, next), txn, votes });
       });
     }
+    // Send each decision to the participants that have not confirmed it (`left`). `whole` is the write set for other
+    // regions.
     for (const [text, { name, end, left, whole }] of spanning.decisions)
       for (const to of left)
         sendIfDue(`decided ${text} ${to}`, to, () => {

@@ -155,14 +155,14 @@ export class Flow {
     return hasRoom;
   }
 
-  /** Records a sent message. `last` is an increasing number that identifies it in {@link acknowledged}. */
+  /** Records a sent message. `sequence` is an increasing number that identifies it in {@link recordAck}. */
   sent(last: number, bytes: number, nowMs: number): void {
     this.#inFlight.push({ ...this.#window.recordSend(bytes, nowMs), last });
     this.#bytes += bytes;
     this.#flows.add(this);
   }
 
-  /** Acknowledges all messages up to `last`. */
+  /** Acknowledges all messages up to `sequence`. */
   acknowledged(last: number, nowMs: number): void {
     while (this.#inFlight.length > 0 && (this.#inFlight[0] as { last: number }).last <= last) {
       const shipment = this.#inFlight.shift() as SentMessage;

@@ -7,6 +7,7 @@ import { slicesKey } from '../store/keys.ts';
 interface Stored {
   readonly roots: number;
   readonly moduli: readonly number[];
+  /** The partitions in which this node may vote with an empty state. */
   readonly unharmed: readonly number[];
 }
 
@@ -18,8 +19,8 @@ export function storedInitialPartitionCount(storage: StorageReader): number | nu
 }
 
 /**
- * Maps partitions to hash ranges, as far as this node knows. A partition owns the keys whose hash, modulo its modulus,
- * equals its ID. Partitions split one at a time, and nodes learn of each split at different times.
+ * Maps partitions to hash ranges (*slices*), as far as this node knows. A partition owns the keys whose hash, modulo
+ * its modulus, equals its ID. Partitions split one at a time, and nodes learn of each split at different times.
  */
 export class HashRanges {
   /** The number of initial partitions, which are the only ones that clients know. */
@@ -93,7 +94,9 @@ export class HashRanges {
     return this.#unharmed.has(id);
   }
 
-  /** Records a split, and returns the new partition. */
+  /**
+   * Records a split, and returns the new partition. `isUnharmed` allows this node to vote in it with an empty state.
+   */
   split(id: PartitionId, { isUnharmed }: { readonly isUnharmed: boolean }): PartitionId {
     assert(this.has(id), 'cannot split a partition that does not exist', { id });
     const halves = halvesOf(this.of(id));

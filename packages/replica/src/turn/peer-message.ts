@@ -49,7 +49,7 @@ export type PeerMessage =
       readonly number: number;
       readonly ids: readonly { readonly client: ClientId; readonly sequence: number }[];
     }
-  /** Pending writes for the receiver to store. */
+  /** Pending writes (quorum-less writes that are not in the Raft log yet) for the receiver to store. */
   | { readonly kind: 'push'; readonly partition: PartitionId; readonly writes: readonly PendingWrite[] }
   /** Acknowledges a `push`: the sender has stored these writes durably, or they are already promoted. */
   | { readonly kind: 'pushed'; readonly partition: PartitionId; readonly dots: readonly Dot[] }

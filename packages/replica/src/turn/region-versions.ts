@@ -91,6 +91,8 @@ export class RegionVersions {
     const other = this.#byRegion.get(region);
     const { cluster, lineage } = this.#own;
     if (other === undefined || isFinalized(cluster) === isFinalized(other.clusterVersion)) return null;
+    // Exactly one side is finalized. `isOrdered` means that an operator finalized it; otherwise it was created as
+    // finalized.
     if (!isFinalized(cluster))
       return lineage === 'upgraded' && !other.clusterVersion.isOrdered ? rejections.olderCluster : null;
     if (!cluster.isOrdered) return other.lineage === 'upgraded' ? rejections.olderCluster : null;

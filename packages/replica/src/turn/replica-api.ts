@@ -62,7 +62,10 @@ export interface LinkEffects {
   }[];
 }
 
-/** The positions that this node has applied, for client sessions. See `Causality`. */
+/**
+ * The log positions that this node has applied. Client sessions record them as *seen*, and later requests wait for
+ * them; see `Causality`.
+ */
 export interface Seen {
   /** Changes whenever any other field does. */
   readonly version: number;

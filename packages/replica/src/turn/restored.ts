@@ -4,8 +4,8 @@ import { restoredKey, survivorKey } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 
 /**
- * This region's log in one partition, and the last dot that it had issued according to the stored state. Origin 0 means
- * no log.
+ * This region's log in one partition, and the last dot (the ID of a write) that it had issued according to the stored
+ * state. `origin` is the log's ID, or 0 if there is no log.
  */
 export interface LogOnDisk {
   readonly origin: ReplicaId;

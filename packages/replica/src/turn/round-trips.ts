@@ -53,7 +53,7 @@ export class RoundTrips {
     return this.#slowestMs;
   }
 
-  /** The timeout for one attempt: `leastMs`, or longer on slow links. */
+  /** The timeout for one attempt: `minMs`, or longer on slow links. */
   attemptTimeoutMs(leastMs: number): number {
     return Math.max(leastMs, roundTripsPerAttempt * this.#slowestMs);
   }

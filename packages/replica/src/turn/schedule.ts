@@ -95,7 +95,7 @@ export class Schedule {
     this.#upkeepTicks[id] = this.ticks + Math.min(ticksMax, this.#ticksToNext(this.#upkeepEveryTicks));
   }
 
-  /** Ends a turn. A partition for which `restTicksOf` returns 0 stays awake, and the others become idle. */
+  /** Ends a turn. A partition for which `idleTicksOf` returns 0 stays awake, and the others become idle. */
   settle(restTicksOf: (id: PartitionId) => number): void {
     const active = this.#active;
     let kept = 0;

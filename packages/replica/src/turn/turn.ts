@@ -42,8 +42,10 @@ interface Waiting {
 export class Turn {
   readonly options: ReplicaOptions;
   readonly store: StagedStore;
+  /** The hash range of each partition. */
   readonly slices: HashRanges;
   readonly schedule: Schedule;
+  /** The last recovery from a backup or as a sole survivor. */
   readonly restored: RecoveryRecord;
   readonly epoch: Epoch;
   readonly historyDefault: HistoryDefault;

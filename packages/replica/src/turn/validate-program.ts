@@ -21,8 +21,8 @@ import { refusalOfBound } from './validate-intervals.ts';
 const { stepsMax, depthMax, requestBytesMax } = programLimits;
 
 /**
- * Returns why a program is invalid, or null if it is valid. Every replica must be able to encode and apply a program
- * that passes (I18).
+ * Returns why a program is invalid, or null if it is valid. A program is a transaction of nested steps, as the etcd and
+ * Consul APIs use. Every replica must be able to encode and apply a program that passes (I18).
  */
 export function refusalOfProgram({ steps, consistent }: ProgramOperation, limits: ReplicaLimits): Refusal | null {
   const refusal = new ProgramCheck(limits).steps(steps, 0);

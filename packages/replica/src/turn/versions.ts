@@ -13,8 +13,8 @@ import { announcementLayout, type Lineage } from './announcement.ts';
 import type { ReplicaOptions } from './replica-api.ts';
 
 /**
- * Tracks the versions of this node's region. It stores the cluster version and the lineage outside the replicated
- * state.
+ * Tracks the versions of this node's region. It stores the cluster version and the {@link Lineage} outside the
+ * replicated state.
  */
 export class Versions {
   /**

@@ -37,13 +37,19 @@ export function compareSets(a: VoterSet, b: VoterSet): number {
   return a.version - b.version || a.voters.length - b.voters.length || compareText(text(a), text(b));
 }
 
-/** True if the record comes from the incarnation that `set` names, and that incarnation has caught up. */
+/**
+ * True if the record comes from the incarnation (the identity of a region's disks) that `set` names, and that
+ * incarnation has caught up.
+ */
 export function isCounting(region: RegionId, record: VoterRecord, set: VoterSet = record.set): boolean {
   const voter = voterIn(set, region);
   return voter?.incarnation === record.incarnation && record.caughtUp >= voter.since;
 }
 
-/** True if the region's votes for global locks count. */
+/**
+ * True if the region's votes for global locks count. A rebuilt region has forgotten its votes, so it must have *aged*:
+ * waited for the longest lock TTL.
+ */
 export function mayVote(region: RegionId, record: VoterRecord): boolean {
   const voter = voterIn(record.set, region);
   return voter !== undefined && isCounting(region, record) && (!voter.isRebuilt || record.aged >= voter.since);

@@ -45,9 +45,9 @@ interface RoundGroup {
    */
   readonly firstNumber: number;
   rounds: Round[];
-  /** True if a request to this region is due. */
+  /** True if a request must be sent to this region. */
   isOwnDue: boolean;
-  /** True if requests to the other regions are due. */
+  /** True if requests must be sent to the other regions. */
   areOthersDue: boolean;
   retriedMs: number;
 }
@@ -117,6 +117,8 @@ export class PositionRounds {
     // A region with a newer voter set also sends its voter record, which restarts the waits.
     if (message.version !== this.#parts.view.set.version) return;
     const isOwn = from === this.#turn.options.region;
+    // `counts` means that the sender is a voter that has caught up. It confirms a write by reaching `target`, and a
+    // read by reporting positions that this region then applies.
     for (const round of lane.rounds) {
       const isFresh = message.round >= round.number;
       if (isOwn) {

@@ -39,7 +39,10 @@ interface LeaderState {
   rememberedBy: RegionId | null;
 }
 
-/** The leader of partition 0 advances its region's voter record, one Raft entry at a time, and sends it to the other regions. */
+/**
+ * The leader of partition 0 advances its region's voter record, one Raft entry at a time, and sends it to the other
+ * regions. The record is the region's Paxos state for the set of voting regions; see `agreement.ts`.
+ */
 export class VoterChanges {
   readonly #turn: Turn;
   readonly #parts: VoterChangesParts;

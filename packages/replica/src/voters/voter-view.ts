@@ -10,7 +10,10 @@ import { voterRecordInSlot } from '../state/legacy/voter-slot.ts';
 const missedRecordsMax = 3;
 const unknown = replicaId(0);
 
-/** The voting regions as one node sees them: the record that its region has committed, and what the other regions have sent. */
+/**
+ * The voting regions as one node sees them: the record that its region has committed, and what the other regions have
+ * sent. An *incarnation* identifies a region's disks, and changes when the region is rebuilt or restored.
+ */
 export class VoterView {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];

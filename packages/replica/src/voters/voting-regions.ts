@@ -118,6 +118,7 @@ export class VotingRegions {
   #deliver({ from, slice, message }: Delivery): void {
     if (message.kind === 'positionsAsk') this.#reports.receive({ from, slice, message });
     else if (message.kind === 'positions') this.rounds.receive({ from, slice, message });
+    // A record from this region is a node's request to adopt a set without a ballot.
     else if (from === this.#turn.options.region) this.#changes.impose(message.record.set);
     else this.view.receive(from, message.record);
   }

@@ -86,7 +86,7 @@ export const keyReused: Answer = errorAnswer(
   'this Idempotency-Key was already used with a different request for the same key; use a new one for each write',
 );
 
-/** True if `end` contains values that `operation` did not request. */
+/** True if `result` contains values that `operation` did not request. */
 export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperation, end: WriteOutcome): boolean {
   switch (end.kind) {
     case 'txn': {

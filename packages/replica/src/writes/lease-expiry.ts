@@ -11,8 +11,8 @@ import { orderIn } from '../state/leases/lease-order.ts';
 import { noteMark } from '../state/leases/leases.ts';
 
 /**
- * The TTL of a note (see {@link LeaseExpiry}). After this time a leftover note is useless, because the client's session
- * has expired.
+ * The TTL of a marker (see {@link LeaseExpiry}). After this time a leftover marker is useless, because the client's
+ * session has expired.
  */
 const noteTtlMs = 48 * 3_600_000;
 
@@ -28,12 +28,15 @@ interface Revocation {
  * Runs on the leader, and expires or revokes leases in steps when a single command for all their keys would stall the
  * partition for seconds. Each step consists of ordinary client commands, and starts when the previous step has been
  * applied.
+ *
  * The leader decides from its applied state, so commands in flight must not invalidate the decision. It therefore
  * proposes a fence first: once the fence is applied, so is every earlier renewal. Later renewals of expired leases are
  * held back until those leases are gone.
+ *
  * When a client revokes a large lease, most keys may be deleted before the revocation itself enters the log. The leader
- * therefore first writes a *note*: a marker lease whose name identifies the revocation and its lease. The next leader
- * finds the note and resumes the revocation before it lets a fence report it as not applied.
+ * therefore first writes a *marker*: a lease whose name identifies the revocation and its lease. The next leader finds
+ * the marker and resumes the revocation before it lets a fence report it as not applied.
+ *
  * In a cluster with other regions, every lease is ended by this class, because its keys need {@link ExactDeletes}. A
  * keyless lease is the exception: the state machine deletes its keys exactly, with one revision per step
  * (`state/leases/ending.ts`).
@@ -52,7 +55,7 @@ export class LeaseExpiry {
    * enters the log.
    */
   readonly #revoked: Map<string, Revocation> = new Map();
-  /** The notes to remove once their revocation is applied, keyed by {@link nameOf}. */
+  /** The markers to remove once their revocation is applied, keyed by {@link nameOf}. */
   readonly #notes: Map<string, string> = new Map();
   #isRecovering = false;
   #client: ClientId | null = null;

@@ -18,7 +18,9 @@ type Head = NonNullable<ReturnType<typeof commandHead>>;
 
 interface Item {
   readonly command: Uint8Array;
+  /** The command's kind and ID, or null if it has no ID. */
   readonly head: Head | null;
+  /** The lease mark that the command's batch needs until the cluster is finalized; see {@link Leased}. */
   readonly leased: Leased;
   /** The number of the `forward` message that carried the command, or 0. */
   readonly forward: number;

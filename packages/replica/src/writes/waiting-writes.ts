@@ -22,7 +22,10 @@ export interface WaitingWrite {
   lastForward: number;
   /** True while the write counts toward the bytes in flight to the leader. */
   inFlight: boolean;
-  /** True once a fence for the write has been requested. */
+  /**
+   * True once a fence for the write has been requested. A fence is a command that makes the write fail unless the write
+   * was applied first.
+   */
   fencing: boolean;
 }
 
@@ -62,7 +65,7 @@ export type WriteOutcome =
 /** Open writes of one partition, by (client, sequence). */
 export class WaitingWrites {
   readonly #byId: ClientSequenceMap<WaitingWrite> = new ClientSequenceMap();
-  /** The writes that are ready to be sent, in order. Gated writes are not included. */
+  /** The writes that are ready to be sent, in order. Writes that wait for a promotion are not included. */
   #queue: WaitingWrite[] = [];
   #bytesInFlight = 0;
 

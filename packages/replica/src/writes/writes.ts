@@ -13,7 +13,10 @@ import {
 } from './waiting-writes.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
-/** The pending quorum-less writes on this node. A consistent write waits until those for its keys are promoted. */
+/**
+ * Orders consistent writes after this node's pending quorum-less writes. A consistent write waits until those for its
+ * keys are promoted, which means committed to the Raft log.
+ */
 export interface HeldWrites {
   readonly isEmpty: () => boolean;
   /**
@@ -254,6 +257,7 @@ export class Writes {
     turn.at(turn.now.monoMs + timeoutMs, () => {
       if (!waiter.open) return;
       const isAlone = write.waiters.every((other) => other === waiter || !other.open);
+      // A write that has reached no log definitely fails. Any other write needs a fence to decide its outcome.
       if (write.sends === 0 && !write.retry && isAlone) {
         this.#waiting.remove(write);
         tell(waiter, { kind: 'timedOut' });
