@@ -23,8 +23,9 @@ export interface ChunkStaged {
 const clearCountMax = 2_000;
 
 /**
- * Stages an incoming snapshot in the inactive storage generation. It becomes visible only when Raft accepts it and the
- * generations are switched. A restart before then discards it.
+ * Stages an incoming snapshot in the inactive storage generation: a partition has two key ranges for its state,
+ * numbered 0 and 1. The snapshot becomes visible only when Raft accepts it and the generations are switched. A restart
+ * before then discards it.
  */
 export class SnapshotReceiver {
   readonly #turn: Turn;
@@ -136,6 +137,7 @@ export class SnapshotReceiver {
     this.#isStaged = false;
   }
 
+  /** Acknowledges the chunk with this `number`, or aborts the transfer with -1. */
   #answer(to: NodeId, transfer: number, number: number): void {
     this.#turn.send(to, { kind: 'chunked', partition: this.#partition, transfer, number });
   }

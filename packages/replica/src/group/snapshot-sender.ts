@@ -76,6 +76,7 @@ export class SnapshotSender {
     });
   }
 
+  /** Handles the acknowledgement of a chunk. A negative `number` means that the follower has aborted the transfer. */
   acknowledged(from: NodeId, transfer: number, number: number): void {
     const current = this.#transfers.get(from);
     if (current === undefined || current.id !== transfer) return;

@@ -39,7 +39,8 @@ export function forceSoleVoter(
   const open = log.entries(logIndex(state.applied + 1), logIndex(log.lastIndex() + 1), Number.POSITIVE_INFINITY);
   const resigned = decoded(resignationLayout, store.get(raftKeys(id).resignation));
   const commit = Math.max(resigned?.commit ?? 0, log.hardState()?.commit ?? 0);
-  // A successor may have committed other writes under the same dots. Other regions have those, and a merge would discard them.
+  // A later leader may have committed other writes under the same dots (write IDs). Other regions have those, and a
+  // merge would discard them.
   const mayBeReplaced = state.header.regions.size > 0 && open.at(-1)?.term === resigned?.term;
   // A change of members would bring back the voters that are gone, and need their votes.
   const isVoid = ({ kind, index, term }: Entry): boolean =>

@@ -6,6 +6,10 @@ import type { OfflineCore } from './core.ts';
 import type { Gates } from './gates.ts';
 import { neededPositions } from './session-marks.ts';
 
+/**
+ * A request that must observe the writes in `after`: positions in region logs, and the dots (IDs) of quorum-less
+ * writes.
+ */
 interface Wanted {
   readonly after: Causality;
   readonly operation: ClientRequest['operation'];
@@ -35,10 +39,12 @@ export class CausalityWaits {
     return this.#waiting.length;
   }
 
+  /** True if this replica has all the writes that the request must observe. */
   has({ after, operation }: Wanted): boolean {
     const { state } = this.#partition;
     const own = this.#own(after);
     if (own === null || state.regions.isReplacing()) return false;
+    // Held-back entries delay a request for one key only if they affect that key. Null stands for any key.
     const isInterval = 'end' in operation || (operation.kind === 'watch' && operation.prefix);
     const key = 'key' in operation && !isInterval ? operation.key : null;
     const { positions, dots } = this.#lacking(own, showsPending(operation));
@@ -48,7 +54,7 @@ export class CausalityWaits {
   wait(wanted: Wanted): void {
     this.#waiting.push(wanted);
     if (showsPending(wanted.operation)) return;
-    // A gate makes this node promote the writes that it holds for other nodes.
+    // A barrier makes this node promote the pending writes that it stores for other nodes.
     const { pending, gates } = this.#partition;
     const held = this.#own(wanted.after)?.dots.flatMap((dot) => pending.find(dot) ?? []) ?? [];
     gates.wait(held, () => {}, wanted.isOpen);
@@ -87,6 +93,7 @@ export class CausalityWaits {
     return missed <= sequence && missed > this.#partition.state.regions.taken(origin);
   }
 
+  /** The part of `after` that concerns this partition's hash range. */
   #own(after: Causality): Causality | null {
     const own = causalityForSlice(after, this.#partition.slice, this.#partition.turn.slices.roots);
     return own && { dots: own.dots, positions: neededPositions(this.#partition, own.positions) };

@@ -1,8 +1,8 @@
 import type { HeldWrite } from './pending.ts';
 
 /**
- * Runs callbacks once given pending writes are settled. A consistent call uses this to wait for the pending writes that
- * its node already had.
+ * Runs callbacks once given pending writes are settled, that is, once this replica has applied their outcome from the
+ * Raft log. A consistent call uses this to wait for the pending writes that its node already had.
  */
 export class Gates {
   readonly #byWrite: Map<HeldWrite, Set<Gate>> = new Map();
@@ -28,7 +28,7 @@ export class Gates {
     }
   }
 
-  /** Drops cancelled gates, which would otherwise accumulate while there is no quorum. */
+  /** Drops cancelled barriers, which would otherwise accumulate while there is no quorum. */
   prune(): void {
     for (const [held, gates] of this.#byWrite) {
       for (const gate of gates) if (!gate.isOpen()) gates.delete(gate);
@@ -36,7 +36,7 @@ export class Gates {
     }
   }
 
-  /** The writes that a gate waits for. This node promotes them even if another node accepted them. */
+  /** The writes that a barrier waits for. This node promotes them even if another node accepted them. */
   wanted(): Iterable<HeldWrite> {
     return this.#byWrite.keys();
   }

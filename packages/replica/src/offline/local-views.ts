@@ -15,6 +15,7 @@ interface Parts {
 interface CachedView {
   /** The value from `ReadAhead`, or undefined if it had none. */
   readonly ahead: Value | null | undefined;
+  /** The pending writes that are merged into `view`. */
   readonly held: HeldWrite[];
   view: Value | null;
   /** The deduplication keys of `held`. */

@@ -62,7 +62,7 @@ export interface PackWritten {
 
 type AfterDisk = (effect: PackWritten | Acknowledgement) => void;
 
-/** A pending write that this node stores, with its progress toward replication and promotion. */
+/** A pending write that this node stores (*holds*), with its progress toward replication and promotion. */
 export class HeldWrite implements PendingWrite {
   readonly write: Promotion;
   readonly client: ClientId;
@@ -142,8 +142,10 @@ const packBytesMax = 256 * 1_024;
 const noneHeld: readonly HeldWrite[] = [];
 
 /**
- * The pending writes of one partition. They are stored durably, and are all indexed in memory, because their number is
- * limited.
+ * The pending writes of one partition: quorum-less writes that are not in the Raft log yet. Each is identified by a
+ * *dot* (writer ID and sequence number). *Promotion* proposes a write to the log, and the write is *settled* once this
+ * replica has applied the outcome. Pending writes are stored durably, and are all indexed in memory, because their
+ * number is limited.
  */
 export class PendingWrites {
   readonly #keys: PendingKeys;

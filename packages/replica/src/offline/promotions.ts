@@ -46,7 +46,10 @@ function confirm(window: PushWindow, held: HeldWrite): void {
   if (window.sentMs.size > 0 && window.sentMs.delete(held)) window.bytes -= held.bytes;
 }
 
-/** Pushes pending writes to reachable peers, and sends them to the leader for promotion when one is reachable. */
+/**
+ * Pushes pending writes to reachable peers, and sends them to the leader for promotion (entry into the Raft log) when
+ * one is reachable. `PendingWrites` defines the terms.
+ */
 export class Promotions {
   readonly copyWaits: ReplicationWaits;
   readonly #partition: OfflineCore;
@@ -189,7 +192,7 @@ export class Promotions {
     this.#send(commands);
   }
 
-  // Each of the `#handOver…` methods returns false if it reached the in-flight limits.
+  // Each of the next four methods adds writes to `commands`, and returns false if it reached the in-flight limits.
 
   #handOverWanted(commands: Uint8Array[]): boolean {
     for (const held of this.#partition.gates.wanted()) {
@@ -270,6 +273,10 @@ export class Promotions {
     return true;
   }
 
+  /**
+   * `push` carries pending writes, and `pushed` confirms them. `settledAsk` is a query for which of some dots are
+   * settled here.
+   */
   receive(from: NodeId, message: Extract<PeerMessage, { kind: 'push' | 'pushed' | 'settledAsk' }>): void {
     const { pending, state } = this.#partition;
     if (message.kind === 'push') return this.receivePush(from, message.writes);

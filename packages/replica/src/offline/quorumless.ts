@@ -46,8 +46,8 @@ type Settled = Pick<WriteSettled, 'answer' | 'dot'>;
 type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
 
 /**
- * Accepts quorum-less writes. Each write gets a dot and a timestamp above all that this node has seen, and is synced to
- * disk.
+ * Accepts quorum-less writes. Each write gets a dot (a writer ID and a sequence number) and a timestamp above all that
+ * this node has seen, and is synced to disk as a pending write; see `PendingWrites`.
  */
 export class QuorumlessWrites {
   readonly #turn: Turn;

@@ -11,8 +11,8 @@ import { placeholderKey } from './scope.ts';
 type Ordered = Answer & { readonly order: LeaseOrder };
 
 /**
- * Adds the lease order to the initial partition's response to a grant or revocation. The forwarding node passes the
- * order on to the other descendants.
+ * Adds the lease order (the decided grant or revocation) to the initial partition's response. The forwarding node
+ * passes the order on to the other descendants.
  */
 export function withOrder(answer: Answer, { lease, ttlMs, order, atMs }: LeaseOrder): Ordered {
   return { ...answer, order: { lease, ttlMs, order, atMs } };
@@ -23,8 +23,8 @@ function isOrdered(answer: Answer): answer is Ordered {
 }
 
 /**
- * Sends a request to all descendants (the *family*) of an initial partition that has split, and merges their responses.
- * Clients know only the initial partitions, and some requests cannot be routed to a single descendant:
+ * Sends a request to all descendants of an initial partition that has split, and merges their responses. Clients know
+ * only the initial partitions, and some requests cannot be routed to a single descendant:
  *
  * - A lease can hold keys in any descendant, so each has a copy (`state/leases/lease-order.ts`).
  * - A ticket, or a receipt from before the split, does not identify its key.

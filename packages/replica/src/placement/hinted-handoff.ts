@@ -26,8 +26,9 @@ interface Callbacks {
 }
 
 /**
- * Serves quorum-less calls for a partition while none of its replicas is reachable (DeCandia et al., Dynamo, section 4.6). This node
- * accepts writes as a replica would, and forwards them later. A read shows the writes that the hint nodes hold, and is marked `behind`.
+ * Serves quorum-less calls for a partition while none of its replicas is reachable (DeCandia et al., Dynamo, section
+ * 4.6). This node and the next members on the ring act as *hint nodes*: they accept writes as a replica would, and
+ * forward them later. A read shows the writes that the hint nodes hold, and is marked `behind`.
  */
 export class HintedHandoff {
   readonly #turn: Turn;

@@ -97,6 +97,7 @@ export class Places {
    */
   acceptsMessage(partition: PartitionId, { kind }: PeerMessage): boolean {
     const isAway = this.isRemote(partition);
+    // `push` carries pending writes, and `viewAsk` is a read with `r` above 1.
     if (kind === 'push' || kind === 'viewAsk') return !isAway || !this.#canFinishLeaving(partition);
     return true;
   }

@@ -27,7 +27,10 @@ export const orderMsMax = 1_000;
  * would promote many writes twice.
  */
 const replicaWaitMsMax = 500;
-/** Replicas receive a node's pending writes in order, so a read lists the dots of only this many latest writes. */
+/**
+ * Replicas receive a node's pending writes in order, so a read lists the dots (write IDs) of only this many latest
+ * writes.
+ */
 const dotsMax = 32;
 
 /** A node that responds with one of these codes has not executed the request. */
@@ -173,6 +176,7 @@ export class RequestForwarder {
     return Array.from(groups, ([to, group]) => ({ to, partitions: group }));
   }
 
+  /** The region-log positions of the partition that this node's clients may have observed. */
   #seen(id: PartitionId): Causality['positions'] {
     return this.#parts.seen([id]).flatMap(({ positions }) => positions);
   }
@@ -263,6 +267,7 @@ export class RequestForwarder {
         this.#retry({ ...one, mayBeDone: true });
       else this.#answer(answer, one);
     };
+    // No replica is reachable: use hinted handoff if it applies, and otherwise retry until the deadline.
     if (to === null) {
       const onNothing = (lookMs: number): void =>
         this.#retry({ ...one, lookMs, mayBeDone: mayBeDone || !isKeyRead(left.operation) });

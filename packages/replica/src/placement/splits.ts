@@ -54,7 +54,8 @@ export class Splits {
       if (!isLeader) continue;
       const { stage } = state.header.split;
       const { modulus } = slice;
-      // Any Raft entry also applies the held-back region-log entries that a split has unblocked.
+      // A split is closed once its keys are copied, and the proposal is repeated while it closes. Any Raft entry also
+      // applies the held-back region-log entries that a split has unblocked.
       const isClosing =
         (stage === 'copies' && division.isCopied) || stage === 'closes' || state.regions.arrivals.hasFreed;
       if (!isClosing && (stage !== 'none' || modulus >= wanted)) continue;
@@ -62,7 +63,10 @@ export class Splits {
     }
   }
 
-  /** Continues the splits that are due. Call it after the partitions have done their work for the turn. */
+  /**
+   * Continues the splits whose final log entry has been reached. Call it after the partitions have done their work for
+   * the turn.
+   */
   flush(): void {
     const { schedule } = this.#turn;
     for (const id of schedule.active) {
@@ -121,7 +125,8 @@ export class Splits {
 
   /**
    * Records the split and opens the new partition, in the same storage batch as the current states. `isUnharmed` means
-   * that this node missed the split as a member, so it has acknowledged nothing in the new partition.
+   * that this node missed the split as a member, so it has acknowledged nothing in the new partition and may vote there
+   * while empty.
    */
   #split(whole: Partition, isUnharmed: boolean): Partition {
     const { slices, store } = this.#turn;

@@ -44,8 +44,8 @@ export interface SentSubRequest {
 }
 
 /**
- * A sub-request that this node serves. `ask` is the sender's number for it. `count` responses were sent, the last at
- * `toldMs`.
+ * A sub-request that this node serves. `ask` is the sender's number for it. The last two fields give the number of
+ * responses sent, and the time of the latest.
  */
 interface Served extends Assignment {
   readonly from: NodeId;
@@ -86,7 +86,8 @@ const doublingsMax = 4;
 
 /**
  * Sends sub-requests, and serves those of other nodes. A sub-request that this node sends to itself takes the same
- * path, without the network.
+ * path, without the network. The message `ask` starts a sub-request, `told` carries a response, and `asked` requests
+ * the next page or, with `isOver`, cancels.
  */
 export class SubRequests {
   readonly #turn: Turn;

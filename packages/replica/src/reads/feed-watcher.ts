@@ -57,7 +57,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   /** True if the positions come from a cursor, and not from this node's own state. */
   isResumed = false;
   readonly #host: FeedHost;
-  /** By partition, the log index up to which changes were sent or are queued in `news`. */
+  /** By partition, the log index up to which changes were sent or are in `queued`. */
   #positions: CursorPositions;
   /**
    * The cursor has positions in the halves of a split that this node has not applied yet. One index cannot represent
@@ -188,6 +188,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   #newsPage(room: PageRoom): WatchPage | null {
+    // Watchers whose only queued item is the same unfiltered entry share one page.
     const news = this.queued.length === 1 && this.within === undefined ? this.queued[0] : undefined;
     const last = this.#host.lastNews;
     if (last === null || last.news !== news) {

@@ -19,7 +19,7 @@ import { isoTime } from './iso-time.ts';
 import { pageBytesMax } from './merge.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
 
-/* Serves the `history`, `range` and `historyStatus` operations for one partition. */
+/* The response to a history query in a region that records no history. */
 
 export const historyDisabled = {
   kind: 'error',
@@ -27,7 +27,7 @@ export const historyDisabled = {
   detail: 'this region records no history; turn it on with `skerry history enable`',
 } as const;
 
-/** Computes one partition's response to a query of its history. */
+/** Computes one partition's response to a `history`, `range` or `historyStatus` operation. */
 export function* answerQuery(state: StateMachine, operation: HistoryQuery, partitionCount: number): Steps<Answer> {
   const { isEnabled: enabled, revision, oldestRevision, oldestMs, bytes } = state.header.history;
   if (operation.kind === 'historyStatus') {

@@ -113,6 +113,7 @@ export function* readInterval(
   const found = yield* findOrSelect(partition, operation, reading);
   if ('kind' in found) return found;
   const { entries, count, more, changed, removed } = found;
+  // The last change includes deletions, which can matter only for an interval or a missing key.
   const isExact = intervalOf(operation).end === undefined && count > 0;
   const index =
     changed === 0 ? revision : Math.min(revision, Math.max(changed, removed, isExact ? 0 : facts.lastRemoval));

@@ -17,9 +17,7 @@ import { errorAnswer } from '../writes/answers.ts';
 import type { IntervalCounts } from './interval-counts.ts';
 import { itemHeapBytes } from './read-cache.ts';
 
-/*
- * The scans that find the keys of a `range` with a selection: one for a single page, and one for the entire interval.
- */
+/* An error response. */
 
 export type Failure = Extract<Answer, { kind: 'error' }>;
 

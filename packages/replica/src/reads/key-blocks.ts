@@ -43,7 +43,7 @@ export class KeyBlocks {
     }
   }
 
-  /** Counts the first keys of one block that is due, and makes them a block of their own. */
+  /** Counts the first keys of one block that is uncounted or too large, and makes them a block of their own. */
   step(state: StateMachine): void {
     if (!state.header.history.isEnabled) return;
     if (!this.#follows(state)) this.#restart(state);

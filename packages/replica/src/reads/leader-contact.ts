@@ -1,6 +1,6 @@
 import type { Partition } from '../partition.ts';
 
-/** An ordinary election takes less, and is not worth a report. */
+/** A partition counts as behind after this long without a leader. An ordinary election takes less. */
 export const behindAfterMs = 2_000;
 
 /** Finds the partitions whose changes no longer reach this node, so that watches can report `behind` (I16). */

@@ -36,7 +36,7 @@ interface Listing extends Query {
 export class LeaseReads {
   readonly #turn: Turn;
   readonly #listings: Fifo<Listing> = new Fifo();
-  /** Queries that wait for the session index to rise. None is due while the index is `#waitingAt`. */
+  /** Queries that wait for the session index to rise. None can proceed while the index is `#waitingAt`. */
   #waiting: Query[] = [];
   #waitingAt = 0;
   /** Cancelled queries are dropped when `#waiting` reaches this length. */

@@ -112,6 +112,7 @@ export class ReplicaReads {
     });
   }
 
+  /** `viewAsk` requests this replica's view of a key, and `repair` carries a newer value for it. */
   receive(partition: Partition, from: NodeId, message: Extract<PeerMessage, { kind: 'viewAsk' | 'repair' }>): void {
     const { ask, key } = message;
     const { id, pending } = partition;

@@ -20,8 +20,8 @@ export interface EntryChanges<Event> {
 const sharedPagesMax = 4;
 
 /**
- * Returns the array that another watcher's page has for exactly these events, or else `events`. `news` is the source of
- * the events.
+ * Returns the array that another watcher's page has for exactly these events, or else `events`. The second argument is
+ * the source of the events.
  */
 export function sharedEvents<Event>(
   events: readonly Event[],
@@ -41,7 +41,7 @@ function areIdentical(a: readonly unknown[], b: readonly unknown[]): boolean {
   return true;
 }
 
-/** The log entry that produced a `EntryChanges`. */
+/** The log entry that produced an `EntryChanges`. */
 export interface ChangesOrigin {
   readonly partition: PartitionId;
   readonly index: number;
@@ -75,7 +75,7 @@ export abstract class Watcher<Event> {
   queued: EntryChanges<Event>[] = [];
   queuedBytes = 0;
   /**
-   * The source has changes after the watcher's position that are not in `news`. New changes are then read from the
+   * The source has changes after the watcher's position that are not in `queued`. New changes are then read from the
    * source too.
    */
   isReplaying = true;

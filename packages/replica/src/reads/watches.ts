@@ -61,6 +61,7 @@ export class Watches {
   readonly #byHandle: Map<RequestHandle, FeedWatcher | RevisionWatcher> = new Map();
   readonly #ofFeed: WatchIndex<FeedWatcher> = new WatchIndex();
   readonly #ofRevisions: WatchIndex<RevisionWatcher> = new WatchIndex();
+  /** The watchers that have a page to send. */
   readonly #due: Set<Watcher<unknown>> = new Set();
   /** Watchers that queued changes while they waited for their client. */
   readonly #backedUp: Set<Watcher<unknown>> = new Set();
@@ -178,7 +179,7 @@ export class Watches {
         return [];
       if (watcher.endIfStateIsPartial()) return [];
       this.stop(handle);
-      // The feed still has the changes in `news`.
+      // The feed still has the watcher's queued changes.
       return [{ handle, operation: { kind: 'watch' as const, key, prefix, within, cursor: watcher.cursor } }];
     });
   }

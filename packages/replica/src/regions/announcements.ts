@@ -35,13 +35,14 @@ export class Announcements {
 
   receive(from: RegionId, message: AnnouncementMessage): void {
     const { regionVersions, now } = this.#partition.turn;
+    // Version 0.3 has no `announcement`, and encodes its features in a special `pull`, where `again` means
+    // causal-context merge.
     if (message.kind === 'announcement') regionVersions.announced(from, message.fields, now.monoMs);
     else regionVersions.announcedFeatures(from, { isCurrent: readsAnnouncements(message.from), atMs: now.monoMs });
     if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again)
       this.#causalMergeRegions.add(from);
   }
 
-  /** Runs on the leader. */
   tick(): void {
     const { turn, state } = this.#partition;
     for (const region of state.header.regions.keys()) {

@@ -33,7 +33,7 @@ const giveUpMs = 20_000;
 type Digests = Extract<LinkMessage, { kind: 'digests' }>;
 type PageValues = Extract<LinkMessage, { kind: 'values' }>['values'];
 
-/** See `Comparisons`. */
+/** A planned comparison (see {@link AntiEntropy}). `Comparisons` schedules them. */
 export interface Comparison {
   /** The Raft index of the request. */
   readonly index: number;
@@ -41,7 +41,7 @@ export interface Comparison {
   readonly positions: Positions;
 }
 
-/** The progress of one exchange (one run of anti-entropy) with the region `with`. */
+/** The progress of one exchange (one run of anti-entropy) with another region. */
 interface Running {
   /** Identifies the exchange in its requests, so that late responses to an earlier exchange are ignored. */
   number: number;

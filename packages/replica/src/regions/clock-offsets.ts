@@ -21,7 +21,10 @@ const ageMsMax = 10_000;
 export class ClockOffsets {
   readonly #bounds: Map<RegionId, Bounds> = new Map();
 
-  /** `sentMs` and `monoMs` are readings of this node's monotonic clock, and `wallMs` is the other region's response. */
+  /**
+   * Records one round trip. `sentMs` and `monoMs` are this node's monotonic clock at the request and at the response,
+   * and `wallMs` is the time that the other region reported.
+   */
   measured(region: RegionId, { sentMs, wallMs }: { sentMs: number; wallMs: number }, monoMs: number): void {
     if (sentMs > monoMs) return;
     const sample = { lowMs: wallMs - monoMs, highMs: wallMs - sentMs, atMs: monoMs };
@@ -29,7 +32,7 @@ export class ClockOffsets {
     const slackMs = (monoMs - known.atMs) * drift;
     const lowMs = Math.max(sample.lowMs, known.lowMs - slackMs);
     const highMs = Math.min(sample.highMs, known.highMs + slackMs);
-    // Bounds that exclude each other mean that the clock was set.
+    // Disjoint bounds mean that the remote clock was stepped, so the earlier samples are discarded.
     this.#bounds.set(region, lowMs <= highMs ? { lowMs, highMs, atMs: monoMs } : sample);
   }
 

@@ -47,6 +47,7 @@ export class EarlierIncarnations {
   proposeIfDue(): void {
     const { state, turn, proposals } = this.#partition;
     const { history, origin } = state.header;
+    // Generation 0 means that history was never enabled, so no client knows a revision.
     if (this.#reported.size === 0 || history.generation === 0) return;
     this.#reported.delete(origin);
     if (history.restoredRevision > 0) this.#reported.clear();

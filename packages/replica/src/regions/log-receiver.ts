@@ -132,6 +132,7 @@ export class LogReceiver {
     }
   }
 
+  /** Queues received entries for proposal. `from` is null if they come from the link's durable log. */
   entries(
     from: RegionId | null,
     {
@@ -261,6 +262,7 @@ export class LogReceiver {
       if (isFull(source)) source.progressMs = monoMs;
       const isSlow = source.from !== null && this.#heartbeats.isFresh(source.from);
       const isSilent = monoMs - source.progressMs > linkRetryMs * (isSlow ? slowLinkFactor : 1);
+      // The link's durable log gets some time to deliver the entries before they are pulled.
       const waits = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs;
       if (waits && source.from === null) continue;
       if (source.from === null || isSilent) this.#chooseRegion(source);

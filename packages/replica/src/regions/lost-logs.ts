@@ -12,6 +12,7 @@ const checkEveryMs = 2_000;
 /** Time for the remaining regions to exchange their entries of a replaced log, and to complete its transactions. */
 const discardAfterMs = 30_000;
 
+/** The commands that can end a region log, or add entries to an ended one. */
 const endingCodes: ReadonlySet<number> = new Set(
   [regionCommands.regionSet, regionCommands.retain, regionCommands.remote].map(({ code }) => code),
 );
@@ -24,6 +25,8 @@ export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): 
   const { header, regions } = state;
   if (!endingCodes.has(codeOf(bytes)) || header.features.has(safeEvictionFeature)) return false;
   const command = decodeCommand(new ByteReader(bytes));
+  // The cases: an eviction, a region that reports a new log while entries are held back, and late entries of an ended
+  // log.
   let isNeeded = false;
   if (command.kind === 'regionSet') isNeeded = command.evicted && isAtStake(header.features);
   else if (command.kind === 'retain')
@@ -37,6 +40,7 @@ export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): 
   return isNeeded;
 }
 
+/** True if the partition has used cross-partition transactions between regions, or bounded counters. */
 function isAtStake(used: ReadonlySet<string>): boolean {
   return used.has(remoteTxnFeature) || used.has('boundedCounter');
 }

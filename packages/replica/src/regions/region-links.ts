@@ -159,6 +159,7 @@ export class RegionLinks {
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;
     if (message.kind === 'back') return this.#returns.readmit(record, message.evictedAt);
+    // `outSince` is set while the region is evicted.
     if (record.outSince !== null) return;
     switch (message.kind) {
       case 'pull':

@@ -178,6 +178,7 @@ export class ReturningRegions {
     this.#partition.linkCounters.setBacks++;
     const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
     const keptDots = turn.restored.keptDots(this.#partition.id, origin);
+    // If history was ever enabled, skip the revisions that the lost history may have used.
     const skip = state.header.history.generation > 0 ? [{ kind: 'historyRestored', origin } as const] : [];
     if (!proposals.proposeTogether([...commands, ...skip, { kind, ended: origin, at, keptDots }])) return;
     this.#ending = origin;

@@ -1,7 +1,10 @@
 import type { WriteId } from '@skerry/api';
 import { isFinalized, type ClusterVersion } from '../state/cluster-version.ts';
 
-/** Version 0.3 cannot record a failed condition, so until finalization the write only looks for an earlier attempt. */
+/**
+ * Adapts a write's ID to the cluster version. Version 0.3 cannot record a failed condition under an idempotency key, so
+ * until finalization the write only looks for an earlier attempt.
+ */
 export function idAtVersion(id: WriteId, version: ClusterVersion): WriteId {
   if (id.idempotency?.mode !== 'fail' || isFinalized(version)) return id;
   const { failure: _, ...rest } = id.idempotency;

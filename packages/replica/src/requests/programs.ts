@@ -19,8 +19,9 @@ function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
 }
 
 /**
- * Serves programs. A program that can write becomes a command, and any other reads this node's replica without a log
- * entry. Every node hosts partition 0, so a program is never forwarded.
+ * Serves programs: lists of steps that run atomically, in one revision (see `ProgramOperation`). A program that can
+ * write becomes a command, and any other reads this node's replica without a log entry. Every node hosts partition 0,
+ * so a program is never forwarded.
  */
 export class Programs {
   readonly #turn: Turn;

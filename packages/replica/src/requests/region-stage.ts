@@ -52,8 +52,9 @@ export function regionCallOf(given: ClientRequest): { request: ClientRequest; ca
 }
 
 /**
- * The stage in which a request waits for other regions (I19): a read before it is served, and a write afterwards. A removal is served,
- * waits like a read, is served again for the writes that have arrived, and then waits like a write.
+ * The stage in which a request waits for other regions (I19): a read before it is served, and a write afterwards. A
+ * removal is served, waits like a read, is served again for the writes that have arrived, and then waits like a write.
+ * A request that waits here is *parked*.
  */
 export class RegionStage {
   readonly #turn: Turn;
