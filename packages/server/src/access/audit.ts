@@ -71,7 +71,10 @@ export class Audit {
       this.write(who, what, { ...details, keys: keys.slice(at, at + keysPerLine) });
   }
 
-  /** Lists what any branch may write or read, because the branch that runs is not known yet. */
+  /**
+   * Records the keys that any branch of a program (a multi-step etcd or Consul transaction) may write or read, because
+   * the branch that runs is not known yet.
+   */
   #noteProgram(who: string, { kind, steps }: ProgramOperation, refused: string | null): void {
     const audited = programAccesses(steps).filter(({ interval }) => this.overlaps(interval));
     for (const action of ['write', 'read']) {

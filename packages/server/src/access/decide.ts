@@ -38,6 +38,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
     if (rights.mayOperate) return decide({ ...request, operation: plain }, rights);
     return { kind: 'refuse', why: 'skipping schemas requires a role that allows "operate"' };
   }
+  // Delivery records are the only system keys that clients may use. A call that names one has extended rights.
   if (!namesRecord(operation)) return decideByRules(request, rights);
   const decision = decideByRules(request, rights.withRecords);
   const show = decision.kind === 'pass' ? decision.show : null;

@@ -4,6 +4,7 @@ import type { Caller } from './table.ts';
 /** A changed limit applies to waiting requests after at most this long. */
 const recheckMs = 1_000;
 
+/** The part of a request's record that {@link RateLimitDelays} uses. */
 export interface Delayed {
   readonly request: { readonly operation: object };
   readonly source: { readonly caller: Caller | null };
@@ -19,8 +20,12 @@ export interface DelaysHost<R> {
 /** Requests that wait for room in their caller's rate limit, in the order of their arrival. */
 export class RateLimitDelays<R extends Delayed> {
   readonly #host: DelaysHost<R>;
-  /** A meter has a queue exactly while a timer is set for it. */
+  /**
+   * The waiting requests of each limiter. Each queue has one pending timer, and is deleted when that timer finds it
+   * empty.
+   */
   readonly #queues = new Map<Meter, Set<R>>();
+  /** The limiter in whose queue each request waits. */
   readonly #meters = new Map<R, Meter>();
 
   constructor(host: DelaysHost<R>) {
@@ -31,7 +36,7 @@ export class RateLimitDelays<R extends Delayed> {
     return this.#meters.size;
   }
 
-  /** Starts the request now or later. */
+  /** Starts the request if the limit has room and no earlier request of its caller waits. Otherwise queues it. */
   add(request: R, meter: Meter): void {
     const queue = this.#queues.get(meter);
     this.#meters.set(request, meter);
@@ -51,9 +56,11 @@ export class RateLimitDelays<R extends Delayed> {
     meter.hasDelayed = queue.size > 0;
   }
 
+  /** Starts the queued requests until one exceeds the limit, and schedules the next attempt for it. */
   #advance(meter: Meter, queue: Set<R>): void {
     for (const request of queue) {
-      // The caller may have lost its limit meanwhile.
+      // Look up the limiter again, because the rules may have changed. A caller that is no longer limited does not
+      // wait.
       const current = request.source.caller?.meter();
       const waitMs = current?.take(bytesIn(request.request.operation), this.#host.nowMs()) ?? 0;
       if (waitMs > 0) return this.#host.later(Math.min(waitMs, recheckMs), () => this.#advance(meter, queue));

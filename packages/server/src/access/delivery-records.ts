@@ -12,7 +12,10 @@ import type { Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
 
-/** True if the operation can use delivery records, and names a record or a prefix of records. */
+/**
+ * True if the operation can use delivery records, and names a record or a prefix of records. Delivery records are the
+ * system keys in which `skerry apply` and rollouts keep their state and the reports of consumers.
+ */
 export function namesRecord(operation: Operation): boolean {
   switch (operation.kind) {
     case 'get':

@@ -66,6 +66,7 @@ export function checkAccess(
   const decision = decide(isRecorded ? withGrantRecord(signed) : signed, rights);
   const asked = { request, caller, audit };
   const isOfRecords = namesRecord(request.operation);
+  // Only the native protocol may use delivery records, the system keys of `skerry apply` and rollouts.
   if (isOfRecords && !isNative)
     return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, asked);
   if (decision.kind !== 'pass') return auditDecision(decision, asked);
@@ -93,6 +94,7 @@ function refuseToken({ request, caller, audit }: AuditedRequest): AccessResult {
   return { answer };
 }
 
+/** Adds the queries of a delivery-record check to an authorization. A refusal by that check takes precedence. */
 function after(
   check: RecordCheck | null,
   judged: AccessResult | PendingAccessCheck,

@@ -9,8 +9,9 @@ interface HeldWrite {
 }
 
 /**
- * The writes of one connection that wait for a check. Later writes of the same keys wait behind them, because a client
- * may send several writes of one key without waiting, and relies on their order.
+ * The writes of one connection that are held back until a check (authorization or schema validation) has finished.
+ * Later writes of the same keys wait behind them, because a client may send several writes of one key without waiting,
+ * and relies on their order.
  */
 export class HeldWrites {
   readonly #writes = new Map<RequestHandle, HeldWrite>();

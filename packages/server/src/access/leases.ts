@@ -76,7 +76,10 @@ const noQuorum: Answer = {
     'access to the lease could not be checked in time, so nothing was changed; retry when the region has a quorum',
 };
 
-/** After a split, several partitions report on one lease, and only one of them has its record. */
+/**
+ * The leases that the caller may not use. After a split, several partitions report on one lease, and only one of them
+ * has its record.
+ */
 function foreignLeases(reports: readonly LeaseKeys[], { name, rights }: User): readonly string[] {
   const recorded = new Set(reports.filter(({ grantKey }) => grantKey !== null).map(({ lease }) => lease));
   const isForeign = (report: LeaseKeys): boolean =>

@@ -4,7 +4,7 @@ export interface MeterOwner {
   readonly id: string;
   /** Its label in the metrics. All identities of an issuer share one, because there can be any number of them. */
   readonly label: string;
-  /** When the owner's token expires. Without it, the meter stays until it is deleted. */
+  /** When the owner's token expires. Without it, the limiter stays until it is deleted. */
   readonly endMs?: number;
 }
 
@@ -16,10 +16,10 @@ interface Entry {
 
 const sweepSizeMin = 1_024;
 
-/** The rate-limit meters of a node's callers. All connections and tokens of one caller share a meter. */
+/** The rate limiters of a node's callers. All connections and tokens of one caller share a limiter. */
 export class Meters {
   readonly #entries = new Map<string, Entry>();
-  /** The refusals of meters that have expired, by label. */
+  /** The refusals of limiters that have expired, by label. */
   readonly #pastRefusals = new Map<string, number>();
   #sweepSize = sweepSizeMin;
 
@@ -30,7 +30,7 @@ export class Meters {
     return counts;
   }
 
-  /** The owner's meter, or null if `limit` sets no limit. */
+  /** The owner's limiter, or null if `limit` sets no limit. */
   of({ id, label, endMs = Infinity }: MeterOwner, limit: RateLimit, nowMs: number): Meter | null {
     if (limit.requestsPerSecond === undefined && limit.bytesPerSecond === undefined) return null;
     if (this.#entries.size >= this.#sweepSize) this.#sweep(nowMs);

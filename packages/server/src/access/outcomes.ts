@@ -19,6 +19,7 @@ export function usesReservedId({ operation, id }: ClientRequest): boolean {
  * values and versions.
  */
 export function filterOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
+  // `subject` is the key of the original write. It is used only for this check, and is not sent to the caller.
   const { subject, ...rest } = given as Partial<KeyedAnswer>;
   const answer = rest as NodeAnswer;
   const may = (action: 'read' | 'write', key: string): boolean => rightsOver(key, rights).may(action, key);

@@ -2,7 +2,10 @@ import { programAccesses, type KeyState, type ProgramAnswer, type ProgramOperati
 import { intervalRefusal } from './intervals.ts';
 import type { Rights } from './rights.ts';
 
-/** Why the caller may not run the program, or null. The rules must cover every branch, since the one that runs reveals state. */
+/**
+ * Why the caller may not run the program (a multi-step etcd or Consul transaction), or null. The rules must cover every
+ * branch, since the one that runs reveals state.
+ */
 export function programRefusal({ steps }: ProgramOperation, rights: Rights): string | null {
   const missing = programAccesses(steps).find(({ action, interval }) => !rights.covers(action, interval));
   return missing === undefined ? null : intervalRefusal(missing.action, missing.interval);

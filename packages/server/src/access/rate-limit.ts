@@ -30,6 +30,7 @@ export function largestLimit(limits: readonly (RateLimit | undefined)[]): RateLi
  */
 class Bucket {
   readonly perSecond: number;
+  /** The available tokens as of `#atMs`. A negative number is a debt. */
   #level: number;
   #atMs: number;
 
@@ -90,6 +91,7 @@ export class Meter {
 
   /** Counts a request that may be refused. Returns the reason for the refusal, or null. */
   takeOrReject(bytes: number, nowMs: number): string | null {
+    // Delayed requests have priority, so this one is refused even if the buckets have room.
     const waitMs = this.hasDelayed ? Math.max(1, this.waitMs(nowMs, bytes)) : this.take(bytes, nowMs);
     if (waitMs === 0) return null;
     this.refused++;
@@ -111,7 +113,10 @@ export class Meter {
   }
 }
 
-/** How to treat a request above the limit. A limit must never cost its caller a lock, a lease or a watch. */
+/**
+ * How to treat a request above the limit: `serve` it anyway, `delay` it until there is room, or `refuse` it. A limit
+ * must never cost its caller a lock, a lease or a watch.
+ */
 export function overLimitOf(operation: ClientRequest['operation']): OverLimit {
   switch (operation.kind) {
     // A late renewal is as bad as a refused one. The holder of a global lock reads the voters with each renewal.

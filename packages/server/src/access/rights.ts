@@ -50,7 +50,10 @@ export class Rights {
     return this.#prefixes.operate.length > 0;
   }
 
-  /** The rights of a call that names a delivery record. A rule for a prefix also covers the records about all of that prefix. */
+  /**
+   * The rights of a call that names a delivery record (a system key of `skerry apply` or a rollout). A rule for a
+   * prefix also covers the records about all of that prefix.
+   */
   get withRecords(): Rights {
     if (this.#includesRecords) return this;
     if (this.#withRecords !== null) return this.#withRecords;

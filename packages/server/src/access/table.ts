@@ -60,6 +60,7 @@ export interface AccessOptions {
   readonly nowMs: () => number;
 }
 
+/** The rights and the rate limiter that a set of roles gives to a caller. */
 export interface Grant {
   readonly rights: Rights;
   readonly meter: Meter | null;

@@ -53,6 +53,7 @@ export class BackupSnapshot {
     return this.#isReleased;
   }
 
+  /** Starts recording what the wanted partitions apply. */
   record(): void {
     const replica = this.#replica();
     for (const partition of this.#wanted) this.#recordings.set(partition, replica.record(partition));
@@ -88,6 +89,7 @@ export class BackupSnapshot {
     });
   }
 
+  /** The view, and each partition advanced to its point in `cut` with the recorded changes. */
   at(cut: readonly CutPoint[]): { readonly view: StorageView; readonly partitions: readonly StoredPartition[] } {
     const { view, partitions } = this.#view();
     const moved = partitions.map((stored) => {

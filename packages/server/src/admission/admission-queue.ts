@@ -2,24 +2,31 @@ import { Fifo } from '@skerry/base';
 import { creditDefault, ShedPolicy } from '@skerry/protocol';
 import { ConcurrencyLimit, type Sharing } from './concurrency-limit.ts';
 
-/** The part of a request's record that admission control uses. */
+/** The part of a request's record (`OpenRequest`) that admission control uses. */
 export interface Admitted<R extends Admitted<R>> {
+  /** The request's client and queue. Null until the request is added to a queue. */
   flow: Flow<R> | null;
   /** A `parked` request waits for other regions. Like a `stalled` one, it counts against neither the limit nor the credit. */
   phase: 'queued' | 'started' | 'stalled' | 'parked' | 'done';
-  /** The request started in the reserve for light clients, outside the limit. */
+  /** True if the request uses one of the slots that are reserved for light clients, outside the concurrency limit. */
   isInReserve: boolean;
   readonly arrivedMs: number;
   startedMs: number;
-  /** The number of requests that had released their slots when this one started. */
+  /**
+   * The queue's count of finished requests when this one started. It yields the number of requests that overlapped this
+   * one.
+   */
   finishedBefore: number;
   /** The timeout, or null if the request must not be rejected. */
   readonly rejectAfterMs: number | null;
-  /** The bytes that the request counts against the queue's memory limit while it waits. */
+  /** The size of the request. It counts against the queue's memory limit while the request waits. */
   readonly waitingBytes: number;
 }
 
-/** The requests of one client in one queue. */
+/**
+ * The requests of one client in one queue. `started` and `stalled` count them by phase; parked requests count as
+ * stalled.
+ */
 export class Flow<R extends Admitted<R>> {
   readonly queue: AdmissionQueue<R>;
   readonly onCredit: (requests: number) => void;
@@ -28,6 +35,7 @@ export class Flow<R extends Admitted<R>> {
   stalled = 0;
   /** The last period in which the client counted as busy. */
   busyPeriod = -1;
+  /** How many requests the client may have open in this queue. `onCredit` reports each change to the client. */
   credit: number = creditDefault;
 
   constructor(queue: AdmissionQueue<R>, onCredit: (requests: number) => void) {
@@ -224,6 +232,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
   #grant(flow: Flow<R>): void {
     const share = Math.max(creditMin, Math.ceil((creditPerShare * this.#limit.value) / this.#busyClients));
     const credit = share + flow.stalled;
+    // A small change is not worth a message to the client.
     if (Math.abs(credit - flow.credit) < share / 8) return;
     flow.credit = credit;
     flow.onCredit(credit);

@@ -56,7 +56,10 @@ export interface ConnectionHost extends InboxHost {
   features(): FeaturesMessage;
   /** The version of the node's applied positions; -1 is older than any. */
   seenVersion(): number;
-  /** The positions that changed since `version`. */
+  /**
+   * A `seen` message with the applied log positions that changed since `version`. The client merges them into its
+   * session token.
+   */
   seenSince(version: number): SeenMessage;
   /** Schedules a flush of the connection at the end of this turn. */
   touched(connection: ClientConnection): void;
@@ -83,6 +86,7 @@ export class ClientConnection implements RequestOwner {
   /** The version of the applied positions that the client last received. */
   #seenVersion = -1;
   #greeted = false;
+  /** True once the client has announced that it can read the response fields that were added after 0.2. */
   #knowsAddedFields = false;
   #knowsSchemas = false;
   #sentFeatures: ServerMessage | null = null;
@@ -138,6 +142,8 @@ export class ClientConnection implements RequestOwner {
 
   onAnswer(requestId: RequestId, answer: NodeAnswer): void {
     if (answer.kind === 'watch' && this.#trySendImmediately(requestId, answer)) return;
+    // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.
+    // Live events have no such flow control, so a client that falls too far behind is disconnected.
     if (answer.kind === 'changes') {
       if (answer.events.length > 0) this.#paging.add(requestId);
     } else if (answer.kind !== 'watch') this.#forget(requestId);

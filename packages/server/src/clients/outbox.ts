@@ -32,12 +32,15 @@ export interface OutboxOptions {
 }
 
 /**
- * The send queue of one client. The messages of a turn go out as one frame, or several if they are large. On a slow
- * link they wait here rather than in the socket, so that a pong or a small response can overtake megabytes of earlier
- * data. While the backlog is too large, the node stops reading the client's requests.
+ * The send queue of one client. The messages of a turn (one event-loop iteration) go out as one frame, or several if
+ * they are large. On a slow link they wait here rather than in the socket, so that a pong or a small response can
+ * overtake megabytes of earlier data. While the backlog is too large, the node stops reading the client's requests.
  *
- * Three orders are preserved: `seen` precedes the responses that depend on it, the responses of one watch stay in
- * order, and a goodbye comes last.
+ * Three orders are preserved:
+ * - A `seen` message precedes the responses that depend on it. It carries the node's applied log positions, which the
+ *   client merges into its session token.
+ * - The responses of one watch stay in order.
+ * - A goodbye comes last.
  */
 export class Outbox {
   readonly #socket: ClientSocket;
@@ -77,6 +80,7 @@ export class Outbox {
   push(message: ServerMessage): void {
     const bytes = messageBytes(message);
     this.#waitingBytes += bytes;
+    // A goodbye counts as large, so that it is sent last.
     const isLarge = bytes >= largeBytes || message.kind === 'goodbye';
     if (!isLarge && !(message.kind === 'answer' && this.#largeWatches.has(message.requestId))) {
       this.#small.push(message);
@@ -111,8 +115,9 @@ export class Outbox {
   }
 
   /**
-   * True if the backlog exceeds `unreadBytesMax`. Only messages that the client requested individually may then be
-   * added.
+   * True if the backlog exceeds `unreadBytesMax`. Responses to calls and requested pages may still be queued, because
+   * the node stops taking such requests from a client that does not read. Live watch events arrive regardless, so the
+   * next one closes the connection with `SLOW_CONSUMER`.
    */
   get full(): boolean {
     return this.#unsentBytes > this.#options.limits.unreadBytesMax;
@@ -128,6 +133,7 @@ export class Outbox {
     return this.#stuckSinceMs !== null && nowMs - this.#stuckSinceMs > this.#options.limits.slowConsumerMs;
   }
 
+  /** Sends as much as the limits allow, and pauses the client's requests if the backlog exceeds `unreadBytesPause`. */
   flush(): void {
     this.#send(windowBytes);
     if (this.#stuckSinceMs !== null || this.#unsentBytes <= this.#options.limits.unreadBytesPause) return;
@@ -156,6 +162,7 @@ export class Outbox {
     return this.#waitingBytes + begunBytes + this.#socket.bufferedAmount;
   }
 
+  /** Writes frames until the socket buffers more than `bufferedMax` bytes, or this turn's byte budget is spent. */
   #send(bufferedMax: number, givenMax = turnBytes): void {
     const turn = this.#options.turn();
     if (this.#sentThisTurn.turn !== turn) this.#sentThisTurn = { turn, bytes: 0 };

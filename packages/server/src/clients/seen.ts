@@ -4,8 +4,9 @@ import type { Seen } from '@skerry/replica';
 type SeenPartition = Seen['partitions'][number];
 
 /**
- * Tracks the node's applied positions, so that a client receives only the partitions that changed since its last `seen`
- * message. Clients that have the same version share one message.
+ * Tracks the node's applied log positions, which `seen` messages carry to clients for their session tokens. A client
+ * receives only the partitions that changed since its last message. Clients that have the same version share one
+ * message.
  */
 export class AppliedPositionsTracker {
   #version = -1;
@@ -43,6 +44,7 @@ export class AppliedPositionsTracker {
 function equal(a: SeenPartition, b: SeenPartition): boolean {
   if (a === b) return true;
   return (
+    // `promoted` identifies the quorum-less write up to which all of this node's writes have reached the log.
     a.promoted.replica === b.promoted.replica &&
     a.promoted.sequence === b.promoted.sequence &&
     a.positions.length === b.positions.length &&

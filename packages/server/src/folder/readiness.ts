@@ -13,8 +13,12 @@ export interface ClientApi {
 export class Readiness {
   readonly #apis: readonly ClientApi[];
   readonly #log: Logger;
+  /** Why the node has not begun to serve. It stays null after {@link serve}. */
   #startupReason: NotReadyReason | null = starting;
-  /** Takes effect only once the node has begun to serve, because a joining node is not a member at first either. */
+  /**
+   * Set while the node is not a member of its region. It takes effect only once the node has begun to serve, because a
+   * joining node is not a member at first either.
+   */
   #removal: NotReadyReason | null = null;
 
   constructor(apis: readonly ClientApi[], log: Logger) {
@@ -27,6 +31,7 @@ export class Readiness {
     return this.#startupReason ?? this.#removal;
   }
 
+  /** Ends the startup. The APIs accept requests from now on, unless the node has been removed. */
   serve(): void {
     this.#startupReason = null;
     this.#updateApis();

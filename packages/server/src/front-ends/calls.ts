@@ -101,6 +101,7 @@ export class FrontEndCalls {
     const verification = notReadyReason === null ? caller.authenticate?.() : null;
     if (notReadyReason !== null) queueMicrotask(() => call.refuse(notReadyReason));
     else if (verification == null) this.#open(call, caller, request);
+    // `call.list` is null if the call ended during the verification.
     else void verification.then(() => call.list && this.#open(call, caller, request));
     return call;
   }
@@ -131,6 +132,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   handle: RequestHandle | null = null;
   write: PooledWrite | null = null;
   waitsForChange = false;
+  /** The client's overall timeout, as a duration. The request's own timeout only detects a missing quorum. */
   deadlineMs: number | undefined = undefined;
   /** Null once the call has ended. */
   list: LinkedList<Call> | null = null;

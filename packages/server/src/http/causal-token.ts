@@ -39,8 +39,12 @@ interface SeenPart {
 }
 
 /**
- * The session token of an HTTP caller: the writes that it has seen, by partition (I13). The text form joins partitions
- * with `/`. Each is `PARTITION:ORIGIN-SEQUENCE+…:REPLICA-SEQUENCE+…`, with origins and replicas in hexadecimal.
+ * The session token of an HTTP caller: the writes that it has seen, by partition (I13). A *position* is a sequence
+ * number in the log of one region (its origin). A *dot* identifies a quorum-less write by its replica and sequence
+ * number, until the write is promoted into a log.
+ *
+ * The text form joins partitions with `/`. Each is `PARTITION:ORIGIN-SEQUENCE+…:REPLICA-SEQUENCE+…`, with origins and
+ * replicas in hexadecimal.
  */
 export class CausalToken {
   readonly #parts = new Map<number, SeenPart>();

@@ -13,7 +13,7 @@ export function formatPresence({ phase, links }: Presence): string {
   return `${phase} ${links}`;
 }
 
-/** Returns null if the note is not a presence. */
+/** Returns null if the peer's status text is not a presence. */
 export function readPresence(note: string): Presence | null {
   const [, phase, links] = /^(starting|serving|stopping) (\d{1,4})$/.exec(note) ?? [];
   return phase === undefined ? null : { phase: phase as Presence['phase'], links: Number(links) };

@@ -66,6 +66,10 @@ export class BootstrapCheck {
   readonly #reportTimer: NodeJS.Timeout;
   #isInGracePeriod = true;
   #hasListened = false;
+  /**
+   * `asks`: the check is running. `lost`: a peer has refused this node, which now only accepts connections. `over`: the
+   * check has stopped.
+   */
   #state: 'asks' | 'lost' | 'over' = 'asks';
 
   constructor(options: BootstrapCheckOptions) {

@@ -39,7 +39,7 @@ export class PeerLink {
   readonly #lanes: PeerSendQueue;
   readonly #options: PeerLinkOptions;
   readonly startedAtMs: number = performance.now();
-  /** The last note from the other side. */
+  /** The last status text from the other side, such as its `Presence`. */
   note = '';
   #ownNote = '';
   #ended = false;
@@ -81,6 +81,7 @@ export class PeerLink {
     socket.on('error', () => this.terminate());
   }
 
+  /** True while fault injection drops this link's traffic. */
   get isCut(): boolean {
     return this.#keepalive.isMuted;
   }
@@ -107,7 +108,9 @@ export class PeerLink {
     if (taken.length > 0) this.#lanes.send(taken);
   }
 
-  /** A note is the payload of a ping (at most 125 bytes), which version 0.2 echoes without reading it. */
+  /**
+   * The status text travels as the payload of a ping (at most 125 bytes), which version 0.2 echoes without reading it.
+   */
   sendNote(note: string): void {
     if (this.#ended || this.isCut || note === this.#ownNote) return;
     this.#ownNote = note;
@@ -132,7 +135,8 @@ export class PeerLink {
 
   #readNote(payload: string): void {
     if (!payload.startsWith(notePrefix)) return;
-    // The peer misses a ping that arrives together with the end of the handshake. Its own first note shows that it listens now.
+    // The peer misses a ping that arrives together with the end of the handshake. Its own first status text shows that
+    // it listens now.
     if (this.note === '' && this.#ownNote !== '') this.#socket.ping(notePrefix + this.#ownNote);
     this.note = payload.slice(notePrefix.length);
   }

@@ -48,6 +48,7 @@ export class PeerMesh {
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #dialers = new Map<NodeId, Dialer>();
   readonly #contacts: ReadonlyMap<NodeId, string>;
+  /** The peers whose traffic is dropped by fault injection. */
   readonly #cut = new Set<NodeId>();
   /** Links that ended during an injected network partition. Their sockets stay open until it heals. */
   readonly #behindCut = new Set<PeerLink>();
@@ -106,13 +107,13 @@ export class PeerMesh {
     void this.#handshake(socket, { features });
   }
 
-  /** Sets the note, a short status text that is sent to every connected peer. */
+  /** Sets a short status text, and sends it to every connected peer. */
   setNote(note: string): void {
     this.#note = note;
     for (const link of this.#links.values()) link.sendNote(note);
   }
 
-  /** The last note of `node`: empty if it sent none, and null if it is not connected. */
+  /** The last status text of `node`: empty if it sent none, and null if it is not connected. */
   noteOf(node: NodeId): string | null {
     return this.#links.get(node)?.note ?? null;
   }
@@ -318,6 +319,7 @@ export class PeerMesh {
     if (existing === undefined || existing.process !== hello.process) return null;
     // A side that dials again has abandoned its old connection.
     if (existing.dialledHere === dialledHere) return null;
+    // True if the node with the lower name dialed the new connection.
     const lowerDialled = dialledHere === this.#options.own.node < hello.node;
     if (lowerDialled) return null;
     // Either both sides dialed concurrently, or the peer has lost the connection and this node has not noticed.

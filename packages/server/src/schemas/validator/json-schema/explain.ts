@@ -18,7 +18,10 @@ export function findingsOf(schema: CompiledSchema, value: unknown, secret: boole
   return findings.length > 0 ? findings : [{ path: [], rule: 'false', text: 'does not match the schema' }];
 }
 
-/** Follows the failed units from the root down, until it has enough findings. */
+/**
+ * Follows the failed units (separately compiled subschemas, see `units.ts`) from the root down, until it has enough
+ * findings.
+ */
 class Explainer {
   readonly #schema: CompiledSchema;
   readonly #secret: boolean;
