@@ -12,8 +12,9 @@ export interface ContextEntry {
 }
 
 /**
- * A causal context: the set of dots seen, as a version vector plus exceptions (Malkhi and Terry 2005; Almeida et al.
- * 2014 for its use in CRDTs). The set is exact: adding a dot above a gap does not mark the dots in the gap as seen.
+ * A causal context: the set of dots (write IDs, see {@link Dot}) that a replica has seen, as a version vector plus
+ * exceptions (Malkhi and Terry 2005; Almeida et al. 2014 for its use in CRDTs). The set is exact: adding a dot above a
+ * gap does not mark the dots in the gap as seen.
  */
 export class CausalContext {
   /** Sequences seen per replica; never an empty set, so that equal contexts have equal entries. */

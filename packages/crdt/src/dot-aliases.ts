@@ -6,8 +6,8 @@ import type { DotAlias, DotRenamer } from './type-description.ts';
 import { describe } from './types/registry.ts';
 
 /**
- * Maps the dots of duplicate writes to the dots of their originals (see `DotAlias`), and rewrites operations
- * accordingly.
+ * Maps the dots (write IDs) of duplicate writes to the dots of their originals (see `DotAlias`), and rewrites
+ * operations accordingly.
  */
 export class DotAliases implements DotRenamer {
   readonly #byReplica: Map<ReplicaId, Map<number, DotAlias>> = new Map();

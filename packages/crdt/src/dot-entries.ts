@@ -1,7 +1,7 @@
 import { dotDigest, type Digest } from './digest-hash.ts';
 import { dotToText, type Dot } from './dot.ts';
 
-/** A live write: its dot and its payload. */
+/** A live write: its ID (see {@link Dot}) and its payload. */
 export interface DotEntry<T> {
   readonly dot: Dot;
   readonly payload: T;

@@ -4,10 +4,10 @@ import { compareDots, decodeDot, dotBytesMin, dotToText, encodeDot, type Dot } f
 import { DotEntries, type DotEntry } from './dot-entries.ts';
 
 /**
- * The common state of observed-remove types (Almeida, Shoker and Baquero 2018, "causal CRDTs"): the live writes by dot,
- * and the context of all dots ever seen. A dot that is in the context but not among the entries was removed. A remove
- * leaves nothing else behind, so elements need no tombstones.
- * The store is immutable. Invariant: every entry's dot is in the context.
+ * The common state of observed-remove types (Almeida, Shoker and Baquero 2018, "causal CRDTs"): the live writes by dot
+ * (write ID), and the context of all dots ever seen. A dot that is in the context but not among the entries was
+ * removed. A remove leaves nothing else behind, so elements need no tombstones. The store is immutable. Invariant:
+ * every entry's dot is in the context.
  */
 export interface DotStore<T> {
   readonly entries: DotEntries<T>;

@@ -10,7 +10,7 @@ import type { Operation } from './operation.ts';
 export interface JoinSide {
   /** Null if the region never had the key, or has collected its tombstone. */
   readonly value: Value | null;
-  /** The dots of all writes, to any key, whose outcome the region knows. */
+  /** The dots (write IDs) of all writes, to any key, whose outcome the region knows. */
   readonly seen: CausalContext;
   /** The highest timestamp of a tombstone that the region has collected. */
   readonly collected: Stamp;
@@ -95,6 +95,7 @@ function survivingPart(other: JoinSide, part: Exclude<Part, RegisterState>, { ta
   const state = partOf(other.value, part.type);
   const isSeen = state === null && type.isSeen(part, seen);
   const isOld = mayBeCollected(part, collected);
+  // The other side has seen the dots but cannot have deleted them, so a restored region has reused them.
   if (isSeen && !isOld) return part;
   const left =
     type.withoutCollected?.(part, { state, applied: seen, takes }, discarded) ?? type.withoutSeen(part, state, seen);

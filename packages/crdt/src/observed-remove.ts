@@ -24,7 +24,7 @@ export interface StoreState<Name extends string, Payload> extends Lifetime {
   readonly writes: DotStore<Payload>;
 }
 
-/** A delete of such a state, with the dots that it observed. */
+/** A delete of such a state, with the dots (write IDs) that it observed. */
 export interface DeletedStore<Name extends string> {
   readonly type: Name;
   readonly observed: readonly Dot[];

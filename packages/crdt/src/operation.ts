@@ -86,8 +86,8 @@ export function withOwnBytes(op: Operation): Operation {
 }
 
 /**
- * Adjusts a pending write for its promotion onto the committed value `state`. Its writer may have seen other pending
- * writes that `state` lacks.
+ * Adjusts a pending (quorum-less) write for its promotion, which commits it on top of the committed value `state`. Its
+ * writer may have seen other pending writes that `state` lacks.
  */
 export function confirmOperation(op: Operation, state: Value | null): Operation {
   const { body } = op;

@@ -11,10 +11,10 @@ import type { Part } from './types/registry.ts';
 import { partOf, type Discarded, type Value } from './value.ts';
 
 /*
- * A stale write is one that a replica applied although it was never committed. Its writer has skipped its dot, which
- * other replicas therefore count as seen. A join drops the write, but would not bring back the values that it replaced,
- * so this file restores them from the other side. If the write was committed after all, the other side has replaced
- * those values too, and there is nothing to restore.
+ * A stale write is one that a replica applied although it was never committed. Its writer has skipped its dot (write
+ * ID), which other replicas therefore count as seen. A join (see `joinValues`) drops the write, but would not bring
+ * back the values that it replaced, so this file restores them from the other side. If the write was committed after
+ * all, the other side has replaced those values too, and there is nothing to restore.
  */
 
 /**

@@ -101,7 +101,7 @@ export interface JoinPeer<State> extends Receiver<State> {
 
 /**
  * The implementation of one value type. Each type has a file in `types/` and an entry in `types/registry.ts`. States,
- * writes and deletes are immutable, and carry their type's name in `type`.
+ * writes and deletes are immutable, and carry their type's name in `type`. A {@link Dot} identifies each write.
  * - `State`: the data that a replica stores.
  * - `Write`: the replicated operation.
  * - `Request`: a user's request.
@@ -177,8 +177,8 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   /** Returns the write with copies of the bytes that the state retains. Omit it if the state retains none. */
   withOwnBytes?(write: Write): Write;
   /**
-   * Adjusts a pending write for its promotion onto the committed `state`. Its writer may have seen writes that `state`
-   * lacks.
+   * Adjusts a pending (quorum-less) write that is being committed on top of `state`. Its writer may have seen writes
+   * that `state` lacks.
    */
   confirm?(write: Write, state: State | null, replica: ReplicaId): Write;
   /** Removes from an incoming delta whatever the receiver has already applied, deleted and collected. */
@@ -186,7 +186,7 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   /** The values that the write discarded between `before` and `after`, in addition to those that `merge` reports. */
   losses?(write: Write, before: State, after: State): readonly Loss<State>[];
   /**
-   * Handles duplicates of retried writes, for observed-remove types. See `duplicateWasReplaced` and `observing` in
+   * Handles duplicates of retried writes, for observed-remove types. See `duplicateWasReplaced` and `alsoReplacing` in
    * `operation.ts`.
    */
   readonly copies?: {

@@ -8,7 +8,7 @@ import { isLiving, partOf, type Value } from './value.ts';
 interface LocalState {
   /** The local value; null if the replica never had the key, or has collected its tombstone. */
   readonly mine: Value | null;
-  /** All dots that the replica has applied, of any key. */
+  /** The dots (write IDs) of all writes that the replica has applied, to any key. */
   readonly seen: CausalContext;
   /** The highest timestamp of a tombstone that the replica has collected. */
   readonly collected: Stamp;

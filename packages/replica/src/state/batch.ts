@@ -6,7 +6,7 @@ import { finalization } from './commands/finalize.ts';
 
 export type { BatchHeader };
 
-/** One Raft log entry, with the commands that the leader proposed in one turn. */
+/** One Raft log entry, with the commands that the leader proposed in one turn (event-loop iteration). */
 export interface Batch extends BatchHeader {
   readonly commands: readonly Command[];
 }

@@ -136,7 +136,10 @@ export function commandHead(
   return { kind, client, sequence };
 }
 
-/** The dot of an encoded promotion, without decoding the rest; null for any other command. */
+/**
+ * The dot (write ID) of an encoded promotion, the command that commits a quorum-less write; null for any other command.
+ * The rest is not decoded.
+ */
 export function promotedDot(bytes: Uint8Array): Dot | null {
   return codeOf(bytes) === promotions.promote.code ? decodeDot(atOperation(bytes)) : null;
 }

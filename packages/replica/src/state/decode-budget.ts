@@ -15,7 +15,8 @@ const nothing: readonly string[] = [];
 
 /**
  * The decoding budget of one log entry. A value of any type except register must be decoded before it is changed, which
- * takes about 1 ms per 8 KiB. An entry is applied in one turn, so it must not change many large values.
+ * takes about 1 ms per 8 KiB. An entry is applied in one event-loop iteration and blocks the node meanwhile, so it must
+ * not change many large values.
  */
 export class DecodeBudget {
   readonly #records: KeyRecords;
@@ -44,7 +45,10 @@ export class DecodeBudget {
   }
 }
 
-/** The cost of a transaction's reads, in equivalent bytes to decode. */
+/**
+ * The cost of a command's reads, in equivalent bytes to decode. Only native transactions (`txn`) and programs have one.
+ * A program is a transaction with branches, which the etcd and Consul APIs use.
+ */
 export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undefined, records: KeyRecords): number {
   if (kind !== 'txn' && kind !== 'program') return 0;
   const txn = decodeCommand(new ByteReader(command));
@@ -63,7 +67,9 @@ function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number
   return branch.reduce((sum, { kind, key }) => sum + (kind === 'get' ? records.storedBytes(key) : 0), 0);
 }
 
-/** The cost of moving the values of deleted keys into the history, in equivalent bytes to decode. */
+/**
+ * The cost of copying the stored values of `keys`, into a result or into the history, in equivalent bytes to decode.
+ */
 export function deletesToDecode(keys: readonly string[], records: KeyRecords): number {
   return Math.floor(keys.reduce((sum, key) => sum + records.storedBytes(key), 0) * readCostFactor);
 }
@@ -76,6 +82,7 @@ export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefi
       return [...decoded.then, ...decoded.otherwise].flatMap((one) => (one.kind === 'delete' ? [one.key] : []));
     return decoded.kind === 'update' || decoded.kind === 'delete' ? [decoded.key] : nothing;
   }
+  // A `promote` command commits a quorum-less write, which needs no decoding if it sets a register.
   if (kind !== 'promote' || promotesRegister(command)) return nothing;
   return [decodePromote(new ByteReader(command)).write.key];
 }

@@ -60,7 +60,7 @@ export interface StateHeader {
   clusterMs: number;
   /** An upper bound of all timestamps in the state. */
   clock: Stamp;
-  /** The dots of the writes that have been applied or promoted, so that each takes effect once. */
+  /** The dots (write IDs) of the writes that have been committed here, so that each takes effect once. */
   context: CausalContext;
   /** The last clamped timestamp of each writer, which keeps that writer's writes in order (see `clampStamp`). */
   clampFloors: Map<ReplicaId, Stamp>;
@@ -140,6 +140,7 @@ interface SplitPoint {
   readonly term: number;
 }
 
+/** The partition's past splits, and the progress of the current one. */
 export interface SplitFacts {
   /** The modulus of the partition's hash range (see `slice.ts`); 0 if it has never begun to split. */
   readonly modulus: number;

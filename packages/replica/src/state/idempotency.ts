@@ -13,7 +13,7 @@ import { tagged } from './tagged.ts';
 export interface FirstAttempt {
   readonly fingerprint: string;
   readonly result: CommandResult;
-  /** The dot of the attempt's last operation; null if it changed nothing. */
+  /** The dot (write ID) of the attempt's last operation; null if it changed nothing. */
   readonly dot: Dot | null;
 }
 
@@ -121,6 +121,7 @@ export class IdempotencyRecords {
 
   /** Records a first attempt. A failed write is not recorded (I14), so its key can be used again. */
   add({ name, fingerprint, keepMs }: Idempotency, result: CommandResult, last: Dot | null): void {
+    // `isPassing` marks a result that is never stored (see `UnstoredResult`).
     if (result.kind === 'error' || result.kind === 'notApplied' || 'isPassing' in result) return;
     const expiresMs = this.#header.clusterMs + keepMs;
     const [key, expiryKey] = [this.#byName + name, `${this.#expiryKey(expiresMs)}/${name}`];

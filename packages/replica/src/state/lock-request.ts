@@ -10,6 +10,7 @@ import { partOf, textOfName, locksOfTxn } from './transactions/cross-partition-t
 export interface LockRequest {
   /** Identifies the command, so that a duplicate is not queued twice. */
   readonly name: string;
+  /** The keys that the command reads and writes. */
   readonly touch: LockSet;
 }
 
@@ -32,7 +33,8 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
       return named(command, { writes: [command.key], reads: [] });
     case 'txn':
       return named(command, locksOfTxn(command));
-    // Only a region with several partitions locks keys, and such a region rejects a program before it reads any key.
+    // A program (a transaction of the etcd or Consul API) needs no locks. Only a region with several partitions locks
+    // keys, and such a region rejects programs.
     case 'program':
       return null;
     case 'promote':

@@ -21,7 +21,10 @@ export interface MachineParts {
 export interface BatchHeader {
   /** The leader's wall clock. */
   readonly wallMs: number;
-  /** The upper limit for timestamps of promoted writes: `wallMs` plus the leader's `maxClockSkewMs`. */
+  /**
+   * The upper limit for timestamps of quorum-less writes that the entry commits: `wallMs` plus the leader's
+   * `maxClockSkewMs`.
+   */
   readonly clampMs: number;
   /**
    * The partition's cluster time, which advances only with the leaders' monotonic clocks (Raft thesis, section 6.3).

@@ -23,7 +23,7 @@ import type { Values } from './values/values.ts';
 /** The results of one log entry's commands, apart from the changes to values. */
 export interface Outcome {
   readonly results: { readonly id: CommandId; readonly result: CommandResult }[];
-  /** The pending writes whose outcome is now final, so that the nodes that store them can drop them. */
+  /** The pending (quorum-less) writes whose outcome is now final, so that the nodes that store them can drop them. */
   readonly settled: { readonly dot: Dot; readonly key: string }[];
   /** The cross-partition transactions that are known to have ended, and whose home is another partition. */
   readonly ended: TxnAttemptName[];
@@ -82,6 +82,7 @@ interface CommandDefinition<C> {
 
 /** A client's write. It takes effect once, and its result is kept until the client acknowledges it. */
 export interface WriteType<C> extends CommandDefinition<C> {
+  /** Applies the write and returns its result. */
   answer(machine: Machine, command: C): CommandResult;
 }
 

@@ -4,7 +4,7 @@ import { dotToText, stampToText, type Dot, type Stamp } from '@skerry/crdt';
 import type { CommandId } from './command-id.ts';
 import { fromClientForm, rankOf, toClientForm, type Slice } from './slice.ts';
 
-/** Formats the receipt of a write in `slice`, as `parseReceipt` reads it. */
+/** Formats the receipt of the quorum-less write `dot` in the hash range `slice`, as `parseReceipt` reads it. */
 export function formatReceipt(
   { region, partitionCount: roots }: { readonly region: RegionId; readonly partitionCount: number },
   slice: Slice,

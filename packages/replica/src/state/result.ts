@@ -58,7 +58,7 @@ export type CommandResult =
   /** A fence was committed before the write. */
   | { readonly kind: 'notApplied' }
   | { readonly kind: 'error'; readonly code: CommandErrorCode }
-  /** A quorum-less write was promoted. Its receipt has the details. */
+  /** A quorum-less write was promoted (committed through Raft). Its receipt has the details. */
   | { readonly kind: 'promoted'; readonly stamp: Stamp | null; readonly dot: Dot };
 
 /** An error whose message depends on the state. The command has changed nothing. */
@@ -78,12 +78,15 @@ const rejectionCodes = [
   'HISTORY_DISABLED',
 ] as const;
 
-/** The result of a read-only transaction that read a lot. It is not stored, and a retry reads again. */
+/**
+ * The result of a read-only transaction that read a lot. `isPassing` marks it as transient: it is not stored, and a
+ * retry reads again.
+ */
 export type UnstoredResult = Extract<CommandResult, { readonly kind: 'txn' }> & { readonly isPassing: true };
 
 /**
- * A result that contains a value, with that value's key, which access control needs. Results that 0.2 stored lack the
- * key.
+ * A result that contains a value, with that value's key in `subject`, which access control needs. Results that 0.2
+ * stored lack the key.
  */
 export type KeyedResult = CommandResult & { readonly subject: string };
 
@@ -160,7 +163,7 @@ export function encodeResult(result: CommandResult): Uint8Array {
   return (subject === null ? writer : writer.text(subject)).finish();
 }
 
-/** The size of the values that a transaction or program read. */
+/** The size of the values that a transaction read. A program is a transaction of the etcd or Consul API. */
 export function readBytes(result: CommandResult): number {
   if (result.kind === 'program') return programResultBytes(result);
   return result.kind === 'txn' ? result.results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;

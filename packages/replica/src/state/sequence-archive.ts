@@ -6,7 +6,10 @@ import type { StagedStore } from '../store/staged-store.ts';
 /** The sequence numbers per page. */
 export const sequencesPerPage = 1_024;
 
-/** The sequence numbers of a client's quorum-less writes that were promoted, and the subset that was superseded. */
+/**
+ * The sequence numbers of a client's quorum-less writes that were promoted (committed through Raft), and the subset
+ * that was superseded.
+ */
 export interface PromotedSequences {
   readonly promoted: IntervalSet;
   readonly superseded: IntervalSet;

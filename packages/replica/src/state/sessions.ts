@@ -25,7 +25,7 @@ export interface Session {
    * The sequences that took effect or were fenced. A duplicate of such a write has no effect, even under another dot.
    */
   done: IntervalSet;
-  /** The subset of `done` that are promoted quorum-less writes. */
+  /** The subset of `done` that are quorum-less writes which were promoted (committed through Raft). */
   promoted: IntervalSet;
   /**
    * The subset of `promoted` that was superseded. It gives a duplicate's outcome after the original's result has been
@@ -177,6 +177,7 @@ export class Sessions {
     session: Session,
     { sequence, result }: { sequence: number; result: CommandResult },
   ): void {
+    // `isPassing` marks a result that is never stored (see `UnstoredResult`).
     if (sequence < session.answeredBelow || 'isPassing' in result) return;
     session.results.set(sequence, result);
     if (readBytes(result) > largeBytes) this.#saveResult(client, session, sequence);

@@ -149,6 +149,7 @@ export class StateMachine implements Machine {
       this.values.endCommand();
       if (this.spanning.hasReleased) this.#executeUnblocked(batch);
     }
+    // A closing split takes effect once no key is locked and no joint Raft configuration is in effect.
     if (this.header.split.stage === 'closes' && this.spanning.isIdle && this.header.config.votersOutgoing.length === 0)
       this.header.split = { ...this.header.split, stage: 'due' };
     this.outcome.settled.push(...this.regions.arrivals.takeSettled());

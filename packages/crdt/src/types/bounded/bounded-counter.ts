@@ -196,6 +196,7 @@ function prepare(
     else if (left < amount) next = ask(collected, others, amount);
   }
   next = transferToOthers(dropImpossibleDemand(next, others), others);
+  // Write even an empty new account, because other regions can transfer only to an account that exists.
   const isOpened = isNew && others.length > 0;
   if (next === mine && !isUse && !isOpened) return null;
   return { type: 'boundedCounter', account: next, usedAt: isUse ? null : usedAt, observed };

@@ -46,11 +46,11 @@ import { readSigned, writeSigned } from '../../wide-integers.ts';
 import { resetCollectedIncrements } from './collected-increments.ts';
 
 /**
- * One replica's increments, grouped into generations. A generation is identified (`name` in the code) by the sequence
- * of its first increment. A writer starts a new generation if the previous one is fully reset, or if it lacks that
- * generation's first increment. Increments after a delete therefore never share a generation with the deleted ones,
- * whose tombstone a replica may have collected (as in Baquero, Almeida and Lerche 2016, "The problem with embedded CRDT
- * counters and a solution").
+ * One replica's increments, grouped into generations. A generation's ID is the sequence of its first increment's {@link
+ * Dot}. A writer starts a new generation if the previous one is fully reset, or if it lacks that generation's first
+ * increment. Increments after a delete therefore never share a generation with the deleted ones, whose tombstone a
+ * replica may have collected (as in Baquero, Almeida and Lerche 2016, "The problem with embedded CRDT counters and a
+ * solution").
  */
 export interface CounterEntry {
   /** Generations below this one have ended: all of their increments are reset, and they are no longer stored. */

@@ -33,8 +33,9 @@ import { writeSetLayout, type TxnWriteSet } from '../regions/write-set.ts';
 import { isFinalized } from '../cluster-version.ts';
 
 /**
- * The commands of the two-phase commit of a cross-partition transaction, in protocol order. `id` identifies the command
- * in the receiving partition, whose leader ignores duplicates while it is proposing one.
+ * The commands of the two-phase commit of a cross-partition transaction, in protocol order. The home partition is its
+ * coordinator. `id` identifies the command in the receiving partition, whose leader ignores duplicates while it is
+ * proposing one.
  */
 export type CrossPartitionCommand =
   /**
@@ -64,7 +65,7 @@ export type CrossPartitionCommand =
   | { readonly kind: 'txnAskOf'; readonly name: TxnAttemptName; readonly holders: readonly PartitionId[] }
   /** Carries the decision from the home partition to each other participant. */
   | ({ readonly kind: 'txnEnd' } & End)
-  /** Like `txnEnd`, with the write set that other regions need to apply the transaction atomically. */
+  /** Like `txnEnd`. `whole` is the write set, which other regions need to apply the transaction atomically. */
   | ({ readonly kind: 'txnEndWhole'; readonly whole: TxnWriteSet } & End)
   /** A participant confirms to the home partition that it has applied the decision. */
   | {
@@ -123,6 +124,7 @@ export const spanning: Changes<CrossPartitionCommand> = {
     code: 29,
     fields: { id: commandId, name: nameLayout, partition },
     apply({ spanning: all }, { name, partition: from }) {
+      // `left` lists the participants that have not confirmed the decision yet.
       const decision = all.decisions.get(textOfName(name));
       if (decision !== undefined) all.decide({ ...decision, left: decision.left.filter((one) => one !== from) });
     },
@@ -218,6 +220,7 @@ function refuse(machine: Machine, txn: CrossPartitionTxn, session: Session): voi
  */
 function decide(machine: Machine, { txn, votes }: Preparation, session: Session): void {
   const { id, home, plan } = txn;
+  // `holds` is true if a participant's comparisons succeeded.
   const succeeded = votes.every((vote) => vote.holds);
   const branch = succeeded ? 'then' : 'otherwise';
   const refusal = votes.map((vote) => vote[branch].refusal).find((code) => code !== null) ?? null;
@@ -289,8 +292,8 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
 }
 
 /**
- * False for a `letIn` operation whose write has not arrived yet. Another region's transaction is applied only once
- * every partition has its part.
+ * False for a `letIn` operation, which releases a held-back write of another region, if that write has not arrived yet.
+ * Another region's transaction is applied only once every partition has its part.
  */
 function hasArrived({ regions }: Machine, operation: CrossPartitionOperation): boolean {
   return operation.kind !== 'letIn' || regions.arrivals.has(operation.name, operation, operation.isLate);

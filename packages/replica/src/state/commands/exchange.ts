@@ -14,7 +14,9 @@ export type ExchangeCommand =
   | ({ readonly kind: 'joinValues' } & JoinedValues)
   | ({ readonly kind: 'mergeValues' } & MergedValues)
   | ({ readonly kind: 'adopt' } & AdoptedState)
+  /** Marks as done the comparison with `region` that was requested at the Raft index `index`. */
   | { readonly kind: 'compared'; readonly region: RegionId; readonly index: number }
+  /** Clears `StateHeader.ahead`, unless another merge has followed the one at `index`. */
   | { readonly kind: 'aheadShared'; readonly index: number };
 
 const valuesOrNone = list(record<JoinedValues['values'][number]>({ key: text, value: optional(bytes) }));

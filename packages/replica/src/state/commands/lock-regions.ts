@@ -22,8 +22,8 @@ interface RuleChange {
 }
 
 /**
- * These commands have IDs although no client sends them, so that a restored region holds them back like any write until
- * it has a new log.
+ * The commands that assign key prefixes to lock regions (see `lock-regions/`). They have IDs although no client sends
+ * them, so that a restored region holds them back like any write until it has a new log.
  */
 export type LockRegionCommand =
   | ({ readonly kind: 'lockRegionSet'; readonly id: CommandId } & RuleChange)

@@ -9,7 +9,10 @@ import { guardedIntervals } from '../program/guarded.ts';
 import { stepsLayout, type ProgramResult } from '../program/layout.ts';
 import type { Rejection } from '../result.ts';
 
-/** A program that can write. It needs the feature `revisions`. */
+/**
+ * A program that can write. A program is a transaction with branches, which the etcd and Consul APIs use. It needs the
+ * feature `revisions`.
+ */
 export interface ProgramCommand {
   readonly kind: 'program';
   readonly id: CommandId;

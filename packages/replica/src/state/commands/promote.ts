@@ -4,7 +4,7 @@ import { commandId, type CommandId } from '../command-id.ts';
 import { mayDropRepeated, type FirstAttempt } from '../idempotency.ts';
 import { promotionLayout, type Promotion } from '../promotion/promotion.ts';
 
-/** Commits a quorum-less write. */
+/** A promotion: commits a quorum-less write, which one node has accepted and stored as pending. */
 export interface PromoteCommand {
   readonly kind: 'promote';
   readonly id: CommandId;
@@ -20,7 +20,7 @@ export const promotions: Changes<PromoteCommand> = {
   },
 };
 
-/** Applies a pending write at most once per dot. The merge rule of the key's type decides the outcome. */
+/** Applies a pending write at most once per dot (write ID). The merge rule of the key's type decides the outcome. */
 function promote(machine: Machine, { id, write }: PromoteCommand): void {
   const { header, outcome, sessions, receipts, values } = machine;
   const { key, op } = write;

@@ -11,7 +11,10 @@ import { commandId, type CommandId } from '../command-id.ts';
 import { valueAt, type Machine, type Writes } from '../machine.ts';
 import { list, text } from '../record.ts';
 
-/** The second step of a removal with `regions`. It needs cluster version 0.4. */
+/**
+ * The second step of a removal with the option `regions`: removes the writes that other regions made to the key. It
+ * needs cluster version 0.4.
+ */
 export interface RemoveRemoteCommand {
   readonly kind: 'removeRemote';
   readonly id: CommandId;

@@ -70,7 +70,11 @@ const headLayout = record<ChunkHead>({
 const regionOrNull = optional(region);
 const noteOrNull = optional(noteLayout);
 
-/** `newSource`: the region and note follow. Otherwise they are those of the change before. */
+/**
+ * The bits of a change's first byte.
+ * - `newSource`: the region and note follow. Otherwise they are those of the change before.
+ * - `hasHolding`: the previous version's lease, flags and lock index follow.
+ */
 const flags = {
   newSource: 1,
   deleted: 2,

@@ -12,7 +12,9 @@ const entryOverheadBytes = 48;
  */
 const surplusMin = { entries: 64, bytes: 1_024 * 1_024 };
 
-/** Filters, sorts and limits the keys of an interval. With a limit, it holds about twice that many entries at most. */
+/**
+ * Filters, sorts and limits the keys of an interval. With a limit, it holds at most `limit + max(limit, 64)` entries.
+ */
 export class Selector {
   /** The total size of the retained entries. */
   bytes = 0;
@@ -20,7 +22,9 @@ export class Selector {
   readonly #limit: number;
   readonly #isInKeyOrder: boolean;
   #entries: KeyState[] = [];
+  /** The number of keys added, including those that the filters reject. */
   #count = 0;
+  /** The number of keys that passed the filters, including those beyond the limit. */
   #matches = 0;
   #bytesAfterCut = 0;
 

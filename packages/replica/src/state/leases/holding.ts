@@ -6,8 +6,9 @@ import { leaseMark } from '../legacy/lease-mark.ts';
 import { isFinalized } from '../cluster-version.ts';
 
 /*
- * How puts, locks and unlocks change the lease of a key. The `after` functions change nothing, so a program can evaluate all of its steps
- * before it writes. Their `current` is null if the key does not exist.
+ * How puts, locks and unlocks change the lease of a key. The functions that compute the new attachment change nothing,
+ * so a program (a transaction of the etcd or Consul API) can evaluate all of its steps before it writes. Their
+ * `current` is null if the key does not exist.
  */
 
 export type { LeaseAttachment };
