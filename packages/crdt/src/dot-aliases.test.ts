@@ -4,6 +4,7 @@ import {
   applyOperation,
   CausalContext,
   counterTotal,
+  deleteOfOriginal,
   DotAliases,
   prepareOperation,
   stampZero,
@@ -88,5 +89,26 @@ describe('a dot that stands for another one', () => {
     aliases.add({ from: second, to: first, amount: 0n, generations: { from: 0, to: null } });
     expect(aliases.renameContext(CausalContext.of([second])).has(first)).toBe(true);
     expect(aliases.renameContext(CausalContext.of([{ replica: replicaId(8), sequence: 2 }])).has(first)).toBe(false);
+  });
+});
+
+describe('a document chunk that was removed before it was known to be a duplicate', () => {
+  const change = { type: 'document', action: 'change', bytes: Uint8Array.of(1), operations: 1 } as const;
+  const original = made(null, change, first);
+  const duplicate = made(null, change, { replica: 8, sequence: 1 });
+  const repairAfter = (request: WriteRequest): unknown => {
+    const removal = made(applied(null, duplicate), request, { replica: 8, sequence: 2 });
+    return deleteOfOriginal(applied(null, original, removal) as Value, duplicate, first);
+  };
+
+  it("ends the original's generation if a delete removed it", () => {
+    expect(repairAfter({ type: 'delete' })).toEqual({
+      type: 'delete',
+      parts: [{ type: 'document', observed: [first], generations: [first] }],
+    });
+  });
+
+  it('leaves the original if a compaction removed it', () => {
+    expect(repairAfter({ ...change, action: 'compact', context: CausalContext.of([duplicate.dot]) })).toBeNull();
   });
 });

@@ -61,6 +61,7 @@ export { valueTypes, type Part, type PartView, type TypedRequest, type ValueType
 export {
   applyOperation,
   confirmOperation,
+  deleteOfOriginal,
   duplicateWasReplaced,
   decodeOperation,
   encodeOperation,

@@ -147,6 +147,18 @@ export function alsoReplacing(body: OperationBody, first: Dot): OperationBody | 
 }
 
 /**
+ * For the duplicate of a retried counter or document write that was removed before it arrived, returns the delete of the
+ * original `first`. It removes what the removal would have removed if `DotAliases` had renamed it. Returns null if
+ * `value` has nothing to remove.
+ */
+export function deleteOfOriginal(value: Value, { dot, body }: Operation, first: Dot): DeleteOperation | null {
+  if (body.type === 'delete') return null;
+  const part = partOf(value, body.type);
+  const deleted = part && describe(body).deleteOriginal?.(part, body, { from: dot, to: first });
+  return deleted ? { type: 'delete', parts: [deleted] } : null;
+}
+
+/**
  * A write's tag is the index of its type in `valueTypes`. Delete took tag 6 after the first six types, so later types
  * add 1.
  */

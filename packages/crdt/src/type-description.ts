@@ -193,6 +193,8 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
     wasReplaced(state: State, copy: Dot, first: Dot): boolean;
     observing(write: Write, first: Dot): Write;
   };
+  /** See `deleteOfOriginal` in `operation.ts`. Types with `copies` do not need it. */
+  deleteOriginal?(state: State, duplicate: Write, dots: Pick<DotAlias, 'from' | 'to'>): Deleted | null;
   encodeWrite(w: ByteWriter, write: Write): void;
   decodeWrite(r: ByteReader): Write;
 

@@ -139,6 +139,11 @@ export const document: TypeDescription<
     chunk: { ...write.chunk, generations: names.dots(write.chunk.generations) },
     replaces: names.dots(write.replaces),
   }),
+  deleteOriginal({ writes, endedGenerations }, { chunk }, { from, to }) {
+    // If no generation of the duplicate has ended, a compaction removed it, and the document must stay.
+    if (writes.entries.size === 0 || !chunk.generations.some((dot) => endedGenerations.has(dot))) return null;
+    return { type: 'document', observed: [to], generations: endedGenerations.has(from) ? [to] : [] };
+  },
   withOwnBytes: (write) => ({ ...write, chunk: { ...write.chunk, bytes: write.chunk.bytes.slice() } }),
   withoutDeleted,
   encodeWrite(w, { chunk, replaces }) {

@@ -127,8 +127,13 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
     if (write.action !== 'add') return 'all';
     // The remover may have folded this increment into a prefix, so record it here as both seen and reset. Record it
     // individually, because other increments of its generation may have been applied and collected.
-    const increment = loneIncrement(dot.sequence, write.amount);
-    return { type: 'counter', observed: new Map([[dot.replica, new Map([[write.generation, increment]])]]) };
+    return deletedIncrement(dot, write.generation, write.amount);
+  },
+  deleteOriginal(state, duplicate, { to }) {
+    const generation = generationOfIncrement(state, to);
+    return duplicate.action !== 'add' || generation === null
+      ? null
+      : deletedIncrement(to, generation, duplicate.amount);
   },
   asDelete: (write) => (write.action === 'add' ? null : { type: 'counter', observed: write.observed }),
   rename: (write, names) =>
@@ -231,6 +236,10 @@ export function generationOfIncrement(state: CounterState | null, { replica, seq
   for (const [name, { seen }] of state?.entries.get(replica)?.generations ?? [])
     if (name <= sequence && hasIncrement(seen, sequence) && name > (found ?? 0)) found = name;
   return found;
+}
+
+function deletedIncrement({ replica, sequence }: Dot, generation: number, amount: bigint): DeletedCounter {
+  return { type: 'counter', observed: new Map([[replica, new Map([[generation, loneIncrement(sequence, amount)]])]]) };
 }
 
 /** All increments in `state`, which a reset or delete removes. */

@@ -1,17 +1,23 @@
 import {
+  alsoReplacing,
   compareStamps,
+  deleteOfOriginal,
+  duplicateWasReplaced,
   equalStamps,
   isTombstone,
   knowsWrite,
   residualOperation,
   stampAfter,
+  stampZero,
   removedWrites,
   valueStamp,
   forCollectedKey,
+  type Dot,
   type Operation,
   type Stamp,
   type Value,
 } from '@skerry/crdt';
+import { isFinalized } from '../cluster-version.ts';
 import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Promotion } from '../promotion/promotion.ts';
@@ -96,6 +102,30 @@ export function remainingDelete(
   const register = current.value.parts.find(({ type }) => type === 'register');
   const isLater = register?.type !== 'register' || compareStamps(left.stamp, register.stamp) > 0;
   return isUnseen && isLater ? left : null;
+}
+
+/**
+ * Handles the duplicate of a write that was promoted with the dot `first`. An applied write that removed the duplicate
+ * was meant to remove `first` too, but did not know that dot. Returns the operation that does so under the duplicate's
+ * dot, or null if none is needed.
+ */
+export function removalOfOriginal(
+  { key, op }: Effect,
+  first: Dot,
+  {
+    current,
+    known,
+  }: { readonly current: KeyRecord; readonly known: Pick<StateHeader, 'clusterVersion' | 'takenAway'> },
+): Operation | null {
+  if (duplicateWasReplaced(current.value, op, first)) {
+    // The duplicate becomes a write that replaces `first` and is itself already replaced.
+    const body = alsoReplacing(op.body, first);
+    return body && { ...op, body };
+  }
+  if (!isFinalized(known.clusterVersion) || !known.takenAway.has(key, op)) return null;
+  const body = deleteOfOriginal(current.value, op, first);
+  // With the lowest timestamp, this delete cannot turn a counter that was only reset into a deleted one.
+  return body && { dot: op.dot, stamp: stampZero, body };
 }
 
 /**

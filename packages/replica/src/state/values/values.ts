@@ -5,13 +5,11 @@ import {
   compactValue,
   compareStamps,
   confirmOperation,
-  duplicateWasReplaced,
   equalStamps,
   isOrphan,
   isRefused,
   isTombstone,
   LimitError,
-  alsoReplacing,
   prepareOperation,
   reactionTo,
   stampAfter,
@@ -44,7 +42,7 @@ import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
 import { keptGiven, givenStampIfChanged, type LeaseAttachment, type KeyRecord } from './key-record.ts';
 import { KeyRecords } from './key-records.ts';
-import { effectToReplicate, finalStamp, lateEffect, remainingDelete } from './late-writes.ts';
+import { effectToReplicate, finalStamp, lateEffect, remainingDelete, removalOfOriginal } from './late-writes.ts';
 import type { Leases } from '../leases/leases.ts';
 import type { MachineParts, BatchHeader } from '../machine-parts.ts';
 import { wasDiscarded, ConflictRecorder, type ConflictCount } from './conflict-recorder.ts';
@@ -292,17 +290,14 @@ export class Values {
   }
 
   /**
-   * Handles a duplicate of a write that was promoted with the dot `first`. An applied write that observed the duplicate
-   * was meant to replace `first` too, but did not know that dot. The duplicate is then applied as a write that replaces
-   * `first` and is itself already replaced. Returns false, without settling the dot, if no write observed the duplicate
-   * or `first` has been removed.
+   * Handles a duplicate of a write that was promoted with the dot `first`, by applying {@link removalOfOriginal}.
+   * Returns false, without settling the dot, if there is nothing to apply.
    */
   replaceFirst({ key, op }: Promotion, first: Dot): boolean {
     const current = this.read(key);
-    if (current === null || !duplicateWasReplaced(current.value, op, first)) return false;
-    const body = alsoReplacing(op.body, first);
-    if (body === null) return false;
-    const replacing = { ...op, body, stamp: this.#clamp(op.stamp) };
+    const removal = current && removalOfOriginal({ key, op }, first, { current, known: this.#parts.header });
+    if (removal === null) return false;
+    const replacing = { ...removal, stamp: this.#clamp(removal.stamp) };
     this.#apply(key, replacing, { current });
     this.own.add(key, replacing);
     return true;
