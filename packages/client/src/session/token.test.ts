@@ -158,6 +158,33 @@ describe('what a session has seen', () => {
     expect(origins).not.toContain(2);
   });
 
+  /** What a node reports for an initial partition that has split into 32, which makes 63 hash ranges. */
+  function splitNode(regionCount: number, partitionCount = 1): NodeSeen {
+    const node = new NodeSeen();
+    const positions: Record<number, number> = {};
+    for (let rank = 0; rank < 63; rank++)
+      for (let origin = 1; origin <= regionCount; origin++) positions[rank * 2 ** 40 + origin] = rank * 2 ** 40 + 5;
+    for (let partition = 0; partition < partitionCount; partition++)
+      node.take(seenMessage(partition, positions, { replica: 1, sequence: 0 }));
+    return node;
+  }
+
+  it.each([2, 64])('keeps the positions of %i regions in every hash range of a split partition', (regionCount) => {
+    const token = new SessionToken();
+    token.fold(0, splitNode(regionCount));
+    const unsplit = new NodeSeen();
+    unsplit.take(seenMessage(0, { 1: 4 }, { replica: 2, sequence: 0 }));
+    token.fold(0, unsplit);
+    expect(token.missing(0, unsplit)[0]?.positions).toHaveLength(63 * regionCount);
+    expect(token.missing(0, splitNode(regionCount))).toEqual([]);
+  });
+
+  it('can be exported and imported with more bytes than a function call can have arguments', () => {
+    const token = new SessionToken();
+    token.fold(null, splitNode(1, 512));
+    expect(new SessionToken(token.text('c')).missing(511, new NodeSeen())[0]?.positions).toHaveLength(63);
+  });
+
   it('is worth waiting for again once a node that did not have it has caught up', () => {
     const token = new SessionToken();
     const [far, near] = [new NodeSeen(), new NodeSeen()];

@@ -9,10 +9,16 @@ import { SkerryError } from '../errors.ts';
  */
 
 /**
- * The limit on origins per partition. Beyond it, the origin whose position advanced least recently is dropped. A region
+ * The limit on origins per hash range. Beyond it, the origin whose position advanced least recently is dropped. A region
  * keeps one origin until it is recreated.
  */
 const originsMax = 64;
+/**
+ * A partition that has split has positions for each of its current and former hash ranges. The high bits of a sequence
+ * number hold the range's rank (see `toClientForm` in the replica package).
+ */
+const rankUnit = 2 ** 40;
+const rankMax = 62;
 /** Own quorum-less writes remembered per partition until they are settled; beyond it the oldest goes. */
 const dotsMax = 256;
 const formatVersion = 1;
@@ -181,7 +187,7 @@ export class SessionToken {
     }
     const bytes = w.finish();
     const all = new ByteWriter().u32(crc32(bytes)).raw(bytes).finish();
-    return btoa(String.fromCharCode(...all))
+    return btoa(Array.from(all, (byte) => String.fromCharCode(byte)).join(''))
       .replaceAll('+', '-')
       .replaceAll('/', '_')
       .replaceAll('=', '');
@@ -206,7 +212,7 @@ export class SessionToken {
       part.positions.set(origin, sequence);
       part.version++;
     }
-    while (part.positions.size > originsMax) part.positions.delete(part.positions.keys().next().value as ReplicaId);
+    if (part.positions.size > originsMax) dropOldestOrigins(part.positions);
     if (wasCovered) seen.coveredVersion = part.version;
   }
 
@@ -224,6 +230,17 @@ export class SessionToken {
     let part = this.#partitions.get(partition);
     if (part === undefined) this.#partitions.set(partition, (part = { positions: new Map(), dots: [], version: 0 }));
     return part;
+  }
+}
+
+/** Keeps the last {@link originsMax} positions of each hash range. */
+function dropOldestOrigins(positions: Map<ReplicaId, number>): void {
+  const counts = new Map<number, number>();
+  for (const [origin, sequence] of [...positions].reverse()) {
+    const rank = Math.min(Math.floor(sequence / rankUnit), rankMax);
+    const count = (counts.get(rank) ?? 0) + 1;
+    counts.set(rank, count);
+    if (count > originsMax) positions.delete(origin);
   }
 }
 
