@@ -72,6 +72,15 @@ it('a node waits only once for the same missing write, if the request asks for t
   expect(waitedMs(afterOf(world, leader, 500))).toBeGreaterThanOrEqual(500);
 });
 
+it("positions do not cover another session's pending write, as docs/limits.md warns", () => {
+  const { world, leader, node } = lagging();
+  world.settle(world.call(node, set('pending', 'v', false), { client: 'b' }));
+  expect(valueOf(world.settle(world.call(node, get('pending', false))))).toBe('v');
+  const moved = world.settle(world.call(leader, get('pending', false), { after: afterOf(world, node, 100) }));
+  expect(moved).toMatchObject({ valid: true, value: null });
+  expect(moved).not.toHaveProperty('behind');
+});
+
 describe('a watch that starts behind its session', () => {
   const pagesOf = (cursor: string | null): Answer[] => {
     const { world, leader, node } = lagging();

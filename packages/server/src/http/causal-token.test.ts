@@ -148,6 +148,17 @@ describe('a session over HTTP', () => {
     ]);
   });
 
+  test('forgets a partition whose positions alone exceed the header, as docs/http.md warns', async () => {
+    harness = new HttpApiHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
+    const headerAfter = async (count: number): Promise<unknown> => {
+      const session = `2:${Array.from({ length: count }, (_, at) => `${(2 ** 47 + at).toString(16)}-${2 ** 45}`).join('+')}:`;
+      const { headers } = await harness.call('GET', `/v1/kv/${key}`, { headers: { [sessionHeader]: session } });
+      return headers[sessionHeader];
+    };
+    expect(await headerAfter(64)).toHaveLength(1_794);
+    expect(await headerAfter(65)).toBe('');
+  });
+
   test('names the pending write that was accepted', async () => {
     harness = new HttpApiHarness(() => accepted('000000000001-7', 2));
     harness.seen = { version: 1, partitions: [seen(2, [5, 0], 6)] };
