@@ -148,7 +148,7 @@ describe('a session over HTTP', () => {
     ]);
   });
 
-  test('forgets a partition whose positions alone exceed the header, as docs/http.md warns', async () => {
+  test('keeps the positions that fit if one partition alone exceeds the header', async () => {
     harness = new HttpApiHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
     const headerAfter = async (count: number): Promise<unknown> => {
       const session = `2:${Array.from({ length: count }, (_, at) => `${(2 ** 47 + at).toString(16)}-${2 ** 45}`).join('+')}:`;
@@ -156,7 +156,7 @@ describe('a session over HTTP', () => {
       return headers[sessionHeader];
     };
     expect(await headerAfter(64)).toHaveLength(1_794);
-    expect(await headerAfter(65)).toBe('');
+    expect(await headerAfter(65)).toHaveLength(1_794);
   });
 
   test('names the pending write that was accepted', async () => {

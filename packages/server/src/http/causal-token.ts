@@ -100,7 +100,7 @@ export class CausalToken {
   toString(): string {
     const pieces = Array.from(this.#parts, ([partition, { positions, dots }]) => ({
       partition,
-      positions: Array.from(positions, ([replica, sequence]) => itemText(replica, sequence)).join('+'),
+      positions: positionsText(positions),
       dots: dots.map(({ replica, sequence }) => itemText(replica, sequence)),
       /** How many of the newest dots fit in the token. */
       told: 0,
@@ -143,6 +143,13 @@ function parseItems(text: string): Causality['dots'] {
     if (match === null || !Number.isSafeInteger(sequence)) throw bad();
     return { replica: replicaId(Number.parseInt(match[1] ?? '', 16)), sequence };
   });
+}
+
+/** Omits the earliest positions if one partition has more than fit into the header. */
+function positionsText(positions: ReadonlyMap<ReplicaId, number>): string {
+  const text = Array.from(positions, ([replica, sequence]) => itemText(replica, sequence)).join('+');
+  const excess = text.length - (readBytesMax - '65535::/'.length);
+  return excess <= 0 ? text : text.slice(text.indexOf('+', excess - 1) + 1);
 }
 
 function itemText(replica: ReplicaId, sequence: number): string {
