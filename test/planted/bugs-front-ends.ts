@@ -13,9 +13,9 @@ export const frontEndBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/reads/revision-watcher.ts',
-        find: 'return this.#pageOf(step.value, facts.compactedRevision);',
+        find: 'return this.#pageOf(step.value, meta.compactedRevision);',
         replace:
-          'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, facts.compactedRevision);',
+          'return this.#pageOf({ ...step.value, events: step.value.events.filter(({ version }) => version !== null) }, meta.compactedRevision);',
       },
     ],
     bench: frontEnds,
@@ -26,8 +26,8 @@ export const frontEndBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/reads/revision-watcher.ts',
-        find: '=> stateOf(key, one, this.operation.keysOnly === true ? null : one.value);',
-        replace: "=> ({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
+        find: 'stateOf(key, one, this.operation.keysOnly === true ? null : one.value);',
+        replace: "({ ...stateOf(key, one, this.operation.keysOnly === true ? null : one.value), flags: '0' });",
       },
     ],
     bench: frontEnds,
@@ -68,8 +68,8 @@ export const frontEndBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: claims,
-        find: 'namesOf(other.knows, view) === namesOf(knows, view)',
-        replace: "namesOf(other.knows, view) !== ''",
+        find: 'incarnationsText(other.knows, view) === incarnationsText(knows, view)',
+        replace: "incarnationsText(other.knows, view) !== ''",
       },
     ],
     bench: model,

@@ -10,8 +10,8 @@ export const historyBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${directory}/history/history.ts`,
-        find: 'this.facts.revision = change.revision;',
-        replace: 'this.facts.revision = change.revision + (this.#seen++ === 5 ? 1 : 0);',
+        find: 'this.meta.revision = change.revision;',
+        replace: 'this.meta.revision = change.revision + (this.#seen++ === 5 ? 1 : 0);',
       },
       {
         file: `${directory}/history/history.ts`,
@@ -76,8 +76,8 @@ export const historyBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${directory}/history/change-log.ts`,
-        find: 'nameFrom(this.#facts.revision + 1), to',
-        replace: 'nameFrom(2 ** 47), to',
+        find: 'chunkNamePrefix(this.#meta.revision + 1), to',
+        replace: 'chunkNamePrefix(2 ** 47), to',
       },
     ],
     bench: history,
@@ -88,8 +88,8 @@ export const historyBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: `${directory}/history/trimming.ts`,
-        find: 'facts.bytes > facts.bytesMax ? facts.bytes - facts.bytesMax + slack : 0',
-        replace: 'Math.max(0, facts.bytes - 2 * facts.bytesMax + slack)',
+        find: 'meta.bytes > meta.bytesMax ? meta.bytes - meta.bytesMax + slack : 0',
+        replace: 'Math.max(0, meta.bytes - 2 * meta.bytesMax + slack)',
       },
     ],
     bench: history,

@@ -8,7 +8,7 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/group/replica-removal.ts',
-        find: 'return first === undefined || life >= first.life || first.replica !== this.#part.state.admittedAs(from);',
+        find: 'return floor === undefined || life >= floor.life || floor.replica !== this.#partition.state.admittedAs(from);',
         replace: 'return true;',
       },
     ],
@@ -20,12 +20,12 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/placement/places.ts',
-        find: 'const isLeaving = isMember && hasState && membership.wantedAs(node) === null && !isVoter(config, node);',
-        replace: 'const isLeaving = isMember && hasState && membership.wantedAs(node) === null;',
+        find: 'const isLeaving = isMember && hasState && membership.desiredRoleOf(node) === null && !isVoter(config, node);',
+        replace: 'const isLeaving = isMember && hasState && membership.desiredRoleOf(node) === null;',
       },
       {
         file: 'packages/replica/src/partition.ts',
-        find: 'if (this.receiver.clearStaging()) this.departure.ask(leader);',
+        find: 'if (this.receiver.clearStaging()) this.removal.requestRemoval(leader);',
         replace: 'if (this.receiver.clearStaging()) this.#events.onRemoved(this);',
       },
     ],
@@ -50,9 +50,9 @@ export const placementBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/placement/places.ts',
-        find: 'const holder = pending.count === 0 ? null : this.reachableReplicaOf(id);',
+        find: 'const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);',
         replace: `for (const held of [...pending.all()]) if (held.holderCount > 0) pending.release(held.write.op.dot);
-    const holder = pending.count === 0 ? null : this.reachableReplicaOf(id);`,
+    const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);`,
       },
     ],
     bench: placement,
@@ -73,7 +73,7 @@ export const placementBugs: readonly PlantedBug[] = [
     name: 'split-leaves-pending-behind',
     what: 'Writes that are pending when a partition splits stay with the half that keeps its number.',
     edits: [
-      { file: 'packages/replica/src/placement/splits.ts', find: 'half.pending.inherit(whole.pending);', replace: '' },
+      { file: 'packages/replica/src/placement/splits.ts', find: 'half.pending.inherit(parent.pending);', replace: '' },
     ],
     bench: splits,
   },

@@ -40,8 +40,8 @@ export const regionBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/replica/src/state/regions/regions.ts',
-        find: 'const fresh = entries.slice(known);',
-        replace: 'const fresh = entries.slice(Math.max(0, known));',
+        find: 'const newEntries = entries.slice(known);',
+        replace: 'const newEntries = entries.slice(Math.max(0, known));',
       },
     ],
     // Few worlds of the simulator lose one command and commit the next: it takes hundreds to meet one.
@@ -127,7 +127,7 @@ export const regionBugs: readonly PlantedBug[] = [
       {
         file: 'packages/crdt/src/types/counter/counter.ts',
         find: 'if (exact !== null) return exact;',
-        replace: 'if (exact !== null || other.takes) return exact ?? generation;',
+        replace: 'if (exact !== null || other.isReceiver) return exact ?? generation;',
       },
     ],
     bench: returns,
@@ -162,8 +162,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/crdt/src/join.ts',
-        find: 'if (isSeen && !isOld) return part;',
-        replace: "if ((isSeen && !isOld) || (part.type === 'set' && state === null)) return part;",
+        find: 'if (isSeen && !isCollectable) return part;',
+        replace: "if ((isSeen && !isCollectable) || (part.type === 'set' && state === null)) return part;",
       },
     ],
     bench: returningRegions,
@@ -227,9 +227,9 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/crdt/src/dot-store.ts',
-        find: '  return { entries: seen === null ? mergedEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec }), context };',
+        find: '  return { entries: seen === null ? mergeAllEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec }), context };',
         replace:
-          '  const entries = seen === null ? mergedEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec });\n  return { entries, context: CausalContext.of(entries.values().map(({ dot }) => dot)) };',
+          '  const entries = seen === null ? mergeAllEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec });\n  return { entries, context: CausalContext.of(entries.values().map(({ dot }) => dot)) };',
       },
     ],
     bench: simulator,
@@ -240,8 +240,8 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/regions/regions.ts',
-        find: 'const fresh = entries.slice(known);',
-        replace: 'const fresh = known < 0 ? [] : entries.slice();',
+        find: 'const newEntries = entries.slice(known);',
+        replace: 'const newEntries = known < 0 ? [] : entries.slice();',
       },
     ],
     bench: simulator,

@@ -20,7 +20,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/commands/cross-partition.ts',
-        find: 'refusal === null && result === own ?',
+        find: 'refusal === null && result === evaluatedResult ?',
         replace: 'refusal === null ?',
       },
     ],
@@ -72,8 +72,8 @@ export const replicaBugs: readonly PlantedBug[] = [
       },
       {
         file: 'packages/replica/src/state/commands/promote.ts',
-        find: '  if (fate !== null) {',
-        replace: "  if (fate === 'done') {",
+        find: '  if (priorOutcome !== null) {',
+        replace: "  if (priorOutcome === 'done') {",
       },
       {
         file: 'packages/replica/src/writes/proposals.ts',
@@ -89,8 +89,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/commands/promote.ts',
-        find: '  if (fate !== null) {',
-        replace: "  if (fate === 'done') {",
+        find: '  if (priorOutcome !== null) {',
+        replace: "  if (priorOutcome === 'done') {",
       },
     ],
     bench: simulator,
@@ -126,8 +126,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/offline/pending.ts',
-        find: 'found.push(...decodePack({ key, bytes: value.slice(), left: 0 }));',
-        replace: 'decodePack({ key, bytes: value.slice(), left: 0 });',
+        find: 'found.push(...decodePack({ key, bytes: value.slice(), unsettledCount: 0 }));',
+        replace: 'decodePack({ key, bytes: value.slice(), unsettledCount: 0 });',
       },
     ],
     bench: simulator,
@@ -138,7 +138,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/offline/quorumless.ts',
-        find: "partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
+        find: "partition.pending.acknowledgeWhenDurable({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
         replace: "acknowledge(partition, { kind: 'writeHeld', held, copies, timeoutMs, responder, early });",
       },
     ],
@@ -247,8 +247,8 @@ export const replicaBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/writes/writes.ts',
-        find: 'if (write.sends === 0 && !write.retry && isAlone) {',
-        replace: 'if (!write.retry && isAlone) {',
+        find: 'if (write.sends === 0 && !write.retry && isLastWaiter) {',
+        replace: 'if (!write.retry && isLastWaiter) {',
       },
     ],
     bench: simulator,

@@ -20,8 +20,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/transactions/cross-partition-state.ts',
-        find: "this.#stored('l', preparedLayout)",
-        replace: "this.#stored('l', preparedLayout).slice(0, 0)",
+        find: "this.#readAll('l', preparedLayout)",
+        replace: "this.#readAll('l', preparedLayout).slice(0, 0)",
       },
     ],
     bench: bank,
@@ -32,8 +32,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/commands/cross-partition.ts',
-        find: 'if (session === null || isOver(session, id) || (here',
-        replace: 'if (session === null || (isOver(session, id) && here !== txn.home) || (here',
+        find: 'if (session === null || hasEnded(session, id) || (localPartition',
+        replace: 'if (session === null || (hasEnded(session, id) && localPartition !== txn.home) || (localPartition',
       },
     ],
     bench: bank,
@@ -44,8 +44,8 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/transactions/cross-partition-calls.ts',
-        find: 'if (this.#isVisible(late)) return tell(waiter, end);',
-        replace: 'if (late.looked.size === 0) return tell(waiter, end);',
+        find: 'if (this.#isVisible(withheld)) return tell(waiter, outcome);',
+        replace: 'if (withheld.remoteReads.size === 0) return tell(waiter, outcome);',
       },
     ],
     bench: bank,
@@ -56,7 +56,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/regions/arrivals.ts',
-        find: 'if (kept !== undefined) return this.#isFirst(kept);',
+        find: 'if (held !== undefined) return this.#isAtFront(held);',
         replace: 'if (written.key !== name) return true;',
       },
     ],

@@ -146,16 +146,16 @@ describe('causal context', () => {
 
   it('tells the contiguous prefix from the exceptions beyond it', () => {
     const context = CausalContext.of([1, 2, 4, 5, 9].map((sequence) => ({ replica: replicaId(10), sequence })));
-    expect(context.maxOf(replicaId(10))).toBe(2);
-    expect(context.beyondOf(replicaId(10))).toEqual([
+    expect(context.prefixEndOf(replicaId(10))).toBe(2);
+    expect(context.exceptionsOf(replicaId(10))).toEqual([
       [4, 5],
       [9, 9],
     ]);
     expect(context.has({ replica: replicaId(10), sequence: 3 })).toBe(false);
     expect(context.toText()).toBe('00000000000a:1-2,4-5,9');
     expect(context.add({ replica: replicaId(10), sequence: 3 })).toBe(true);
-    expect(context.maxOf(replicaId(10))).toBe(5);
-    expect(context.maxOf(replicaId(11))).toBe(0);
+    expect(context.prefixEndOf(replicaId(10))).toBe(5);
+    expect(context.prefixEndOf(replicaId(11))).toBe(0);
   });
 
   it('encode and decode are inverse, one encoding per context', () => {

@@ -37,17 +37,17 @@ export class CausalContext {
   /** Returns false if the context already had the dot. */
   add(dot: Dot): boolean {
     if (!(dot.sequence >= 1)) assert(false, 'a dot sequence starts from 1', { ...dot });
-    return this.#of(dot.replica).add(dot.sequence);
+    return this.#sequencesOf(dot.replica).add(dot.sequence);
   }
 
   /** Adds the dots `from` to `to` of a replica, both included. */
   addRange(replica: ReplicaId, from: number, to: number): void {
     assert(from >= 1, 'a dot sequence starts from 1', { replica, from });
-    this.#of(replica).addRange(from, to);
+    this.#sequencesOf(replica).addRange(from, to);
   }
 
   merge(other: CausalContext): void {
-    for (const [replica, seen] of other.#seen) this.#of(replica).addAll(seen);
+    for (const [replica, seen] of other.#seen) this.#sequencesOf(replica).addAll(seen);
   }
 
   /** Returns the dots of this context that are not in `other`. */
@@ -55,8 +55,8 @@ export class CausalContext {
     const rest = new CausalContext();
     for (const [replica, seen] of this.#seen) {
       const theirs = other.#seen.get(replica);
-      const left = theirs === undefined ? seen.clone() : seen.minus(theirs);
-      if (left.rangeCount > 0) rest.#seen.set(replica, left);
+      const remaining = theirs === undefined ? seen.clone() : seen.minus(theirs);
+      if (remaining.rangeCount > 0) rest.#seen.set(replica, remaining);
     }
     return rest;
   }
@@ -70,8 +70,8 @@ export class CausalContext {
   /**
    * The end of a replica's contiguous prefix: the context has every dot from 1 up to it. Returns 0 if dot 1 is missing.
    */
-  maxOf(replica: ReplicaId): number {
-    return this.#seen.get(replica)?.prefixFrom(1) ?? 0;
+  prefixEndOf(replica: ReplicaId): number {
+    return this.#seen.get(replica)?.prefixEndFrom(1) ?? 0;
   }
 
   /** The highest sequence of a replica, regardless of gaps below it; 0 if there is none. */
@@ -80,7 +80,7 @@ export class CausalContext {
   }
 
   /** The exceptions of a replica: dots above its contiguous prefix. */
-  beyondOf(replica: ReplicaId): readonly (readonly [number, number])[] {
+  exceptionsOf(replica: ReplicaId): readonly (readonly [number, number])[] {
     const ranges = this.#seen.get(replica)?.ranges() ?? [];
     return ranges[0]?.[0] === 1 ? ranges.slice(1) : ranges;
   }
@@ -127,7 +127,7 @@ export class CausalContext {
     if (count > max) return null;
     const dots: Dot[] = [];
     for (const replica of this.replicas()) {
-      for (const [from, to] of this.#of(replica).ranges()) {
+      for (const [from, to] of this.#sequencesOf(replica).ranges()) {
         for (let sequence = from; sequence <= to; sequence++) dots.push({ replica, sequence });
       }
     }
@@ -139,14 +139,21 @@ export class CausalContext {
   }
 
   entries(): readonly ContextEntry[] {
-    return this.replicas().map((replica) => ({ replica, prefix: this.maxOf(replica), beyond: this.beyondOf(replica) }));
+    return this.replicas().map((replica) => ({
+      replica,
+      prefix: this.prefixEndOf(replica),
+      beyond: this.exceptionsOf(replica),
+    }));
   }
 
   /** `00000000000a:1-7,9 00000000000b:3`: one column per replica, in order. */
   toText(): string {
     const range = ([from, to]: readonly [number, number]): string => (from === to ? `${from}` : `${from}-${to}`);
     return this.replicas()
-      .map((replica) => `${replica.toString(16).padStart(12, '0')}:${this.#of(replica).ranges().map(range).join(',')}`)
+      .map(
+        (replica) =>
+          `${replica.toString(16).padStart(12, '0')}:${this.#sequencesOf(replica).ranges().map(range).join(',')}`,
+      )
       .join(' ');
   }
 
@@ -155,7 +162,7 @@ export class CausalContext {
     w.varint(this.#seen.size);
     for (const replica of this.replicas()) {
       w.u48(replica);
-      this.#of(replica).encode(w);
+      this.#sequencesOf(replica).encode(w);
     }
   }
 
@@ -195,7 +202,7 @@ export class CausalContext {
     }
   }
 
-  #of(replica: ReplicaId): IntervalSet {
+  #sequencesOf(replica: ReplicaId): IntervalSet {
     let seen = this.#seen.get(replica);
     if (seen === undefined) {
       seen = new IntervalSet();

@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '@skerry/base';
 import type { Dot } from './dot.ts';
 import type { Stamp } from './stamp.ts';
-import { describe, typeAtIndex, valueTypes, type DeletedPart } from './types/registry.ts';
+import { crdtOf, typeAtIndex, valueTypes, type DeletedPart } from './types/registry.ts';
 import { decodeParts, isLiving, type Value } from './value.ts';
 
 /**
@@ -22,24 +22,24 @@ export interface DeleteOperation {
  * wins.
  */
 export function prepareDelete(state: Value | null): DeleteOperation {
-  const parts = (state?.parts ?? []).map((part) => describe(part).observe(part)).filter((part) => part !== null);
+  const parts = (state?.parts ?? []).map((part) => crdtOf(part).observe(part)).filter((part) => part !== null);
   const isAlive = state !== null && state.parts.some(isLiving);
   if (!isAlive && parts[0]?.type !== 'register') parts.unshift({ type: 'register', replaces: null });
   return { type: 'delete', parts };
 }
 
 export function deleteDelta(op: DeleteOperation, dot: Dot, stamp: Stamp): Value {
-  return { parts: op.parts.map((part) => describe(part).deletion(part, dot, stamp)) };
+  return { parts: op.parts.map((part) => crdtOf(part).deletion(part, dot, stamp)) };
 }
 
 export function encodeDelete(w: ByteWriter, op: DeleteOperation): void {
   w.u8(op.parts.length);
   for (const part of op.parts) {
     w.u8(valueTypes.indexOf(part.type));
-    describe(part).encodeDeleted(w, part);
+    crdtOf(part).encodeDeleted(w, part);
   }
 }
 
 export function decodeDelete(r: ByteReader): DeleteOperation {
-  return { type: 'delete', parts: decodeParts(r, 'a delete', (place) => typeAtIndex(place).decodeDeleted(r)) };
+  return { type: 'delete', parts: decodeParts(r, 'a delete', (typeIndex) => typeAtIndex(typeIndex).decodeDeleted(r)) };
 }

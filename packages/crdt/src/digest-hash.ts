@@ -15,41 +15,41 @@ export interface Digest {
 
 let high = 0;
 let low = 0;
-let count = 0;
+let wordCount = 0;
 
 export function beginDigest(): void {
   high = highSeed;
   low = lowSeed;
-  count = 0;
+  wordCount = 0;
 }
 
 export function mixWord(word: number): void {
-  count++;
+  wordCount++;
   high = stepHigh(high, word);
   low = stepLow(low, word);
 }
 
 /** Mixes in one word per UTF-16 code unit. */
 export function mixText(text: string): void {
-  let ownHigh = high;
-  let ownLow = low;
+  let localHigh = high;
+  let localLow = low;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
-    ownHigh = stepHigh(ownHigh, unit);
-    ownLow = stepLow(ownLow, unit);
+    localHigh = stepHigh(localHigh, unit);
+    localLow = stepLow(localLow, unit);
   }
-  count += text.length;
-  high = ownHigh;
-  low = ownLow;
+  wordCount += text.length;
+  high = localHigh;
+  low = localLow;
 }
 
 /** Mixes in a safe integer as two words. */
 export function mixNumber(value: number): void {
-  addHalves(value | 0, highHalf(value));
+  mixHalves(value | 0, highHalf(value));
 }
 
 /** Takes halves, because V8 allocates a larger number that is passed to a function which it has not inlined. */
-function addHalves(lowWord: number, highWord: number): void {
+function mixHalves(lowWord: number, highWord: number): void {
   mixWord(lowWord);
   mixWord(highWord);
 }
@@ -60,29 +60,29 @@ function highHalf(value: number): number {
 
 export function mixStamp(stamp: Stamp | null): void {
   if (stamp === null) return mixWord(0x5eed);
-  addHalves(stamp.wallMs | 0, highHalf(stamp.wallMs));
+  mixHalves(stamp.wallMs | 0, highHalf(stamp.wallMs));
   mixWord(stamp.counter);
-  addHalves(stamp.replica | 0, highHalf(stamp.replica));
+  mixHalves(stamp.replica | 0, highHalf(stamp.replica));
 }
 
 export function mixDot(dot: Dot): void {
-  addHalves(dot.replica | 0, highHalf(dot.replica));
+  mixHalves(dot.replica | 0, highHalf(dot.replica));
   mixNumber(dot.sequence);
 }
 
 export function mixBigInt(value: bigint): void {
-  let left = value;
+  let rest = value;
   do {
-    mixWord(Number(left & 0xffff_ffffn));
-    left >>= 32n;
-  } while (left > 0n);
+    mixWord(Number(rest & 0xffff_ffffn));
+    rest >>= 32n;
+  } while (rest > 0n);
 }
 
 /** Adds the high and the low half of the digest, times `sign`, to those in `sum`. */
 export function finishInto(sum: Uint32Array, sign: 1 | -1): void {
-  const mixed = avalanche(high ^ count);
+  const mixed = avalanche(high ^ wordCount);
   sum[0] = (sum[0] as number) + sign * mixed;
-  sum[1] = (sum[1] as number) + sign * avalanche(low ^ count ^ mixed);
+  sum[1] = (sum[1] as number) + sign * avalanche(low ^ wordCount ^ mixed);
 }
 
 /**
@@ -91,14 +91,14 @@ export function finishInto(sum: Uint32Array, sign: 1 | -1): void {
  */
 export function dotDigest({ replica, sequence }: Dot): Digest {
   const words = [replica | 0, Math.floor(replica / 0x1_0000_0000), sequence | 0, Math.floor(sequence / 0x1_0000_0000)];
-  let ownHigh = highSeed;
-  let ownLow = lowSeed;
+  let localHigh = highSeed;
+  let localLow = lowSeed;
   for (const word of words) {
-    ownHigh = stepHigh(ownHigh, word);
-    ownLow = stepLow(ownLow, word);
+    localHigh = stepHigh(localHigh, word);
+    localLow = stepLow(localLow, word);
   }
-  const mixed = avalanche(ownHigh ^ words.length);
-  return { high: mixed >>> 0, low: avalanche(ownLow ^ words.length ^ mixed) >>> 0 };
+  const mixed = avalanche(localHigh ^ words.length);
+  return { high: mixed >>> 0, low: avalanche(localLow ^ words.length ^ mixed) >>> 0 };
 }
 
 const highSeed = 0x9747_b28c | 0;

@@ -1,5 +1,5 @@
 import { mixWord, mixText, beginDigest, finishInto, type Digest } from './digest-hash.ts';
-import { describe, valueTypes } from './types/registry.ts';
+import { crdtOf, valueTypes } from './types/registry.ts';
 import { isTombstone, type Value } from './value.ts';
 
 /**
@@ -9,19 +9,19 @@ import { isTombstone, type Value } from './value.ts';
  */
 export function valueDigest(key: string, value: Value): Digest {
   const sum = new Uint32Array(2);
-  addDigest(sum, 1)(key, value);
+  digestAccumulator(sum, 1)(key, value);
   return { high: sum[0] as number, low: sum[1] as number };
 }
 
 /** A function that adds the high and the low half of a {@link valueDigest}, times `sign`, to `sum`, and allocates nothing. */
-export function addDigest(sum: Uint32Array, sign: 1 | -1): (key: string, value: Value) => void {
+export function digestAccumulator(sum: Uint32Array, sign: 1 | -1): (key: string, value: Value) => void {
   return (key, value) => {
     if (isTombstone(value)) return;
     beginDigest();
     mixText(key);
     for (const part of value.parts) {
       mixWord(0x100 + valueTypes.indexOf(part.type));
-      describe(part).digest(part);
+      crdtOf(part).digest(part);
     }
     finishInto(sum, sign);
   };

@@ -11,10 +11,10 @@ export const objectPropertiesMax = 64;
 /** The most containers that one edit creates deterministically, because each needs a separate change. */
 export const deterministicContainersMax = 64;
 /** How often a property can be deleted and recreated before its container is created like any other value. */
-const roundsMax = 8;
+const recreationsMax = 8;
 const rootId = '_root';
 
-type ChangeMade = Pick<ReturnType<DocumentHandle['getChangesMeta']>[number], 'actor' | 'hash' | 'startOp' | 'maxOp'>;
+type ChangeMeta = Pick<ReturnType<DocumentHandle['getChangesMeta']>[number], 'actor' | 'hash' | 'startOp' | 'maxOp'>;
 type Kind = 'map' | 'list' | 'text';
 const actions = { map: 'makeMap', list: 'makeList', text: 'makeText' } as const;
 
@@ -30,8 +30,8 @@ const actions = { map: 'makeMap', list: 'makeList', text: 'makeText' } as const;
 export class DeterministicContainers {
   readonly #automerge: typeof Automerge;
   readonly #handle: DocumentHandle;
-  #changes: ChangeMade[] | null = null;
-  #left: number = deterministicContainersMax;
+  #changes: ChangeMeta[] | null = null;
+  #remaining: number = deterministicContainersMax;
 
   constructor(automerge: typeof Automerge, handle: DocumentHandle) {
     this.#automerge = automerge;
@@ -42,22 +42,22 @@ export class DeterministicContainers {
    * Creates the container `name` in `object`. Returns false if it cannot do so deterministically: for example, if
    * `name` has a value, or `object` is a table or is nested in a table or list.
    */
-  make(object: string, name: string, kind: Kind): boolean {
-    if (this.#left === 0 || this.#isInTableOrList(object)) return false;
+  tryCreate(object: string, name: string, kind: Kind): boolean {
+    if (this.#remaining === 0 || this.#isInTableOrList(object)) return false;
     const replaced = this.#handle.getAll(object, name);
     if (replaced.some(([datatype]) => datatype !== 'null')) return false;
     const pred = replaced.map((value) => String(value.at(-1)));
-    const makers = [...(object === rootId ? [] : [object]), ...pred].map((id) => this.#changeContaining(id));
-    if (makers.includes(null)) return false;
-    let deps = [...new Set(makers.map((maker) => maker?.hash ?? ''))].sort();
-    let startOp = Math.max(0, ...makers.map((maker) => maker?.maxOp ?? 0)) + 1;
-    for (let round = 0; round < roundsMax; round++) {
+    const parentChanges = [...(object === rootId ? [] : [object]), ...pred].map((id) => this.#changeContaining(id));
+    if (parentChanges.includes(null)) return false;
+    let deps = [...new Set(parentChanges.map((parent) => parent?.hash ?? ''))].sort();
+    let startOp = Math.max(0, ...parentChanges.map((parent) => parent?.maxOp ?? 0)) + 1;
+    for (let round = 0; round < recreationsMax; round++) {
       const ops = [{ action: actions[kind], obj: object, key: name, pred: round === 0 ? pred : [] }];
       const { bytes, hash, actor } = this.#encodeWithDerivedActor({ startOp, deps, ops });
       if (this.#handle.getChangeByHash(hash) === null) {
         this.#handle.applyChanges([bytes]);
         this.#changes?.push({ actor, hash, startOp, maxOp: startOp });
-        this.#left--;
+        this.#remaining--;
         return true;
       }
       // This container was created before and then deleted. Derive a successor, which is also the same on every client.
@@ -99,12 +99,12 @@ export class DeterministicContainers {
    * The change that contains an operation (`12@actor`). Returns null if the operation belongs to the current edit,
    * which no other client can reproduce.
    */
-  #changeContaining(id: string): ChangeMade | null {
+  #changeContaining(id: string): ChangeMeta | null {
     const [counter = '', actor = ''] = id.split('@');
     this.#changes ??= this.#handle.getChangesMeta([]);
-    const isIn = (change: ChangeMade): boolean =>
+    const containsOp = (change: ChangeMeta): boolean =>
       change.actor === actor && change.startOp <= Number(counter) && Number(counter) <= change.maxOp;
-    return this.#changes.find(isIn) ?? null;
+    return this.#changes.find(containsOp) ?? null;
   }
 }
 

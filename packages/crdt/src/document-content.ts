@@ -33,22 +33,22 @@ export function needsFloat(value: number): boolean {
 }
 
 /**
- * Validates `value`, and returns the positions of its {@link needsFloat} numbers. `placeOf` returns the path of `value`,
+ * Validates `value`, and returns the positions of its {@link needsFloat} numbers. `getPath` returns the path of `value`,
  * and is called only to build an error message.
  * @throws TypeError with the path of a value that a document cannot store, such as a lone surrogate, a bigint beyond 64
  * bits, a function or a `Map`.
  */
-export function checkContent(value: unknown, placeOf: () => DocumentPath): FloatOnlyNumber[] {
-  const wide: FloatOnlyNumber[] = [];
+export function checkContent(value: unknown, getPath: () => DocumentPath): FloatOnlyNumber[] {
+  const floats: FloatOnlyNumber[] = [];
   const check = (at: unknown, path: DocumentPath): void => {
-    const fail = (why: string): never => refuse([...placeOf(), ...path], why);
+    const fail = (why: string): never => refuse([...getPath(), ...path], why);
     if (path.length > documentDepthMax) fail(`a document can be at most ${documentDepthMax} levels deep`);
     switch (typeof at) {
       case 'string':
         if (!isWellFormed(at)) fail(`the text ${loneSurrogateMessage}`);
         return;
       case 'number':
-        if (needsFloat(at)) wide.push({ path, value: at });
+        if (needsFloat(at)) floats.push({ path, value: at });
         return;
       case 'bigint':
         if (BigInt.asIntN(64, at) !== at && BigInt.asUintN(64, at) !== at)
@@ -65,7 +65,7 @@ export function checkContent(value: unknown, placeOf: () => DocumentPath): Float
             if (!isWellFormed(name)) fail(`the name ${JSON.stringify(name)} ${loneSurrogateMessage}`);
             check(child, [...path, name]);
           }
-        } else if (!keptKinds.has(kindOf(at))) fail(`a document cannot store a value of type ${kindOf(at)}`);
+        } else if (!storableKinds.has(kindOf(at))) fail(`a document cannot store a value of type ${kindOf(at)}`);
         else if (kindOf(at) === 'Date' && Number.isNaN(Number(at))) fail(invalidDateMessage);
         return;
       default:
@@ -73,7 +73,7 @@ export function checkContent(value: unknown, placeOf: () => DocumentPath): Float
     }
   };
   check(value, []);
-  return wide;
+  return floats;
 }
 
 export const loneSurrogateMessage = 'has a lone surrogate, such as half of an emoji';
@@ -95,14 +95,16 @@ export function withFloatPlaceholders(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([name, child]) => [name, withFloatPlaceholders(child)]));
 }
 
-const keptKinds: ReadonlySet<string> = new Set(['Date', 'Object', 'Uint8Array']);
+const storableKinds: ReadonlySet<string> = new Set(['Date', 'Object', 'Uint8Array']);
 
 /** Automerge marks its own values (counters, typed numbers) with global symbols that have this prefix. */
-const automergeMark = '_am_';
+const automergeSymbolPrefix = '_am_';
 
 function isMap(value: object): boolean {
   if (kindOf(value) !== 'Object') return false;
-  return !Object.getOwnPropertySymbols(value).some((mark) => Symbol.keyFor(mark)?.startsWith(automergeMark) === true);
+  return !Object.getOwnPropertySymbols(value).some(
+    (mark) => Symbol.keyFor(mark)?.startsWith(automergeSymbolPrefix) === true,
+  );
 }
 
 /**

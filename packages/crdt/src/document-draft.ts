@@ -24,38 +24,38 @@ import { fillContainer } from './document-initial.ts';
  */
 export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, draft: object): () => void {
   let deferredWrite: (() => void) | null = null;
-  const settle = (): void => {
+  const flush = (): void => {
     while (deferredWrite !== null) {
       const write = deferredWrite;
       deferredWrite = null;
       write();
     }
   };
-  flushBeforeEachCall(handle, settle);
-  const first = new DeterministicContainers(automerge, handle);
+  flushBeforeEachCall(handle, flush);
+  const containers = new DeterministicContainers(automerge, handle);
   const putObject = handle.putObject.bind(handle);
-  const makeFirst = (object: string, name: string | number, value: unknown): boolean => {
+  const tryCreateEmpty = (object: string, name: string | number, value: unknown): boolean => {
     if (typeof name === 'number') return false;
     if (pathOf(handle, object).length >= documentDepthMax)
       refuse([...pathOf(handle, object), name], `a document can be at most ${documentDepthMax} levels deep`);
-    return first.make(object, name, value === '' ? 'text' : Array.isArray(value) ? 'list' : 'map');
+    return containers.tryCreate(object, name, value === '' ? 'text' : Array.isArray(value) ? 'list' : 'map');
   };
 
   guardValues(handle);
   const putTree = handle.putObjectFromHydrate.bind(handle);
   const guards: Partial<DocumentHandle> = {
     putObject(object, prop, value) {
-      check(handle, { object, step: prop }, value);
-      if (value === '' && makeFirst(object, prop, value)) return idAt(handle, object, prop);
+      checkValue(handle, { object, step: prop }, value);
+      if (value === '' && tryCreateEmpty(object, prop, value)) return idAt(handle, object, prop);
       return putObject(object, prop, value);
     },
     putObjectFromHydrate(object, prop, value: object) {
-      settle();
+      flush();
       const write = (): void => void putTree(object, prop, value);
       if (Object.keys(value).length > 0) write();
       else {
         deferredWrite = () => {
-          if (!makeFirst(object, prop, value)) write();
+          if (!tryCreateEmpty(object, prop, value)) write();
           else if (Object.keys(value).length > 0)
             fillContainer(memberAt(draft, [...pathOf(handle, object), prop]), value);
         };
@@ -65,7 +65,7 @@ export function guardDraft(automerge: typeof Automerge, handle: DocumentHandle, 
     },
   };
   Object.assign(handle, guards);
-  return settle;
+  return flush;
 }
 
 /** Wraps the handle's write methods, so that they reject unsupported values and preserve numbers exactly. */
@@ -79,8 +79,8 @@ function guardValues(handle: DocumentHandle): void {
   /**
    * Automerge stores all integral numbers in a nested value as integers, so this rewrites those that must be floats.
    */
-  const writeWide = (tree: string, wide: readonly FloatOnlyNumber[]): string => {
-    for (const { path, value } of wide) {
+  const writeFloats = (tree: string, floats: readonly FloatOnlyNumber[]): string => {
+    for (const { path, value } of floats) {
       const parent = path.slice(0, -1).reduce<string>((id, step) => idAt(handle, id, step), tree);
       put(parent, path.at(-1) ?? 0, value, 'f64');
     }
@@ -96,33 +96,33 @@ function guardValues(handle: DocumentHandle): void {
       insert(object, step, value, kindOf(value, kind));
     },
     insertObject(object, step, value) {
-      check(handle, { object, step }, value);
+      checkValue(handle, { object, step }, value);
       return insertObject(object, step, value);
     },
     putObjectFromHydrate(object, step, value: object) {
-      const wide = check(handle, { object, step }, value);
-      return writeWide(putTree(object, step, wide.length === 0 ? value : withFloatPlaceholders(value)), wide);
+      const floats = checkValue(handle, { object, step }, value);
+      return writeFloats(putTree(object, step, floats.length === 0 ? value : withFloatPlaceholders(value)), floats);
     },
     insertObjectFromHydrate(object, step, value) {
-      const wide = check(handle, { object, step }, value);
-      return writeWide(insertTree(object, step, wide.length === 0 ? value : withFloatPlaceholders(value)), wide);
+      const floats = checkValue(handle, { object, step }, value);
+      return writeFloats(insertTree(object, step, floats.length === 0 ? value : withFloatPlaceholders(value)), floats);
     },
     spliceFromHydrate(object, index, deleted, values: readonly unknown[]) {
-      const wide = values.flatMap((value, i) =>
-        check(handle, { object, step: index + i }, value).map((found) => ({
+      const floats = values.flatMap((value, i) =>
+        checkValue(handle, { object, step: index + i }, value).map((found) => ({
           ...found,
           path: [index + i, ...found.path],
         })),
       );
-      spliceTrees(object, index, deleted, wide.length === 0 ? values : withFloatPlaceholders(values));
-      writeWide(object, wide);
+      spliceTrees(object, index, deleted, floats.length === 0 ? values : withFloatPlaceholders(values));
+      writeFloats(object, floats);
     },
   };
   Object.assign(handle, guards);
 }
 
 /** The location of an object's property or a list's item. */
-interface Place {
+interface Location {
   readonly object: string;
   readonly step: string | number;
 }
@@ -131,7 +131,7 @@ function pathOf(handle: DocumentHandle, object: string): DocumentPath {
   return handle.objInfo(object).path ?? [];
 }
 
-function check(handle: DocumentHandle, { object, step }: Place, value: unknown): readonly FloatOnlyNumber[] {
+function checkValue(handle: DocumentHandle, { object, step }: Location, value: unknown): readonly FloatOnlyNumber[] {
   if (typeof step === 'string' && !isWellFormed(step))
     refuse(pathOf(handle, object), `the name ${JSON.stringify(step)} ${loneSurrogateMessage}`);
   return checkContent(value, () => [...pathOf(handle, object), step]);
@@ -139,10 +139,10 @@ function check(handle: DocumentHandle, { object, step }: Place, value: unknown):
 
 function checkScalar(
   handle: DocumentHandle,
-  at: Place,
+  at: Location,
   { value, kind }: { value: unknown; kind: Kind | undefined },
 ): void {
-  check(handle, at, value);
+  checkValue(handle, at, value);
   if (kind === 'timestamp' && Number.isNaN(value)) refuse([...pathOf(handle, at.object), at.step], invalidDateMessage);
 }
 
@@ -171,13 +171,13 @@ const draftMethods = [
   'updateText',
 ] as const satisfies readonly (keyof DocumentHandle)[];
 
-function flushBeforeEachCall(handle: DocumentHandle, settle: () => void): void {
+function flushBeforeEachCall(handle: DocumentHandle, flush: () => void): void {
   const methods = handle as unknown as Record<string, (...args: readonly unknown[]) => unknown>;
   for (const name of draftMethods) {
     const method = methods[name]?.bind(handle);
     if (method === undefined) throw new TypeError(`Automerge has no ${name}`);
     methods[name] = (...args) => {
-      settle();
+      flush();
       return method(...args);
     };
   }

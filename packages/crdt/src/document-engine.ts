@@ -60,19 +60,23 @@ type Edit = (draft: Draft, text: TextEdits) => void;
 /** Loads Automerge and its WebAssembly, on the first call only. */
 export async function loadDocumentEngine(): Promise<DocumentEngine> {
   const automerge = await import('@automerge/automerge');
-  return engineOn(automerge);
+  return createEngine(automerge);
 }
 
 /** An actor that never edits. Without it, Automerge would generate a random actor on each load. */
 const readerActor = '00';
 
-interface Edited {
+interface EditResult {
   readonly after: Automerge.Doc<Draft>;
   readonly bytes: Uint8Array | null;
   readonly operations: number;
 }
 
-function loaded(automerge: typeof Automerge, chunks: readonly Uint8Array[], actor = readerActor): Automerge.Doc<Draft> {
+function loadChunks(
+  automerge: typeof Automerge,
+  chunks: readonly Uint8Array[],
+  actor = readerActor,
+): Automerge.Doc<Draft> {
   const frames = chunks.flatMap(framesOf);
   const saved = frames.filter(({ type }) => type === savedDocumentType).map(({ bytes }) => bytes);
   const changes = frames.filter(({ type }) => type !== savedDocumentType).map(({ bytes }) => bytes);
@@ -89,35 +93,35 @@ function loaded(automerge: typeof Automerge, chunks: readonly Uint8Array[], acto
   }
 }
 
-function edited(
+function applyEdit(
   automerge: typeof Automerge,
   chunks: readonly Uint8Array[],
   { actor, edit }: { actor: string; edit: Edit },
-): Edited {
-  const before = loaded(automerge, chunks, actor);
+): EditResult {
+  const before = loadChunks(automerge, chunks, actor);
   const heads = automerge.getHeads(before);
   const countBefore = automerge.stats(before).numOps;
   // Without `time`, Automerge would read the wall clock for a field that Skerry never uses.
   const after = automerge.change(before, { time: 0 }, (draft) => {
-    const settle = guardDraft(automerge, automerge.getBackend(before), draft);
+    const flush = guardDraft(automerge, automerge.getBackend(before), draft);
     catchStackOverflow(() => {
       edit(draft, textEdits(automerge, draft));
-      settle();
+      flush();
     });
   });
   // `guardDraft` may have applied changes directly to the handle, even if the draft itself changed nothing.
   const changes = automerge.getChangesSince(after, heads);
   return {
     after,
-    bytes: changes.length === 0 ? null : joined(changes),
+    bytes: changes.length === 0 ? null : concatChunks(changes),
     operations: automerge.stats(after).numOps - countBefore,
   };
 }
 
-function engineOn(automerge: typeof Automerge): DocumentEngine {
-  const load = (chunks: readonly Uint8Array[]): Automerge.Doc<Draft> => loaded(automerge, chunks);
-  const apply = (chunks: readonly Uint8Array[], actor: string, edit: Edit): Edited =>
-    edited(automerge, chunks, { actor, edit });
+function createEngine(automerge: typeof Automerge): DocumentEngine {
+  const load = (chunks: readonly Uint8Array[]): Automerge.Doc<Draft> => loadChunks(automerge, chunks);
+  const apply = (chunks: readonly Uint8Array[], actor: string, edit: Edit): EditResult =>
+    applyEdit(automerge, chunks, { actor, edit });
   return {
     read(chunks) {
       return automerge.toJS(load(chunks));
@@ -146,15 +150,15 @@ function engineOn(automerge: typeof Automerge): DocumentEngine {
       const fill: Edit = (draft) => {
         fillDocument(draft, content);
       };
-      const nameless = apply([], placeholderActor, fill);
-      const own = hashesOf(automerge, nameless.after, placeholderActor).at(-1);
-      const first = own === undefined ? nameless : apply([], actorFromHash(own), fill);
+      const provisional = apply([], placeholderActor, fill);
+      const contentHash = hashesOf(automerge, provisional.after, placeholderActor).at(-1);
+      const first = contentHash === undefined ? provisional : apply([], actorFromHash(contentHash), fill);
       const base = first.bytes === null ? [] : [first.bytes];
       const last = apply(base, actor, edit);
       const bytes = [...base, ...(last.bytes === null ? [] : [last.bytes])];
       const operations = first.operations + last.operations;
       return {
-        change: bytes.length === 0 ? null : { bytes: joined(bytes), operations },
+        change: bytes.length === 0 ? null : { bytes: concatChunks(bytes), operations },
         value: automerge.toJS(last.after),
       };
     },
@@ -173,9 +177,9 @@ function textEdits(automerge: typeof Automerge, draft: Automerge.Doc<Draft>): Te
     splice: (path, at, deleteCount, insert) => {
       checkText(path, insert);
       // Reject a boundary inside a surrogate pair. Automerge would move it, and delete or keep the wrong character.
-      const present = path.reduce<unknown>((here, step) => (here as Draft | undefined)?.[step], draft);
-      if (typeof present === 'string')
-        for (const edge of [at, at + deleteCount]) checkText(path, present.slice(0, edge));
+      const current = path.reduce<unknown>((here, step) => (here as Draft | undefined)?.[step], draft);
+      if (typeof current === 'string')
+        for (const edge of [at, at + deleteCount]) checkText(path, current.slice(0, edge));
       automerge.splice(draft, [...path], at, deleteCount, insert);
     },
     update: (path, text) => {
@@ -235,7 +239,7 @@ function checkChecksums(bytes: Uint8Array, hashes: readonly string[]): void {
 }
 
 /** Automerge chunks are length-prefixed, so their concatenation is valid Automerge data. */
-function joined(parts: readonly Uint8Array[]): Uint8Array {
+function concatChunks(parts: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {

@@ -29,18 +29,18 @@ function fillList(list: unknown[], items: readonly unknown[]): void {
 function createContainers(draft: Json, content: Readonly<Json>): CreatedContainers {
   const root: CreatedContainers = new Map();
   const queue = [{ draft, content, opened: root }];
-  let left = deterministicContainersMax;
-  for (const holder of queue) {
-    for (const name of Object.keys(holder.content).sort()) {
-      const value = holder.content[name];
+  let remaining = deterministicContainersMax;
+  for (const parent of queue) {
+    for (const name of Object.keys(parent.content).sort()) {
+      const value = parent.content[name];
       const isList = Array.isArray(value);
       // A table is written in one assignment, which is much faster.
       if (!isList && (!isObject(value) || Object.keys(value).length > objectPropertiesMax)) continue;
-      if (left-- <= 0) return root;
-      holder.draft[name] = isList ? [] : {};
+      if (remaining-- <= 0) return root;
+      parent.draft[name] = isList ? [] : {};
       const opened: CreatedContainers = new Map();
-      holder.opened.set(name, opened);
-      if (!isList) queue.push({ draft: holder.draft[name] as Json, content: value as Json, opened });
+      parent.opened.set(name, opened);
+      if (!isList) queue.push({ draft: parent.draft[name] as Json, content: value as Json, opened });
     }
   }
   return root;

@@ -3,7 +3,7 @@ import type { CausalContext } from './context.ts';
 import { compareDots, equalDots, type Dot } from './dot.ts';
 import type { Operation, OperationBody } from './operation.ts';
 import type { DotAlias, DotRenamer } from './type-description.ts';
-import { describe } from './types/registry.ts';
+import { crdtOf } from './types/registry.ts';
 
 /**
  * Maps the dots (write IDs) of duplicate writes to the dots of their originals (see `DotAlias`), and rewrites
@@ -18,14 +18,14 @@ export class DotAliases implements DotRenamer {
 
   add(alias: DotAlias): void {
     const { replica, sequence } = alias.from;
-    const known = this.#byReplica.get(replica);
-    if (known === undefined) this.#byReplica.set(replica, new Map([[sequence, alias]]));
-    else known.set(sequence, alias);
+    const bySequence = this.#byReplica.get(replica);
+    if (bySequence === undefined) this.#byReplica.set(replica, new Map([[sequence, alias]]));
+    else bySequence.set(sequence, alias);
   }
 
   delete({ replica, sequence }: Dot): void {
-    const known = this.#byReplica.get(replica);
-    if (known?.delete(sequence) === true && known.size === 0) this.#byReplica.delete(replica);
+    const bySequence = this.#byReplica.get(replica);
+    if (bySequence?.delete(sequence) === true && bySequence.size === 0) this.#byReplica.delete(replica);
   }
 
   has({ replica, sequence }: Dot): boolean {
@@ -33,12 +33,12 @@ export class DotAliases implements DotRenamer {
   }
 
   *all(): Generator<DotAlias, void, undefined> {
-    for (const known of this.#byReplica.values()) yield* known.values();
+    for (const bySequence of this.#byReplica.values()) yield* bySequence.values();
   }
 
   /** Returns the operation with each duplicate's dot that it observed replaced by the original's. */
   rename(op: Operation): Operation {
-    return this.isEmpty ? op : { ...op, body: this.#body(op.body) };
+    return this.isEmpty ? op : { ...op, body: this.#renameBody(op.body) };
   }
 
   /** Returns the context, plus the original's dot for each duplicate's dot in it. */
@@ -61,8 +61,8 @@ export class DotAliases implements DotRenamer {
     return renamed.filter((dot, i) => i === 0 || !equalDots(dot, renamed[i - 1] as Dot));
   }
 
-  #body(body: OperationBody): OperationBody {
-    if (body.type !== 'delete') return describe(body).rename(body, this);
-    return { ...body, parts: body.parts.map((part) => describe(part).renameDeleted(part, this)) };
+  #renameBody(body: OperationBody): OperationBody {
+    if (body.type !== 'delete') return crdtOf(body).rename(body, this);
+    return { ...body, parts: body.parts.map((part) => crdtOf(part).renameDeleted(part, this)) };
   }
 }

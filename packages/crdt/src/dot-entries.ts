@@ -58,33 +58,33 @@ export class DotEntries<T> {
 
   /** `name` is a dot as {@link dotToText} formats it. */
   get(name: string): DotEntry<T> | undefined {
-    return this.#ownTable().byName.get(name);
+    return this.#acquireTable().byName.get(name);
   }
 
   has(name: string): boolean {
-    return this.#ownTable().byName.has(name);
+    return this.#acquireTable().byName.has(name);
   }
 
   /** The entries, in no particular order. */
   values(): readonly DotEntry<T>[] {
-    return [...this.#ownTable().byName.values()];
+    return [...this.#acquireTable().byName.values()];
   }
 
   /** Returns a version that includes `entry`, in place of any entry with the same dot. */
   with(entry: DotEntry<T>): DotEntries<T> {
     const name = dotToText(entry.dot);
-    return this.get(name) === entry ? this : this.#changed(name, entry);
+    return this.get(name) === entry ? this : this.#withChange(name, entry);
   }
 
   without(name: string): DotEntries<T> {
-    return this.has(name) ? this.#changed(name, undefined) : this;
+    return this.has(name) ? this.#withChange(name, undefined) : this;
   }
 
   /** The total of the digests of all dots, which does not depend on their order. */
   get digest(): Digest {
     if (this.#digest !== null) return this.#digest;
     let digest = { high: 0, low: 0 };
-    for (const { dot } of this.#ownTable().byName.values()) digest = sum(digest, dotDigest(dot), 1);
+    for (const { dot } of this.#acquireTable().byName.values()) digest = addDigests(digest, dotDigest(dot), 1);
     this.#digest = digest;
     return digest;
   }
@@ -94,7 +94,7 @@ export class DotEntries<T> {
    * read the result immediately, and do not keep it.
    */
   index<I extends EntryIndex<T>>(make: () => I): I {
-    const table = this.#ownTable();
+    const table = this.#acquireTable();
     if (table.index !== null) return table.index as I;
     const index = make();
     for (const entry of table.byName.values()) index.add(entry);
@@ -102,19 +102,19 @@ export class DotEntries<T> {
     return index;
   }
 
-  #changed(name: string, entry: DotEntry<T> | undefined): DotEntries<T> {
-    const table = this.#ownTable();
+  #withChange(name: string, entry: DotEntry<T> | undefined): DotEntries<T> {
+    const table = this.#acquireTable();
     let digest = this.digest;
     const before = put(table, name, entry);
-    if (before === undefined && entry !== undefined) digest = sum(digest, dotDigest(entry.dot), 1);
-    if (before !== undefined && entry === undefined) digest = sum(digest, dotDigest(before.dot), -1);
+    if (before === undefined && entry !== undefined) digest = addDigests(digest, dotDigest(entry.dot), 1);
+    if (before !== undefined && entry === undefined) digest = addDigests(digest, dotDigest(before.dot), -1);
     const next = new DotEntries(table, digest);
     this.#table = null;
     this.#difference = { next, name, entry: before };
     return next;
   }
 
-  #ownTable(): Table<T> {
+  #acquireTable(): Table<T> {
     if (this.#table !== null) return this.#table;
     // Follow the chain to the version that owns the table. Then walk back, passing the table to each preceding version.
     const versions: DotEntries<T>[] = [this];
@@ -148,6 +148,6 @@ function put<T>({ byName, index }: Table<T>, name: string, entry: DotEntry<T> | 
   return before;
 }
 
-function sum(a: Digest, b: Digest, sign: 1 | -1): Digest {
+function addDigests(a: Digest, b: Digest, sign: 1 | -1): Digest {
   return { high: (a.high + sign * b.high) >>> 0, low: (a.low + sign * b.low) >>> 0 };
 }

@@ -40,7 +40,7 @@ export function mergeStores<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCod
   const context = a.context.clone();
   context.merge(b.context);
   const seen = b.context.dots(deltaDotsMax);
-  return { entries: seen === null ? mergedEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec }), context };
+  return { entries: seen === null ? mergeAllEntries(a, b, codec) : mergeSmallDelta(a, b, { seen, codec }), context };
 }
 
 /** A context with more dots belongs to a full state or to a large remove. Scanning all entries is then no slower. */
@@ -66,7 +66,7 @@ function mergeSmallDelta<T>(
   return entries;
 }
 
-function mergedEntries<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCodec<T>): DotEntries<T> {
+function mergeAllEntries<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCodec<T>): DotEntries<T> {
   const theirs = new Map(b.entries.values().map((entry) => [dotToText(entry.dot), entry] as const));
   const merged: DotEntry<T>[] = [];
   for (const mine of a.entries.values()) {
@@ -88,7 +88,7 @@ function mergedEntries<T>(a: DotStore<T>, b: DotStore<T>, codec: PayloadCodec<T>
 export function compactStore<T>(store: DotStore<T>, seen: CausalContext): DotStore<T> {
   const context = store.context.clone();
   for (const replica of store.context.replicas()) {
-    const prefix = seen.maxOf(replica);
+    const prefix = seen.prefixEndOf(replica);
     if (prefix > 0) context.addRange(replica, 1, prefix);
   }
   return { entries: store.entries, context };

@@ -60,7 +60,7 @@ export type { RegisterState } from './types/register.ts';
 export { valueTypes, type Part, type PartView, type TypedRequest, type ValueType } from './types/registry.ts';
 export {
   applyOperation,
-  confirmOperation,
+  adjustForPromotion,
   deleteOfOriginal,
   duplicateWasReplaced,
   decodeOperation,
@@ -102,7 +102,7 @@ export {
 } from './views.ts';
 export { documentDepthMax } from './document-content.ts';
 export { loadDocumentEngine, type DocumentEdit, type DocumentEngine, type TextEdits } from './document-engine.ts';
-export { addDigest, valueDigest } from './digest.ts';
+export { digestAccumulator, valueDigest } from './digest.ts';
 export type { Digest } from './digest-hash.ts';
 export { withoutSeen } from './without-seen.ts';
 export { isOrphan, joinValues, knowsWrite, type JoinResult, type JoinSide } from './join.ts';

@@ -83,7 +83,7 @@ export class IntervalSet {
   }
 
   /** The last member of the first range if that starts at `from`, else null: the end of a contiguous prefix. */
-  prefixFrom(from: number): number | null {
+  prefixEndFrom(from: number): number | null {
     return this.#from[0] === from ? (this.#to[0] as number) : null;
   }
 

@@ -2,7 +2,7 @@ import type { CausalContext } from './context.ts';
 import { equalDots, type Dot } from './dot.ts';
 import { compareStamps, equalStamps, type Stamp } from './stamp.ts';
 import type { RegisterState } from './types/register.ts';
-import { describe, type Part } from './types/registry.ts';
+import { crdtOf, type Part } from './types/registry.ts';
 import { isLiving, mergeValues, partOf, valueStamp, type Discarded, type Value } from './value.ts';
 import type { Operation } from './operation.ts';
 
@@ -34,17 +34,17 @@ export interface JoinResult {
  */
 export function joinValues(mine: JoinSide, theirs: JoinSide): JoinResult {
   const discarded: Discarded[] = [];
-  const own = survivingValue(theirs, mine, { takes: false, discarded });
-  const given = survivingValue(mine, theirs, { takes: true, discarded });
-  if (own === null || given === null) return { state: own ?? given, discarded };
-  const merged = mergeValues(own, given);
+  const local = survivingValue(theirs, mine, { isIncoming: false, discarded });
+  const incoming = survivingValue(mine, theirs, { isIncoming: true, discarded });
+  if (local === null || incoming === null) return { state: local ?? incoming, discarded };
+  const merged = mergeValues(local, incoming);
   return { state: merged.state, discarded: [...discarded, ...merged.discarded] };
 }
 
 /** True if `value` itself records the outcome of `write`, a write of the given type. */
 export function knowsWrite(value: Value | null, type: Part['type'], write: Dot): boolean {
   const part = partOf(value, type);
-  return part !== null && describe(part).knows(part, write);
+  return part !== null && crdtOf(part).knows(part, write);
 }
 
 /**
@@ -53,21 +53,21 @@ export function knowsWrite(value: Value | null, type: Part['type'], write: Dot):
  */
 export function isOrphan({ body }: Operation, { value, seen }: Omit<JoinSide, 'collected'>): boolean {
   if (body.type === 'delete') return false;
-  return describe(body).isOrphan?.(body, { state: partOf(value, body.type), applied: seen }) === true;
+  return crdtOf(body).isOrphan?.(body, { state: partOf(value, body.type), applied: seen }) === true;
 }
 
 interface JoinOptions {
   /** True if the value is being received from the other region, false if it is the local value. */
-  readonly takes: boolean;
+  readonly isIncoming: boolean;
   readonly discarded: Discarded[];
 }
 
 /** The value of `side` without the writes that `other` has removed. */
-function survivingValue(other: JoinSide, side: JoinSide, joining: JoinOptions): Value | null {
+function survivingValue(other: JoinSide, side: JoinSide, options: JoinOptions): Value | null {
   const { value } = side;
   if (value === null) return null;
   const parts = value.parts.flatMap((part) => {
-    if (part.type !== 'register') return [survivingPart(other, part, joining)];
+    if (part.type !== 'register') return [survivingPart(other, part, options)];
     return isRemovedByOther(part, side, other) ? [] : [part];
   });
   if (parts.length === 0) return null;
@@ -89,20 +89,31 @@ function isRemovedByOther(register: RegisterState, side: JoinSide, other: JoinSi
   return mayBeCollected(register, other.collected);
 }
 
-function survivingPart(other: JoinSide, part: Exclude<Part, RegisterState>, { takes, discarded }: JoinOptions): Part {
-  const type = describe(part);
+function survivingPart(
+  other: JoinSide,
+  part: Exclude<Part, RegisterState>,
+  { isIncoming, discarded }: JoinOptions,
+): Part {
+  const type = crdtOf(part);
   const { seen, collected } = other;
   const state = partOf(other.value, part.type);
   const isSeen = state === null && type.isSeen(part, seen);
-  const isOld = mayBeCollected(part, collected);
+  const isCollectable = mayBeCollected(part, collected);
   // The other side has seen the dots but cannot have deleted them, so a restored region has reused them.
-  if (isSeen && !isOld) return part;
-  const left =
-    type.withoutCollected?.(part, { state, applied: seen, takes }, discarded) ?? type.withoutSeen(part, state, seen);
-  if (left.type === 'register' || state !== null || !isOld || (left === part && !isSeen) || !isLiving(left))
-    return left;
+  if (isSeen && !isCollectable) return part;
+  const remaining =
+    type.withoutCollected?.(part, { state, applied: seen, isReceiver: isIncoming }, discarded) ??
+    type.withoutSeen(part, state, seen);
+  if (
+    remaining.type === 'register' ||
+    state !== null ||
+    !isCollectable ||
+    (remaining === part && !isSeen) ||
+    !isLiving(remaining)
+  )
+    return remaining;
   // No dot records that an empty set or a zero counter exists, so the part is deleted together with its last write.
-  return isLiving({ ...left, writtenAt: null }) ? left : { ...left, deletedAt: part.writtenAt };
+  return isLiving({ ...remaining, writtenAt: null }) ? remaining : { ...remaining, deletedAt: part.writtenAt };
 }
 
 /**

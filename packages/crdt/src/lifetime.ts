@@ -13,11 +13,11 @@ export interface Lifetime {
   readonly deletedAt: Stamp | null;
 }
 
-export function written(stamp: Stamp): Lifetime {
+export function lifetimeOfWrite(stamp: Stamp): Lifetime {
   return { writtenAt: stamp, deletedAt: null };
 }
 
-export function deleted(stamp: Stamp): Lifetime {
+export function lifetimeOfDelete(stamp: Stamp): Lifetime {
   return { writtenAt: null, deletedAt: stamp };
 }
 

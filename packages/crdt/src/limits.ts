@@ -34,7 +34,7 @@ export const defaultLimits: ValueLimits = {
   documentOperationsMax: 100_000,
 };
 
-const counted: Readonly<Record<keyof ValueLimits, string>> = {
+const limitUnits: Readonly<Record<keyof ValueLimits, string>> = {
   valueBytesMax: 'bytes',
   siblingsMax: 'concurrent values',
   unfoldedIncrementsMax: 'uncompacted additions',
@@ -49,7 +49,7 @@ export class LimitError extends Error {
   readonly limit: keyof ValueLimits;
 
   constructor(limit: keyof ValueLimits, actual: number, max: number) {
-    super(`the value would have ${actual} ${counted[limit]}, the limit is ${max}`);
+    super(`the value would have ${actual} ${limitUnits[limit]}, the limit is ${max}`);
     this.limit = limit;
   }
 }

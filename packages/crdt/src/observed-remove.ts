@@ -13,7 +13,14 @@ import {
   type DotStore,
   type PayloadCodec,
 } from './dot-store.ts';
-import { decodeLifetime, deleted, encodeLifetime, mergeLifetimes, mixLifetime, type Lifetime } from './lifetime.ts';
+import {
+  decodeLifetime,
+  lifetimeOfDelete,
+  encodeLifetime,
+  mergeLifetimes,
+  mixLifetime,
+  type Lifetime,
+} from './lifetime.ts';
 import { mixWord } from './digest-hash.ts';
 import type { Stamp } from './stamp.ts';
 import type { DotRenamer, RemovedWrites, TypeDescription } from './type-description.ts';
@@ -84,11 +91,11 @@ export function observedRemove<Name extends string, Payload>(
     observe: (state) => (isLiving(state) ? { type, observed: sortedDots(state.writes) } : null),
     deletion: ({ observed }, dot: Dot, stamp: Stamp) => ({
       type,
-      ...deleted(stamp),
+      ...lifetimeOfDelete(stamp),
       writes: removeDelta(dot, observed),
     }),
     removedByDelete: ({ observed }): RemovedWrites => ({ dots: observed }),
-    renameDeleted: (one, names: DotRenamer) => ({ ...one, observed: names.dots(one.observed) }),
+    renameDeleted: (one, renamer: DotRenamer) => ({ ...one, observed: renamer.dots(one.observed) }),
     encodeDeleted: (w, { observed }) => encodeDots(w, observed),
     decodeDeleted: (r) => ({ type, observed: decodeDots(r) }),
   };
@@ -106,7 +113,7 @@ export function observedDotsMethods<Name extends string, Write extends { readonl
   return {
     removes: ({ observed }) => ({ dots: observed }),
     residual: ({ observed }) => (observed.length === 0 ? null : { type, observed }),
-    rename: (write, names) => ({ ...write, observed: names.dots(write.observed) }),
+    rename: (write, renamer) => ({ ...write, observed: renamer.dots(write.observed) }),
     copies: {
       wasReplaced,
       observing: (write, first) => ({ ...write, observed: withDot(write.observed, first) }),
@@ -145,11 +152,11 @@ export function storeWithoutSeen<T>(store: DotStore<T>, own: DotStore<T> | null,
 }
 
 /**
- * True if a write has replaced `copy`, the unapplied duplicate of a retried write, while the original `first` is still
+ * True if a write has replaced `duplicate`, the unapplied duplicate of a retried write, while the original `first` is still
  * live.
  */
-export function wasReplaced({ writes }: { readonly writes: DotStore<unknown> }, copy: Dot, first: Dot): boolean {
-  return writes.context.has(copy) && writes.entries.has(dotToText(first));
+export function wasReplaced({ writes }: { readonly writes: DotStore<unknown> }, duplicate: Dot, first: Dot): boolean {
+  return writes.context.has(duplicate) && writes.entries.has(dotToText(first));
 }
 
 /** Adds `one` to `dots`, keeping them sorted and unique. */

@@ -6,7 +6,7 @@ import { decodeStamp, encodeStamp, stampBytes, type Stamp } from './stamp.ts';
 import type { RemovedWrites } from './type-description.ts';
 import { generationOfIncrement } from './types/counter/counter.ts';
 import { overwrites } from './types/register.ts';
-import { describe, typeAtIndex, valueTypes, type Part, type TypedWrite } from './types/registry.ts';
+import { crdtOf, typeAtIndex, valueTypes, type Part, type TypedWrite } from './types/registry.ts';
 import { mergeValues, partOf, type Discarded, type MergeResult, type Value } from './value.ts';
 
 export type OperationBody = TypedWrite | DeleteOperation;
@@ -28,15 +28,15 @@ export interface Operation {
  * needs them to distinguish increments that have not arrived yet from those that were deleted.
  */
 export function applyOperation(state: Value | null, op: Operation, applied: CausalContext | null = null): MergeResult {
-  const whole = operationDelta(op);
-  if (isOverwrite(whole, state)) return { state: whole, discarded: nothingDiscarded };
-  const gone: Discarded[] = [];
-  const delta = applied === null ? whole : withoutDeleted(whole, { state, applied }, gone);
-  if (state === null) return { state: delta, discarded: gone };
+  const fullDelta = operationDelta(op);
+  if (isOverwrite(fullDelta, state)) return { state: fullDelta, discarded: nothingDiscarded };
+  const dropped: Discarded[] = [];
+  const delta = applied === null ? fullDelta : withoutDeleted(fullDelta, { state, applied }, dropped);
+  if (state === null) return { state: delta, discarded: dropped };
   const merged = mergeValues(state, delta);
   const lost = op.body.type === 'delete' ? [] : lossesOf(op.body, state, merged.state);
-  if (gone.length + lost.length === 0) return merged;
-  return { state: merged.state, discarded: [...gone, ...merged.discarded, ...lost] };
+  if (dropped.length + lost.length === 0) return merged;
+  return { state: merged.state, discarded: [...dropped, ...merged.discarded, ...lost] };
 }
 
 const nothingDiscarded: readonly Discarded[] = [];
@@ -52,27 +52,27 @@ function isOverwrite({ parts }: Value, state: Value | null): boolean {
 /** The smallest state that holds the operation's effect. */
 export function operationDelta({ body, dot, stamp }: Operation): Value {
   if (body.type === 'delete') return deleteDelta(body, dot, stamp);
-  return { parts: [describe(body).delta(body, dot, stamp)] };
+  return { parts: [crdtOf(body).delta(body, dot, stamp)] };
 }
 
-/** Removes from the delta whatever this replica has already deleted, as `applied` shows. Adds the losses to `gone`. */
+/** Removes from the delta whatever this replica has already deleted, as `applied` shows. Adds the losses to `dropped`. */
 function withoutDeleted(
   delta: Value,
   { state, applied }: { readonly state: Value | null; readonly applied: CausalContext },
-  gone: Discarded[],
+  dropped: Discarded[],
 ): Value {
-  if (delta.parts.every((part) => describe(part).withoutDeleted === undefined)) return delta;
+  if (delta.parts.every((part) => crdtOf(part).withoutDeleted === undefined)) return delta;
   const parts = delta.parts.map(
-    (part) => describe(part).withoutDeleted?.(part, { state: partOf(state, part.type), applied }, gone) ?? part,
+    (part) => crdtOf(part).withoutDeleted?.(part, { state: partOf(state, part.type), applied }, dropped) ?? part,
   );
   return { parts };
 }
 
 function lossesOf(body: TypedWrite, before: Value, after: Value): readonly Discarded[] {
-  const type = describe(body);
+  const type = crdtOf(body);
   if (type.losses === undefined) return [];
-  const [then, now] = [partOf(before, body.type), partOf(after, body.type)];
-  return then === null || now === null ? [] : type.losses(body, then, now);
+  const [oldPart, newPart] = [partOf(before, body.type), partOf(after, body.type)];
+  return oldPart === null || newPart === null ? [] : type.losses(body, oldPart, newPart);
 }
 
 /**
@@ -81,19 +81,19 @@ function lossesOf(body: TypedWrite, before: Value, after: Value): readonly Disca
  */
 export function withOwnBytes(op: Operation): Operation {
   const { body } = op;
-  const own = body.type === 'delete' ? body : (describe(body).withOwnBytes?.(body) ?? body);
-  return own === body ? op : { ...op, body: own };
+  const copied = body.type === 'delete' ? body : (crdtOf(body).withOwnBytes?.(body) ?? body);
+  return copied === body ? op : { ...op, body: copied };
 }
 
 /**
  * Adjusts a pending (quorum-less) write for its promotion, which commits it on top of the committed value `state`. Its
  * writer may have seen other pending writes that `state` lacks.
  */
-export function confirmOperation(op: Operation, state: Value | null): Operation {
+export function adjustForPromotion(op: Operation, state: Value | null): Operation {
   const { body } = op;
   if (body.type === 'delete') return op;
-  const confirmed = describe(body).confirm?.(body, partOf(state, body.type), op.dot.replica) ?? body;
-  return confirmed === body ? op : { ...op, body: confirmed };
+  const adjusted = crdtOf(body).adjustForPromotion?.(body, partOf(state, body.type), op.dot.replica) ?? body;
+  return adjusted === body ? op : { ...op, body: adjusted };
 }
 
 /** The generation of a counter increment in `value`; null if `value` no longer has the increment. */
@@ -103,9 +103,9 @@ export function generationOf(value: Value | null, increment: Dot): number | null
 
 /** The writes that the operation removes or replaces. */
 export function removedWrites(body: OperationBody): RemovedWrites {
-  if (body.type !== 'delete') return describe(body).removes(body);
-  const taken = body.parts.map((part) => describe(part).removedByDelete(part));
-  return { dots: taken.flatMap(({ dots }) => dots), sums: taken.flatMap(({ sums = [] }) => sums) };
+  if (body.type !== 'delete') return crdtOf(body).removes(body);
+  const removed = body.parts.map((part) => crdtOf(part).removedByDelete(part));
+  return { dots: removed.flatMap(({ dots }) => dots), sums: removed.flatMap(({ sums = [] }) => sums) };
 }
 
 /**
@@ -115,9 +115,9 @@ export function removedWrites(body: OperationBody): RemovedWrites {
 export function residualOperation(op: Operation): Operation | null {
   const { dot, body } = op;
   if (body.type === 'delete') return op;
-  const left = describe(body).residual(body, dot);
-  if (left === 'all') return op;
-  return left === null ? null : { ...op, body: { type: 'delete', parts: [left] } };
+  const residual = crdtOf(body).residual(body, dot);
+  if (residual === 'all') return op;
+  return residual === null ? null : { ...op, body: { type: 'delete', parts: [residual] } };
 }
 
 /**
@@ -125,7 +125,7 @@ export function residualOperation(op: Operation): Operation | null {
  * does not recreate the key. It would not have done so with the tombstone in place either.
  */
 export function forCollectedKey(body: OperationBody): OperationBody {
-  const deleted = body.type === 'delete' ? null : (describe(body).asDelete?.(body) ?? null);
+  const deleted = body.type === 'delete' ? null : (crdtOf(body).asDelete?.(body) ?? null);
   return deleted === null ? body : { type: 'delete', parts: [deleted] };
 }
 
@@ -135,7 +135,7 @@ export function forCollectedKey(body: OperationBody): OperationBody {
  */
 export function duplicateWasReplaced(value: Value, { dot, body }: Operation, first: Dot): boolean {
   const part = body.type === 'delete' ? null : partOf(value, body.type);
-  return part !== null && describe(part).copies?.wasReplaced(part, dot, first) === true;
+  return part !== null && crdtOf(part).copies?.wasReplaced(part, dot, first) === true;
 }
 
 /**
@@ -143,7 +143,7 @@ export function duplicateWasReplaced(value: Value, { dot, body }: Operation, fir
  * timestamp.
  */
 export function alsoReplacing(body: OperationBody, first: Dot): OperationBody | null {
-  return body.type === 'delete' ? null : (describe(body).copies?.observing(body, first) ?? null);
+  return body.type === 'delete' ? null : (crdtOf(body).copies?.observing(body, first) ?? null);
 }
 
 /**
@@ -154,7 +154,7 @@ export function alsoReplacing(body: OperationBody, first: Dot): OperationBody | 
 export function deleteOfOriginal(value: Value, { dot, body }: Operation, first: Dot): DeleteOperation | null {
   if (body.type === 'delete') return null;
   const part = partOf(value, body.type);
-  const deleted = part && describe(body).deleteOriginal?.(part, body, { from: dot, to: first });
+  const deleted = part && crdtOf(body).deleteOriginal?.(part, body, { from: dot, to: first });
   return deleted ? { type: 'delete', parts: [deleted] } : null;
 }
 
@@ -168,8 +168,8 @@ export function encodeOperation(w: ByteWriter, { dot, stamp, body }: Operation):
   encodeDot(w, dot);
   encodeStamp(w, stamp);
   if (body.type === 'delete') return encodeDelete(w.u8(deleteTag), body);
-  const place = valueTypes.indexOf(body.type);
-  describe(body).encodeWrite(w.u8(place < deleteTag ? place : place + 1), body);
+  const typeIndex = valueTypes.indexOf(body.type);
+  crdtOf(body).encodeWrite(w.u8(typeIndex < deleteTag ? typeIndex : typeIndex + 1), body);
 }
 
 /** True if the encoded operation sets a register. Reads no further than its type. */

@@ -5,7 +5,7 @@ import { defaultLimits, type ValueLimits } from './limits.ts';
 import type { Operation } from './operation.ts';
 import type { Stamp } from './stamp.ts';
 import type { WriterRegion, Writer } from './type-description.ts';
-import { describe, typeByRequestCode, type TypedRequest, type ValueType } from './types/registry.ts';
+import { crdtOf, typeByRequestCode, type TypedRequest, type ValueType } from './types/registry.ts';
 import { partOf, valueType, visiblePart, type Value } from './value.ts';
 
 /** A user's write, before `prepareOperation` binds it to the state that the writer saw. */
@@ -55,12 +55,12 @@ export function prepareOperation(
   const actual = valueType(state);
   if (actual !== null && actual !== request.type) throw new WrongTypeError(request.type, actual);
   const writer = identity.limits === undefined ? { limits: defaultLimits, ...identity } : (identity as Writer);
-  const body = describe(request).prepare(partOf(state, request.type), request, writer);
+  const body = crdtOf(request).prepare(partOf(state, request.type), request, writer);
   return body === null ? null : { dot, stamp, body };
 }
 
 export function encodeRequest(w: ByteWriter, request: UpdateRequest): void {
-  describe(request).encodeRequest(w, request);
+  crdtOf(request).encodeRequest(w, request);
 }
 
 export function decodeRequest(r: ByteReader): UpdateRequest {
@@ -74,7 +74,7 @@ export function isRefused(
   request: TypedRequest,
   { dot, home, limits = defaultLimits }: Required<Pick<WriteIdentity, 'dot' | 'home'>> & Pick<WriteIdentity, 'limits'>,
 ): boolean {
-  return describe(request).refuses?.(partOf(state, request.type), request, { dot, limits, home }) ?? false;
+  return crdtOf(request).refuses?.(partOf(state, request.type), request, { dot, limits, home }) ?? false;
 }
 
 /**
@@ -82,11 +82,11 @@ export function isRefused(
  */
 export function reactionTo(value: Value): UpdateRequest | null {
   // Most types have no reaction, so avoid computing the visible part for them.
-  const part = value.parts.some((one) => describe(one).reaction !== undefined) ? visiblePart(value) : null;
-  return part === null ? null : ((describe(part).reaction as UpdateRequest | undefined) ?? null);
+  const part = value.parts.some((one) => crdtOf(one).reaction !== undefined) ? visiblePart(value) : null;
+  return part === null ? null : ((crdtOf(part).reaction as UpdateRequest | undefined) ?? null);
 }
 
 /** True for types that can be written only through the region's Raft log, and never by a quorum-less write. */
 export function needsQuorum(type: ValueType): boolean {
-  return describe({ type }).reaction !== undefined;
+  return crdtOf({ type }).reaction !== undefined;
 }

@@ -9,7 +9,7 @@ import type { CounterState } from './types/counter/counter.ts';
 import { isReset, type IncrementSet } from './types/counter/increments.ts';
 import type { ObservedIncrements } from './types/counter/observed.ts';
 import type { DocumentState } from './types/document.ts';
-import { describe, type DeletedPart, type Part } from './types/registry.ts';
+import { crdtOf, type DeletedPart, type Part } from './types/registry.ts';
 import { isLiving, valueStamp, visiblePart, type Value } from './value.ts';
 
 export interface Remover {
@@ -29,12 +29,12 @@ type IsLocal = Remover['isLocal'];
 export function prepareRemoteRemoval(value: Value, request: WriteRequest, { dot, isLocal }: Remover): Operation[] {
   const stamp = stampAfter(valueStamp(value), 0, replicaId(0));
   if (request.type !== 'delete') {
-    const body = removalIn(visiblePart(value), request, isLocal);
+    const body = remoteRemovalOf(visiblePart(value), request, isLocal);
     return body === null ? [] : [{ dot, stamp, body }];
   }
   const living = value.parts.filter(isLiving);
   const deleteOf = (parts: readonly Part[], at: Stamp): Operation[] => {
-    const deleted = parts.flatMap((part) => remoteIn(part, isLocal) ?? []);
+    const deleted = parts.flatMap((part) => remoteDeleteOf(part, isLocal) ?? []);
     return deleted.length === 0 ? [] : [{ dot, stamp: at, body: { type: 'delete', parts: deleted } }];
   };
   // A later timestamp would also delete a local share of a bounded counter, and local increments that add up to 0.
@@ -45,7 +45,7 @@ export function prepareRemoteRemoval(value: Value, request: WriteRequest, { dot,
   return [...deleteOf(others, stamp), ...deleteOf(counters, stampZero)];
 }
 
-function removalIn(part: Part | null, request: WriteRequest, isLocal: IsLocal): OperationBody | null {
+function remoteRemovalOf(part: Part | null, request: WriteRequest, isLocal: IsLocal): OperationBody | null {
   if (part?.type !== request.type) return null;
   if (part.type === 'counter') {
     const observed = remoteIncrements(part, isLocal);
@@ -62,8 +62,8 @@ function removalIn(part: Part | null, request: WriteRequest, isLocal: IsLocal): 
 }
 
 /** The delete of a live part's remote writes; null if it has none. */
-function remoteIn(part: Part, isLocal: IsLocal): DeletedPart | null {
-  if (!hasLocalWrite(part, isLocal)) return describe(part).observe(part);
+function remoteDeleteOf(part: Part, isLocal: IsLocal): DeletedPart | null {
+  if (!hasLocalWrite(part, isLocal)) return crdtOf(part).observe(part);
   switch (part.type) {
     case 'register':
       return null;
@@ -72,7 +72,7 @@ function remoteIn(part: Part, isLocal: IsLocal): DeletedPart | null {
       return observed.size === 0 ? null : { type: 'counter', observed };
     }
     case 'document':
-      return remoteGenerations(part, isLocal);
+      return remoteDocumentDelete(part, isLocal);
     case 'set':
     case 'flag':
     case 'multiRegister':
@@ -86,18 +86,18 @@ function remoteIn(part: Part, isLocal: IsLocal): DeletedPart | null {
 }
 
 function hasLocalWrite(part: Part, isLocal: IsLocal): boolean {
-  if (part.type === 'counter') return generationsIn(part, isLocal).some((generation) => generation.isLocal);
+  if (part.type === 'counter') return liveGenerations(part, isLocal).some((generation) => generation.isLocal);
   // Ignore empty accounts: a region opens one automatically when another region's account arrives.
   if (part.type === 'boundedCounter')
     return sortedEntries(part.writes).some(({ dot, payload }) => payload.account.left > 0n && isLocal(dot));
-  return describe(part).dots(part).some(isLocal);
+  return crdtOf(part).dots(part).some(isLocal);
 }
 
 function remoteDots(entries: readonly { readonly dot: Dot }[], isLocal: IsLocal): Dot[] {
   return entries.map(({ dot }) => dot).filter((dot) => !isLocal(dot));
 }
 
-interface CountingGeneration {
+interface LiveGeneration {
   readonly replica: ReplicaId;
   readonly name: number;
   readonly seen: IncrementSet;
@@ -105,7 +105,7 @@ interface CountingGeneration {
 }
 
 /** The generations of a counter that are not reset. */
-function generationsIn({ entries }: CounterState, isLocal: IsLocal): CountingGeneration[] {
+function liveGenerations({ entries }: CounterState, isLocal: IsLocal): LiveGeneration[] {
   return [...entries].flatMap(([replica, { generations }]) =>
     [...generations].flatMap(([name, generation]) => {
       if (isReset(generation)) return [];
@@ -118,13 +118,13 @@ function generationsIn({ entries }: CounterState, isLocal: IsLocal): CountingGen
 
 function remoteIncrements(state: CounterState, isLocal: IsLocal): ObservedIncrements {
   const observed = new Map<ReplicaId, Map<number, IncrementSet>>();
-  for (const { replica, name, seen } of generationsIn(state, isLocal).filter((one) => !one.isLocal))
+  for (const { replica, name, seen } of liveGenerations(state, isLocal).filter((one) => !one.isLocal))
     observed.set(replica, new Map(observed.get(replica)).set(name, seen));
   return observed;
 }
 
 /** A local change cannot exist without the generations that it builds on, so those stay. */
-function remoteGenerations({ writes }: DocumentState, isLocal: IsLocal): DeletedPart | null {
+function remoteDocumentDelete({ writes }: DocumentState, isLocal: IsLocal): DeletedPart | null {
   const chunks = sortedEntries(writes);
   const needed = chunks.flatMap(({ dot, payload }) => (isLocal(dot) ? payload.generations : []));
   const isNeeded = (generation: Dot): boolean => needed.some((one) => equalDots(one, generation));

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { CausalContext } from './context.ts';
 import { writeDelta } from './dot-store.ts';
 import { joinValues } from './join.ts';
-import { written } from './lifetime.ts';
+import { lifetimeOfWrite } from './lifetime.ts';
 import { skippedDotsMin, undoStaleWrites } from './stale-writes.ts';
 import { stampZero } from './stamp.ts';
 import { valueDots, type Value } from './value.ts';
@@ -16,7 +16,7 @@ const afterSkip = CausalContext.empty();
 afterSkip.addRange(replica, 1, 1 + skippedDotsMin);
 
 const added = (dot: typeof old): Value => ({
-  parts: [{ type: 'set', ...written(stampZero), writes: writeDelta(dot, utf8Encode('a'), [old]) }],
+  parts: [{ type: 'set', ...lifetimeOfWrite(stampZero), writes: writeDelta(dot, utf8Encode('a'), [old]) }],
 });
 
 function joinWithStale(other: Value | null, seen: CausalContext): Value | null {

@@ -23,7 +23,7 @@ import { partOf, type Discarded, type Value } from './value.ts';
  */
 export const skippedDotsMin: number = 2 ** 24;
 /** At least this many dots after a stale dot are skipped too. */
-const skippedAfter = skippedDotsMin / 2;
+const skippedAfterMin = skippedDotsMin / 2;
 
 export interface StaleCheck {
   /** The dots that the value's own replica has applied and knows to be committed. */
@@ -40,17 +40,17 @@ export function undoStaleWrites(value: Value | null, check: StaleCheck): Value |
   if (value === null) return null;
   const parts = value.parts.map((part) => {
     const other = partOf(check.other, part.type);
-    return other === null ? part : undoIn(part, other, check);
+    return other === null ? part : undoInPart(part, other, check);
   });
   return { parts };
 }
 
 function mayBeStale(dot: Dot, { confirmed, seen }: Pick<StaleCheck, 'confirmed' | 'seen'>): boolean {
-  return !confirmed.has(dot) && seen.hasRange(dot.replica, dot.sequence, dot.sequence + skippedAfter);
+  return !confirmed.has(dot) && seen.hasRange(dot.replica, dot.sequence, dot.sequence + skippedAfterMin);
 }
 
 /** Both parts have the same type. */
-function undoIn(part: Part, otherPart: Part, check: StaleCheck): Part {
+function undoInPart(part: Part, otherPart: Part, check: StaleCheck): Part {
   const other = <T extends Part>(_like: T): T => otherPart as T;
   switch (part.type) {
     case 'register': {
@@ -60,14 +60,14 @@ function undoIn(part: Part, otherPart: Part, check: StaleCheck): Part {
     case 'counter':
       return undoInCounter(part, other(part), check);
     case 'set':
-      return { ...part, writes: restored(part.writes, other(part).writes, { check, mayReplace: equalBytes }) };
+      return { ...part, writes: restoreReplaced(part.writes, other(part).writes, { check, mayReplace: equalBytes }) };
     case 'document':
       recordDependents(part, other(part), check);
-      return { ...part, writes: restored(part.writes, other(part).writes, { check }) };
+      return { ...part, writes: restoreReplaced(part.writes, other(part).writes, { check }) };
     case 'flag':
-      return { ...part, writes: restored(part.writes, other(part).writes, { check }) };
+      return { ...part, writes: restoreReplaced(part.writes, other(part).writes, { check }) };
     case 'multiRegister':
-      return { ...part, writes: restored(part.writes, other(part).writes, { check }) };
+      return { ...part, writes: restoreReplaced(part.writes, other(part).writes, { check }) };
     case 'boundedCounter':
       // The stale write replaced the account of a region log that has ended, and such an account is dropped anyway.
       return part;
@@ -75,17 +75,17 @@ function undoIn(part: Part, otherPart: Part, check: StaleCheck): Part {
 }
 
 function staleEntries<T>(store: DotStore<T>, other: DotStore<T>, check: StaleCheck): readonly DotEntry<T>[] {
-  const ofKey = { confirmed: check.confirmed, seen: other.context };
+  const keyCheck = { confirmed: check.confirmed, seen: other.context };
   return store.entries
     .values()
-    .filter(({ dot }) => (mayBeStale(dot, check) || mayBeStale(dot, ofKey)) && !other.entries.has(dotToText(dot)));
+    .filter(({ dot }) => (mayBeStale(dot, check) || mayBeStale(dot, keyCheck)) && !other.entries.has(dotToText(dot)));
 }
 
 /**
  * Restores the entries of `other` that a stale write in `store` may have replaced. By default, a write may replace any
  * entry.
  */
-function restored<T>(
+function restoreReplaced<T>(
   store: DotStore<T>,
   other: DotStore<T>,
   { check, mayReplace = () => true }: { check: StaleCheck; mayReplace?: (a: T, b: T) => boolean },
@@ -95,7 +95,7 @@ function restored<T>(
   // The result may be merged with the stale write again before its replica has seen the skipped dots, so add them to
   // the key's context.
   const context = store.context.clone();
-  for (const { dot } of stale) context.addRange(dot.replica, dot.sequence, dot.sequence + skippedAfter);
+  for (const { dot } of stale) context.addRange(dot.replica, dot.sequence, dot.sequence + skippedAfterMin);
   let { entries } = store;
   for (const entry of other.entries.values()) {
     if (!context.has(entry.dot) || entries.has(dotToText(entry.dot))) continue;

@@ -55,30 +55,30 @@ export function stampToText(s: Stamp): string {
   putHex(s.counter, 12, 16);
   putHex(Math.floor(s.replica / 2 ** 24), 16, 22);
   putHex(s.replica & 0xff_ffff, 22, 28);
-  return String.fromCharCode(...units);
+  return String.fromCharCode(...hexBuffer);
 }
 
 /** A reused buffer for `stampToText`. Every response has a version, and `toString(16)` of a 48-bit number is slow. */
-const units: number[] = Array.from({ length: 2 * stampBytes }, () => 0);
+const hexBuffer: number[] = Array.from({ length: 2 * stampBytes }, () => 0);
 
 function putHex(value: number, start: number, end: number): void {
   for (let at = end - 1, rest = value; at >= start; at--, rest >>>= 4) {
     const digit = rest & 15;
-    units[at] = digit + (digit < 10 ? 0x30 : 0x57);
+    hexBuffer[at] = digit + (digit < 10 ? 0x30 : 0x57);
   }
 }
 
 /** Inverse of {@link stampToText}; null for anything else. */
 export function stampFromText(t: string): Stamp | null {
   if (t.length !== 2 * stampBytes) return null;
-  const wallMs = hexNumber(t, 0, 12);
-  const counter = hexNumber(t, 12, 16);
-  const replica = hexNumber(t, 16, 28);
+  const wallMs = parseHex(t, 0, 12);
+  const counter = parseHex(t, 12, 16);
+  const replica = parseHex(t, 16, 28);
   return wallMs < 0 || counter < 0 || replica < 0 ? null : { wallMs, counter, replica: replica as ReplicaId };
 }
 
 /** Parses lower-case hex digits, and returns -1 on any other character. Clients call this for every response. */
-function hexNumber(text: string, start: number, end: number): number {
+function parseHex(text: string, start: number, end: number): number {
   let value = 0;
   for (let i = start; i < end; i++) {
     const unit = text.charCodeAt(i);

@@ -92,11 +92,11 @@ export interface Receiver<State> {
 }
 
 /**
- * The other side of a join. `takes` is true if that side receives the part, and false if the part's replica receives
+ * The other side of a join. `isReceiver` is true if that side receives the part, and false if the part's replica receives
  * that side's state.
  */
 export interface JoinPeer<State> extends Receiver<State> {
-  readonly takes: boolean;
+  readonly isReceiver: boolean;
 }
 
 /**
@@ -173,14 +173,14 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
    */
   asDelete?(write: Write): Deleted | null;
   /** Replaces the dots of duplicates that the write observed with those of their originals. */
-  rename(write: Write, names: DotRenamer): Write;
+  rename(write: Write, renamer: DotRenamer): Write;
   /** Returns the write with copies of the bytes that the state retains. Omit it if the state retains none. */
   withOwnBytes?(write: Write): Write;
   /**
    * Adjusts a pending (quorum-less) write that is being committed on top of `state`. Its writer may have seen writes
    * that `state` lacks.
    */
-  confirm?(write: Write, state: State | null, replica: ReplicaId): Write;
+  adjustForPromotion?(write: Write, state: State | null, replica: ReplicaId): Write;
   /** Removes from an incoming delta whatever the receiver has already applied, deleted and collected. */
   withoutDeleted?(delta: State, receiver: Receiver<State>, losses: Loss<State>[]): State;
   /** The values that the write discarded between `before` and `after`, in addition to those that `merge` reports. */
@@ -204,7 +204,7 @@ export interface TypeDescription<State, Write, Request, Deleted, View> {
   deletion(deleted: Deleted, dot: Dot, stamp: Stamp): State;
   /** The writes that the delete removes. */
   removedByDelete(deleted: Deleted): RemovedWrites;
-  renameDeleted(deleted: Deleted, names: DotRenamer): Deleted;
+  renameDeleted(deleted: Deleted, renamer: DotRenamer): Deleted;
   encodeDeleted(w: ByteWriter, deleted: Deleted): void;
   decodeDeleted(r: ByteReader): Deleted;
 

@@ -4,7 +4,7 @@ import type { Dot } from './dot.ts';
 import { latestStamp } from './lifetime.ts';
 import { compareStamps, stampMax, stampZero, type Stamp } from './stamp.ts';
 import type { Loss } from './type-description.ts';
-import { describe, typeAtIndex, valueTypes, type Part, type ValueType } from './types/registry.ts';
+import { crdtOf, typeAtIndex, valueTypes, type Part, type ValueType } from './types/registry.ts';
 
 /**
  * The state of a key. It has one or more *parts*, at most one per type, in the order of {@link valueTypes}. Nearly all
@@ -33,20 +33,20 @@ export function mergeValues(a: Value, b: Value): MergeResult {
   const second = b.parts[0];
   if (a.parts.length === 1 && b.parts.length === 1 && first !== undefined && first.type === second?.type) {
     // The common case: with a single type, no part can be hidden.
-    return { state: { parts: [describe(first).merge(first, second, discarded)] }, discarded };
+    return { state: { parts: [crdtOf(first).merge(first, second, discarded)] }, discarded };
   }
   const parts: Part[] = [];
   for (const type of valueTypes) {
     const [mine, theirs] = [partOf(a, type), partOf(b, type)];
-    if (mine !== null && theirs !== null) parts.push(describe(mine).merge(mine, theirs, discarded));
+    if (mine !== null && theirs !== null) parts.push(crdtOf(mine).merge(mine, theirs, discarded));
     else if (mine !== null || theirs !== null) parts.push((mine ?? theirs) as Part);
   }
   const state = { parts };
-  const shown = visiblePart(state);
+  const visible = visiblePart(state);
   for (const before of new Set([visiblePart(a)?.type, visiblePart(b)?.type])) {
     const loser = parts.find((part) => part.type === before);
-    if (shown === null || loser === undefined || loser === shown || !isLiving(loser)) continue;
-    discarded.push({ reason: 'otherType', loser, stamp: partStamp(loser), winnerStamp: partStamp(shown) });
+    if (visible === null || loser === undefined || loser === visible || !isLiving(loser)) continue;
+    discarded.push({ reason: 'otherType', loser, stamp: partStamp(loser), winnerStamp: partStamp(visible) });
   }
   return { state, discarded };
 }
@@ -60,7 +60,7 @@ export function partOf<T extends ValueType>(value: Value | null, type: T): Extra
 
 /** True if the part exists for users, even if it is empty; false if it is a tombstone. */
 export function isLiving(part: Part): boolean {
-  return describe(part).isLiving(part);
+  return crdtOf(part).isLiving(part);
 }
 
 /** The timestamp of a part's latest write or delete. */
@@ -70,11 +70,12 @@ function partStamp(part: Part): Stamp {
 
 /** The part that users see; null if the key is deleted. */
 export function visiblePart(value: Value): Part | null {
-  let shown: Part | null = null;
+  let visible: Part | null = null;
   for (const part of value.parts) {
-    if (isLiving(part) && (shown === null || compareStamps(writeStamp(part), writeStamp(shown)) > 0)) shown = part;
+    if (isLiving(part) && (visible === null || compareStamps(writeStamp(part), writeStamp(visible)) > 0))
+      visible = part;
   }
-  return shown;
+  return visible;
 }
 
 function writeStamp(part: Part): Stamp {
@@ -100,12 +101,12 @@ export function isTombstone(value: Value): boolean {
 
 /** The approximate number of writes in a value, as a measure of the cost to store, encode or read it. */
 export function valueWeight(value: Value): number {
-  return value.parts.reduce((sum, part) => sum + describe(part).weight(part), 0);
+  return value.parts.reduce((sum, part) => sum + crdtOf(part).weight(part), 0);
 }
 
 /** The dots of the writes in a value. */
 export function valueDots(value: Value): readonly Dot[] {
-  return value.parts.flatMap((part) => describe(part).dots(part));
+  return value.parts.flatMap((part) => crdtOf(part).dots(part));
 }
 
 /**
@@ -114,7 +115,7 @@ export function valueDots(value: Value): readonly Dot[] {
  * in `value` already, or belong to another key.
  */
 export function compactValue(value: Value, seen: CausalContext): Value {
-  return { parts: value.parts.map((part) => describe(part).compact(part, seen)) };
+  return { parts: value.parts.map((part) => crdtOf(part).compact(part, seen)) };
 }
 
 const valueFormat = 1;
@@ -124,7 +125,7 @@ export function encodeValue(w: ByteWriter, value: Value): void {
   w.u8(valueFormat).u8(value.parts.length);
   for (const part of value.parts) {
     w.u8(valueTypes.indexOf(part.type));
-    describe(part).encode(w, part);
+    crdtOf(part).encode(w, part);
   }
 }
 
@@ -132,23 +133,23 @@ export function encodeValue(w: ByteWriter, value: Value): void {
 export function decodeValue(r: ByteReader): Value {
   const format = r.u8();
   if (format !== valueFormat) throw new DecodeError(`unknown value format ${format}`);
-  return { parts: decodeParts(r, 'a value', (place) => typeAtIndex(place).decode(r)) };
+  return { parts: decodeParts(r, 'a value', (typeIndex) => typeAtIndex(typeIndex).decode(r)) };
 }
 
 /**
  * Decodes one or more parts, each preceded by its type's index, in ascending order. `what` names the input in errors.
  */
-export function decodeParts<T>(r: ByteReader, what: string, next: (place: number) => T): readonly T[] {
+export function decodeParts<T>(r: ByteReader, what: string, next: (typeIndex: number) => T): readonly T[] {
   const count = r.u8();
   if (count === 0 || count > valueTypes.length) throw new DecodeError(`${what} cannot have ${count} parts`);
   if (count === 1) return [next(r.u8())];
   const parts: T[] = [];
   let previous = -1;
   for (let i = 0; i < count; i++) {
-    const place = r.u8();
-    if (place <= previous) throw new DecodeError(`parts of ${what} are out of order`);
-    parts.push(next(place));
-    previous = place;
+    const typeIndex = r.u8();
+    if (typeIndex <= previous) throw new DecodeError(`parts of ${what} are out of order`);
+    parts.push(next(typeIndex));
+    previous = typeIndex;
   }
   return parts;
 }

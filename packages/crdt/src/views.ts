@@ -2,7 +2,7 @@ import type { CausalContext } from './context.ts';
 import { counterSum } from './types/counter/counter.ts';
 import { documentChunks } from './types/document.ts';
 import { multiRegisterView, type Sibling } from './types/multi-register.ts';
-import { describe, type Part, type PartView, type ValueType } from './types/registry.ts';
+import { crdtOf, type Part, type PartView, type ValueType } from './types/registry.ts';
 import { setHasElement } from './types/set.ts';
 import { isLiving, visiblePart, type Value } from './value.ts';
 
@@ -13,7 +13,7 @@ import { isLiving, visiblePart, type Value } from './value.ts';
 
 /** The view of a single part, even a hidden one; null if the part is a tombstone. */
 export function partView(part: Part): PartView | null {
-  return isLiving(part) ? describe(part).view(part) : null;
+  return isLiving(part) ? crdtOf(part).view(part) : null;
 }
 
 export function registerValue(value: Value | null): Uint8Array | null {
@@ -67,5 +67,5 @@ function visibleAs<T extends ValueType>(value: Value | null, type: T): Extract<P
 
 function viewAs<T extends ValueType>(value: Value | null, type: T): Extract<PartView, { type: T }> | null {
   const part = visibleAs(value, type);
-  return part === null ? null : (describe(part).view(part) as Extract<PartView, { type: T }>);
+  return part === null ? null : (crdtOf(part).view(part) as Extract<PartView, { type: T }>);
 }

@@ -1,7 +1,7 @@
 import type { CausalContext } from './context.ts';
 import type { Lifetime } from './lifetime.ts';
 import { compareStamps, type Stamp } from './stamp.ts';
-import { describe, type Part } from './types/registry.ts';
+import { crdtOf, type Part } from './types/registry.ts';
 import { isLiving, partOf, type Value } from './value.ts';
 
 /** The local replica's state of a key for which it receives another replica's value. */
@@ -20,16 +20,16 @@ interface LocalState {
  * nothing remains, and the key was last written no later than `collected`, the result is a tombstone, from which the
  * other replica learns of the delete. Registers are unchanged, because they merge by timestamp.
  */
-export function withoutSeen(value: Value, known: LocalState): Value {
-  const parts = value.parts.map((part) => partWithout(part, known));
+export function withoutSeen(value: Value, local: LocalState): Value {
+  const parts = value.parts.map((part) => partWithoutSeen(part, local));
   return parts.every((part, index) => part === value.parts[index]) ? value : { parts };
 }
 
-function partWithout(part: Part, { mine, seen, collected }: LocalState): Part {
-  const left = describe(part).withoutSeen(part, partOf(mine, part.type), seen);
-  if (left === part || mine !== null || left.type === 'register') return left;
-  const dead = { ...left, deletedAt: left.writtenAt };
-  return isLiving(dead) || !mayBeCollected(left, collected) ? left : dead;
+function partWithoutSeen(part: Part, { mine, seen, collected }: LocalState): Part {
+  const remaining = crdtOf(part).withoutSeen(part, partOf(mine, part.type), seen);
+  if (remaining === part || mine !== null || remaining.type === 'register') return remaining;
+  const tombstone = { ...remaining, deletedAt: remaining.writtenAt };
+  return isLiving(tombstone) || !mayBeCollected(remaining, collected) ? remaining : tombstone;
 }
 
 /** True if the last write is old enough that a collected tombstone may have deleted it. */

@@ -22,7 +22,7 @@ export type AfterDisk =
 
 /** The members of `Partition` that these effects use. */
 interface AfterDiskTarget extends QuorumlessPartition {
-  readonly departure: ReplicaRemoval;
+  readonly removal: ReplicaRemoval;
   readonly receiver: SnapshotReceiver;
   readonly causality: CausalityWaits;
   isConfigDurable: boolean;
@@ -37,7 +37,7 @@ export function runAfterDisk(partition: AfterDiskTarget, effect: AfterDisk): voi
       return partition.raft.persisted(effect.id);
     // Votes and acknowledgements guarantee that the data is on disk (I1, I4).
     case 'raftMessages':
-      for (const message of effect.messages) turn.send(message.to, partition.departure.wrapOutgoing(message));
+      for (const message of effect.messages) turn.send(message.to, partition.removal.wrapOutgoing(message));
       return;
     // This membership configuration survives a restart.
     case 'configWritten':
@@ -49,20 +49,20 @@ export function runAfterDisk(partition: AfterDiskTarget, effect: AfterDisk): voi
       return;
     // The node may request its removal, because a restart can no longer reuse its previous membership generation.
     case 'lifeBegun':
-      return partition.departure.generationStored(effect);
+      return partition.removal.onGenerationStored(effect);
     // The sender may send the next chunk. After the last chunk, Raft may install the snapshot.
     case 'chunkStaged':
-      return partition.receiver.staged(effect);
+      return partition.receiver.onChunkStaged(effect);
     // Quorum-less writes may be pushed to other nodes and acknowledged (I5).
     case 'packWritten':
-      for (const held of effect.writes) held.durable = true;
-      partition.promotions.durable(effect.writes);
+      for (const pendingWrite of effect.writes) pendingWrite.durable = true;
+      partition.promotions.onDurable(effect.writes);
       for (const acknowledgement of effect.acknowledgements) runAfterDisk(partition, acknowledgement);
       return;
     case 'writeHeld':
       return acknowledge(partition, effect);
     case 'pushHeld':
-      partition.causality.applied();
+      partition.causality.wakeSatisfied();
       return turn.send(effect.from, { kind: 'pushed', partition: partition.id, dots: effect.dots });
     // The sender counts this replica for `w`, or drops its hints.
     case 'commitHeld':

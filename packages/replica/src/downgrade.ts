@@ -149,7 +149,7 @@ const featureOfResult: Readonly<Record<CommandResult['kind'], string | null>> = 
 };
 
 /** Feature names, with repetitions. Null means that an item needs no feature. */
-type Uses = Iterable<string | null>;
+type FeatureNames = Iterable<string | null>;
 
 /**
  * The features that a version must have to read these records. The state headers list most of them, but not those of commands that
@@ -157,31 +157,31 @@ type Uses = Iterable<string | null>;
  */
 export function storedFeatures(storage: StorageReader): ReadonlySet<string> {
   const used: Set<string> = new Set();
-  for (const name of usesOfStorage(storage)) if (name !== null) used.add(name);
+  for (const name of featuresOfStorage(storage)) if (name !== null) used.add(name);
   return used;
 }
 
-function* usesOfStorage(storage: StorageReader): Uses {
+function* featuresOfStorage(storage: StorageReader): FeatureNames {
   for (const partition of storedHeaders(storage).keys()) {
     // A restart discards a staged snapshot, but its header shows what the leader will send again.
     for (const generation of [0, 1]) {
       const header = storage.get(stateKeys(partitionId(partition), generation).header);
       if (header !== undefined) yield* decodeHeader(header).features;
     }
-    yield* usesOfState(storage, activeKeys(storage, partition));
+    yield* featuresOfState(storage, activeKeys(storage, partition));
   }
   // Applied entries count too, because a leader sends them to followers that lag.
   for (const { value } of storage.scan({ from: 'l/', to: 'l0' })) {
     const { kind, data } = decodeLogRecord(value);
-    if (kind === 'normal') for (const command of decodeBatch(data).commands) yield* usesOfCommand(command);
+    if (kind === 'normal') for (const command of decodeBatch(data).commands) yield* featuresOfCommand(command);
   }
   for (const { value } of storage.scan({ from: 'w/', to: 'w0' }))
     for (const reader = new ByteReader(value); reader.remaining > 0;)
-      yield* usesOfCommand(decodeCommand(new ByteReader(decodePending(reader).command)));
+      yield* featuresOfCommand(decodeCommand(new ByteReader(decodePending(reader).command)));
 }
 
 /** `store/keys.ts` explains the letters. Values and their history are not read, because the header lists their features. */
-function* usesOfState(storage: StorageReader, keys: StateKeys): Uses {
+function* featuresOfState(storage: StorageReader, keys: StateKeys): FeatureNames {
   if ([...storage.scan({ ...keys.range('I'), limit: 1 })].length > 0) yield idempotencyFeature;
   const sessions = keys.range('c');
   for (const { key, value } of storage.scan(sessions)) {
@@ -189,50 +189,50 @@ function* usesOfState(storage: StorageReader, keys: StateKeys): Uses {
     else for (const [, { kind }] of decodeSession(value).results.entries()) yield featureOfResult[kind];
   }
   for (const { value } of storage.scan(keys.range('l')))
-    yield* usesOfTxn(decoded(preparedLayout, value).preparation.txn);
-  for (const { value } of storage.scan(keys.range('i'))) yield* usesOfId(decoded(decisionLayout, value).name.id);
+    yield* featuresOfTxn(decoded(preparedLayout, value).preparation.txn);
+  for (const { value } of storage.scan(keys.range('i'))) yield* featuresOfId(decoded(decisionLayout, value).name.id);
   for (const { value } of storage.scan(keys.range('u')))
-    yield* usesOfCommand(decodeCommand(new ByteReader(decoded(waitingLayout, value).command)));
-  for (const { value } of storage.scan(keys.range('g'))) yield* usesOfEntries(decodeEntryList(value));
-  for (const { value } of storage.scan(keys.range('w'))) yield* usesOfEntries([value]);
-  for (const { value } of storage.scan(keys.range('o'))) yield* decodeConflict(value).loser.parts.map(useOfPart);
+    yield* featuresOfCommand(decodeCommand(new ByteReader(decoded(waitingLayout, value).command)));
+  for (const { value } of storage.scan(keys.range('g'))) yield* featuresOfEntries(decodeEntryList(value));
+  for (const { value } of storage.scan(keys.range('w'))) yield* featuresOfEntries([value]);
+  for (const { value } of storage.scan(keys.range('o'))) yield* decodeConflict(value).loser.parts.map(featureOfPart);
 }
 
-function* usesOfCommand(command: Command): Uses {
+function* featuresOfCommand(command: Command): FeatureNames {
   yield featureOfCommand[command.kind];
-  if ('id' in command) yield* usesOfId(command.id);
-  if ('name' in command) yield* usesOfId(command.name.id);
-  if ('txn' in command) yield* usesOfTxn(command.txn);
-  if (command.kind === 'txn') yield* usesOfTxn(command);
+  if ('id' in command) yield* featuresOfId(command.id);
+  if ('name' in command) yield* featuresOfId(command.name.id);
+  if ('txn' in command) yield* featuresOfTxn(command.txn);
+  if (command.kind === 'txn') yield* featuresOfTxn(command);
   if (command.kind === 'program' && setsFlags(command.steps)) yield flagsFeature;
-  if (command.kind === 'update') yield useOfPart(command.request);
-  if (command.kind === 'promote') yield useOfPart(command.write.op.body);
-  if (command.kind === 'remote') yield* usesOfEntries(command.entries);
+  if (command.kind === 'update') yield featureOfPart(command.request);
+  if (command.kind === 'promote') yield featureOfPart(command.write.op.body);
+  if (command.kind === 'remote') yield* featuresOfEntries(command.entries);
   if (command.kind === 'mergeValues' || command.kind === 'joinValues')
     for (const { value } of command.values)
-      if (value !== null) yield* decodeValue(new ByteReader(value)).parts.map(useOfPart);
+      if (value !== null) yield* decodeValue(new ByteReader(value)).parts.map(featureOfPart);
 }
 
-function* usesOfId({ idempotency, note }: CommandId): Uses {
+function* featuresOfId({ idempotency, note }: CommandId): FeatureNames {
   if (idempotency !== undefined) yield idempotencyFeature;
   if (note !== undefined) yield revisionsFeature;
 }
 
-function* usesOfTxn({ id, then, otherwise }: Pick<CrossPartitionTxn, 'id' | 'then' | 'otherwise'>): Uses {
-  yield* usesOfId(id);
+function* featuresOfTxn({ id, then, otherwise }: Pick<CrossPartitionTxn, 'id' | 'then' | 'otherwise'>): FeatureNames {
+  yield* featuresOfId(id);
   if ([...then, ...otherwise].some((one) => one.kind === 'set' && one.flags !== undefined)) yield flagsFeature;
 }
 
-function* usesOfEntries(entries: readonly Uint8Array[]): Uses {
+function* featuresOfEntries(entries: readonly Uint8Array[]): FeatureNames {
   for (const entry of entries) {
-    const { effects, whole } = decodeRegionEntry(entry);
-    if (whole !== undefined) yield remoteTxnFeature;
-    for (const { op } of effects) yield useOfPart(op.body);
+    const { effects, whole: writeSet } = decodeRegionEntry(entry);
+    if (writeSet !== undefined) yield remoteTxnFeature;
+    for (const { op } of effects) yield featureOfPart(op.body);
   }
 }
 
 /** Takes a part of a value, an operation or a request. */
-function useOfPart({ type, flags }: { readonly type: string; readonly flags?: bigint | undefined }): string | null {
+function featureOfPart({ type, flags }: { readonly type: string; readonly flags?: bigint | undefined }): string | null {
   if (flags !== undefined) return flagsFeature;
   return features.includes(type) ? type : null;
 }

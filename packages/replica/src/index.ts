@@ -2,7 +2,7 @@ export { MemoryStorage } from './store/memory-storage.ts';
 export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
 export { currentRelease, previousRelease, releaseText, type Release } from './state/cluster-version.ts';
-export { handshakeWords, releaseField, releaseOf } from './turn/announcement.ts';
+export { handshakeFeatures, releaseField, releaseOf } from './turn/announcement.ts';
 export { features, causalMergeFeature } from './state/features.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
 export { decodeRegionEntry } from './state/regions/region-entry.ts';
@@ -43,7 +43,7 @@ export type { Narrowed } from './reads/narrowed.ts';
 export { replayAll } from './state/history/replay.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
-export { isOfKey, positionsOfKey } from './state/regions/session-slices.ts';
+export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
 export { downgradeObstacles, isFinalizedStorage, storedFeatures } from './downgrade.ts';
 export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
@@ -59,7 +59,7 @@ export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
 export type { PeerMessage } from './turn/peer-message.ts';
 export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
 export { CongestionWindow, type Flow } from './turn/congestion-window.ts';
-export { orderIn } from './state/leases/lease-order.ts';
+export { orderNumberOf } from './state/leases/lease-order.ts';
 export {
   isForeignLease,
   withLeaseViewer,

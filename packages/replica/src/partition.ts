@@ -8,9 +8,9 @@ import { ReplicaRemoval } from './group/replica-removal.ts';
 import { PartitionSplit } from './group/partition-split.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import type { RegionState } from './group/region-state.ts';
-import { Gates } from './offline/gates.ts';
+import { PendingWriteBarriers } from './offline/gates.ts';
 import { raftKeys } from './store/keys.ts';
-import { HeldKeys } from './transactions/held-keys.ts';
+import { LockedKeyReads } from './transactions/held-keys.ts';
 import { LocalViews } from './offline/local-views.ts';
 import { isJoining, isMajorityConnected, Membership, successorOf } from './group/membership.ts';
 import type { OfflineCore } from './offline/core.ts';
@@ -20,7 +20,7 @@ import { PendingWrites } from './offline/pending.ts';
 import { Promotions } from './offline/promotions.ts';
 import { Proposals } from './writes/proposals.ts';
 import type { StoredLog } from './group/stored-log.ts';
-import { ReadAhead } from './offline/read-ahead.ts';
+import { NewerRemoteValues } from './offline/read-ahead.ts';
 import { ReadIndexQueue, type WaitingRead } from './group/reads.ts';
 import { Staleness } from './group/staleness.ts';
 import { recordResignation } from './group/sole-survivor.ts';
@@ -56,21 +56,21 @@ const pruneEveryMs = 250;
 export class Partition implements OfflineCore {
   readonly id: PartitionId;
   readonly pending: PendingWrites;
-  readonly gates: Gates = new Gates();
+  readonly pendingWriteBarriers: PendingWriteBarriers = new PendingWriteBarriers();
   readonly clusterTime: ClusterTime;
   readonly proposals: Proposals;
   readonly writes: Writes;
   readonly promotions: Promotions;
   readonly membership: Membership;
-  readonly departure: ReplicaRemoval;
-  readonly division: PartitionSplit;
+  readonly removal: ReplicaRemoval;
+  readonly split: PartitionSplit;
   readonly links: RegionLinks;
   readonly linkCounters: LinkCounters = new LinkCounters();
   readonly causality: CausalityWaits;
-  readonly readAhead: ReadAhead;
+  readonly newerRemoteValues: NewerRemoteValues;
   readonly views: LocalViews = new LocalViews(this);
   readonly receiver: SnapshotReceiver;
-  readonly heldKeys: HeldKeys = new HeldKeys(this);
+  readonly lockedKeyReads: LockedKeyReads = new LockedKeyReads(this);
   readonly staleness: Staleness = new Staleness(this);
   readonly turn: Turn;
   readonly regionState: RegionState;
@@ -88,7 +88,7 @@ export class Partition implements OfflineCore {
   /** The node's tick up to which Raft has been ticked. */
   #raftTick: number;
   readonly #reads: ReadIndexQueue;
-  readonly #sender: SnapshotSender;
+  readonly #snapshotSender: SnapshotSender;
   readonly log: StoredLog;
   readonly #retention: LogRetention;
   readonly #host: PartitionHost;
@@ -106,17 +106,17 @@ export class Partition implements OfflineCore {
     this.id = id;
     this.turn = turn;
     this.clock = clock;
-    this.readAhead = new ReadAhead(`${turn.options.replica} ${firstRequestNumber(turn)}`);
+    this.newerRemoteValues = new NewerRemoteValues(`${turn.options.replica} ${firstRequestNumber(turn)}`);
     this.regionState = host.regionState;
     this.#host = host;
     this.#events = events;
     turn.schedule.add(id);
     this.#committed = new CommittedEntries(turn);
-    this.#sender = new SnapshotSender(turn, id, {
-      onProgress: (to, index) => this.#retention.hold(to, index),
+    this.#snapshotSender = new SnapshotSender(turn, id, {
+      onProgress: (to, index) => this.#retention.retainFor(to, index),
       onEnd: (to, ok) => this.raft.reportSnapshot(to, ok),
     });
-    const { generation, state, log, raft } = openGroup(turn, id, () => this.#sender.newest());
+    const { generation, state, log, raft } = openGroup(turn, id, () => this.#snapshotSender.newestMeta());
     this.#generation = generation;
     this.state = state;
     this.log = log;
@@ -126,7 +126,7 @@ export class Partition implements OfflineCore {
     this.config = state.header.config;
     this.clusterTime = new ClusterTime(state.header.clusterMs, turn.now.monoMs);
     this.appliedDurable = state.applied;
-    this.division = new PartitionSplit(this);
+    this.split = new PartitionSplit(this);
     clock.observe(this.state.header.clock);
     this.pending = new PendingWrites(id, turn, (effect) => this.afterDisk(effect));
     for (const { write } of this.pending.all()) clock.observe(write.op.stamp);
@@ -134,11 +134,11 @@ export class Partition implements OfflineCore {
     this.proposals = new Proposals(this);
     this.writes = new Writes(this, {
       isEmpty: () => this.pending.count === 0,
-      wait: (keys, run, isOpen) => this.gates.wait(this.pending.ofKeys(keys), run, isOpen),
+      wait: (keys, run, isOpen) => this.pendingWriteBarriers.wait(this.pending.ofKeys(keys), run, isOpen),
     });
     this.promotions = new Promotions(this);
     this.membership = new Membership(this);
-    this.departure = new ReplicaRemoval(this);
+    this.removal = new ReplicaRemoval(this);
     this.links = new RegionLinks(this);
     this.causality = new CausalityWaits(this);
     this.receiver = new SnapshotReceiver({
@@ -148,15 +148,15 @@ export class Partition implements OfflineCore {
       afterDisk: (effect) => this.afterDisk(effect),
       onComplete: (message) => {
         this.#snapshotInstalled = false;
-        this.raft.step(this.division.adjustSnapshot(message, { log, generation: this.receiver.stagedGeneration }));
+        this.raft.step(this.split.adjustSnapshot(message, { log, generation: this.receiver.stagedGeneration }));
         this.#drain();
         return this.#snapshotInstalled;
       },
     });
     // Release pending writes that are already settled. A crash can leave their records behind, because the deletion is
     // saved with the state.
-    for (const held of [...this.pending.all()])
-      if (this.state.header.context.has(held.write.op.dot)) this.pending.release(held.write.op.dot);
+    for (const pendingWrite of [...this.pending.all()])
+      if (this.state.header.context.has(pendingWrite.write.op.dot)) this.pending.release(pendingWrite.write.op.dot);
   }
 
   /** Any use of Raft may produce output, so the next flush looks for it. */
@@ -181,8 +181,8 @@ export class Partition implements OfflineCore {
     return this.leader !== null && this.turn.connected.has(this.leader);
   }
 
-  pushTargets(least: number): Iterable<NodeId> {
-    return this.#host.keepersOf(this.id, least);
+  pushTargets(minCount: number): Iterable<NodeId> {
+    return this.#host.pushTargetsOf(this.id, minCount);
   }
 
   replicas(): readonly NodeId[] {
@@ -212,15 +212,15 @@ export class Partition implements OfflineCore {
       case 'raft':
       // A Raft message that also carries the sender's membership generation (see `ReplicaRemoval`).
       case 'raftOf': {
-        const heard = this.departure.filterIncoming(from, message);
-        if (heard === null) return;
-        this.staleness.received(from, heard);
-        return this.raft.step(heard);
+        const raftMessage = this.removal.filterIncoming(from, message);
+        if (raftMessage === null) return;
+        this.staleness.onMessage(from, raftMessage);
+        return this.raft.step(raftMessage);
       }
       case 'forward':
         return this.proposals.receive(from, message);
       case 'forwardRefused':
-        this.writes.refused(message);
+        this.writes.onRefused(message);
         return;
       case 'push':
       case 'pushed':
@@ -228,22 +228,22 @@ export class Partition implements OfflineCore {
         this.promotions.receive(from, message);
         return;
       case 'settled':
-        this.promotions.copyWaits.confirm(from, message.dots);
+        this.promotions.replicationWaits.confirm(from, message.dots);
         // Only a node that stores these writes as hints, without hosting the partition, settles them here. A replica
         // settles them from its own log, together with the state.
-        if (this.#host.isAway(this.id)) for (const dot of message.dots) this.#settle(dot);
+        if (this.#host.isRemote(this.id)) for (const dot of message.dots) this.#settle(dot);
         return;
       case 'leave':
-        this.departure.receiveLeaveRequest(from, message, this.membership.wantedAs(from) !== null);
+        this.removal.receiveLeaveRequest(from, message, this.membership.desiredRoleOf(from) !== null);
         return;
       case 'left':
-        if (this.pending.count === 0 && this.departure.isRemovalConfirmed(message)) this.#events.onRemoved(this);
+        if (this.pending.count === 0 && this.removal.isRemovalConfirmed(message)) this.#events.onRemoved(this);
         return;
       case 'chunk':
-        if (!this.departure.isPaused) this.receiver.receive(from, message);
+        if (!this.removal.isPaused) this.receiver.receive(from, message);
         return;
       case 'chunked':
-        this.#sender.acknowledged(from, message.transfer, message.number);
+        this.#snapshotSender.onAcknowledged(from, message.transfer, message.number);
         return;
       case 'relay':
         // `note` marks a frame that the leader passes on to its followers. Only the leader takes an unmarked frame.
@@ -264,11 +264,11 @@ export class Partition implements OfflineCore {
   /**
    * `reset` is true if the peer closed the connection, so its process has probably exited. It is false after a timeout.
    */
-  peerDown(node: NodeId, reset: boolean): void {
+  peerDown(node: NodeId, wasClosedByPeer: boolean): void {
     if (this.isLeader) this.raft.reportUnreachable(node);
-    this.#sender.peerDown(node);
+    this.#snapshotSender.peerDown(node);
     this.promotions.peerDown(node);
-    if (reset && node === this.leader) this.raft.leaderLost();
+    if (wasClosedByPeer && node === this.leader) this.raft.leaderLost();
   }
 
   /**
@@ -286,39 +286,40 @@ export class Partition implements OfflineCore {
     this.writes.tick();
     this.promotions.tick();
     this.links.tick();
-    this.#sender.tick();
+    this.#snapshotSender.tick();
     this.receiver.tick();
-    this.division.step();
+    this.split.step();
     if (this.isLeader) {
       this.proposals.expireIfDue();
       this.membership.reconcile();
-    } else this.membership.takeOver();
+    } else this.membership.replaceRemovedLeader();
     this.#compactIfDue();
-    schedule.upkeepDone(this.id, this.#ticksToUpkeep());
+    schedule.recordUpkeep(this.id, this.#ticksToUpkeep());
   }
 
   /** Lease expiry, the timers of replication between regions and a takeover cannot wait for the regular upkeep. */
   #ticksToUpkeep(): number {
     const { schedule, options } = this.turn;
-    if (!this.isLeader) return this.membership.isTakingOver ? 1 : Number.POSITIVE_INFINITY;
-    const ticks = Math.floor((this.state.leases.noneDueBeforeMs - this.proposals.clusterMs()) / options.timing.tickMs);
+    if (!this.isLeader) return this.membership.isReplacingLeader ? 1 : Number.POSITIVE_INFINITY;
+    const ticks = Math.floor((this.state.leases.earliestExpiryMs - this.proposals.clusterMs()) / options.timing.tickMs);
     return this.state.header.regions.size === 0 ? ticks : Math.min(ticks, schedule.ticksToHeartbeat);
   }
 
   get hasWork(): boolean {
-    const waiting = this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#sender.activeCount;
+    const waiting =
+      this.pending.count + this.#reads.waitingCount + this.writes.waitingCount + this.#snapshotSender.activeCount;
     if (
-      waiting + this.promotions.copyWaits.count > 0 ||
+      waiting + this.promotions.replicationWaits.count > 0 ||
       this.isBehind ||
-      this.proposals.isWaiting ||
-      this.division.hasWork
+      this.proposals.hasWork ||
+      this.split.hasWork
     )
       return true;
-    return this.receiver.isClearing || this.links.isAtWork || !this.state.isSettled;
+    return this.receiver.isClearing || this.links.hasWork || !this.state.isSettled;
   }
 
   /** The number of ticks for which the partition can stay idle if no event arrives, or 0 if it has work. */
-  restTicks(): number {
+  idleTicks(): number {
     return this.turn.schedule.isAwake(this.id) && this.hasWork ? 0 : this.#raft.restTicks();
   }
 
@@ -348,15 +349,15 @@ export class Partition implements OfflineCore {
     const { schedule } = this.turn;
     // Heartbeats and their responses need only this step. Any other output of Raft wakes the partition.
     if (!schedule.isAwake(this.id)) this.#takeOutput();
-    if (schedule.isAwake(this.id)) this.#flushParts();
+    if (schedule.isAwake(this.id)) this.#flushComponents();
     if (this.isLeader) this.#raft.heartbeatWithin(schedule.ticksToHeartbeat);
   }
 
-  #flushParts(): void {
+  #flushComponents(): void {
     // 1. Add this turn's quorum-less writes to the storage batch, as one record.
     this.pending.flush();
     // 2. Send durable pending writes to the leader. They go first, because some consistent writes wait for them.
-    this.promotions.pump();
+    this.promotions.sendToLeader();
     // 3. On the leader, process the messages from other regions.
     this.links.proposeReceived();
     // 4. Send waiting consistent writes to the leader.
@@ -370,7 +371,7 @@ export class Partition implements OfflineCore {
     // 8. Send newly applied writes to other regions.
     this.links.sendApplied();
     // 9. Send more snapshot chunks, if the turn has time left.
-    this.#sender.flush();
+    this.#snapshotSender.flush();
   }
 
   /** Applies what the stored log has committed, so that the first local read after a restart sees it. */
@@ -383,15 +384,15 @@ export class Partition implements OfflineCore {
     this.turn.whenDurable(this, effect);
   }
 
-  durable(effect: AfterDisk): void {
+  onDurable(effect: AfterDisk): void {
     this.turn.schedule.wake(this.id);
     runAfterDisk(this, effect);
   }
 
   /** True if more entries, reads or snapshot chunks are waiting than one turn has time for. */
   get isBehind(): boolean {
-    if (this.division.isDue) return this.division.canProceed;
-    return !this.#committed.isEmpty || this.#reads.isBehind || this.#sender.isBehind;
+    if (this.split.isDue) return this.split.canProceed;
+    return !this.#committed.isEmpty || this.#reads.isBehind || this.#snapshotSender.isBehind;
   }
 
   /**
@@ -405,7 +406,7 @@ export class Partition implements OfflineCore {
     } while (this.#applyCommitted());
     // Hold back reads at the index of a due split, because the departing keys may since have been written in the new
     // partition.
-    this.#reads.serve(this.state.applied - (this.division.isDue ? 1 : 0), this.turn.hasTime);
+    this.#reads.serve(this.state.applied - (this.split.isDue ? 1 : 0), this.turn.hasTime);
   }
 
   #takeOutput(): void {
@@ -416,14 +417,14 @@ export class Partition implements OfflineCore {
   #processOutput(output: Output): void {
     const { schedule } = this.turn;
     const isChange = output.persist !== null || output.committed.length > 0 || output.config !== null;
-    if (output.soft !== null || (isChange && this.isLeader)) schedule.alert(this.id);
+    if (output.soft !== null || (isChange && this.isLeader)) schedule.keepAwake(this.id);
     else if (isChange || output.readStates.length > 0) schedule.wake(this.id);
     if (output.persist !== null) {
       const { id, hardState, entries, snapshot } = output.persist;
-      if (snapshot !== null) this.#install(snapshot);
+      if (snapshot !== null) this.#installSnapshot(snapshot);
       if (hardState !== null) this.log.putHardState(hardState);
       this.log.append(entries);
-      if (!isFinalized(this.state.header.clusterVersion)) this.#noteVersions(entries);
+      if (!isFinalized(this.state.header.clusterVersion)) this.#recordClusterVersions(entries);
       this.afterDisk({ kind: 'logWritten', id });
     }
     if (output.messagesAfterPersist.length > 0)
@@ -433,19 +434,19 @@ export class Partition implements OfflineCore {
       this.#setLeader(output.soft.leader, output.soft.role === 'leader');
     }
     for (const message of output.messages) {
-      if (message.kind === 'snapshot') this.#sender.start(message.to, message.term);
-      else this.turn.send(message.to, this.departure.wrapOutgoing(message));
+      if (message.kind === 'snapshot') this.#snapshotSender.start(message.to, message.term);
+      else this.turn.send(message.to, this.removal.wrapOutgoing(message));
     }
     this.#committed.add(output);
     if (output.committed.length === 0 && output.config !== null) this.#setConfig(output.config);
-    for (const { context, index } of output.readStates) this.#reads.answered(context, index);
+    for (const { context, index } of output.readStates) this.#reads.onReadIndex(context, index);
   }
 
   /**
    * Raises the node's cluster version when the entry is appended, before it commits. Any replica that has the entry may
    * become the leader, and must then not send it to a node of an earlier release.
    */
-  #noteVersions(entries: readonly Entry[]): void {
+  #recordClusterVersions(entries: readonly Entry[]): void {
     for (const { kind, data } of entries) {
       const version = kind === 'normal' ? clusterVersionIn(data) : null;
       if (version !== null) this.turn.versions.raise(version);
@@ -454,10 +455,10 @@ export class Partition implements OfflineCore {
 
   /** Applies committed entries. Returns true if there were any and all of them were applied. */
   #applyCommitted(): boolean {
-    if (this.division.isDue || this.#committed.isEmpty) return false;
+    if (this.split.isDue || this.#committed.isEmpty) return false;
     if (!this.#committed.apply((entry, config) => this.#apply(entry, config))) return false;
     this.raft.applied(logIndex(this.state.applied));
-    this.readAhead.caughtUp(this.state.applied);
+    this.newerRemoteValues.clearIfCaughtUp(this.state.applied);
     return this.#committed.isEmpty;
   }
 
@@ -465,36 +466,36 @@ export class Partition implements OfflineCore {
   #apply(entry: Entry, config: ConfigState | null): boolean {
     if (entry.kind === 'normal') {
       const decoded = decodeBatch(entry.data);
-      this.links.outbound.commitTimes.follow(this.state);
+      this.links.outbound.commitTimes.resetIfReplaced(this.state);
       const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
-      this.links.outbound.commitTimes.applied(this.state, decoded.wallMs);
-      if (this.isLeader) this.proposals.applied(entry.index, decoded.commands);
+      this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
+      if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands);
       this.clock.observe(this.state.header.clock);
       this.turn.versions.raise(this.state.header.clusterVersion);
       // An earlier leader's entry also resets the cluster time of a new leader, whose own count may have run ahead.
       if (!this.isLeader || entry.term < this.currentTerm)
         this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
-      for (const { id, result } of batch.results) this.writes.applied(id, result);
+      for (const { id, result } of batch.results) this.writes.onApplied(id, result);
       for (const { dot } of batch.settled) this.#settle(dot);
       // Anti-entropy, which ends with `adopt`, can bring writes that other regions received before this region lost its
       // disks.
-      if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleKnown();
-      this.heldKeys.applied();
+      if (this.pending.count > 0 && decoded.commands.some(({ kind }) => kind === 'adopt')) this.#settleApplied();
+      this.lockedKeyReads.onApplied();
       this.#events.onApplied(this, batch);
-      this.causality.applied();
+      this.causality.wakeSatisfied();
     } else this.state.skip(entry.index, entry.term, config);
     if (config !== null) this.#setConfig(config);
-    return !this.division.isDue;
+    return !this.split.isDue;
   }
 
   /** Releases the pending write, whose outcome is now decided, and resumes the requests that wait for it. */
   #settle(dot: Dot): void {
-    const held = this.pending.count === 0 ? null : this.pending.release(dot);
-    this.promotions.settled(dot, held);
-    if (held !== null && !this.gates.isEmpty) this.gates.settled(held);
+    const pendingWrite = this.pending.count === 0 ? null : this.pending.release(dot);
+    this.promotions.onSettled(dot, pendingWrite);
+    if (pendingWrite !== null && !this.pendingWriteBarriers.isEmpty) this.pendingWriteBarriers.onSettled(pendingWrite);
   }
 
-  #settleKnown(): void {
+  #settleApplied(): void {
     for (const { write } of [...this.pending.all()]) if (this.context.has(write.op.dot)) this.#settle(write.op.dot);
   }
 
@@ -504,8 +505,8 @@ export class Partition implements OfflineCore {
     this.leader = leader;
     this.isLeader = isLeader;
     if (wasLeader && !isLeader) {
-      this.proposals.resigned();
-      this.links.resigned();
+      this.proposals.onResigned();
+      this.links.onResigned();
       const { commit, lastIndex } = this.raft.status();
       // Without `dotTerm`, the next leader may reuse the dots of these uncommitted entries (see `skipped-dots.ts`).
       if (lastIndex > commit && this.state.header.dotTerm === undefined)
@@ -513,8 +514,8 @@ export class Partition implements OfflineCore {
     }
     if (!wasLeader && isLeader) {
       this.#ledTerm = this.raft.status().term;
-      this.proposals.elected();
-      this.links.elected();
+      this.proposals.onElected();
+      this.links.onElected();
     }
     this.#resendToLeader();
     this.#events.onTopology(this);
@@ -522,7 +523,7 @@ export class Partition implements OfflineCore {
 
   /** Resends everything that waits for the leader, because earlier messages may have been lost. */
   #resendToLeader(): void {
-    this.writes.leaderChanged();
+    this.writes.onLeaderChanged();
     this.promotions.leaderChanged();
     this.#reads.restart();
   }
@@ -546,21 +547,21 @@ export class Partition implements OfflineCore {
    * caller repeats this until {@link PartitionEvents.onRemoved} fires.
    */
   leave(leader: NodeId | null): void {
-    if (this.pending.count + this.writes.waitingCount + this.#sender.activeCount > 0) return;
+    if (this.pending.count + this.writes.waitingCount + this.#snapshotSender.activeCount > 0) return;
     this.turn.schedule.wake(this.id);
-    if (this.receiver.clearStaging()) this.departure.ask(leader);
+    if (this.receiver.clearStaging()) this.removal.requestRemoval(leader);
   }
 
   /** Discards the replica's state and log, but keeps its term and vote. This object must not be used afterwards. */
   clear(): void {
-    this.division.restart();
+    this.split.restart();
     this.#host.saveState();
     this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.receiver.stagedGeneration));
     this.log.forget(this.raft.status());
   }
 
   /** Installs a snapshot: the staged generation becomes the active state, in the same batch that resets the log. */
-  #install(snapshot: { readonly index: number; readonly term: number; readonly config: ConfigState }): void {
+  #installSnapshot(snapshot: { readonly index: number; readonly term: number; readonly config: ConfigState }): void {
     const { store } = this.turn;
     this.#host.saveState();
     // The snapshot includes all committed entries that are still unapplied.
@@ -568,9 +569,9 @@ export class Partition implements OfflineCore {
     this.#generation = this.receiver.stagedGeneration;
     store.put(raftKeys(this.id).generation, Uint8Array.of(this.#generation));
     this.log.reset({ index: logIndex(snapshot.index), term: term(snapshot.term), config: snapshot.config });
-    this.receiver.switched();
+    this.receiver.switchGenerations();
     this.#snapshotInstalled = true;
-    const wasHere = this.hasState;
+    const hadState = this.hasState;
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
     this.turn.versions.raise(this.state.header.clusterVersion);
@@ -582,13 +583,13 @@ export class Partition implements OfflineCore {
     this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
     this.#setConfig(snapshot.config);
     // Handle a missed split first, because a write that is settled in this half may still be pending in the other.
-    if (this.slice.modulus > this.turn.slices.of(this.id).modulus) this.#events.onMissedSplit(this, wasHere);
-    this.#settleKnown();
-    this.promotions.installed();
-    this.writes.installed();
+    if (this.slice.modulus > this.turn.slices.of(this.id).modulus) this.#events.onMissedSplit(this, hadState);
+    this.#settleApplied();
+    this.promotions.onSnapshotInstalled();
+    this.writes.onSnapshotInstalled();
     this.links.positionsChanged();
-    this.heldKeys.applied();
-    this.causality.applied();
+    this.lockedKeyReads.onApplied();
+    this.causality.wakeSatisfied();
     this.#events.onInstalled(this);
   }
 
@@ -597,10 +598,10 @@ export class Partition implements OfflineCore {
    * be opened.
    */
   completeSplit(): void {
-    if (this.isLeader) this.links.resigned();
-    this.division.finish();
+    if (this.isLeader) this.links.onResigned();
+    this.split.finish();
     this.#openState(this.state.header);
-    if (this.isLeader) this.links.elected();
+    if (this.isLeader) this.links.onElected();
   }
 
   #openState(initial: StateOptions['initial']): void {
@@ -611,20 +612,20 @@ export class Partition implements OfflineCore {
       generation: this.#generation,
       initial,
     });
-    this.division.restart();
+    this.split.restart();
   }
 
   #pruneIfDue(): void {
     if (this.turn.now.monoMs - this.#lastPruneMs < pruneEveryMs) return;
     this.#lastPruneMs = this.turn.now.monoMs;
     this.#reads.prune();
-    this.gates.prune();
+    this.pendingWriteBarriers.prune();
     this.causality.prune();
     this.promotions.prune();
   }
 
   #compactIfDue(): void {
-    const to = Math.min(this.appliedDurable, this.#retention.droppableEnd(this.#raft));
+    const to = Math.min(this.appliedDurable, this.#retention.compactableIndex(this.#raft));
     if (to < this.log.firstIndex()) return;
     this.log.compact(logIndex(to));
     this.raft.compacted(logIndex(to));
@@ -633,7 +634,7 @@ export class Partition implements OfflineCore {
 
   get counts(): { readonly snapshotsUnderWay: number; readonly logBytes: number; readonly readsWaiting: number } {
     return {
-      snapshotsUnderWay: this.#sender.activeCount,
+      snapshotsUnderWay: this.#snapshotSender.activeCount,
       logBytes: this.log.bytes,
       readsWaiting: this.#reads.waitingCount,
     };

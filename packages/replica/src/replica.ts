@@ -71,12 +71,12 @@ export class Replica {
   readonly #conflicts: Map<string, ConflictTotal> = new Map();
   readonly #transactions: Transactions;
   readonly #places: Places;
-  readonly #mover: PlacementReconciler;
-  readonly #leaders: LeaderBalancer;
+  readonly #placementReconciler: PlacementReconciler;
+  readonly #leaderBalancer: LeaderBalancer;
   readonly #router: RequestRouter;
   readonly #splits: Splits;
   readonly #gossipMembership: GossipMembership;
-  readonly #growth: SplitPolicy;
+  readonly #splitPolicy: SplitPolicy;
   readonly #upgrade: Upgrade;
   readonly #voters: VotingRegions;
   #stampsAhead = 0;
@@ -88,7 +88,7 @@ export class Replica {
   #isFounded: boolean;
   /** The generation of partition 0's history setting for which the other partitions were last woken. */
   #historyGeneration = 0;
-  readonly #saves: SaveSchedule;
+  readonly #saveSchedule: SaveSchedule;
   #lastDurableMs = 0;
 
   constructor(options: ReplicaOptions, storage: StorageSource, now: Now) {
@@ -97,49 +97,58 @@ export class Replica {
     this.#host = {
       regionState: new RegionState(this.#turn, this.#partitions),
       saveState,
-      keepersOf: (partition, least) => this.#places.pushTargetsOf(partition, least),
-      isAway: (partition) => this.#places.isRemote(partition),
+      pushTargetsOf: (partition, minCount) => this.#places.pushTargetsOf(partition, minCount),
+      isRemote: (partition) => this.#places.isRemote(partition),
       replicasOf: (partition) => this.#places.replicasOf(partition),
     };
     this.#clock = new HybridClock(options.replica);
     this.#quorumless = new QuorumlessWrites(this.#turn, this.#clock);
-    this.#saves = new SaveSchedule(options, now.monoMs);
+    this.#saveSchedule = new SaveSchedule(options, now.monoMs);
     this.#openAll();
     this.#isFounded = this.#host.regionState.header.origin !== 0;
     this.#places = new Places(this.#turn, this.#partitions, {
-      onRemote: (partition) => this.#router.partitionLeft(partition),
+      onRemote: (partition) => this.#router.onPartitionRemoved(partition),
       onSliceReported: (slice) => this.#splits.recordReportedSlice(slice),
-      onLedGroupsChanged: (groups) => this.#gossipMembership.spread(groups),
+      onLedGroupsChanged: (groups) => this.#gossipMembership.spreadReports(groups),
       saveState,
     });
     this.#gossipMembership = new GossipMembership(this.#turn, this.#places, () => this.#admin.topologyChanged());
-    const placed = { partitions: this.#partitions, places: this.#places };
+    const partitionsAndPlaces = { partitions: this.#partitions, places: this.#places };
     this.#splits = new Splits(this.#turn, {
-      ...placed,
+      ...partitionsAndPlaces,
       open: (id) => this.#open(id),
       saveState,
-      onDue: () => this.#router.updateWatches(),
-      onSplit: (half, whole) => this.#onSplit(half, whole),
+      onBeforeSplit: () => this.#router.updateWatches(),
+      onSplit: (child, parent) => this.#onSplit(child, parent),
     });
-    this.#mover = new PlacementReconciler(this.#turn, this.#partitions, this.#places);
-    this.#leaders = new LeaderBalancer(this.#turn, this.#partitions, this.#places);
+    this.#placementReconciler = new PlacementReconciler(this.#turn, this.#partitions, this.#places);
+    this.#leaderBalancer = new LeaderBalancer(this.#turn, this.#partitions, this.#places);
     this.#transactions = new Transactions(this.#partitions, {
-      isAway: (partition) => this.#places.isRemote(partition),
+      isRemote: (partition) => this.#places.isRemote(partition),
       leaderOf: (partition) => this.#places.leaderOf(partition),
-      look: (key, responder) => this.#router.readRemoteKey(key, responder),
+      readKey: (key, responder) => this.#router.readRemoteKey(key, responder),
     });
     this.#readCache = new ReadCache(this.#turn, this.#partitions);
     this.#watches = new Watches(this.#turn, this.#partitions, this.#readCache);
     const peerRequests = new PeerRequests(this.#turn);
-    this.#keyReads = new KeyReads(this.#turn, { ...placed, peerRequests, onRepaired: () => this.#regions.applied() });
+    this.#keyReads = new KeyReads(this.#turn, {
+      ...partitionsAndPlaces,
+      peerRequests,
+      onRepaired: () => this.#regions.applied(),
+    });
     this.#lists = new Lists(this.#turn, this.#partitions, this.#readCache);
     this.#historyReads = new HistoryReads(this.#turn, this.#partitions, this.#readCache);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
-    this.#growth = new SplitPolicy(this.#turn, { ...placed, admin: this.#admin });
-    this.#voters = new VotingRegions(this.#turn, placed);
+    this.#splitPolicy = new SplitPolicy(this.#turn, { ...partitionsAndPlaces, admin: this.#admin });
+    this.#voters = new VotingRegions(this.#turn, partitionsAndPlaces);
     const voters = (): VoterView['announced'] => this.#voters.view.announced;
-    this.#regions = new RegionDirectory(this.#turn, { ...placed, admin: this.#admin, growth: this.#growth, voters });
-    this.#upgrade = new Upgrade(this.#turn, { ...placed, onChange: () => this.#regions.changed() });
+    this.#regions = new RegionDirectory(this.#turn, {
+      ...partitionsAndPlaces,
+      admin: this.#admin,
+      splitPolicy: this.#splitPolicy,
+      voters,
+    });
+    this.#upgrade = new Upgrade(this.#turn, { ...partitionsAndPlaces, onChange: () => this.#regions.changed() });
     this.#router = this.#newRouter(peerRequests);
     this.#admin.membersChanged();
     for (const partition of this.#partitions) partition.replay();
@@ -161,11 +170,11 @@ export class Replica {
       historyReads: this.#historyReads,
       admin: this.#admin,
       regions: this.#regions,
-      growth: this.#growth,
+      splitPolicy: this.#splitPolicy,
       voters: this.#voters,
       upgrade: this.#upgrade,
       seen: (partitions) => this.#regions.seen().partitions.filter(({ partition }) => partitions.includes(partition)),
-      onSeen: (seen) => this.#regions.noteRemotePositions(seen),
+      onSeen: (seen) => this.#regions.recordRemotePositions(seen),
     });
   }
 
@@ -188,15 +197,15 @@ export class Replica {
   #open(id: PartitionId): Partition {
     const events: PartitionEvents<Partition> = {
       onApplied: (partition, batch) => {
-        this.#turn.restored.applied(partition.id, partition.state.header);
-        this.#watches.applied(partition, batch);
-        this.#historyReads.applied(partition);
-        this.#transactions.applied(partition, batch);
+        this.#turn.restored.onApplied(partition.id, partition.state.header);
+        this.#watches.onApplied(partition, batch);
+        this.#historyReads.onApplied(partition);
+        this.#transactions.onApplied(partition, batch);
         if (batch.membersChanged) this.#admin.membersChanged();
         if (batch.regionsChanged && partition.id === 0) this.#regions.changed();
         if (partition.id === 0) {
-          this.#noteFounding(partition);
-          this.#announceHistory();
+          this.#recordFounding(partition);
+          this.#wakeOnHistoryChange();
           this.#upgrade.applied();
         }
         this.#regions.applied();
@@ -208,13 +217,13 @@ export class Replica {
         // After a snapshot, this node gets the epoch from its peers. The epoch is 0 if an earlier release created the
         // region.
         if (partition.id === 0) this.#isFounded = partition.state.header.origin !== 0;
-        this.#watches.installed(partition);
+        this.#watches.onSnapshotInstalled(partition);
         this.#upgrade.applied();
         this.#regions.changed();
         this.#regions.applied();
         this.#admin.membersChanged();
       },
-      onMissedSplit: (partition, wasHere) => this.#splits.recordMissedSplits(partition, wasHere),
+      onMissedSplit: (partition, hadState) => this.#splits.recordMissedSplits(partition, hadState),
       onRemoved: ({ id }) => {
         this.#partitions[id]?.clear();
         this.#partitions[id] = this.#open(id);
@@ -226,22 +235,22 @@ export class Replica {
     return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events });
   }
 
-  #noteFounding({ state: { header } }: Partition): void {
+  #recordFounding({ state: { header } }: Partition): void {
     if (this.#isFounded || header.origin === 0) return;
     this.#isFounded = true;
-    this.#turn.epoch.founded(header.origin);
+    this.#turn.epoch.onRegionFounded(header.origin);
   }
 
-  #announceHistory(): void {
+  #wakeOnHistoryChange(): void {
     const { generation } = this.#host.regionState.history;
-    if (generation !== this.#historyGeneration) this.#turn.schedule.alertAll();
+    if (generation !== this.#historyGeneration) this.#turn.schedule.keepAllAwake();
     this.#historyGeneration = generation;
   }
 
-  #onSplit(half: Partition, whole: PartitionId): void {
+  #onSplit(child: Partition, parent: PartitionId): void {
     this.#regions.applied();
     this.#admin.membersChanged();
-    this.#router.split(half.id, whole);
+    this.#router.onSplit(child.id, parent);
   }
 
   /** Accepts a client request. A later flush returns exactly one response, or many for a watch. */
@@ -252,7 +261,7 @@ export class Replica {
 
   /**
    * The connection of a watch has room for the next page. The watch waits for this call after a page with `more` or
-   * `reset: 'more'`, and after a page of `changes` that has events.
+   * `wasClosedByPeer: 'more'`, and after a page of `changes` that has events.
    */
   watchReady(handle: RequestHandle, now: Now): void {
     this.#turn.now = now;
@@ -261,7 +270,7 @@ export class Replica {
 
   /** Requests a progress page from a `changes` watch. */
   watchProgress(handle: RequestHandle): void {
-    this.#watches.progress(handle);
+    this.#watches.requestProgress(handle);
   }
 
   /** Cancels a request whose caller no longer needs a response. A write in progress may still be applied. */
@@ -280,16 +289,16 @@ export class Replica {
     }
     if (message.kind === 'clockAsk') return this.#turn.clocks.onRequest(from, message.sentMs);
     if (message.kind === 'clock') {
-      this.#turn.roundTrips.measured(from, message.sentMs);
+      this.#turn.roundTrips.recordSample(from, message.sentMs);
       return this.#turn.clocks.onResponse(from, message);
     }
     if (message.kind === 'epoch') return this.#turn.epoch.adopt(message.epoch);
     if (message.kind === 'relay' && isVoterFrame(message.frame))
       return this.#voters.messenger.receive(message.region, message.frame, message.note);
     if (message.kind === 'gossip') return this.#gossipMembership.receive(from, message.message);
-    if (message.kind === 'unreached') return this.#leaders.connectivity.receive(from, message.members);
+    if (message.kind === 'unreached') return this.#leaderBalancer.connectivity.receive(from, message.members);
     if (message.kind === 'removed') return this.#admin.receiveRemoved(message.index);
-    if (message.kind === 'synchronized') return this.#regions.synchronization.reported();
+    if (message.kind === 'synchronized') return this.#regions.synchronization.onPeerReport();
     if (message.kind === 'peerState') {
       if (message.storageFull) this.#turn.peersFull.add(from);
       else this.#turn.peersFull.delete(from);
@@ -310,18 +319,18 @@ export class Replica {
   }
 
   /** The tokens that this node adds to its handshake, for the {@link acceptsReplacement} of its peers. */
-  admissionWords(): string[] {
-    return this.#admin.replacements.words();
+  admissionTokens(): string[] {
+    return this.#admin.replacements.handshakeTokens();
   }
 
   /**
-   * True if a peer may connect although it was known with a different data directory. `words` come from its handshake.
+   * True if a peer may connect although it was known with a different data directory. `tokens` come from its handshake.
    */
   acceptsReplacement(
     peer: { readonly node: NodeId; readonly replica: ReplicaId },
-    words: ReadonlySet<string>,
+    tokens: ReadonlySet<string>,
   ): boolean {
-    return this.#admin.replacements.accept(peer, words, this.#admin.members);
+    return this.#admin.replacements.accept(peer, tokens, this.#admin.members);
   }
 
   /** A connection to `node` is up. `features` are the tokens of its handshake. */
@@ -330,9 +339,9 @@ export class Replica {
     this.#turn.connected.add(node);
     this.#turn.featuresOf.set(node, features);
     this.#turn.versions.peerUp(node, releaseOf(features));
-    this.#upgrade.tell(node);
+    this.#upgrade.sendLineage(node);
     this.#turn.send(node, { kind: 'peerState', storageFull: this.#turn.storageFull });
-    this.#turn.schedule.alertAll();
+    this.#turn.schedule.keepAllAwake();
     for (const partition of this.#partitions) partition.peerUp(node);
     this.#places.peerUp();
     this.#turn.epoch.announce(this.#admin.members);
@@ -340,17 +349,17 @@ export class Replica {
   }
 
   /**
-   * The connection to `node` is down. `reset` is true if the peer closed or reset it (its process probably exited), and
+   * The connection to `node` is down. `wasClosedByPeer` is true if the peer closed or reset it (its process probably exited), and
    * false after a timeout.
    */
-  peerDown(node: NodeId, reset: boolean, now: Now): void {
+  peerDown(node: NodeId, wasClosedByPeer: boolean, now: Now): void {
     this.#turn.now = now;
     if (!this.#turn.connected.delete(node)) return;
     this.#turn.featuresOf.delete(node);
     this.#turn.versions.peerDown(node);
     this.#turn.roundTrips.peerDown(node);
-    this.#turn.schedule.alertAll();
-    for (const partition of this.#partitions) partition.peerDown(node, reset);
+    this.#turn.schedule.keepAllAwake();
+    for (const partition of this.#partitions) partition.peerDown(node, wasClosedByPeer);
     this.#router.subRequests.peerDown(node);
   }
 
@@ -375,13 +384,13 @@ export class Replica {
 
   regionUp(region: RegionId, now: Now): void {
     this.#turn.now = now;
-    this.#turn.schedule.alertAll();
+    this.#turn.schedule.keepAllAwake();
     for (const { links } of this.#partitions) links.regionUp(region);
   }
 
   regionDown(region: RegionId, now: Now): void {
     this.#turn.now = now;
-    this.#turn.schedule.alertAll();
+    this.#turn.schedule.keepAllAwake();
     for (const { links } of this.#partitions) links.regionDown(region);
   }
 
@@ -415,7 +424,7 @@ export class Replica {
   /** An operator declares that no other region has data that this one lacks. */
   declareFirstRegion(now: Now): void {
     this.#turn.now = now;
-    this.#regions.synchronization.declare();
+    this.#regions.synchronization.setSynchronized();
   }
 
   /** An operator is about to restore a backup into this empty region. */
@@ -446,8 +455,8 @@ export class Replica {
   /** Tests call this after a flush. It fails if code gave a partition work without waking it. */
   assertNoMissedWakeUp(): void {
     const { schedule, slices, options } = this.#turn;
-    for (const { id, hasWork: isAtWork } of this.#partitions)
-      if (isAtWork && slices.has(id))
+    for (const { id, hasWork: isBusy } of this.#partitions)
+      if (isBusy && slices.has(id))
         assert(schedule.isAwake(id), 'a partition with work is awake', { node: options.node, partition: id });
   }
 
@@ -457,22 +466,22 @@ export class Replica {
    * delivers the ticks that have elapsed. Work that is timed by the clock, such as heartbeats between regions, is
    * delayed by up to the same time, some tens of ms.
    */
-  restTicks(): number {
+  idleTicks(): number {
     if (this.#router.openCount + this.#voters.openCount > 0 || this.#batchesInFlight.length > 0) return 0;
     const turn = this.#turn;
     if (turn.storageFull) return 0;
     const untilSave = turn.store.deferredCount > 0 ? turn.options.timing.heartbeatTicks : Number.POSITIVE_INFINITY;
-    return turn.ticksToDeadline(Math.min(untilSave, this.#gossipMembership.restTicks(), turn.schedule.restTicks()));
+    return turn.ticksToDeadline(Math.min(untilSave, this.#gossipMembership.idleTicks(), turn.schedule.idleTicks()));
   }
 
-  readonly #restTicksOf = (id: PartitionId): number => {
+  readonly #idleTicksOf = (id: PartitionId): number => {
     const partition = this.#partitions[id] as Partition;
-    const ticks = partition.restTicks();
+    const ticks = partition.idleTicks();
     return ticks === 0 && this.#places.isDormant(partition) ? Number.POSITIVE_INFINITY : ticks;
   };
 
   /**
-   * Call this every `timing.tickMs`, or less often as {@link restTicks} allows. After a process pause, call it once,
+   * Call this every `timing.tickMs`, or less often as {@link idleTicks} allows. After a process pause, call it once,
    * not once per missed tick.
    */
   tick(now: Now, count = 1): void {
@@ -486,12 +495,12 @@ export class Replica {
     this.#turn.runDeadlines();
     this.#admin.tick();
     this.#gossipMembership.tick(this.#admin.members);
-    this.#mover.tick(this.#admin.members);
-    this.#growth.tick();
+    this.#placementReconciler.tick(this.#admin.members);
+    this.#splitPolicy.tick();
     this.#splits.tick();
     this.#places.tick();
-    this.#leaders.connectivity.tick(this.#admin.members);
-    this.#leaders.tick();
+    this.#leaderBalancer.connectivity.tick(this.#admin.members);
+    this.#leaderBalancer.tick();
     this.#regions.tick();
     this.#upgrade.tick();
     this.#voters.tick();
@@ -512,12 +521,12 @@ export class Replica {
   }
 
   /** Batch `id` and all before it are durable. */
-  durable(id: number, now: Now): void {
+  onDurable(id: number, now: Now): void {
     this.#turn.now = now;
     while (this.#batchesInFlight.length > 0 && (this.#batchesInFlight[0] as { id: number }).id <= id)
       this.#batchesInFlight.shift();
     this.#lastDurableMs = now.monoMs;
-    this.#turn.durable(id);
+    this.#turn.onDurable(id);
   }
 
   setStorageFull(full: boolean, now: Now): void {
@@ -559,28 +568,28 @@ export class Replica {
   flush(now: Now, hasTime: () => boolean = () => true): Effects | null {
     this.#turn.beginFlush(now, hasTime);
     const { store, schedule } = this.#turn;
-    this.#voters.begin();
+    this.#voters.beginTurn();
     this.#router.flush();
     if (this.#quorumless.flush() && this.#turn.slices.isSplit) this.#regions.applied();
     this.#transactions.beginTurn();
     for (const id of schedule.active) (this.#partitions[id] as Partition).flush();
     for (const { id } of this.#transactions.finishTurn()) this.#partitions[id]?.flush();
     this.#splits.flush();
-    this.#voters.applied();
+    this.#voters.onApplied();
     this.#lists.flush();
     this.#historyReads.flush();
     this.#watches.flush();
-    if (this.#saves.isDue(now.monoMs, store, this.#partitions)) this.#saveState();
+    if (this.#saveSchedule.shouldSave(now.monoMs, store, this.#partitions)) this.#saveState();
     const batch = store.takeBatch();
     if (batch !== null) this.#batchesInFlight.push({ id: batch.id, sinceMs: now.monoMs });
-    const answers = this.#regions.synchronization.marked(this.#router.takeAnswers());
+    const answers = this.#regions.synchronization.markAnswers(this.#router.takeAnswers());
     const directory = this.#admin.takeDirectory();
     if (directory !== null) this.#turn.epoch.announce(this.#admin.members);
     const messages = this.#turn.takeMessages();
     if (directory !== null) this.#regions.setMembers(directory);
     const link = this.#turn.link.take();
-    const regions = this.#regions.take();
-    schedule.settle(this.#restTicksOf);
+    const regions = this.#regions.takeIfChanged();
+    schedule.endTurn(this.#idleTicksOf);
     const effects = { batch, messages, answers, parked: this.#router.takeParked(), directory, link, regions };
     return hasNoEffects(effects) ? null : effects;
   }
@@ -659,7 +668,7 @@ export class Replica {
   }
 
   /** Records what a partition applies from now on, until the recording is stopped. */
-  record(partition: number): OpenRecording {
+  startRecording(partition: number): OpenRecording {
     return startRecording(() => (this.#partitions[partition] as Partition).state);
   }
 
@@ -678,9 +687,9 @@ export class Replica {
   }
 
   #saveState(): void {
-    this.#saves.saved(this.#turn.now.monoMs);
+    this.#saveSchedule.recordSave(this.#turn.now.monoMs);
     for (const { state } of this.#partitions) state.save();
-    this.#turn.store.promoteDeferred();
+    this.#turn.store.saveDeferred();
     for (const partition of this.#partitions) {
       const { applied } = partition.state;
       if (applied > partition.appliedDurable) partition.afterDisk({ kind: 'stateSaved', applied });

@@ -3,7 +3,7 @@ import type { ConflictEntry, ListEntry } from '@skerry/api';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import type { StorageReader } from './ports/storage.ts';
 import { keyFilterOf } from './state/header.ts';
-import { leasedBy } from './state/leases/lease-owner.ts';
+import { leaseOriginOf } from './state/leases/lease-owner.ts';
 import { decodeLease } from './state/leases/leases.ts';
 import { mergeRules } from './state/lock-regions/record.ts';
 import { lockRecordsIn } from './state/lock-regions/stored.ts';
@@ -56,24 +56,29 @@ export function* storedEntries(
   prefix: string,
 ): Generator<StoredEntry, void, undefined> {
   const range = userRange(keys, prefix);
-  const over = new Map(
+  const overrides = new Map(
     newer.filter(([key]) => key.startsWith(prefix)).map(([key, record]) => [keys.user(key), record]),
   );
-  const records = scanOver(view, range, [...over.keys()].sort(compareText).values(), (key) => over.get(key) ?? null);
+  const records = scanOver(
+    view,
+    range,
+    [...overrides.keys()].sort(compareText).values(),
+    (key) => overrides.get(key) ?? null,
+  );
   for (const { key: storageKey, value: record } of records) {
     const decoded = decodeKeyRecord(record);
     const { value, lease } = decoded;
-    const shown = viewOf(value);
+    const valueView = viewOf(value);
     const key = storageKey.slice(keys.userFrom.length);
-    if (shown === null || !owns(key)) continue;
+    if (valueView === null || !owns(key)) continue;
     const stored = lease === null ? undefined : view.get(keys.lease(lease));
-    const outlives = stored !== undefined && decodeLease(stored).keyless?.session?.behavior === 'release';
+    const outlivesLease = stored !== undefined && decodeLease(stored).keyless?.session?.behavior === 'release';
     yield {
       key,
       version: stampToText(valueStamp(value)),
-      ...entryFieldsOf(shown),
+      ...entryFieldsOf(valueView),
       ...flagsOf(value),
-      lease: outlives ? null : (lease ?? (leasedBy(key, decoded) === null ? null : remoteLease)),
+      lease: outlivesLease ? null : (lease ?? (leaseOriginOf(key, decoded) === null ? null : remoteLease)),
     };
   }
 }

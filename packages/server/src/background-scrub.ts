@@ -1,8 +1,8 @@
 import type { ScrubProgress } from '@skerry/storage-lmdb';
 
 /** The time that one step of the scrub may take, and the pause between steps. */
-const sliceBudgetMs = 2;
-const slicePauseMs = 50;
+const stepBudgetMs = 2;
+const stepPauseMs = 50;
 /** Node.js fires a timer with a longer delay immediately. */
 const timerMsMax = 2 ** 31 - 1;
 
@@ -28,24 +28,27 @@ export class BackgroundScrub {
   }
 
   start(): void {
-    if (this.#options.intervalMs > 0) this.#next(slicePauseMs);
+    if (this.#options.intervalMs > 0) this.#scheduleStep(stepPauseMs);
   }
 
   stop(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  #next(delayMs: number): void {
-    const restMs = delayMs - timerMsMax;
-    this.#timer = setTimeout(() => (restMs > 0 ? this.#next(restMs) : this.#slice()), Math.min(delayMs, timerMsMax));
+  #scheduleStep(delayMs: number): void {
+    const remainingMs = delayMs - timerMsMax;
+    this.#timer = setTimeout(
+      () => (remainingMs > 0 ? this.#scheduleStep(remainingMs) : this.#step()),
+      Math.min(delayMs, timerMsMax),
+    );
   }
 
-  #slice(): void {
+  #step(): void {
     try {
-      const { wrapped, recordsChecked } = this.#options.scrub({ budgetMs: sliceBudgetMs });
+      const { wrapped, recordsChecked } = this.#options.scrub({ budgetMs: stepBudgetMs });
       this.recordsChecked += recordsChecked;
       if (wrapped) this.rounds++;
-      this.#next(wrapped ? this.#options.intervalMs : slicePauseMs);
+      this.#scheduleStep(wrapped ? this.#options.intervalMs : stepPauseMs);
     } catch (error) {
       this.#options.onFailure(error);
     }

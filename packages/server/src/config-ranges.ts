@@ -30,7 +30,7 @@ export const ranges: Readonly<Record<string, Range>> = {
 };
 
 /** Clamps each setting to its range, with a warning. Rejecting it would stop a node that ran with version 0.2. */
-export function withinRanges(config: ServerConfig, warn: (warning: string) => void): ServerConfig {
+export function clampToRanges(config: ServerConfig, warn: (warning: string) => void): ServerConfig {
   const adjusted = structuredClone(config);
   for (const [setting, { min = 0, max = Infinity, why }] of Object.entries(ranges)) {
     const [groupName = '', name = ''] = setting.split('.');
@@ -50,7 +50,7 @@ const timerMsMax = 3 * 86_400_000;
 const frameBytesMax = 2 ** 30;
 /** 139 years, or 4 TiB. Sums of such values, and timestamps that include one, can still be encoded. */
 const numberMax = 2 ** 42;
-const timers: ReadonlySet<string> = new Set([
+const timerSettings: ReadonlySet<string> = new Set([
   'handshakeMs',
   'redialMsMin',
   'redialMsMax',
@@ -62,7 +62,7 @@ const timers: ReadonlySet<string> = new Set([
 
 function capped<Group extends object>(group: Group): Group {
   const maxOf = (name: string): number =>
-    timers.has(name) ? timerMsMax : name === 'frameBytesMax' ? frameBytesMax : numberMax;
+    timerSettings.has(name) ? timerMsMax : name === 'frameBytesMax' ? frameBytesMax : numberMax;
   const entries = Object.entries(group).map(([name, value]) => [name, Math.min(value as number, maxOf(name))]);
   return Object.fromEntries(entries) as Group;
 }

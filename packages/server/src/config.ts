@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { fields, type ServerConfig } from './config-fields.ts';
-import { effectiveConfig, withinRanges } from './config-ranges.ts';
+import { effectiveConfig, clampToRanges } from './config-ranges.ts';
 import { relationProblems } from './config-relations.ts';
 import { dashed, environmentName, isRecord, readValue, type ConfigFieldKind } from './config-text.ts';
 
@@ -78,7 +78,7 @@ export function loadConfig(
   const result = serverConfigSchema.safeParse(merged, { reportInput: true });
   if (!result.success) problems.push(...result.error.issues.map((issue) => formatIssue(issue, variables)));
   if (!result.success || problems.length > 0) throw new ConfigError(problems);
-  return effectiveConfig(withinRanges(result.data, warn));
+  return effectiveConfig(clampToRanges(result.data, warn));
 }
 
 /**

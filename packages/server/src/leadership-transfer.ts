@@ -22,10 +22,11 @@ export async function transferAllLeadership(
   requests: OpenRequests,
   { node, status, isStopped, log, msMax }: LeadershipTransferOptions,
 ): Promise<void> {
-  const leads = (): boolean => status().partitions.some(({ leader, voters }) => leader === node && voters.length > 1);
-  if (!leads()) return;
+  const leadsAnyPartition = (): boolean =>
+    status().partitions.some(({ leader, voters }) => leader === node && voters.length > 1);
+  if (!leadsAnyPartition()) return;
   const operation = { kind: 'transferLeadership', partition: null, to: null } as const;
   requests.ask({ operation, timeoutMs: Math.ceil(msMax) }, null);
-  await pollUntil(() => !leads() || isStopped(), msMax);
-  if (leads()) log.warn('leadership transfer timed out');
+  await pollUntil(() => !leadsAnyPartition() || isStopped(), msMax);
+  if (leadsAnyPartition()) log.warn('leadership transfer timed out');
 }

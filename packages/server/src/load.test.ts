@@ -9,7 +9,7 @@ beforeEach(() => {
 });
 
 test('a node is as busy as its event loop was in the last 15 s', () => {
-  expect(load.share).toBe(0);
+  expect(load.utilization).toBe(0);
   for (const [atMs, busyMs] of [
     [5_000, 5_000],
     [10_000, 2_500],
@@ -19,7 +19,7 @@ test('a node is as busy as its event loop was in the last 15 s', () => {
     activeMs += busyMs;
     load.tick(atMs);
   }
-  expect(load.share).toBeCloseTo(0.5 / 3);
+  expect(load.utilization).toBeCloseTo(0.5 / 3);
 });
 
 test('a node is busy while writes stand in line for its disk, and not while the disk writes one batch after the other', () => {
@@ -27,9 +27,9 @@ test('a node is busy while writes stand in line for its disk, and not while the 
   load.setBatches(2, 1_000);
   load.setBatches(1, 4_000);
   load.tick(5_000);
-  expect(load.share).toBeCloseTo(0.6);
+  expect(load.utilization).toBeCloseTo(0.6);
   load.setBatches(3, 5_000);
   load.tick(10_000);
   load.tick(15_000);
-  expect(load.share).toBeCloseTo(2.6 / 3);
+  expect(load.utilization).toBeCloseTo(2.6 / 3);
 });

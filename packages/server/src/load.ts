@@ -19,7 +19,7 @@ export class LoadMeter {
     this.#last = { atMs: nowMs, activeMs: activeMs() };
   }
 
-  get share(): number {
+  get utilization(): number {
     return this.#samples.reduce((sum, sample) => sum + sample, 0) / Math.max(1, this.#samples.length);
   }
 

@@ -21,9 +21,9 @@ export class LogOutput {
   /** The rest of a partly written line. It is never dropped, so that every line stays valid JSON. */
   #remainder: Uint8Array | null = null;
   #bufferedBytes = 0;
-  #retry: NodeJS.Timeout | null = null;
-  #reported = 0;
-  #reason = '';
+  #retryTimer: NodeJS.Timeout | null = null;
+  #reportedCount = 0;
+  #dropReason = '';
   /** Lines dropped since the start. */
   dropped = 0;
 
@@ -35,12 +35,12 @@ export class LogOutput {
     const bytes = Buffer.from(line);
     if (this.#bufferedBytes > 0 && this.#bufferedBytes + bytes.length > this.#options.bufferBytes) {
       this.dropped++;
-      this.#reason = 'the reader was too slow; to buffer more, raise logBufferBytes';
+      this.#dropReason = 'the reader was too slow; to buffer more, raise logBufferBytes';
       return;
     }
     this.#lines.push(bytes);
     this.#bufferedBytes += bytes.length;
-    if (this.#retry === null) this.#flush();
+    if (this.#retryTimer === null) this.#flush();
   }
 
   /** Gives a slow reader up to `msMax` to take the last lines. It blocks, so it is only for a process that is exiting. */
@@ -51,19 +51,19 @@ export class LogOutput {
 
   /** Returns true if lines are waiting for the reader. */
   #flush(): boolean {
-    if (this.#retry !== null) clearTimeout(this.#retry);
-    this.#retry = null;
+    if (this.#retryTimer !== null) clearTimeout(this.#retryTimer);
+    this.#retryTimer = null;
     try {
       while (this.#bufferedBytes > 0) this.#writeSome();
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
-      if (code === 'EAGAIN') this.#retry = setTimeout(() => this.#flush(), retryMs).unref();
+      if (code === 'EAGAIN') this.#retryTimer = setTimeout(() => this.#flush(), retryMs).unref();
       else this.#dropBuffered(message);
       return code === 'EAGAIN';
     }
-    const unreported = this.dropped - this.#reported;
-    this.#reported = this.dropped;
-    if (unreported > 0) this.#options.onRecovered(unreported, this.#reason);
+    const unreported = this.dropped - this.#reportedCount;
+    this.#reportedCount = this.dropped;
+    if (unreported > 0) this.#options.onRecovered(unreported, this.#dropReason);
     return false;
   }
 
@@ -76,7 +76,7 @@ export class LogOutput {
   }
 
   #dropBuffered(reason: string): void {
-    this.#reason = reason;
+    this.#dropReason = reason;
     this.dropped += this.#lines.size;
     this.#lines.clear();
     this.#bufferedBytes = this.#remainder?.length ?? 0;

@@ -41,7 +41,7 @@ export interface TurnLoopOptions {
  */
 const flushMsMax = 2;
 /** A node that has written within this time expects more messages, and collects them into one turn. */
-const writingMs = 100;
+const recentWriteMs = 100;
 
 /**
  * Drives the `Replica` of a node. Events from sockets, the disk and the clock are passed to the replica as they arrive.
@@ -55,12 +55,13 @@ export class TurnLoop {
   readonly #replica: ReplicaLike;
   /** The callbacks through which the link to other regions reports its events. */
   readonly linkEvents: LinkEvents = {
-    receive: (from, frame) => this.#event((now) => this.#replica.receiveFrame(from, frame, now)),
-    entries: (batch) => this.#event((now) => this.#replica.receiveEntries(batch, now)),
-    published: (partition, origin, last) => this.#event((now) => this.#replica.published(partition, origin, last, now)),
-    regionUp: (region) => this.#event((now) => this.#replica.regionUp(region, now)),
-    rememberedBy: (region) => this.#event((now) => this.#replica.rememberedBy(region, now)),
-    regionDown: (region) => this.#event((now) => this.#replica.regionDown(region, now)),
+    receive: (from, frame) => this.#handleEvent((now) => this.#replica.receiveFrame(from, frame, now)),
+    entries: (batch) => this.#handleEvent((now) => this.#replica.receiveEntries(batch, now)),
+    published: (partition, origin, last) =>
+      this.#handleEvent((now) => this.#replica.published(partition, origin, last, now)),
+    regionUp: (region) => this.#handleEvent((now) => this.#replica.regionUp(region, now)),
+    rememberedBy: (region) => this.#handleEvent((now) => this.#replica.rememberedBy(region, now)),
+    regionDown: (region) => this.#handleEvent((now) => this.#replica.regionDown(region, now)),
   };
   /** The clocks as read by the first event of this turn, or null between turns. */
   #now: Now | null = null;
@@ -84,7 +85,7 @@ export class TurnLoop {
     this.#ticker = new Ticker({
       tickMs: options.tickMs,
       onDue: () => this.#tick(),
-      restTicks: () => this.#replica.restTicks(),
+      restTicks: () => this.#replica.idleTicks(),
     });
   }
 
@@ -106,7 +107,7 @@ export class TurnLoop {
 
   start(): void {
     this.#ticker.start();
-    this.#schedule();
+    this.#scheduleFlush();
   }
 
   /** Stops the loop. No further messages or responses are sent. */
@@ -116,29 +117,29 @@ export class TurnLoop {
   }
 
   request(handle: RequestHandle, request: ClientRequest): void {
-    // This is `#event` without its two closures, because it runs for every request.
+    // This is `#handleEvent` without its two closures, because it runs for every request.
     if (this.#stopped) return;
     try {
-      if (this.#now === null) this.#takeTicks((this.#now = this.#options.readClocks()), false);
+      if (this.#now === null) this.#deliverTicks((this.#now = this.#options.readClocks()), false);
       this.#replica.request(handle, request, this.#now);
-      this.#schedule();
+      this.#scheduleFlush();
     } catch (error) {
       this.fail(error);
     }
   }
 
   cancel(handle: RequestHandle): void {
-    this.#event(() => this.#replica.cancel(handle));
+    this.#handleEvent(() => this.#replica.cancel(handle));
   }
 
   /** Requests a progress page from a `changes` watch. */
   watchProgress(handle: RequestHandle): void {
-    this.#event(() => this.#replica.watchProgress(handle));
+    this.#handleEvent(() => this.#replica.watchProgress(handle));
   }
 
   /** Reports that the watcher has room for the next page of the current state. */
   watchReady(handle: RequestHandle): void {
-    this.#event((now) => this.#replica.watchReady(handle, now));
+    this.#handleEvent((now) => this.#replica.watchReady(handle, now));
   }
 
   /** The replica's estimate of the region's cluster time, in milliseconds. */
@@ -148,26 +149,26 @@ export class TurnLoop {
 
   receive(from: NodeId, messages: readonly PeerMessage[]): void {
     // An idle node expects nothing else in this turn, so it responds to a heartbeat without another iteration of the event loop.
-    const isResting = this.#ticker.resting && !this.#flushScheduled;
+    const isIdle = this.#ticker.isIdle && !this.#flushScheduled;
     this.#guard(() => {
       const now = (this.#now ??= this.#options.readClocks());
-      this.#takeTicks(now, false);
+      this.#deliverTicks(now, false);
       for (const message of messages) this.#replica.receive(from, message, now);
-      if (isResting && now.monoMs - this.#lastBatchMs > writingMs) this.#flush();
-      else this.#schedule();
+      if (isIdle && now.monoMs - this.#lastBatchMs > recentWriteMs) this.#flush();
+      else this.#scheduleFlush();
     });
   }
 
   peerUp(node: NodeId, features: ReadonlySet<string>): void {
-    this.#event((now) => this.#replica.peerUp(node, now, features));
+    this.#handleEvent((now) => this.#replica.peerUp(node, now, features));
   }
 
   peerDown(node: NodeId, reset: boolean): void {
-    this.#event((now) => this.#replica.peerDown(node, reset, now));
+    this.#handleEvent((now) => this.#replica.peerDown(node, reset, now));
   }
 
   setStorageFull(full: boolean): void {
-    this.#event((now) => this.#replica.setStorageFull(full, now));
+    this.#handleEvent((now) => this.#replica.setStorageFull(full, now));
   }
 
   /**
@@ -175,17 +176,17 @@ export class TurnLoop {
    * next start replays nothing.
    */
   saveApplied(): void {
-    this.#event((now) => this.#replica.saveApplied(now));
+    this.#handleEvent((now) => this.#replica.saveApplied(now));
     this.#guard(() => this.#flush());
   }
 
   declareFirstRegion(): void {
-    this.#event((now) => this.#replica.declareFirstRegion(now));
+    this.#handleEvent((now) => this.#replica.declareFirstRegion(now));
   }
 
   prepareRestore(savedAtMs: number, timeoutMs: number): Promise<Answer> {
     return new Promise((answer) => {
-      this.#event((now) => this.#replica.prepareRestore({ savedAtMs, timeoutMs, answer }, now));
+      this.#handleEvent((now) => this.#replica.prepareRestore({ savedAtMs, timeoutMs, answer }, now));
     });
   }
 
@@ -200,23 +201,23 @@ export class TurnLoop {
     this.load.tick(performance.now());
     this.#guard(() => {
       this.#now ??= this.#options.readClocks();
-      this.#takeTicks(this.#now, true);
+      this.#deliverTicks(this.#now, true);
       // An idle tick flushes here, without scheduling a callback. If a flush is already scheduled for this turn, it
       // includes the tick's effects.
       if (!this.#flushScheduled) this.#flush();
     });
   }
 
-  #event(handle: (now: Now) => void): void {
+  #handleEvent(handle: (now: Now) => void): void {
     this.#guard(() => {
       this.#now ??= this.#options.readClocks();
-      this.#takeTicks(this.#now, false);
+      this.#deliverTicks(this.#now, false);
       handle(this.#now);
-      this.#schedule();
+      this.#scheduleFlush();
     });
   }
 
-  #takeTicks(now: Now, byTimer: boolean): void {
+  #deliverTicks(now: Now, byTimer: boolean): void {
     const count = this.#ticker.take(now.monoMs, byTimer);
     if (count === 0) return;
     this.#ticks += count;
@@ -224,7 +225,7 @@ export class TurnLoop {
     this.#replica.tick(now, count);
   }
 
-  #schedule(): void {
+  #scheduleFlush(): void {
     if (this.#flushScheduled || this.#stopped) return;
     this.#flushScheduled = true;
     setImmediate(this.#flushAsScheduled);
@@ -246,7 +247,7 @@ export class TurnLoop {
       this.#performEffects(effects);
     }
     // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
-    if (this.#replica.isBehind) this.#schedule();
+    if (this.#replica.isBehind) this.#scheduleFlush();
     this.#ticker.scheduleNext(now.monoMs, this.#ticked);
     this.#ticked = false;
   }
@@ -270,7 +271,7 @@ export class TurnLoop {
         const doneMs = performance.now();
         this.load.setBatches(--this.#batchesOpen, doneMs);
         this.syncLatency.observe(doneMs - submittedMs);
-        this.#event((now) => this.#replica.durable(id, now));
+        this.#handleEvent((now) => this.#replica.onDurable(id, now));
       },
       (error: unknown) => this.fail(error),
     );

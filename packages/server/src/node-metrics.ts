@@ -64,7 +64,7 @@ export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Met
         front_end_watches: sources.frontEnds.watchCount,
         client_requests_open: requests.count,
         admission_queued: requests.queuedCount,
-        load: loop?.load.share ?? 0,
+        load: loop?.load.utilization ?? 0,
         log_lines_dropped_total: parts.logLinesDropped(),
         loop_turns_total: loop?.turns ?? 0,
         storage_batches_open: loop?.batchesOpen ?? 0,

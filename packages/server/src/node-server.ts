@@ -2,7 +2,7 @@ import { nodeId, regionId, type NodeId } from '@skerry/base';
 import type { ErrorCode } from '@skerry/protocol';
 import {
   currentRelease,
-  handshakeWords,
+  handshakeFeatures,
   previousRelease,
   releaseText,
   type DirectoryEntry,
@@ -29,7 +29,7 @@ import { startBootstrapCheck, type BootstrapEvents } from './folder/bootstrap.ts
 import { continueAsSoleSurvivor, mayBeMember, untilCaughtUp } from './folder/membership.ts';
 import { Readiness } from './folder/readiness.ts';
 import { TurnLoop } from './loop.ts';
-import { autoJoinWord } from './maintenance/admissions.ts';
+import { autoJoinFeature } from './maintenance/admissions.ts';
 import { Maintenance } from './maintenance/maintenance.ts';
 import { consoleOrigins, Origins } from './origins.ts';
 import { emptyNodeFeatures } from './peers/features.ts';
@@ -66,7 +66,7 @@ export class NodeServer {
   readonly #frontEnds: FrontEnds;
   readonly #admin: FastifyInstance;
   readonly #scrub: BackgroundScrub;
-  #reporter: NodeJS.Timeout | undefined;
+  #statusLogTimer: NodeJS.Timeout | undefined;
   readonly #node: NodeId;
   readonly #adminErrorCounts: Map<ErrorCode, number> = new Map();
   #replica: ReplicaLike | null = null;
@@ -85,7 +85,7 @@ export class NodeServer {
   /** Storage events that arrived before the loop was created. */
   #storageFull = false;
   #failure: unknown = null;
-  #hasUnnamedRegions = false;
+  #hasUnconfiguredRegions = false;
 
   constructor(parts: NodeServerParts) {
     this.#parts = parts;
@@ -216,7 +216,7 @@ export class NodeServer {
   }
 
   /** The handler for incoming peer connections, or null if there is none yet. */
-  get greeter(): PeerAcceptor | null {
+  get peerAcceptor(): PeerAcceptor | null {
     return this.#mesh ?? this.#bootstrapCheck;
   }
 
@@ -224,17 +224,17 @@ export class NodeServer {
   get features(): readonly string[] {
     const version = `cluster-version=${releaseText(this.#replica?.clusterVersion ?? previousRelease)}`;
     const words = [
-      ...handshakeWords,
+      ...handshakeFeatures,
       version,
       ...this.#frontEnds.handshakeFeatures,
-      ...(this.#replica?.admissionWords() ?? []),
+      ...(this.#replica?.admissionTokens() ?? []),
     ];
     if (this.#mesh === null && this.#bootstrapCheck !== null) return [...words, this.#bootstrapCheck.stateFeature];
     if (!this.#isJoining) return words;
     return [
       ...words,
       emptyNodeFeatures.waits,
-      ...(this.#parts.config.autoJoin ? [autoJoinWord(this.#urls.peerUrl)] : []),
+      ...(this.#parts.config.autoJoin ? [autoJoinFeature(this.#urls.peerUrl)] : []),
     ];
   }
 
@@ -256,7 +256,7 @@ export class NodeServer {
   }
 
   /** Checks that the region is new, before this node votes or serves. `lostBy` is an earlier start's result. */
-  bootstrapCheck(lostBy: string | null, events: BootstrapEvents): void {
+  checkBootstrap(lostBy: string | null, events: BootstrapEvents): void {
     const reject = (notReadyReason: NotReadyReason): void => this.#readiness.setNotReady(notReadyReason);
     this.#bootstrapCheck = startBootstrapCheck(this.#parts, events, { lostBy, reject });
   }
@@ -266,8 +266,8 @@ export class NodeServer {
     const { config, storage, log, certificates, makeLink } = this.#parts;
     this.#bootstrapCheck?.stop();
     this.#isJoining = onCaughtUp !== null;
-    const facts = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#replica, storage.pendingForMs());
-    this.#reporter = logStatusChanges(facts(), facts, log);
+    const snapshot = (): StatusSnapshot => statusSnapshotOf(this.status(), this.#replica, storage.pendingForMs());
+    this.#statusLogTimer = logStatusChanges(snapshot(), snapshot, log);
     this.#replica = replica;
     const loop = new TurnLoop({
       replica,
@@ -287,7 +287,7 @@ export class NodeServer {
         this.#mesh?.rejectOldPeers();
         this.#links?.setRegions(entries);
         this.#gateway.setRegions(entries);
-        this.#logUnnamedRegions();
+        this.#logUnconfiguredRegions();
       },
       onFatal: (fatal) => this.#abort(fatal),
     });
@@ -309,7 +309,7 @@ export class NodeServer {
           this.#links?.gate.inspectRelayed(messages);
           loop.receive(from, messages);
         },
-        met: (hello, theirs) => {
+        onHello: (hello, theirs) => {
           this.maintenance.onHandshake(hello, theirs);
           this.#frontEnds.recordPeerHandshake(hello.node, theirs);
         },
@@ -379,14 +379,14 @@ export class NodeServer {
   /** Drops all connections and closes the storage, after a failed start or to simulate a crash in tests. */
   async terminate(): Promise<void> {
     this.#stopped ??= Promise.resolve();
-    this.#endConnections();
+    this.#closeConnections();
     await this.#parts.storage.close();
   }
 
   /** Loads the access rules, and only then starts to serve clients. */
   async #serve(): Promise<void> {
     await this.access.load(this.#requests, this.#parts.storage);
-    const exposed = this.#exposure();
+    const exposed = this.#exposureWarning();
     if (exposed !== null) this.#parts.log.warn(`INSECURE: ${exposed}`);
     if (this.#stopped === null) this.#readiness.serve();
   }
@@ -411,8 +411,8 @@ export class NodeServer {
     log.info('stopping: transferring leadership');
     this.maintenance.stop();
     const isStopped = (): boolean => this.#loop?.stopped !== false;
-    const sides = { node: this.#node, status: () => this.status(), isStopped, log };
-    await transferAllLeadership(this.#requests, { ...sides, msMax: Math.min(leadershipTransferMsMax, leftMs()) });
+    const transfer = { node: this.#node, status: () => this.status(), isStopped, log };
+    await transferAllLeadership(this.#requests, { ...transfer, msMax: Math.min(leadershipTransferMsMax, leftMs()) });
     await Promise.all(this.#apis.map((api) => api.stop(leftMs(), () => this.#isRemoved)));
     this.#stopBackground();
     this.#loop?.saveApplied();
@@ -425,20 +425,20 @@ export class NodeServer {
   #abort(fatal: Fatal): void {
     this.#parts.log.fatal({ kind: fatal.kind, exitCode: fatal.exitCode }, fatal.message);
     this.#stopped ??= Promise.resolve();
-    this.#endConnections();
+    this.#closeConnections();
     this.#parts.onFatal(fatal);
   }
 
   #stopBackground(): void {
     this.#scrub.stop();
-    clearInterval(this.#reporter);
+    clearInterval(this.#statusLogTimer);
     this.#parts.certificates?.stop();
     this.access.stop();
     this.#peerListener?.close();
     this.#bootstrapCheck?.stop();
   }
 
-  #endConnections(): void {
+  #closeConnections(): void {
     this.maintenance.stop();
     this.#stopBackground();
     this.#loop?.stop();
@@ -461,20 +461,20 @@ export class NodeServer {
 
   #setDirectory(entries: readonly DirectoryEntry[]): void {
     this.#directory = entries;
-    if (this.#stopped === null) this.#readiness.setRemoval(this.#isRemoved ? removed(this.#node) : null);
+    if (this.#stopped === null) this.#readiness.setRemovalReason(this.#isRemoved ? removed(this.#node) : null);
     this.#mesh?.setDirectory(entries);
     this.maintenance.announce();
     this.#gateway.setDirectory(entries, this.status());
   }
 
-  #logUnnamedRegions(): void {
+  #logUnconfiguredRegions(): void {
     const { config, log } = this.#parts;
     const [warning] = unconfiguredRegionWarnings(config, this.#regions());
-    if (warning !== undefined && !this.#hasUnnamedRegions) log.warn(`${warning.what} ${warning.todo}`);
-    this.#hasUnnamedRegions = warning !== undefined;
+    if (warning !== undefined && !this.#hasUnconfiguredRegions) log.warn(`${warning.what} ${warning.todo}`);
+    this.#hasUnconfiguredRegions = warning !== undefined;
   }
 
-  #exposure(): string | null {
+  #exposureWarning(): string | null {
     return exposureWarning(this.#parts.config, { hasRules: this.access.table.isOn });
   }
 
@@ -493,7 +493,7 @@ export class NodeServer {
       ...this.#urls,
       uptimeSeconds: Math.round(process.uptime()),
       stopping: this.#stopped !== null,
-      exposed: this.#exposure(),
+      exposed: this.#exposureWarning(),
       warnings: nodeWarnings(config, { ...started, access: this.access, upgrade }),
       configuredRegions: configuredRegions(config),
       notReady: this.#readiness.notReadyReason?.detail ?? null,

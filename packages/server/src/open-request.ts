@@ -13,12 +13,12 @@ import type { Rights } from './access/rights.ts';
 export interface RequestOwner {
   onAnswer(tag: number, answer: NodeAnswer): void;
   /** Grants the owner flow-control credit: it may have this many requests open in the admission queue `queueId`. */
-  onCredit?(queue: number, requests: number): void;
+  onCredit?(queueId: number, requests: number): void;
   /**
    * The client's overall timeout, as a duration. It is set if the request's own `timeoutMs` serves only to detect a
    * missing quorum. That shorter timeout then restarts whenever the request's queue makes progress, up to this limit.
    */
-  readonly deadlineMs?: number | undefined;
+  readonly overallTimeoutMs?: number | undefined;
 }
 
 /** One connection, or one HTTP request, with its open requests. */
@@ -36,9 +36,9 @@ export class RequestSource {
   readonly isConnection: boolean;
   readonly open: LinkedList<OpenRequest> = new LinkedList();
   /** Writes that wait for schema validation, and later writes of the same keys. Null until first needed. */
-  validating: HeldWrites | null = null;
+  awaitingValidation: HeldWrites | null = null;
   /** Likewise for requests that wait for their authorization queries; see {@link OpenRequest.authorizationQueries}. */
-  held: HeldWrites | null = null;
+  awaitingAuthorization: HeldWrites | null = null;
   #tagMax = -1;
 
   constructor(owner: RequestOwner, caller: Caller | null, sharedFlows?: Flow<OpenRequest>[]) {
@@ -78,7 +78,7 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
    */
   arrivedMs: number;
   /** Filters the responses for the caller. Null if the caller may see everything. */
-  show: ResponseFilter | null = null;
+  responseFilter: ResponseFilter | null = null;
   /**
    * The caller's rights when the request was passed to the replica. `responseFilter` uses them if the token expires
    * before the response.
@@ -90,21 +90,21 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
    * The reads that the node issued itself to authorize or validate this request, such as a lookup of a lease's keys.
    * They are canceled together with this request.
    */
-  queries: readonly RequestHandle[] | null = null;
+  authorizationQueries: readonly RequestHandle[] | null = null;
   /** True if the response goes through the `ResponsePacer`. */
   isPaced = false;
   /**
    * The size of the request, which counts against its queue's memory limit. It is measured only for reads in a patient
    * queue (see `OpenRequests`).
    */
-  waitingBytes = 0;
+  requestBytes = 0;
   flow: Flow<OpenRequest> | null = null;
   phase: Admitted<OpenRequest>['phase'] = 'started';
   /** True if the request uses one of the slots that are reserved for clients with few requests. */
-  isInReserve = false;
+  usesReservedSlot = false;
   startedMs = 0;
   /** How many requests of the queue had finished when this one started. */
-  finishedBefore = 0;
+  finishedCountAtStart = 0;
   list: LinkedList<OpenRequest> | null = null;
   previous: OpenRequest | null = null;
   next: OpenRequest | null = null;
@@ -124,9 +124,9 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
   /** The effective timeout, counted from the arrival; see {@link RequestOwner.overallTimeoutMs}. */
   get timeoutMs(): number | null {
     const { timeoutMs } = this.request;
-    const { deadlineMs } = this.source.owner;
-    if (timeoutMs === null || deadlineMs === undefined || this.flow === null) return timeoutMs;
-    return Math.min(deadlineMs, timeoutMs + Math.max(0, this.flow.queue.progressMs - this.arrivedMs));
+    const { overallTimeoutMs } = this.source.owner;
+    if (timeoutMs === null || overallTimeoutMs === undefined || this.flow === null) return timeoutMs;
+    return Math.min(overallTimeoutMs, timeoutMs + Math.max(0, this.flow.queue.lastProgressMs - this.arrivedMs));
   }
 
   /** A retried write is never rejected, because only the log can determine the outcome of the earlier attempt. */

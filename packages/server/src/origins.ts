@@ -38,7 +38,7 @@ export class Origins {
   #listed: ReadonlySet<string>;
   readonly #onForeign: (why: string) => void;
   readonly #consoles: () => readonly string[];
-  #trustsMachine: boolean;
+  #trustsLoopback: boolean;
   /** The rejection reasons that were already reported. */
   readonly #reported = new Set<string>();
 
@@ -63,23 +63,23 @@ export class Origins {
     this.#listed = new Set(allowed);
     this.#onForeign = onForeign;
     this.#consoles = consoles;
-    this.#trustsMachine = trustsMachine;
+    this.#trustsLoopback = trustsMachine;
   }
 
   /** Replaces the allowed origins after the settings were reloaded. */
   allow(allowed: readonly string[], { trustsMachine }: { readonly trustsMachine: boolean }): void {
     this.#listed = new Set(allowed);
-    this.#trustsMachine = trustsMachine;
+    this.#trustsLoopback = trustsMachine;
   }
 
   classify(request: OriginRequest): OriginKind {
-    const sender = this.#kindOf(request);
-    const why = sender === 'foreign' ? foreignOriginMessage(request) : null;
+    const kind = this.#kindOf(request);
+    const why = kind === 'foreign' ? foreignOriginMessage(request) : null;
     if (why !== null && !this.#reported.has(why) && this.#reported.size < reportedMax) {
       this.#reported.add(why);
       this.#onForeign(why);
     }
-    return sender;
+    return kind;
   }
 
   #kindOf(request: OriginRequest): OriginKind {
@@ -92,16 +92,16 @@ export class Origins {
     }
     if (this.#listed.has('*') || this.#listed.has(origin) || this.#isTrustedLoopback(origin)) return 'listed';
     if (site === 'same-origin') return 'own';
-    const { host, 'x-forwarded-host': asked } = request.headers;
+    const { host, 'x-forwarded-host': forwardedHost } = request.headers;
     // Proxies often forward the host name without its port.
     const own = [origin, origin.replace(/:\d+$/, '')].map((text) => text.replace(/^.*:\/\//, ''));
-    const isSame = [host, asked].some((name) => typeof name === 'string' && own.includes(name.toLowerCase()));
+    const isSame = [host, forwardedHost].some((name) => typeof name === 'string' && own.includes(name.toLowerCase()));
     if (isSame && !this.#isDnsRebinding(request)) return 'own';
     return this.#consoles().includes(origin) ? 'listed' : 'foreign';
   }
 
   #isTrustedLoopback(origin: string): boolean {
-    return this.#trustsMachine && isLoopback(hostOf(origin));
+    return this.#trustsLoopback && isLoopback(hostOf(origin));
   }
 
   /**

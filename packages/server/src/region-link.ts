@@ -32,9 +32,9 @@ export class LinkedRegions {
   readonly carrier: NodeLink;
   readonly gate: VersionGate;
   readonly #up: Set<RegionId> = new Set();
-  readonly #cut: Set<RegionId> = new Set();
+  readonly #disconnected: Set<RegionId> = new Set();
   readonly #log: Logger;
-  #known: readonly RegionId[] = [];
+  #otherRegions: readonly RegionId[] = [];
   #rejections: ReadonlyMap<RegionId, string> = new Map();
 
   constructor(make: (events: LinkEvents) => NodeLink, events: LinkEvents, log: Logger) {
@@ -71,7 +71,7 @@ export class LinkedRegions {
   setRegions(entries: readonly RegionDirectoryEntry[]): void {
     // Include evicted regions: one that is still running must learn of its eviction, so that it can rejoin.
     const others = entries.filter(({ self }) => !self);
-    this.#known = others.map(({ region }) => region);
+    this.#otherRegions = others.map(({ region }) => region);
     const isStranded = entries.some(({ stranded }) => stranded === true);
     this.carrier.link.setRegions(isStranded ? [] : others.map(contactsOf));
     this.#reportRejections(others);
@@ -91,7 +91,7 @@ export class LinkedRegions {
 
   /** All linked regions, and whether each is up. */
   describe(): { readonly region: RegionId; readonly up: boolean; readonly via: string | null }[] {
-    return this.#known.map((region) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
+    return this.#otherRegions.map((region) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
   }
 
   /** The link's error and the regions of unsupported releases, in the form that `skerry status` and the console show. */
@@ -106,17 +106,17 @@ export class LinkedRegions {
   }
 
   cut(region: RegionId): void {
-    this.#cut.add(region);
+    this.#disconnected.add(region);
     this.carrier.link.cut(region);
   }
 
   heal(region: RegionId): void {
-    this.#cut.delete(region);
+    this.#disconnected.delete(region);
     this.carrier.link.heal(region);
   }
 
   cutRegions(): RegionId[] {
-    return [...this.#cut];
+    return [...this.#disconnected];
   }
 
   metrics(): Readonly<Record<string, number>> {

@@ -37,15 +37,15 @@ export async function reload(parts: ReloadTargets, read: () => Promise<ServerCon
     log.error(`cannot reload the settings, keeping the previous ones: ${(error as Error).message}`);
     return;
   }
-  const { taken, kept } = applyReloadable(config, next);
+  const { taken: applied, kept: needRestart } = applyReloadable(config, next);
   origins.allow(config.allowedOrigins, { trustsMachine: isUnsecured(config) });
   void certificates?.look();
   // Log this at `info` whatever the level is, so that a change of the level in either direction is confirmed.
-  const text = taken.length === 0 ? 'settings reloaded: nothing changed' : `settings reloaded: ${taken.join(', ')}`;
+  const text = applied.length === 0 ? 'settings reloaded: nothing changed' : `settings reloaded: ${applied.join(', ')}`;
   log.child({}, log.level === 'silent' ? {} : { level: 'info' }).info(text);
   log.level = config.logLevel;
   access.configure(config, log);
-  if (kept.length > 0) log.warn(`these changed settings require a restart: ${kept.join(', ')}`);
+  if (needRestart.length > 0) log.warn(`these changed settings require a restart: ${needRestart.join(', ')}`);
   const exposed = exposureWarning(config, { hasRules: access.table.isOn });
   if (exposed !== null) log.warn(`INSECURE: ${exposed}`);
 }
@@ -60,13 +60,13 @@ export function isUnsecured({ tlsCert, bootstrapToken, secure }: ServerConfig): 
 
 /** Copies the reloadable settings from `next` into `config`, and reports all differences. */
 export function applyReloadable(config: ServerConfig, next: ServerConfig): SettingChanges {
-  const taken: string[] = [];
-  const kept: string[] = [];
+  const applied: string[] = [];
+  const needRestart: string[] = [];
   const compare = (target: object, source: object, setting: Setting): void => {
     const { name, reloads, path = name } = setting;
     const value: unknown = Reflect.get(source, name);
     if (isDeepStrictEqual(Reflect.get(target, name), value)) return;
-    (reloads ? taken : kept).push(path);
+    (reloads ? applied : needRestart).push(path);
     if (reloads) Reflect.set(target, name, value);
   };
   for (const { field, reloads, parts } of describeConfig()) {
@@ -74,7 +74,7 @@ export function applyReloadable(config: ServerConfig, next: ServerConfig): Setti
     for (const part of parts)
       compare(config[field] as object, next[field] as object, { ...part, path: `${field}.${part.name}` });
   }
-  return { taken, kept };
+  return { taken: applied, kept: needRestart };
 }
 
 interface Setting {

@@ -14,7 +14,7 @@ import {
 } from './access/guard.ts';
 import { HeldWrites } from './access/held-writes.ts';
 import { OpenChanges } from './access/open-changes.ts';
-import { bytesIn, overLimitOf } from './access/rate-limit.ts';
+import { operationBytes, overLimitOf } from './access/rate-limit.ts';
 import { noRights } from './access/rights.ts';
 import { callerKey, type Caller } from './access/table.ts';
 import { WatchRights, type OpenWatch } from './access/watch-rights.ts';
@@ -36,7 +36,7 @@ export interface RequestTarget {
   msSinceOtherWriter?(partition: number | null): number;
 }
 
-export interface OpenRequestsOptions extends Pick<AdmissionHost<OpenRequest>, 'nowMs' | 'later'> {
+export interface OpenRequestsOptions extends Pick<AdmissionHost<OpenRequest>, 'nowMs' | 'schedule'> {
   readonly access: RequestAccess;
   readonly schemas: SchemaStage | null;
   readonly partitionCount: number;
@@ -45,20 +45,20 @@ export interface OpenRequestsOptions extends Pick<AdmissionHost<OpenRequest>, 'n
 }
 
 /** An authorized request. Its timeout counts from `sinceMs`. */
-interface Validating {
+interface ValidationTask {
   readonly schemas: SchemaStage;
   readonly request: ClientRequest;
-  readonly judged: PendingAccessCheck | AccessResult;
+  readonly verdict: PendingAccessCheck | AccessResult;
   readonly sinceMs: number;
 }
 
 const defaults: OpenRequestsOptions = {
-  access: { audit: null, isKnown: true, nowMs: () => Date.now() },
+  access: { audit: null, hasLoadedRules: true, nowMs: () => Date.now() },
   schemas: null,
   partitionCount: 1,
   limits: { requestsOpenMax: 20_000 },
   nowMs: () => performance.now(),
-  later: (delayMs, run) => void (delayMs === 0 ? setImmediate(run) : setTimeout(run, delayMs).unref()),
+  schedule: (delayMs, run) => void (delayMs === 0 ? setImmediate(run) : setTimeout(run, delayMs).unref()),
 };
 
 /** The node counts as shared for this long after a request from a second client. */
@@ -68,7 +68,7 @@ const sharedMs = 2_000;
 const callersMax = 20_000;
 
 /** The response to a non-blocking request that admission control dropped. */
-export const rejection: Answer = {
+export const overloadError: Answer = {
   kind: 'error',
   code: 'OVERLOADED',
   detail: 'the node cannot serve the request within its timeout, and has not applied it; retry later',
@@ -90,24 +90,24 @@ export class OpenRequests {
   readonly #options: OpenRequestsOptions;
   readonly #open = new NumberTable<OpenRequest>();
   /**
-   * The admission queues, indexed by `indexOf`. Each queue of the protocol is followed by its *patient* queue, which
+   * The admission queues, indexed by `flowIndex`. Each queue of the protocol is followed by its *patient* queue, which
    * holds reads and never sheds them early.
    */
   readonly #queues: AdmissionQueue<OpenRequest>[] = [];
   readonly #pacer = new ResponsePacer<OpenRequest>({
     nowMs: () => this.#options.nowMs(),
-    later: (delayMs, run) => this.#options.later(delayMs, run),
+    schedule: (delayMs, run) => this.#options.schedule(delayMs, run),
     respond: (open, answer, nowMs) => {
       if (open.phase !== 'done') this.#respond(open, answer, nowMs);
     },
   });
   /** HTTP requests have no lasting connection, so all requests of one caller count as one client. */
   readonly #flowsByCaller = new Map<string, Flow<OpenRequest>[]>();
-  readonly #watches = new WatchRights((watch) => this.#restart(watch));
+  readonly #watches = new WatchRights((watch) => this.#restartWatch(watch));
   readonly #changes = new OpenChanges();
   readonly #delays = new RateLimitDelays<OpenRequest>({
     nowMs: () => this.#options.access.nowMs(),
-    later: (delayMs, run) => this.#options.later(delayMs, run),
+    schedule: (delayMs, run) => this.#options.schedule(delayMs, run),
     start: (open) => {
       open.phase = 'started';
       open.arrivedMs = this.#options.nowMs();
@@ -183,9 +183,9 @@ export class OpenRequests {
     if (open === undefined) return;
     const wasQueued = open.phase === 'queued';
     this.#close(open, null, null);
-    for (const query of open.queries ?? []) this.cancel(query);
-    const { validating, held } = open.source;
-    const wasHeld = validating?.drop(handle) === true || held?.drop(handle) === true;
+    for (const query of open.authorizationQueries ?? []) this.cancel(query);
+    const { awaitingValidation, awaitingAuthorization } = open.source;
+    const wasHeld = awaitingValidation?.drop(handle) === true || awaitingAuthorization?.drop(handle) === true;
     if (!wasQueued && !wasHeld && !outlivesOwner(open.request))
       this.#target.cancel(this.#watches.replicaHandleOf(handle));
     this.#watches.remove(handle);
@@ -196,8 +196,8 @@ export class OpenRequests {
   }
 
   /** Call this when the access rules have changed. Watches whose visible keys changed send the state again, or fail. */
-  rulesChanged(): void {
-    this.#watches.review();
+  onRulesChanged(): void {
+    this.#watches.onRulesChanged();
     for (const handle of this.#changes.handles()) this.#endIfRefused(handle);
   }
 
@@ -237,7 +237,7 @@ export class OpenRequests {
     this.#open.set(open.handle, open);
     source.add(open);
     const mayWait = (source.caller?.overLimit ?? overLimitOf(request.operation)) === 'delay';
-    const meter = mayWait ? (source.caller?.meter() ?? null) : null;
+    const meter = mayWait ? (source.caller?.limiter() ?? null) : null;
     if (meter === null) return this.#enqueue(open);
     if (this.#delays.count >= this.#options.limits.requestsOpenMax) return this.#respondSoon(open.handle, queueFull);
     open.phase = 'queued';
@@ -252,8 +252,8 @@ export class OpenRequests {
     this.#lastFlows = source.flows;
     const isRead = !isWrite(request.operation);
     const isPatient = isRead && mayBePatient(source, id);
-    const flow = source.flows[indexOf(id, isPatient)] ?? this.#addFlow(source, id, isPatient);
-    if (isPatient) open.waitingBytes = bytesIn(request.operation);
+    const flow = source.flows[flowIndex(id, isPatient)] ?? this.#addFlow(source, id, isPatient);
+    if (isPatient) open.requestBytes = operationBytes(request.operation);
     if (!flow.queue.hasRoom(open, flow, this.#options.limits.requestsOpenMax))
       return this.#respondSoon(open.handle, queueFull);
     open.isPaced = isRead && partitionOfQueue(id) !== null;
@@ -267,7 +267,7 @@ export class OpenRequests {
   }
 
   #addFlow({ flows, owner }: RequestSource, id: number, isPatient: boolean): Flow<OpenRequest> {
-    const index = indexOf(id, isPatient);
+    const index = flowIndex(id, isPatient);
     const queue = (this.#queues[index] ??= new AdmissionQueue(this.#hostOfQueue(id), { isPatient }));
     return (flows[index] = new Flow(queue, isPatient ? () => {} : (requests) => owner.onCredit?.(id, requests)));
   }
@@ -275,7 +275,7 @@ export class OpenRequests {
   #hostOfQueue(id: number): AdmissionHost<OpenRequest> {
     return {
       nowMs: this.#options.nowMs,
-      later: this.#options.later,
+      schedule: this.#options.schedule,
       sharing: (nowMs) => {
         if (nowMs < this.#sharedUntilMs) return 'local';
         return (this.#target.msSinceOtherWriter?.(partitionOfQueue(id)) ?? sharedMs) < sharedMs ? 'remote' : 'none';
@@ -287,107 +287,112 @@ export class OpenRequests {
       reject: (open, nowMs) => {
         this.queueTime.observe(nowMs - open.arrivedMs);
         this.countRejections('node', 1);
-        const hasTimeLeft = (open.source.owner.deadlineMs ?? 0) > (open.timeoutMs ?? 0);
-        this.#respond(open, hasTimeLeft ? noProgress : rejection, nowMs);
+        const hasTimeLeft = (open.source.owner.overallTimeoutMs ?? 0) > (open.timeoutMs ?? 0);
+        this.#respond(open, hasTimeLeft ? noProgress : overloadError, nowMs);
       },
     };
   }
 
   #authorize(open: OpenRequest, nowMs: number): void {
-    const { caller, isConnection, validating, held } = open.source;
+    const { caller, isConnection, awaitingValidation, awaitingAuthorization } = open.source;
     const { access, schemas } = this.#options;
-    const request = afterWaiting(open.request, nowMs - open.arrivedMs, open.timeoutMs);
-    if (caller === null) return this.#pass(open, { request, show: null });
-    const judged = checkAccess(request, { caller, isNative: isConnection }, access);
-    if ('answer' in judged) this.#pass(open, judged);
-    else if (schemas !== null && (schemas.appliesTo(request.operation) || validating?.blocks(request) === true))
-      this.#validate(open, { schemas, request, judged, sinceMs: nowMs });
-    else if ('queries' in judged || held?.blocks(request) === true) this.#hold(open, judged, nowMs);
-    else this.#pass(open, judged);
+    const request = minusWaitTime(open.request, nowMs - open.arrivedMs, open.timeoutMs);
+    if (caller === null) return this.#dispatch(open, { request, responseFilter: null });
+    const verdict = checkAccess(request, { caller, isNative: isConnection }, access);
+    if ('answer' in verdict) this.#dispatch(open, verdict);
+    else if (schemas !== null && (schemas.appliesTo(request.operation) || awaitingValidation?.blocks(request) === true))
+      this.#validate(open, { schemas, request, verdict, sinceMs: nowMs });
+    else if ('queries' in verdict || awaitingAuthorization?.blocks(request) === true) this.#hold(open, verdict, nowMs);
+    else this.#dispatch(open, verdict);
   }
 
   /** Holds a request, without its admission slot, until its values and those of earlier writes of its keys are validated. */
-  #validate(open: OpenRequest, { schemas, request, judged, sinceMs }: Validating): void {
+  #validate(open: OpenRequest, { schemas, request, verdict, sinceMs }: ValidationTask): void {
     const { handle, source, flow } = open;
-    const validating = (source.validating ??= new HeldWrites({ needsQuorum: false }));
-    validating.hold(handle, request);
+    const awaitingValidation = (source.awaitingValidation ??= new HeldWrites({ needsQuorum: false }));
+    awaitingValidation.hold(handle, request);
     flow?.queue.park(open, flow, null);
     if (open.rejectAfterMs !== null && request.timeoutMs !== null)
-      this.#options.later(request.timeoutMs, this.#rejectionIfHeld(validating, handle));
+      this.#options.schedule(request.timeoutMs, this.#rejectionIfHeld(awaitingValidation, handle));
     const ask = (query: ClientRequest): Promise<Answer> => {
       // The query needs a quorum, and the write that follows it changes nothing, so later writes need not wait.
-      validating.leaveOrder(handle);
+      awaitingValidation.removeFromOrder(handle);
       return new Promise((resolve) => {
         if (this.#open.has(handle))
-          open.queries = [this.open({ onAnswer: (_, answer) => resolve(answer) }, query, null)];
+          open.authorizationQueries = [this.open({ onAnswer: (_, answer) => resolve(answer) }, query, null)];
       });
     };
     const caller = source.isConnection ? source : callerKey(source.caller);
-    const context = { caller, partition: this.#partitionOf(request), isWanted: () => validating.has(handle), ask };
+    const context = {
+      caller,
+      partition: this.#partitionOf(request),
+      isWanted: () => awaitingValidation.has(handle),
+      ask,
+    };
     void schemas
       .check(request, context)
       .then((answer) =>
-        validating.release(handle, () => this.#hold(open, answer === null ? judged : { answer }, sinceMs)),
+        awaitingValidation.release(handle, () => this.#hold(open, answer === null ? verdict : { answer }, sinceMs)),
       );
   }
 
   /** The timer outlives the request, so its callback must not keep the request's values. */
-  #rejectionIfHeld(validating: HeldWrites, handle: RequestHandle): () => void {
+  #rejectionIfHeld(awaitingValidation: HeldWrites, handle: RequestHandle): () => void {
     return () => {
-      if (validating.drop(handle)) this.deliver([{ handle, answer: rejection }]);
+      if (awaitingValidation.drop(handle)) this.deliver([{ handle, answer: overloadError }]);
     };
   }
 
   /** Holds a request until its queries have responses, and earlier writes of its keys have been passed on. */
-  #hold(open: OpenRequest, judged: PendingAccessCheck | AccessResult, sinceMs: number): void {
-    const { queries, conclude } = asPendingCheck(judged);
-    const held = (open.source.held ??= new HeldWrites({ needsQuorum: true }));
-    held.hold(open.handle, open.request);
+  #hold(open: OpenRequest, verdict: PendingAccessCheck | AccessResult, sinceMs: number): void {
+    const { queries, conclude } = asPendingCheck(verdict);
+    const awaitingAuthorization = (open.source.awaitingAuthorization ??= new HeldWrites({ needsQuorum: true }));
+    awaitingAuthorization.hold(open.handle, open.request);
     const answers: Answer[] = [];
     let missing = queries.length;
     const pass = (): void => {
       const final = conclude(answers);
       const waitedMs = this.#options.nowMs() - sinceMs;
-      this.#pass(open, 'request' in final ? { ...final, request: afterWaiting(final.request, waitedMs) } : final);
+      this.#dispatch(open, 'request' in final ? { ...final, request: minusWaitTime(final.request, waitedMs) } : final);
     };
-    open.queries = queries.map((query, at) => {
+    open.authorizationQueries = queries.map((query, at) => {
       const onAnswer = (_tag: number, answer: Answer): void => {
         answers[at] = answer;
-        if (--missing === 0) held.release(open.handle, pass);
+        if (--missing === 0) awaitingAuthorization.release(open.handle, pass);
       };
       return this.open({ onAnswer }, query, null);
     });
-    if (queries.length === 0) held.release(open.handle, pass);
+    if (queries.length === 0) awaitingAuthorization.release(open.handle, pass);
   }
 
-  #pass(open: OpenRequest, judged: AccessResult): void {
+  #dispatch(open: OpenRequest, verdict: AccessResult): void {
     const { handle } = open;
-    if ('answer' in judged) return this.#respondSoon(handle, judged.answer);
+    if ('answer' in verdict) return this.#respondSoon(handle, verdict.answer);
     const { caller } = open.source;
-    const { operation } = judged.request;
-    open.show = judged.show;
-    if (judged.show !== null) open.admittedRights = caller?.rights() ?? null;
+    const { operation } = verdict.request;
+    open.responseFilter = verdict.responseFilter;
+    if (verdict.responseFilter !== null) open.admittedRights = caller?.rights() ?? null;
     open.isAudited = caller !== null && isAdministration(operation);
     if (caller !== null && operation.kind === 'changes')
       this.#changes.add(handle, caller, { asked: open.request.operation as typeof operation, allowed: operation });
-    if (caller === null || operation.kind !== 'watch') this.#target.request(handle, judged.request);
+    if (caller === null || operation.kind !== 'watch') this.#target.request(handle, verdict.request);
     else
-      this.#target.request(handle, { ...judged.request, operation: this.#watches.add({ handle, operation, caller }) });
+      this.#target.request(handle, { ...verdict.request, operation: this.#watches.add({ handle, operation, caller }) });
   }
 
-  #restart({ handle, operation, caller }: OpenWatch): void {
+  #restartWatch({ handle, operation, caller }: OpenWatch): void {
     const open = assertPresent(this.#open.get(handle), 'a tracked watch is open');
     this.#target.cancel(this.#watches.replicaHandleOf(handle));
     const replicaHandle = ++this.#lastHandle;
-    this.#watches.moved(handle, replicaHandle);
-    const judged = reauthorizeWatch(
+    this.#watches.setReplicaHandle(handle, replicaHandle);
+    const verdict = reauthorizeWatch(
       { operation: { ...operation, cursor: '' }, timeoutMs: null },
       caller,
       this.#options.access,
     );
-    if ('answer' in judged) return this.deliver([{ handle: replicaHandle, answer: judged.answer }]);
-    open.show = judged.show;
-    this.#target.request(replicaHandle, judged.request);
+    if ('answer' in verdict) return this.deliver([{ handle: replicaHandle, answer: verdict.answer }]);
+    open.responseFilter = verdict.responseFilter;
+    this.#target.request(replicaHandle, verdict.request);
   }
 
   /** Ends a `changes` watch if its caller has lost access, and returns true if it did. */
@@ -405,7 +410,7 @@ export class OpenRequests {
   }
 
   #respond(open: OpenRequest, answer: NodeAnswer, nowMs: number): void {
-    const { handle, show } = open;
+    const { handle, responseFilter } = open;
     const { caller, owner } = open.source;
     const { kind } = open.request.operation;
     const rights = caller?.rights() ?? null;
@@ -418,18 +423,21 @@ export class OpenRequests {
     }
     if (answer.kind === 'changes' && this.#endIfRefused(handle)) return;
     if (answer.kind !== 'watch' && answer.kind !== 'changes') {
-      if (open.flow?.queue.isPatient === true && isProgress(open.request, answer)) open.flow.queue.progressMs = nowMs;
+      if (open.flow?.queue.isPatient === true && isProgress(open.request, answer))
+        open.flow.queue.lastProgressMs = nowMs;
       this.#close(open, answer, answer.kind === 'error' ? null : nowMs);
       if (kind === 'watch') this.#watches.remove(handle);
       this.latencies.observe(kind, nowMs - open.arrivedMs);
-      const meter = caller?.meter() ?? null;
+      const meter = caller?.limiter() ?? null;
       // Errors and renewals can occur at any rate, so charging their bytes would create a debt that is never paid off.
       if (meter?.countsBytes === true && answer.kind !== 'error' && overLimitOf(open.request.operation) !== 'serve')
-        meter.spend(answerBytes(answer));
+        meter.chargeResponse(answerBytes(answer));
     }
-    const shown = show === null ? answer : show(answer, rights ?? open.admittedRights ?? noRights);
-    if (shown !== null) owner.onAnswer(open.tag, shown.kind === 'watch' ? this.#watches.tagged(handle, shown) : shown);
-    if (answer.kind === 'watch') this.#watches.delivered(handle, answer);
+    const filtered =
+      responseFilter === null ? answer : responseFilter(answer, rights ?? open.admittedRights ?? noRights);
+    if (filtered !== null)
+      owner.onAnswer(open.tag, filtered.kind === 'watch' ? this.#watches.withCursorTag(handle, filtered) : filtered);
+    if (answer.kind === 'watch') this.#watches.onDelivered(handle, answer);
   }
 
   #close(open: OpenRequest, answer: NodeAnswer | null, servedMs: number | null): void {
@@ -444,7 +452,7 @@ export class OpenRequests {
 }
 
 /** The time that a request has waited counts against its timeout. */
-function afterWaiting(request: ClientRequest, waitedMs: number, timeoutMs = request.timeoutMs): ClientRequest {
+function minusWaitTime(request: ClientRequest, waitedMs: number, timeoutMs = request.timeoutMs): ClientRequest {
   if (timeoutMs === null || waitedMs < 1) return request;
   return { ...request, timeoutMs: Math.max(0, Math.ceil(timeoutMs - waitedMs)) };
 }
@@ -453,7 +461,7 @@ function isChange({ request, isAudited }: OpenRequest): boolean {
   return isAudited || isWrite(request.operation);
 }
 
-function indexOf(queue: number, isPatient: boolean): number {
+function flowIndex(queue: number, isPatient: boolean): number {
   return 2 * queue + Number(isPatient);
 }
 
@@ -463,9 +471,9 @@ function indexOf(queue: number, isPatient: boolean): number {
  */
 function mayBePatient({ isConnection, flows }: RequestSource, queue: number): boolean {
   if (!isConnection) return true;
-  const reads = flows[indexOf(queue, true)];
-  const openCount = reads === undefined ? 0 : reads.started + reads.waiting.size;
-  return openCount < creditMin && (flows[indexOf(queue, false)]?.waiting.size ?? 0) === 0;
+  const reads = flows[flowIndex(queue, true)];
+  const openCount = reads === undefined ? 0 : reads.startedCount + reads.waiting.size;
+  return openCount < creditMin && (flows[flowIndex(queue, false)]?.waiting.size ?? 0) === 0;
 }
 
 /**

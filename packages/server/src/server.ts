@@ -81,7 +81,7 @@ export interface ServerEvents {
  */
 export async function startServer(
   config: ServerConfig,
-  { onFatal, order = null }: ServerEvents,
+  { onFatal, order: recovery = null }: ServerEvents,
   parts: ServerParts = {},
 ): Promise<RunningServer> {
   const { log, logLinesDropped } =
@@ -122,26 +122,26 @@ export async function startServer(
   });
   try {
     claimDataDirectory(config, storage, storage.identity.replica);
-    const past = await resolveStartState(config, storage, order);
+    const startState = await resolveStartState(config, storage, recovery);
     const peerListener = await listenForPeers({
       host: config.host,
       port: config.peerPort,
       limits: config.peerLimits,
       certificates,
       features: () => server.features,
-      greeter: () => server.greeter,
+      acceptor: () => server.peerAcceptor,
       link: () => server.linkUpgrade,
     });
     const urls = await server.listen(peerListener);
     if (certificates !== null) watchCertificateFiles(certificates, config, log);
-    const make = parts.makeReplica ?? ((options, source) => new Replica(options, source, readClocks()));
+    const makeReplica = parts.makeReplica ?? ((options, source) => new Replica(options, source, readClocks()));
     const startReplica = (isJoining: boolean): void => {
       const founders = hasJoined(storage) ? [] : config.bootstrap;
-      const isSoleVoter = order === 'soleSurvivor';
-      const restored = order === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
+      const isSoleVoter = recovery === 'soleSurvivor';
+      const restored = recovery === 'restored' ? { restoredAs: replicaId(randomBytes(6).readUIntBE(0, 6)) } : {};
       const options = replicaOptions({ ...config, bootstrap: founders }, storage, urls);
       const hasFrontEnd = config.etcdPort !== null || config.consulPort !== null;
-      const replica = make(
+      const replica = makeReplica(
         {
           ...options,
           history: config.history,
@@ -149,7 +149,7 @@ export async function startServer(
           intervalKeysMax: intervalKeysMax(),
           hasFrontEnd,
           isSoleVoter,
-          isNewRegion: order === 'newRegion',
+          isNewRegion: recovery === 'newRegion',
           ...restored,
         },
         storage,
@@ -161,16 +161,16 @@ export async function startServer(
       if (isSoleVoter) void server.recoverAsSoleSurvivor();
       log.info({ ...urls, replica: storage.identity.replica }, 'node started');
     };
-    if (past.kind === 'member' || past.kind === 'joins') startReplica(past.kind === 'joins');
+    if (startState.kind === 'member' || startState.kind === 'joins') startReplica(startState.kind === 'joins');
     else {
-      const dieOf = (error: unknown): void => server.failBeforeStart(error);
+      const failStart = (error: unknown): void => server.failBeforeStart(error);
       const startAfter = (written: Promise<void>, isJoining: boolean): void =>
-        void written.then(() => startReplica(isJoining)).catch(dieOf);
-      server.bootstrapCheck(past.kind === 'lost' ? past.knownBy : null, {
+        void written.then(() => startReplica(isJoining)).catch(failStart);
+      server.checkBootstrap(startState.kind === 'lost' ? startState.knownBy : null, {
         agreed: () => startAfter(markBootstrapped(storage), false),
         lost: (by) => {
           if (config.autoJoin) startAfter(markJoining(storage), true);
-          else markDataLost(storage, by).catch(dieOf);
+          else markDataLost(storage, by).catch(failStart);
         },
         unknown: () => {
           if (config.autoJoin) startAfter(markJoining(storage), true);
@@ -198,33 +198,33 @@ export async function startServer(
 async function resolveStartState(
   config: ServerConfig,
   storage: NodeStorage,
-  order: RecoveryMode | null,
+  recovery: RecoveryMode | null,
 ): Promise<DirectoryState> {
   const stored = readDirectoryState(storage, storage.identity.replica, config.join);
-  const past: DirectoryState = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
-  if (order === 'newRegion') {
-    if (past.kind === 'member' || config.join) throw new DataDirectoryMismatchError(noNewRegion(config));
+  const startState: DirectoryState = stored.kind === 'lost' && config.autoJoin ? { kind: 'joins' } : stored;
+  if (recovery === 'newRegion') {
+    if (startState.kind === 'member' || config.join) throw new DataDirectoryMismatchError(noNewRegion(config));
     await markBootstrapped(storage);
     return { kind: 'member' };
   }
-  if (order === 'soleSurvivor' && past.kind !== 'member')
+  if (recovery === 'soleSurvivor' && startState.kind !== 'member')
     throw new DataDirectoryMismatchError(
       `${config.dataFolder} contains no data: use --sole-survivor only on the node that still has the data of the region.`,
     );
-  if (order === 'restored' && past.kind !== 'member')
+  if (recovery === 'restored' && startState.kind !== 'member')
     throw new DataDirectoryMismatchError(
       `${config.dataFolder} contains no data: use --restored only on a data directory that was restored from a backup.`,
     );
   if (isSoleSurvivorDone(storage)) {
-    if (order === 'soleSurvivor')
+    if (recovery === 'soleSurvivor')
       throw new DataDirectoryMismatchError(
         `${config.dataFolder} was already recovered with --sole-survivor. Using the flag again would remove the members that have ` +
           'joined since. Start without it. If those members are also lost, start once without the flag, and then again with it.',
       );
     await setSoleSurvivorDone(storage, false);
   }
-  if (past.kind === 'joins') await markJoining(storage);
-  return past;
+  if (startState.kind === 'joins') await markJoining(storage);
+  return startState;
 }
 
 function noNewRegion({ join, dataFolder }: ServerConfig): string {

@@ -23,7 +23,7 @@ export interface SessionGroup {
 export interface PooledWrite {
   readonly id: WriteId;
   /** Call this once. `answer` is null if the caller has disconnected. */
-  end(answer: Answer | null): void;
+  release(answer: Answer | null): void;
 }
 
 export interface SessionPoolOptions {
@@ -35,8 +35,8 @@ export interface SessionPoolOptions {
 
 interface Session {
   readonly client: ClientId;
-  next: number;
-  acknowledging: NodeJS.Timeout | undefined;
+  nextSequence: number;
+  ackTimer: NodeJS.Timeout | undefined;
 }
 
 /**
@@ -67,9 +67,9 @@ export class SessionPool {
     const idle = this.#idle.get(group) ?? [];
     this.#idle.set(group, idle);
     const session = idle.pop() ?? newSession(clusterMs);
-    clearTimeout(session.acknowledging);
+    clearTimeout(session.ackTimer);
     const { client } = session;
-    const sequence = session.next++;
+    const sequence = session.nextSequence++;
     const end = (answer: Answer | null): void => {
       if (answer !== null && 'ticket' in answer && answer.ticket !== undefined) return;
       if (answer?.kind === 'error' && answer.code === 'SESSION_EXPIRED') {
@@ -79,14 +79,15 @@ export class SessionPool {
       }
       idle.push(session);
       if (answer === null || !isLargeResult(answer)) return;
-      const acknowledge = (): void => this.#options.acknowledge({ partition, client, sequence: session.next++ });
-      session.acknowledging = setTimeout(acknowledge, acknowledgeAfterMs).unref();
+      const acknowledge = (): void =>
+        this.#options.acknowledge({ partition, client, sequence: session.nextSequence++ });
+      session.ackTimer = setTimeout(acknowledge, acknowledgeAfterMs).unref();
     };
-    return { id: { client, sequence, answeredBelow: sequence, retry: false }, end };
+    return { id: { client, sequence, answeredBelow: sequence, retry: false }, release: end };
   }
 }
 
 function newSession(clusterMs: number): Session {
   const client = clientId(clusterMs.toString(16).padStart(12, '0') + randomBytes(10).toString('hex'));
-  return { client, next: 1, acknowledging: undefined };
+  return { client, nextSequence: 1, ackTimer: undefined };
 }

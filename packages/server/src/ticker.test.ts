@@ -28,14 +28,14 @@ function setUp() {
 test('a node at work ticks one by one', () => {
   const { owner, ticker } = setUp();
   vi.advanceTimersByTime(500);
-  expect([owner.wakeUps, owner.ticks, ticker.resting]).toEqual([50, 50, false]);
+  expect([owner.wakeUps, owner.ticks, ticker.isIdle]).toEqual([50, 50, false]);
 });
 
 test('a node that has been calm for a while wakes up only when a tick may come to something, and counts all of them', () => {
   const { owner, ticker } = setUp();
   owner.rest = 5;
   vi.advanceTimersByTime(30);
-  expect([owner.ticks, ticker.resting]).toEqual([3, true]);
+  expect([owner.ticks, ticker.isIdle]).toEqual([3, true]);
   vi.advanceTimersByTime(1_000);
   expect([owner.wakeUps, owner.ticks]).toEqual([3 + 20, 3 + 100]);
 });
@@ -48,7 +48,7 @@ test('one busy moment puts the rest off', () => {
   vi.advanceTimersByTime(10);
   owner.rest = 5;
   vi.advanceTimersByTime(20);
-  expect(ticker.resting).toBe(false);
+  expect(ticker.isIdle).toBe(false);
 });
 
 test('what happens during the rest finds the ticks counted that went by, and the rest begins anew', () => {
@@ -73,7 +73,7 @@ test('work that comes during the rest brings the ticks back at once', () => {
   vi.advanceTimersByTime(120);
   owner.rest = 0;
   event();
-  expect(ticker.resting).toBe(false);
+  expect(ticker.isIdle).toBe(false);
   const before = owner.ticks;
   vi.advanceTimersByTime(100);
   expect(owner.ticks - before).toBe(10);

@@ -20,15 +20,15 @@ const earlyMsMax = 1;
 export class Ticker {
   readonly #tickMs: number;
   readonly #onDue: () => void;
-  readonly #restTicks: () => number;
+  readonly #idleTicksAhead: () => number;
   #timer: NodeJS.Timeout | null = null;
   /** The monotonic time up to which ticks were delivered, or null if the node is not resting. */
   #tickedMs: number | null = null;
   /** The length of the current rest, in ticks. */
-  #planned = 1;
+  #plannedTicks = 1;
   /** When the timer of the current rest is due. Null if there is no such timer, or it has fired. */
   #dueMs: number | null = null;
-  #idleTicks = 0;
+  #idleStreak = 0;
 
   /**
    * `restTicks` returns the number of ticks until the first one that may have an effect, or 0 if the node is busy.
@@ -37,7 +37,7 @@ export class Ticker {
   constructor({
     tickMs,
     onDue,
-    restTicks,
+    restTicks: idleTicks,
   }: {
     readonly tickMs: number;
     readonly onDue: () => void;
@@ -45,10 +45,10 @@ export class Ticker {
   }) {
     this.#tickMs = tickMs;
     this.#onDue = onDue;
-    this.#restTicks = restTicks;
+    this.#idleTicksAhead = idleTicks;
   }
 
-  get resting(): boolean {
+  get isIdle(): boolean {
     return this.#tickedMs !== null;
   }
 
@@ -61,7 +61,7 @@ export class Ticker {
   stop(): void {
     this.#dueMs = null;
     this.#tickedMs = null;
-    this.#idleTicks = 0;
+    this.#idleStreak = 0;
     // `clearTimeout` also clears an interval.
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -73,26 +73,26 @@ export class Ticker {
   take(nowMs: number, byTimer: boolean): number {
     if (byTimer) this.#dueMs = null;
     if (this.#tickedMs === null) return byTimer ? 1 : 0;
-    const passed = Math.floor((nowMs + earlyMsMax - this.#tickedMs) / this.#tickMs);
-    const count = Math.max(0, Math.min(passed, this.#planned));
-    this.#tickedMs = passed > this.#planned ? nowMs : this.#tickedMs + count * this.#tickMs;
+    const elapsedTicks = Math.floor((nowMs + earlyMsMax - this.#tickedMs) / this.#tickMs);
+    const count = Math.max(0, Math.min(elapsedTicks, this.#plannedTicks));
+    this.#tickedMs = elapsedTicks > this.#plannedTicks ? nowMs : this.#tickedMs + count * this.#tickMs;
     return count;
   }
 
   /** Schedules the next wake-up after a flush. `ticked` is true if that turn included a tick. */
   scheduleNext(nowMs: number, ticked: boolean): void {
     if (this.#timer === null || (this.#tickedMs === null && !ticked)) return;
-    const ticks = this.#restTicks();
+    const ticks = this.#idleTicksAhead();
     if (ticks === 0) {
       if (this.#tickedMs !== null) this.start();
-      this.#idleTicks = 0;
+      this.#idleStreak = 0;
       return;
     }
     if (this.#tickedMs === null) {
-      if (++this.#idleTicks < idleTicksMin) return;
+      if (++this.#idleStreak < idleTicksMin) return;
       this.#tickedMs = nowMs;
     }
-    this.#planned = ticks;
+    this.#plannedTicks = ticks;
     const dueMs = this.#tickedMs + ticks * this.#tickMs;
     // Most events, such as the responses to a heartbeat, do not change the due time.
     if (this.#dueMs !== null && Math.abs(dueMs - this.#dueMs) < earlyMsMax) return;

@@ -115,7 +115,7 @@ export class Disk {
     this.#lastNoticeMs = Math.max(this.#lastNoticeMs, queue.nowMs + (random.uint32() % 4 === 0 ? 0.3 : 0.02));
     queue.at(this.#lastNoticeMs, () => {
       machine.input(life, () => {
-        for (const { id } of durable) machine.replica?.durable(id, machine.now);
+        for (const { id } of durable) machine.replica?.onDurable(id, machine.now);
       });
     });
     this.#sync();

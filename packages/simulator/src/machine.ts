@@ -271,7 +271,7 @@ export class Machine {
     this.replica?.assertNoMissedWakeUp();
     if (this.replica?.isBehind === true) this.#scheduleTurn();
     const { came: effects } = flushed;
-    this.#restTicks = this.replica?.restTicks() ?? 0;
+    this.#restTicks = this.replica?.idleTicks() ?? 0;
     if (effects === null) return;
     if (effects.batch !== null) {
       events.onBatch(this, effects.batch.writes);
@@ -297,7 +297,7 @@ export class Machine {
   /** All that the replica has written and no batch has. It is of no use afterwards. */
   takeUnsaved(): NonNullable<Effects['batch']>['writes'] {
     const store = this.replica?.partitionsForTests[0]?.turn.store;
-    store?.promoteDeferred();
+    store?.saveDeferred();
     return store?.takeBatch()?.writes ?? [];
   }
 

@@ -2,7 +2,7 @@ import { assertPresent, replicaId, randomChance, type NodeId, type SeededRandom 
 import {
   decodePeerFrame,
   encodePeerFrame,
-  handshakeWords,
+  handshakeFeatures,
   causalMergeFeature,
   type PeerMessage,
 } from '@skerry/replica';
@@ -61,14 +61,14 @@ export class Network {
   readonly #believed: Map<string, number> = new Map();
   #nextConnection = 1;
   /** The features that every node announces. */
-  #features: ReadonlySet<string> = new Set(handshakeWords);
+  #features: ReadonlySet<string> = new Set(handshakeFeatures);
 
   constructor(options: NetworkOptions) {
     this.#options = options;
     this.delayMs = options.plan.delayMs;
     const { legacyRuleShare, safetyMs } = options.plan;
     if (legacyRuleShare !== undefined) {
-      this.#features = new Set(handshakeWords.filter((feature) => feature !== causalMergeFeature));
+      this.#features = new Set(handshakeFeatures.filter((feature) => feature !== causalMergeFeature));
       options.queue.at(legacyRuleShare * safetyMs, () => this.#upgrade());
     }
     const names = [...options.machines.keys()];
@@ -241,7 +241,7 @@ export class Network {
 
   /** Every node announces all features from now on, without losing its connections. */
   #upgrade(): void {
-    this.#features = new Set(handshakeWords);
+    this.#features = new Set(handshakeFeatures);
     for (const [node, machine] of this.#options.machines) {
       machine.input(machine.life, () => {
         for (const peer of this.#options.machines.keys())
@@ -285,7 +285,7 @@ export class Network {
   #admits(machine: Machine, peer: Machine): boolean {
     if (machine.incarnations.admit(peer.name, peer.replicaNumber)) return true;
     const hello = { node: peer.name, replica: replicaId(peer.replicaNumber) };
-    const isReplacement = machine.replica?.acceptsReplacement(hello, new Set(peer.replica?.admissionWords())) === true;
+    const isReplacement = machine.replica?.acceptsReplacement(hello, new Set(peer.replica?.admissionTokens())) === true;
     if (isReplacement) machine.incarnations.replaced(peer.name, peer.replicaNumber);
     return isReplacement;
   }

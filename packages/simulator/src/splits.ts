@@ -76,7 +76,7 @@ export function stillSplitting(world: World, count: number): string | null {
     const known = first.turn.slices.all().length;
     if (known < Math.max(count, first.state.header.split.wanted, partitionCountIn(world)))
       return `${name} knows of ${known} partitions`;
-    if (partitions.some(({ division }) => division.hasWork)) return `${name} is not done with a split`;
+    if (partitions.some(({ split: division }) => division.hasWork)) return `${name} is not done with a split`;
   }
   return null;
 }

@@ -147,7 +147,7 @@ class Machine {
       this.arrive(0, (now) => {
         for (const id of ids) {
           this.#storage.flushOne();
-          this.replica.durable(id, now);
+          this.replica.onDurable(id, now);
         }
       });
       this.#sync();

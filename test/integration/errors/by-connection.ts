@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { randomBytes } from 'node:crypto';
-import { handshakeWords } from '@skerry/replica';
+import { handshakeFeatures } from '@skerry/replica';
 import { WebSocket } from 'ws';
 import { encodeFrame, protocolVersion, type ErrorCode } from '../../../packages/protocol/src/index.ts';
 import { packWire } from '../../../packages/protocol/src/wire.ts';
@@ -192,7 +192,7 @@ const peerHello = {
 };
 
 async function peerSocket(node: ErrorNode): Promise<WebSocket> {
-  const socket = new WebSocket(node.server.peerUrl, { headers: { 'Skerry-Features': handshakeWords.join(',') } });
+  const socket = new WebSocket(node.server.peerUrl, { headers: { 'Skerry-Features': handshakeFeatures.join(',') } });
   socket.on('error', () => {});
   await once(socket, 'open');
   return socket;

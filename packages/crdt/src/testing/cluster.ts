@@ -3,7 +3,7 @@ import {
   applyOperation,
   CausalContext,
   compactValue,
-  confirmOperation,
+  adjustForPromotion,
   decodeOperation,
   decodeValue,
   encodeOperation,
@@ -201,7 +201,7 @@ export class Cluster {
     const entry = member.held[pick % Math.max(1, ready)];
     if (entry === undefined) return;
     member.held = member.held.filter((other) => other !== entry);
-    const operation = confirmOperation(entry.operation, member.state);
+    const operation = adjustForPromotion(entry.operation, member.state);
     const promoted = { ...entry, operation, after: new Set(member.seen) };
     this.history[entry.index] = promoted;
     this.#receive(member, promoted);

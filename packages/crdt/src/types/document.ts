@@ -15,7 +15,14 @@ import {
   type PayloadCodec,
 } from '../dot-store.ts';
 import { compareDots, dotToText, type Dot } from '../dot.ts';
-import { decodeLifetime, deleted, encodeLifetime, latestStamp, mergeLifetimes, written } from '../lifetime.ts';
+import {
+  decodeLifetime,
+  lifetimeOfDelete,
+  encodeLifetime,
+  latestStamp,
+  mergeLifetimes,
+  lifetimeOfWrite,
+} from '../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../limits.ts';
 import { isStoreSeen, mixStore, storeDots, storeKnows, storeWithoutSeen, type StoreState } from '../observed-remove.ts';
 import { stampZero, type Stamp } from '../stamp.ts';
@@ -134,10 +141,10 @@ export const document: TypeDescription<
   // End no generation: a compaction ends none, and the write that removed it may be another compaction.
   residual: ({ replaces }) =>
     replaces.length === 0 ? null : { type: 'document', observed: replaces, generations: [] },
-  rename: (write, names) => ({
+  rename: (write, renamer) => ({
     ...write,
-    chunk: { ...write.chunk, generations: names.dots(write.chunk.generations) },
-    replaces: names.dots(write.replaces),
+    chunk: { ...write.chunk, generations: renamer.dots(write.chunk.generations) },
+    replaces: renamer.dots(write.replaces),
   }),
   deleteOriginal({ writes, endedGenerations }, { chunk }, { from, to }) {
     // If no generation of the duplicate has ended, a compaction removed it, and the document must stay.
@@ -161,15 +168,15 @@ export const document: TypeDescription<
       : { type: 'document', observed: sortedDots(state.writes), generations: generationsOf(state) },
   deletion: ({ observed, generations }, dot, stamp) => ({
     type: 'document',
-    ...deleted(stamp),
+    ...lifetimeOfDelete(stamp),
     writes: removeDelta(dot, observed),
     endedGenerations: CausalContext.of(generations),
   }),
   removedByDelete: ({ observed }) => ({ dots: observed }),
-  renameDeleted: (one, names) => ({
+  renameDeleted: (one, renamer) => ({
     ...one,
-    observed: names.dots(one.observed),
-    generations: names.dots(one.generations),
+    observed: renamer.dots(one.observed),
+    generations: renamer.dots(one.generations),
   }),
   encodeDeleted(w, { observed, generations }) {
     encodeDots(w, observed);
@@ -208,22 +215,24 @@ function prepare(
   request: DocumentRequest,
   { dot, limits }: { dot: Dot; limits: ValueLimits },
 ): DocumentOperation | null {
-  const held = state?.writes.entries.index(() => new ChunkIndex()) ?? new ChunkIndex();
-  const compacts = request.action === 'compact' ? request.context : null;
+  const totals = state?.writes.entries.index(() => new ChunkIndex()) ?? new ChunkIndex();
+  const compactedDots = request.action === 'compact' ? request.context : null;
   const replaced =
-    state === null || compacts === null ? [] : sortedEntries(state.writes).filter(({ dot }) => compacts.has(dot));
+    state === null || compactedDots === null
+      ? []
+      : sortedEntries(state.writes).filter(({ dot }) => compactedDots.has(dot));
   if (request.action === 'compact' && replaced.length === 0) return null;
-  const gone = replaced.reduce(
+  const removed = replaced.reduce(
     (sum, { payload }) => ({
       bytes: sum.bytes + payload.bytes.length,
       operations: sum.operations + payload.operations,
     }),
     { bytes: 0, operations: 0 },
   );
-  checkLimit(limits, 'valueBytesMax', held.bytes - gone.bytes + request.bytes.length);
-  checkLimit(limits, 'documentOperationsMax', held.operations - gone.operations + request.operations);
-  checkLimit(limits, 'documentChunksMax', held.count - replaced.length + 1);
-  const generations = held.count === 0 ? [dot] : held.generations();
+  checkLimit(limits, 'valueBytesMax', totals.bytes - removed.bytes + request.bytes.length);
+  checkLimit(limits, 'documentOperationsMax', totals.operations - removed.operations + request.operations);
+  checkLimit(limits, 'documentChunksMax', totals.count - replaced.length + 1);
+  const generations = totals.count === 0 ? [dot] : totals.generations();
   const { bytes, operations } = request;
   return { type: 'document', chunk: { bytes, operations, generations }, replaces: replaced.map((entry) => entry.dot) };
 }
@@ -237,18 +246,18 @@ class ChunkIndex implements EntryIndex<DocumentChunk> {
   readonly #generations = new Map<string, { readonly dot: Dot; count: number }>();
 
   add({ payload }: DotEntry<DocumentChunk>): void {
-    this.#count(payload, 1);
+    this.#tally(payload, 1);
   }
 
   delete({ payload }: DotEntry<DocumentChunk>): void {
-    this.#count(payload, -1);
+    this.#tally(payload, -1);
   }
 
   generations(): readonly Dot[] {
     return Array.from(this.#generations.values(), ({ dot }) => dot).sort(compareDots);
   }
 
-  #count({ bytes, operations, generations }: DocumentChunk, sign: 1 | -1): void {
+  #tally({ bytes, operations, generations }: DocumentChunk, sign: 1 | -1): void {
     this.count += sign;
     this.bytes += sign * bytes.length;
     this.operations += sign * operations;
@@ -269,7 +278,7 @@ function generationsOf(state: DocumentState): readonly Dot[] {
 function delta(op: DocumentOperation, dot: Dot, stamp: Stamp): DocumentState {
   return {
     type: 'document',
-    ...written(stamp),
+    ...lifetimeOfWrite(stamp),
     writes: writeDelta(dot, op.chunk, op.replaces),
     endedGenerations: CausalContext.empty(),
   };
@@ -348,12 +357,12 @@ function withoutEnded(
   isEnded: (generation: Dot) => boolean,
   losses: Loss<DocumentState>[],
 ): DocumentState {
-  const gone = sortedEntries(part.writes).filter(({ payload }) => payload.generations.some(isEnded));
-  if (gone.length === 0) return part;
+  const removed = sortedEntries(part.writes).filter(({ payload }) => payload.generations.some(isEnded));
+  if (removed.length === 0) return part;
   const stamp = latestStamp(part);
   let { entries } = part.writes;
   const endedGenerations = part.endedGenerations.clone();
-  for (const entry of gone) {
+  for (const entry of removed) {
     entries = entries.without(dotToText(entry.dot));
     for (const dot of entry.payload.generations) if (isEnded(dot)) endedGenerations.add(dot);
     losses.push(lossOf(entry, stamp, stamp));

@@ -1,6 +1,6 @@
 import { decodeDots, encodeDots, removeDelta, sortedDots, writeDelta } from '../dot-store.ts';
 import type { Dot } from '../dot.ts';
-import { outlivesDelete, written } from '../lifetime.ts';
+import { outlivesDelete, lifetimeOfWrite } from '../lifetime.ts';
 import { checkLimit } from '../limits.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../observed-remove.ts';
 import type { TypeDescription } from '../type-description.ts';
@@ -43,7 +43,7 @@ export const flag: TypeDescription<FlagState, FlagOperation, FlagRequest, Delete
   },
   delta: ({ action, observed }, dot, stamp) => ({
     type: 'flag',
-    ...written(stamp),
+    ...lifetimeOfWrite(stamp),
     writes: action === 'enable' ? writeDelta(dot, true as const, observed) : removeDelta<true>(dot, observed),
   }),
   asDelete: ({ action, observed }) => (action === 'enable' ? null : { type: 'flag', observed }),

@@ -2,7 +2,7 @@ import { CausalContext } from '../context.ts';
 import type { DotEntry } from '../dot-entries.ts';
 import { decodeDots, encodeDots, sortedDots, sortedEntries, writeDelta, type PayloadCodec } from '../dot-store.ts';
 import { compareDots, dotToText, type Dot } from '../dot.ts';
-import { latestStamp, written } from '../lifetime.ts';
+import { latestStamp, lifetimeOfWrite } from '../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../limits.ts';
 import { withDot, observedRemove, wasReplaced, type DeletedStore, type StoreState } from '../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, type Stamp } from '../stamp.ts';
@@ -74,9 +74,13 @@ export const multiRegister: TypeDescription<
     const observed = CausalContext.of([...replaces, ...evicts]).dots(Number.POSITIVE_INFINITY) ?? [];
     return observed.length === 0 ? null : { type: 'multiRegister', observed };
   },
-  rename: (write, names) => ({ ...write, replaces: names.dots(write.replaces), evicts: names.dots(write.evicts) }),
+  rename: (write, renamer) => ({
+    ...write,
+    replaces: renamer.dots(write.replaces),
+    evicts: renamer.dots(write.evicts),
+  }),
   withOwnBytes: (write) => ({ ...write, value: write.value.slice() }),
-  losses,
+  losses: evictionLosses,
   copies: {
     wasReplaced,
     observing: (write, first) => ({ ...write, replaces: withDot(write.replaces, first) }),
@@ -134,8 +138,8 @@ function prepare(
   const byStamp = [...kept].sort(
     (a, b) => compareStamps(a.payload.stamp, b.payload.stamp) || compareDots(a.dot, b.dot),
   );
-  const stays = byStamp.slice(evictCount);
-  const bytes = stays.reduce((sum, { payload }) => sum + payload.value.length, request.value.length);
+  const survivors = byStamp.slice(evictCount);
+  const bytes = survivors.reduce((sum, { payload }) => sum + payload.value.length, request.value.length);
   checkLimit(limits, 'valueBytesMax', bytes);
   const evicts = byStamp
     .slice(0, evictCount)
@@ -146,11 +150,11 @@ function prepare(
 
 function delta(op: MultiRegisterOperation, dot: Dot, stamp: Stamp): MultiRegisterState {
   const writes = writeDelta(dot, { value: op.value, stamp }, [...op.replaces, ...op.evicts]);
-  return { type: 'multiRegister', ...written(stamp), writes };
+  return { type: 'multiRegister', ...lifetimeOfWrite(stamp), writes };
 }
 
 /** The siblings that `op` evicted between `before` and `after`, for the conflict ledger. */
-function losses(
+function evictionLosses(
   op: MultiRegisterOperation,
   before: MultiRegisterState,
   after: MultiRegisterState,
@@ -160,13 +164,13 @@ function losses(
     const name = dotToText(dot);
     const entry = before.writes.entries.get(name);
     if (entry === undefined || after.writes.entries.has(name)) return [];
-    return [{ reason: 'siblingLimit', loser: loneSibling(entry), stamp: entry.payload.stamp, winnerStamp }];
+    return [{ reason: 'siblingLimit', loser: singleSiblingState(entry), stamp: entry.payload.stamp, winnerStamp }];
   });
 }
 
 /** A state that contains only this sibling, for the conflict ledger. */
-function loneSibling({ dot, payload }: DotEntry<Sibling>): MultiRegisterState {
-  return { type: 'multiRegister', ...written(payload.stamp), writes: writeDelta(dot, payload, []) };
+function singleSiblingState({ dot, payload }: DotEntry<Sibling>): MultiRegisterState {
+  return { type: 'multiRegister', ...lifetimeOfWrite(payload.stamp), writes: writeDelta(dot, payload, []) };
 }
 
 /** The result of a read: the values in timestamp order, and the context for the next write. */

@@ -87,20 +87,20 @@ export const register: TypeDescription<
     checkLimit(limits, 'valueBytesMax', value.length);
     const replaces = state?.dot ?? null;
     if (flags === undefined || flags === 0n) return { type: 'register', value, replaces };
-    if (!isFlags(flags)) throw new RangeError(`the flags ${flags} are not an unsigned 64-bit number`);
+    if (!isValidFlags(flags)) throw new RangeError(`the flags ${flags} are not an unsigned 64-bit number`);
     return { type: 'register', value, replaces, flags };
   },
   delta,
-  removes: replaced,
+  removes: replacedWrites,
   residual: ({ replaces }) => (replaces === null ? null : { type: 'register', replaces }),
-  rename: renamed,
+  rename: renameReplaced,
   encodeWrite,
   decodeWrite,
 
   observe: ({ dot }) => ({ type: 'register', replaces: dot }),
   deletion: ({ replaces }, dot, stamp) => delta({ type: 'register', value: null, replaces }, dot, stamp),
-  removedByDelete: replaced,
-  renameDeleted: renamed,
+  removedByDelete: replacedWrites,
+  renameDeleted: renameReplaced,
   encodeDeleted: (w, { replaces }) => encodeOptionalDot(w, replaces),
   decodeDeleted: (r) => ({ type: 'register', replaces: decodeOptionalDot(r) }),
 
@@ -119,16 +119,16 @@ function delta(op: RegisterOperation, dot: Dot, stamp: Stamp): RegisterState {
   return op.flags === undefined ? state : { ...state, flags: op.flags };
 }
 
-function isFlags(flags: bigint): boolean {
+function isValidFlags(flags: bigint): boolean {
   return flags > 0n && flags < 1n << 64n;
 }
 
-function replaced({ replaces }: DeletedRegister): RemovedWrites {
+function replacedWrites({ replaces }: DeletedRegister): RemovedWrites {
   return { dots: replaces === null ? [] : [replaces] };
 }
 
-function renamed<T extends DeletedRegister>(write: T, names: DotRenamer): T {
-  return { ...write, replaces: write.replaces === null ? null : names.dot(write.replaces) };
+function renameReplaced<T extends DeletedRegister>(write: T, renamer: DotRenamer): T {
+  return { ...write, replaces: write.replaces === null ? null : renamer.dot(write.replaces) };
 }
 
 /** True if the write saw `state` and has a later timestamp, so that it replaces `state` without a conflict. */
@@ -168,19 +168,19 @@ function compareRegisters(a: RegisterState, b: RegisterState): number {
 }
 
 /** Written instead of the boolean that marks the presence of a value. The flags and the value follow. */
-const hasFlags = 2;
+const flagsMarker = 2;
 
 function encodeWrite(w: ByteWriter, op: Omit<RegisterOperation, 'type'>): void {
   if (op.flags === undefined) w.bool(op.value !== null);
-  else writeUnsigned(w.u8(hasFlags), op.flags);
+  else writeUnsigned(w.u8(flagsMarker), op.flags);
   if (op.value !== null) w.bytes(op.value);
   encodeOptionalDot(w, op.replaces);
 }
 
 function decodeWrite(r: ByteReader): RegisterOperation {
-  if (r.skipU8(hasFlags)) {
+  if (r.skipU8(flagsMarker)) {
     const flags = readUnsigned(r);
-    if (!isFlags(flags)) throw new DecodeError(`invalid flags of a register: ${flags}`);
+    if (!isValidFlags(flags)) throw new DecodeError(`invalid flags of a register: ${flags}`);
     return { type: 'register', value: r.bytes(), replaces: decodeOptionalDot(r), flags };
   }
   const value = r.bool() ? r.bytes() : null;

@@ -9,7 +9,7 @@ import { register } from './register.ts';
 import { set } from './set.ts';
 
 /** All value types. Their order determines the encoding and breaks ties, so only append to it. */
-type Described = readonly [
+type RegisteredTypes = readonly [
   typeof register,
   typeof multiRegister,
   typeof counter,
@@ -18,7 +18,7 @@ type Described = readonly [
   typeof document,
   typeof boundedCounter,
 ];
-const described: Described = [register, multiRegister, counter, set, flag, document, boundedCounter];
+const registeredTypes: RegisteredTypes = [register, multiRegister, counter, set, flag, document, boundedCounter];
 
 type StateOf<T> = T extends TypeDescription<infer State, infer _W, infer _R, infer _D, infer _V> ? State : never;
 type WriteOf<T> = T extends TypeDescription<infer _S, infer Write, infer _R, infer _D, infer _V> ? Write : never;
@@ -27,22 +27,22 @@ type DeletedOf<T> = T extends TypeDescription<infer _S, infer _W, infer _R, infe
 type ViewOf<T> = T extends TypeDescription<infer _S, infer _W, infer _R, infer _D, infer View> ? View : never;
 
 /** A key's state for one type. A `Value` has one or more parts. */
-export type Part = StateOf<Described[number]>;
+export type Part = StateOf<RegisteredTypes[number]>;
 export type ValueType = Part['type'];
 /** A write of one type, as it is replicated. */
-export type TypedWrite = WriteOf<Described[number]>;
-export type TypedRequest = RequestOf<Described[number]>;
+export type TypedWrite = WriteOf<RegisteredTypes[number]>;
+export type TypedRequest = RequestOf<RegisteredTypes[number]>;
 /** The writes of one part that a delete observed and therefore removes. */
-export type DeletedPart = DeletedOf<Described[number]>;
+export type DeletedPart = DeletedOf<RegisteredTypes[number]>;
 /** A live part as users see it. */
-export type PartView = ViewOf<Described[number]>;
+export type PartView = ViewOf<RegisteredTypes[number]>;
 
 /** A description of any type. The compiler does not check that its arguments belong to that type, so callers must. */
 type AnyType = TypeDescription<Part, TypedWrite, TypedRequest, DeletedPart, PartView>;
 
-const types: readonly AnyType[] = described;
+const types: readonly AnyType[] = registeredTypes;
 
-export const valueTypes: readonly ValueType[] = described.map(({ type }) => type as ValueType);
+export const valueTypes: readonly ValueType[] = registeredTypes.map(({ type }) => type as ValueType);
 
 const byName: Readonly<Record<string, AnyType>> = Object.fromEntries(types.map((one) => [one.type, one]));
 const byRequestCode: readonly AnyType[] = types.reduce<AnyType[]>((all, one) => {
@@ -51,14 +51,14 @@ const byRequestCode: readonly AnyType[] = types.reduce<AnyType[]>((all, one) => 
 }, []);
 
 /** The implementation of the type of a part, write or request. */
-export function describe({ type }: { readonly type: ValueType }): AnyType {
+export function crdtOf({ type }: { readonly type: ValueType }): AnyType {
   return byName[type] as AnyType;
 }
 
 /** The type at this index of `valueTypes`. */
-export function typeAtIndex(place: number): AnyType {
-  const found = types[place];
-  if (found === undefined) throw new DecodeError(`unknown value type ${place}`);
+export function typeAtIndex(index: number): AnyType {
+  const found = types[index];
+  if (found === undefined) throw new DecodeError(`unknown value type ${index}`);
   return found;
 }
 

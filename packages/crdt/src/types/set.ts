@@ -2,7 +2,7 @@ import { compareBytes, crc32, DecodeError, equalBytes } from '@skerry/base';
 import type { DotEntry, EntryIndex } from '../dot-entries.ts';
 import { decodeDots, encodeDots, removeDelta, writeDelta, type PayloadCodec } from '../dot-store.ts';
 import { compareDots, type Dot } from '../dot.ts';
-import { outlivesDelete, written } from '../lifetime.ts';
+import { outlivesDelete, lifetimeOfWrite } from '../lifetime.ts';
 import { checkLimit } from '../limits.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../observed-remove.ts';
 import type { TypeDescription } from '../type-description.ts';
@@ -45,7 +45,7 @@ export const set: TypeDescription<SetState, SetOperation, SetRequest, DeletedSto
   ...observedDotsMethods('set'),
 
   prepare(state, { action, element }, { limits }) {
-    const elements = indexOf(state);
+    const elements = elementIndexOf(state);
     const observed = elements.addsOf(element).toSorted(compareDots);
     if (action === 'remove') return observed.length === 0 ? null : { type: 'set', action, observed };
     if (observed.length === 0)
@@ -55,7 +55,7 @@ export const set: TypeDescription<SetState, SetOperation, SetRequest, DeletedSto
   },
   delta: (write, dot, stamp) => ({
     type: 'set',
-    ...written(stamp),
+    ...lifetimeOfWrite(stamp),
     writes:
       write.action === 'add'
         ? writeDelta(dot, write.element, write.observed)
@@ -95,7 +95,7 @@ export const set: TypeDescription<SetState, SetOperation, SetRequest, DeletedSto
 };
 
 export function setHasElement(state: SetState, element: Uint8Array): boolean {
-  return indexOf(state).addsOf(element).length > 0;
+  return elementIndexOf(state).addsOf(element).length > 0;
 }
 
 /** Added to each element's length for the size limit, so that empty elements count too. */
@@ -110,25 +110,25 @@ class ElementIndex implements EntryIndex<Uint8Array> {
   add(entry: DotEntry<Uint8Array>): void {
     this.bytes += entry.payload.length + elementOverheadBytes;
     const hash = crc32(entry.payload);
-    const alike = this.#byHash.get(hash);
-    if (alike === undefined) this.#byHash.set(hash, [entry]);
-    else alike.push(entry);
+    const bucket = this.#byHash.get(hash);
+    if (bucket === undefined) this.#byHash.set(hash, [entry]);
+    else bucket.push(entry);
   }
 
   delete(entry: DotEntry<Uint8Array>): void {
     this.bytes -= entry.payload.length + elementOverheadBytes;
     const hash = crc32(entry.payload);
-    const left = (this.#byHash.get(hash) ?? []).filter((other) => other !== entry);
-    if (left.length === 0) this.#byHash.delete(hash);
-    else this.#byHash.set(hash, left);
+    const remaining = (this.#byHash.get(hash) ?? []).filter((other) => other !== entry);
+    if (remaining.length === 0) this.#byHash.delete(hash);
+    else this.#byHash.set(hash, remaining);
   }
 
   addsOf(element: Uint8Array): readonly Dot[] {
-    const alike = this.#byHash.get(crc32(element)) ?? [];
-    return alike.filter(({ payload }) => equalBytes(payload, element)).map(({ dot }) => dot);
+    const bucket = this.#byHash.get(crc32(element)) ?? [];
+    return bucket.filter(({ payload }) => equalBytes(payload, element)).map(({ dot }) => dot);
   }
 }
 
-function indexOf(state: SetState | null): ElementIndex {
+function elementIndexOf(state: SetState | null): ElementIndex {
   return state?.writes.entries.index(() => new ElementIndex()) ?? new ElementIndex();
 }

@@ -90,7 +90,7 @@ export class LogPublisher {
     this.#attached = {
       connection,
       client: jetstream(connection, { timeout: this.#context.timing.requestTimeoutMs }),
-      flow: new CongestionWindow().flow(),
+      flow: new CongestionWindow().newFlow(),
     };
     this.#pause.end();
     this.#pump();
@@ -145,7 +145,7 @@ export class LogPublisher {
     item.state = 'sent';
     this.#inFlight++;
     const number = ++this.#sentCount;
-    attached.flow.sent(number, batch.bytes.length, performance.now());
+    attached.flow.recordSend(number, batch.bytes.length, performance.now());
     try {
       const subject = names.log(batch.region, batch.partition, batch.origin);
       const parts = splitParts(batch.bytes, partBytesOf(attached.connection, limits));
@@ -159,7 +159,7 @@ export class LogPublisher {
       this.#failed(attached, item, error);
     }
     // What is refused is not on its way either.
-    if (item.state !== 'sent') attached.flow.acknowledged(number, performance.now());
+    if (item.state !== 'sent') attached.flow.recordAck(number, performance.now());
     this.#inFlight--;
     this.#shift();
     this.#pump();

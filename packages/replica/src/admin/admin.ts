@@ -18,7 +18,7 @@ import { parentOf } from '../state/slice.ts';
 
 type AdminOperation = Extract<ControlOperation, { kind: 'transferLeadership' | 'changeMembers' }>;
 
-interface Goal {
+interface RetryGoal {
   readonly isDone: () => boolean;
   readonly act: () => void;
   readonly timeoutMs: number | null;
@@ -27,7 +27,7 @@ interface Goal {
 }
 
 const retryEveryMs = 200;
-const nothingHere = { role: 'elsewhere', commit: 0, applied: 0, firstIndex: 0, lastIndex: 0 } as const;
+const remoteStatusFields = { role: 'elsewhere', commit: 0, applied: 0, firstIndex: 0, lastIndex: 0 } as const;
 
 /** Manages the member directory, membership changes and leadership transfers, and reports the node's status. */
 export class Admin {
@@ -36,7 +36,7 @@ export class Admin {
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
   readonly #removal: RemovalDetector;
-  #directoryDue = false;
+  #isDirectoryChanged = false;
   #directory: readonly MemberRecord[] = [];
   /** The last known record of each member, kept for nodes that have since left the directory. */
   readonly #lastKnownMembers: Map<NodeId, MemberRecord> = new Map();
@@ -58,11 +58,11 @@ export class Admin {
     this.#places.setTable(table, this.#directory);
     // A partition that a split created keeps its current voters until the placement table lists it.
     for (const { id, membership, config } of this.#partitions)
-      membership.setWanted(
+      membership.setDesired(
         this.#directory,
         table === null || id === 0 ? null : (table.holders.get(id) ?? config.voters),
       );
-    this.#directoryDue = true;
+    this.#isDirectoryChanged = true;
   }
 
   /** The members that the operator has configured. The Raft groups may not match them yet. */
@@ -76,24 +76,24 @@ export class Admin {
   }
 
   receiveRemoved(index: number): void {
-    if (this.#removal.receiveReport(index)) this.#directoryDue = true;
+    if (this.#removal.receiveReport(index)) this.#isDirectoryChanged = true;
   }
 
   topologyChanged(): void {
-    this.#directoryDue = true;
+    this.#isDirectoryChanged = true;
   }
 
   /** The directory if it, the roles or the leaders changed since the last call. */
   takeDirectory(): readonly DirectoryEntry[] | null {
-    if (!this.#directoryDue) return null;
-    this.#directoryDue = false;
+    if (!this.#isDirectoryChanged) return null;
+    this.#isDirectoryChanged = false;
     const config = this.#partitions[0]?.config;
-    return [...this.#directory, ...this.#leaving()].map((member) => {
+    return [...this.#directory, ...this.#leavingMembers()].map((member) => {
       const { node, learner } = member;
       const isVoter = config?.voters.includes(node) ?? !learner;
       return {
         node,
-        replica: this.replacements.acceptedAs(node) ?? this.#incarnationInForce(member),
+        replica: this.replacements.acceptedAs(node) ?? this.#allowedIncarnation(member),
         ...usableAddresses(member),
         role: isVoter ? 'voter' : 'learner',
       };
@@ -105,7 +105,7 @@ export class Admin {
    * incarnation in the directory, unless a local group still has another one as a member. The new incarnation must wait
    * until the old one has left all groups, or a node with an empty disk would vote in place of a node that has state.
    */
-  #incarnationInForce({ node, replica, announced }: MemberRecord): ReplicaId | null {
+  #allowedIncarnation({ node, replica, announced }: MemberRecord): ReplicaId | null {
     // This node does not know the members of a group that it is still joining.
     if (this.#places.hosted.some(({ config }) => isJoining(config))) return null;
     const groups = this.#places.hosted.filter(({ config }) => membersOf(config).includes(node));
@@ -119,7 +119,7 @@ export class Admin {
   }
 
   /** Nodes that were removed from the directory but are still members of some Raft group. */
-  #leaving(): MemberRecord[] {
+  #leavingMembers(): MemberRecord[] {
     if (this.#directory.length === 0) return [];
     const gone = new Set(this.#places.hosted.flatMap(({ config }) => membersOf(config)));
     for (const node of [...joiningConfig.voters, ...this.#directory.map((member) => member.node)]) gone.delete(node);
@@ -150,9 +150,9 @@ export class Admin {
     // Confirm the refusal after a linearizable read. This node may be stale, and a client that retries a removal treats
     // `MEMBER_UNKNOWN` as success.
     const startMs = this.#turn.now.monoMs;
-    let isJudged = false;
+    let isRechecked = false;
     const serve = (): void => {
-      isJudged = true;
+      isRechecked = true;
       const leftMs = timeoutMs === null ? null : timeoutMs - (this.#turn.now.monoMs - startMs);
       const confirmed = responder.isOpen() ? this.#changeMembers(operation, leftMs, responder) : null;
       if (confirmed !== null) responder.answer({ kind: 'error', ...confirmed });
@@ -160,7 +160,7 @@ export class Admin {
     this.#partitions[0]?.linearize({ serve, isOpen: responder.isOpen });
     if (timeoutMs !== null)
       this.#turn.at(startMs + timeoutMs, () => {
-        if (!isJudged)
+        if (!isRechecked)
           responder.answer({
             kind: 'error',
             code: 'NO_LEADER',
@@ -183,8 +183,8 @@ export class Admin {
     const { slices } = this.#turn;
     if (!slices.has(partition.id)) {
       // This partition awaits a split, so its parent still serves its keys.
-      const whole = this.#statusOf(this.#partitions[parentOf(partition.id, slices.roots).id] as Partition);
-      return { ...whole, ...nothingHere, partition: partition.id, pending: 0 };
+      const parentStatus = this.#statusOf(this.#partitions[parentOf(partition.id, slices.roots).id] as Partition);
+      return { ...parentStatus, ...remoteStatusFields, partition: partition.id, pending: 0 };
     }
     const { role, term, commit, firstIndex, lastIndex, config } = partition.raft.status();
     if (this.#places.isRemote(partition.id)) return this.#remoteStatus(partition);
@@ -210,7 +210,7 @@ export class Admin {
     const leader = group === null || this.#turn.dead?.has(group.leader) === true ? null : group.leader;
     return {
       partition: id,
-      ...nothingHere,
+      ...remoteStatusFields,
       term: group?.term ?? 0,
       leader,
       pending: pending.count,
@@ -232,11 +232,11 @@ export class Admin {
       this.#directory.find(
         (one) => one.node === node && one.learner === learner && (replica === null || one.replica === replica),
       );
-    const taken = add.find((spec) => (recordOf(spec)?.replica ?? null) !== null);
-    if (taken !== undefined) return { code: 'MEMBER_EXISTS', detail: `${taken.node} is already a member` };
+    const existing = add.find((spec) => (recordOf(spec)?.replica ?? null) !== null);
+    if (existing !== undefined) return { code: 'MEMBER_EXISTS', detail: `${existing.node} is already a member` };
     const changed = new Set([...remove, ...add.map(({ node }) => node)]);
-    const left = this.#directory.filter(({ node, learner }) => !learner && !changed.has(node));
-    if (left.length + add.filter(({ learner }) => !learner).length === 0)
+    const remainingVoters = this.#directory.filter(({ node, learner }) => !learner && !changed.has(node));
+    if (remainingVoters.length + add.filter(({ learner }) => !learner).length === 0)
       return { code: 'BAD_REQUEST', detail: 'the change would remove the last voter' };
     const isDone = (): boolean =>
       add.every((spec) => recordOf(spec) !== undefined) && remove.every((node) => this.#hasLeft(node));
@@ -303,9 +303,9 @@ export class Admin {
   }
 
   /** Repeats `act` until `isDone`, which is checked every `pollMs` (by default, in every tick). Responds then, or at the deadline. */
-  retryUntil({ isDone, act, timeoutMs, responder, pollMs = 0 }: Goal): void {
+  retryUntil({ isDone, act, timeoutMs, responder, pollMs = 0 }: RetryGoal): void {
     const startMs = this.#turn.now.monoMs;
-    let actedMs = Number.NEGATIVE_INFINITY;
+    let lastAttemptMs = Number.NEGATIVE_INFINITY;
     const step = (): void => {
       const { monoMs } = this.#turn.now;
       if (!responder.isOpen()) return;
@@ -316,8 +316,8 @@ export class Admin {
           code: 'NO_LEADER',
           detail: 'the operation timed out, but may still take effect',
         });
-      if (monoMs - actedMs >= retryEveryMs) {
-        actedMs = monoMs;
+      if (monoMs - lastAttemptMs >= retryEveryMs) {
+        lastAttemptMs = monoMs;
         act();
       }
       this.#turn.at(monoMs + pollMs, step);

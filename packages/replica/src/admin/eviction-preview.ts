@@ -1,10 +1,10 @@
 import type { RegionId } from '@skerry/base';
 import type { Partition } from '../partition.ts';
-import { leasedBy } from '../state/leases/lease-owner.ts';
+import { leaseOriginOf } from '../state/leases/lease-owner.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 
 /** The number of records that one step examines: a few milliseconds of work. */
-const stepRecords = 1_024;
+const recordsPerStep = 1_024;
 
 /** Finds the keys that are attached to a region's leases, which its eviction deletes. Yields the keys of each step. */
 export function* leasedKeys(partitions: readonly Partition[], region: RegionId): Generator<readonly string[], void> {
@@ -16,9 +16,9 @@ export function* leasedKeys(partitions: readonly Partition[], region: RegionId):
       const found: string[] = [];
       const from: string = userFrom + after;
       after = null;
-      for (const { key: place, value: record } of state.keyRecords({ from, to: userTo, limit: stepRecords })) {
-        const key: string = place.slice(userFrom.length);
-        const origin = mayBeLeased(record) ? leasedBy(key, viewKeyRecord(record)) : null;
+      for (const { key: storageKey, value: record } of state.keyRecords({ from, to: userTo, limit: recordsPerStep })) {
+        const key: string = storageKey.slice(userFrom.length);
+        const origin = mayBeLeased(record) ? leaseOriginOf(key, viewKeyRecord(record)) : null;
         if (origin !== null && state.header.origins.get(origin)?.region === region) found.push(key);
         after = `${key}\0`;
       }

@@ -31,13 +31,13 @@ export function switchHistory(
       code: 'BAD_REQUEST',
       detail: `${frontEnd} serves the etcd or Consul API, which requires history. First restart every such node without etcdPort and consulPort`,
     };
-  let reached: Answer | null = null;
+  let finalStatus: Answer | null = null;
   const poll = (): void =>
     status({
       isOpen: responder.isOpen,
       answer(answer) {
         if (answer.kind === 'historyStatus' && answer.partitions.every(({ enabled }) => enabled === isEnabled))
-          reached = answer;
+          finalStatus = answer;
         else turn.at(turn.now.monoMs + pollMs, () => responder.isOpen() && poll());
       },
     });
@@ -46,8 +46,13 @@ export function switchHistory(
     const bytesMax = Math.floor(turn.options.limits.historyBytesMax / turn.slices.count);
     if (now !== isEnabled) admin.propose({ kind: 'historySwitch', generation: generation + 1, isEnabled, bytesMax });
   };
-  const answer = (ended: Answer): void => responder.answer(reached ?? ended);
-  admin.retryUntil({ isDone: () => reached !== null, act, timeoutMs, responder: { isOpen: responder.isOpen, answer } });
+  const answer = (fallback: Answer): void => responder.answer(finalStatus ?? fallback);
+  admin.retryUntil({
+    isDone: () => finalStatus !== null,
+    act,
+    timeoutMs,
+    responder: { isOpen: responder.isOpen, answer },
+  });
   poll();
   return null;
 }

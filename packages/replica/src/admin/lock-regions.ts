@@ -3,7 +3,7 @@ import type { Answer, LockRegionOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { needsOnePartition, type LockRegionCommand } from '../state/commands/lock-regions.ts';
 import { lockRegionRules } from '../state/lock-regions/status.ts';
-import { frontEndsOf, isLockStateDue, readLockState } from '../state/lock-regions/stored.ts';
+import { frontEndsOf, hasUnsavedLockState, readLockState } from '../state/lock-regions/stored.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
@@ -13,9 +13,9 @@ import { newInternalClientId } from '../writes/internal-client.ts';
 import type { WriteOutcome } from '../writes/waiting-writes.ts';
 import type { Admin } from './admin.ts';
 
-const lookEveryMs = 200;
+const checkEveryMs = 200;
 /** If one of the node's own commands is not applied within this time, the node computes it again. */
-const upkeepTimeoutMs = 2_000;
+const ownCommandTimeoutMs = 2_000;
 
 /**
  * Administers lock regions on one node: serves the operator's requests, proposes the next claim step as leader, and
@@ -25,9 +25,9 @@ export class LockRegions {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #admin: Admin;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #lastCheckMs = Number.NEGATIVE_INFINITY;
   /** The applied index at which the leader last found no step to take. */
-  #idleAt = -1;
+  #idleAtIndex = -1;
   /** The term and the count of reserved writes at which the leader last found no rule at all. */
   #withoutRulesAt = '';
   #isWriting = false;
@@ -40,13 +40,13 @@ export class LockRegions {
 
   tick(): void {
     const { now } = this.#turn;
-    if (this.#isWriting || now.monoMs - this.#lookedMs < lookEveryMs || !this.#isSinglePartition) return;
-    this.#lookedMs = now.monoMs;
-    const { canPropose, writes } = this.#first;
+    if (this.#isWriting || now.monoMs - this.#lastCheckMs < checkEveryMs || !this.#isSinglePartition) return;
+    this.#lastCheckMs = now.monoMs;
+    const { canPropose, writes } = this.#partitionZero;
     if (!canPropose) return;
     const frontEnd = this.#frontEndChange();
-    if (frontEnd !== null) this.#upkeep({ kind: 'frontEndSet', id: writes.ownIds.next(), ...frontEnd });
-    else if (this.#isStepDue()) this.#upkeep({ kind: 'lockRegionStep', id: writes.ownIds.next() });
+    if (frontEnd !== null) this.#submitOwn({ kind: 'frontEndSet', id: writes.ownIds.next(), ...frontEnd });
+    else if (this.#isStepDue()) this.#submitOwn({ kind: 'lockRegionStep', id: writes.ownIds.next() });
   }
 
   request(operation: LockRegionOperation, timeoutMs: number | null, responder: Responder): Refusal | null {
@@ -56,29 +56,29 @@ export class LockRegions {
     }
     if (!this.#isSinglePartition) return needsOnePartition;
     // The shared IDs keep no results, so a request gets a session of its own.
-    const id = { client: newInternalClientId(this.#first), sequence: 1, answeredBelow: 0 };
+    const id = { client: newInternalClientId(this.#partitionZero), sequence: 1, answeredBelow: 0 };
     const command = { kind: 'lockRegionSet', id, prefix: operation.prefix, region: operation.region } as const;
-    const waiter = new ProxyWaiter(responder.isOpen, (end) => responder.answer(answerOf(end)));
-    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs, waiter });
+    const waiter = new ProxyWaiter(responder.isOpen, (outcome) => responder.answer(answerOf(outcome)));
+    this.#partitionZero.writes.submit({ command, keys: [], retry: false, timeoutMs, waiter });
     return null;
   }
 
-  get #first(): Partition {
+  get #partitionZero(): Partition {
     return this.#partitions[0] as Partition;
   }
 
   /** True if the cluster has one partition and no split has begun. */
   get #isSinglePartition(): boolean {
-    return this.#turn.slices.count === 1 && this.#first.state.header.split.modulus === 0;
+    return this.#turn.slices.count === 1 && this.#partitionZero.state.header.split.modulus === 0;
   }
 
   #list(timeoutMs: number | null, { isOpen, answer }: Responder): void {
     const serve = (): void =>
       answer({
         kind: 'lockRegions',
-        rules: this.#isSinglePartition ? lockRegionRules(readLockState(this.#first.state)) : [],
+        rules: this.#isSinglePartition ? lockRegionRules(readLockState(this.#partitionZero.state)) : [],
       });
-    this.#first.linearize({ isOpen, serve });
+    this.#partitionZero.linearize({ isOpen, serve });
     if (timeoutMs !== null)
       this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
         answer(errorAnswer('NO_LEADER', 'the region has no quorum')),
@@ -86,15 +86,15 @@ export class LockRegions {
   }
 
   #isStepDue(): boolean {
-    const { isLeader, state, links, currentTerm } = this.#first;
-    if (!isLeader || state.applied === this.#idleAt || links.exchange.isRunning) return false;
+    const { isLeader, state, links, currentTerm } = this.#partitionZero;
+    if (!isLeader || state.applied === this.#idleAtIndex || links.antiEntropy.isRunning) return false;
     // A scan sorts the unsaved writes, which costs a busy leader several percent of its time.
-    const version = `${currentTerm}/${state.values.reservedWrites}`;
+    const version = `${currentTerm}/${state.values.reservedWriteCount}`;
     if (version === this.#withoutRulesAt) return false;
     const lockState = readLockState(state);
-    if (isLockStateDue(lockState)) return true;
+    if (hasUnsavedLockState(lockState)) return true;
     if (lockState.next.rules.length === 0) this.#withoutRulesAt = version;
-    this.#idleAt = state.applied;
+    this.#idleAtIndex = state.applied;
     return false;
   }
 
@@ -103,7 +103,7 @@ export class LockRegions {
    * removes the entries of former members.
    */
   #frontEndChange(): { readonly node: NodeId; readonly isServing: boolean } | null {
-    const { state, isLeader } = this.#first;
+    const { state, isLeader } = this.#partitionZero;
     const { node: own, region, hasFrontEnd = false } = this.#turn.options;
     const members = this.#admin.members.map(({ node }) => node);
     if (!members.includes(own)) return null;
@@ -113,10 +113,10 @@ export class LockRegions {
     return former === undefined ? null : { node: former, isServing: false };
   }
 
-  #upkeep(command: LockRegionCommand): void {
+  #submitOwn(command: LockRegionCommand): void {
     this.#isWriting = true;
     const waiter = { open: true, tell: (): void => void (this.#isWriting = false) };
-    this.#first.writes.submit({ command, keys: [], retry: false, timeoutMs: upkeepTimeoutMs, waiter });
+    this.#partitionZero.writes.submit({ command, keys: [], retry: false, timeoutMs: ownCommandTimeoutMs, waiter });
   }
 }
 
@@ -131,8 +131,8 @@ export function frontEndIn(regions: readonly RegionId[], { state, turn }: Partit
   return found[0] ?? null;
 }
 
-function answerOf(end: WriteOutcome): Answer {
-  switch (end.kind) {
+function answerOf(outcome: WriteOutcome): Answer {
+  switch (outcome.kind) {
     case 'applied':
       return { kind: 'done' };
     case 'timedOut':
@@ -141,6 +141,6 @@ function answerOf(end: WriteOutcome): Answer {
     case 'undecided':
       return errorAnswer('NO_LEADER', 'the operation timed out, but may still take effect');
     default:
-      return writeAnswer('set', '', end);
+      return writeAnswer('set', '', outcome);
   }
 }

@@ -29,7 +29,7 @@ export function partitionMetrics(
     ),
     region_gaps_total: sum(({ linkCounters }) => linkCounters.gaps),
     region_digest_mismatches_total: sum(({ linkCounters }) => linkCounters.mismatches),
-    region_set_back_total: sum(({ linkCounters }) => linkCounters.setBacks),
+    region_set_back_total: sum(({ linkCounters }) => linkCounters.logRestarts),
     region_exchanges_total: sum(({ linkCounters }) => linkCounters.exchanges),
     region_exchanged_values_total: sum(({ linkCounters }) => linkCounters.exchangedValues),
     region_frames_malformed_total: sum(({ linkCounters }) => linkCounters.malformed),

@@ -2,13 +2,13 @@ import type { Partition } from '../partition.ts';
 import type { Turn } from '../turn/turn.ts';
 
 /** A write rate must be sustained this long, because a short burst does not justify an irreversible split. */
-const roundMs = 60_000;
+const measurementMs = 60_000;
 /** The number of records that one tick examines. */
-const stepRecords = 128;
-const stepBytes = 256 * 1_024;
+const recordsPerStep = 128;
+const bytesPerStep = 256 * 1_024;
 
 /** One measurement of a partition. */
-interface Round {
+interface Measurement {
   readonly sinceMs: number;
   /**
    * The length of this region's log at `sinceMs`. Writes from other regions do not count, because they arrive in bursts
@@ -27,7 +27,7 @@ interface Round {
 export class PartitionLoadMeter {
   readonly #turn: Turn;
   /** Keyed by state machine, so that a split or snapshot, which replaces it, starts a new measurement. */
-  readonly #rounds: WeakMap<Partition['state'], Round> = new WeakMap();
+  readonly #measurements: WeakMap<Partition['state'], Measurement> = new WeakMap();
 
   constructor(turn: Turn) {
     this.#turn = turn;
@@ -48,24 +48,25 @@ export class PartitionLoadMeter {
     const { splitAboveBytes, splitAboveWritesPerSecond } = options.limits;
     const writes = state.regions.received(state.header.origin);
     const next = splitAboveBytes === 0 ? null : state.keys.userFrom;
-    const round = this.#rounds.get(state) ?? { sinceMs: now.monoMs, writes, bytes: 0, next };
-    this.#rounds.set(state, round);
-    count(state, round);
-    const tookMs = now.monoMs - round.sinceMs;
-    if (round.next === null && tookMs >= roundMs) this.#rounds.delete(state);
-    const isBusy = tookMs >= roundMs && ((writes - round.writes) * 1_000) / tookMs > splitAboveWritesPerSecond;
-    return (splitAboveBytes > 0 && round.bytes > splitAboveBytes) || (splitAboveWritesPerSecond > 0 && isBusy);
+    const measurement = this.#measurements.get(state) ?? { sinceMs: now.monoMs, writes, bytes: 0, next };
+    this.#measurements.set(state, measurement);
+    countBytes(state, measurement);
+    const elapsedMs = now.monoMs - measurement.sinceMs;
+    if (measurement.next === null && elapsedMs >= measurementMs) this.#measurements.delete(state);
+    const isBusy =
+      elapsedMs >= measurementMs && ((writes - measurement.writes) * 1_000) / elapsedMs > splitAboveWritesPerSecond;
+    return (splitAboveBytes > 0 && measurement.bytes > splitAboveBytes) || (splitAboveWritesPerSecond > 0 && isBusy);
   }
 }
 
-function count(state: Partition['state'], round: Round): void {
-  if (round.next === null) return;
-  const untilBytes = round.bytes + stepBytes;
-  const records = state.keyRecords({ from: round.next, to: state.keys.userTo, limit: stepRecords });
-  round.next = null;
+function countBytes(state: Partition['state'], measurement: Measurement): void {
+  if (measurement.next === null) return;
+  const untilBytes = measurement.bytes + bytesPerStep;
+  const records = state.keyRecords({ from: measurement.next, to: state.keys.userTo, limit: recordsPerStep });
+  measurement.next = null;
   for (const { key, value } of records) {
-    round.bytes += key.length - state.keys.userFrom.length + value.length;
-    round.next = `${key}\0`;
-    if (round.bytes >= untilBytes) return;
+    measurement.bytes += key.length - state.keys.userFrom.length + value.length;
+    measurement.next = `${key}\0`;
+    if (measurement.bytes >= untilBytes) return;
   }
 }

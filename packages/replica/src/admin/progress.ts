@@ -20,7 +20,7 @@ export class ReplicationProgress {
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
   readonly #reports: Map<PartitionId, Report & { readonly atMs: number }> = new Map();
-  #reportedMs = Number.NEGATIVE_INFINITY;
+  #lastReportMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     turn: Turn,
@@ -33,8 +33,8 @@ export class ReplicationProgress {
 
   tick(): void {
     const { now, connected } = this.#turn;
-    if (now.monoMs - this.#reportedMs < reportEveryMs) return;
-    this.#reportedMs = now.monoMs;
+    if (now.monoMs - this.#lastReportMs < reportEveryMs) return;
+    this.#lastReportMs = now.monoMs;
     for (const { id, isLeader, links, state } of this.#partitions) {
       if (!isLeader || state.header.regions.size === 0 || (id !== 0 && this.#places.table === null)) continue;
       const regions = Array.from(state.header.regions.values(), (record) => links.outbound.progress(record));
@@ -49,7 +49,7 @@ export class ReplicationProgress {
 
   /** True if every partition has reached the positions that some other region once reported. */
   isCaughtUp(): boolean {
-    return this.#existing().every(({ id, links }) =>
+    return this.#existingPartitions().every(({ id, links }) =>
       this.#places.isRemote(id) ? this.#reports.get(id)?.isCaughtUp === true : links.isCaughtUp(),
     );
   }
@@ -57,8 +57,10 @@ export class ReplicationProgress {
   unconfirmed(region: RegionId): NonNullable<RegionStatus['unconfirmed']> {
     let writes: number | null = 0;
     let oldestMs: number | null = 0;
-    for (const partition of this.#existing()) {
-      const part = this.#places.isRemote(partition.id) ? this.#reported(partition.id, region) : own(partition, region);
+    for (const partition of this.#existingPartitions()) {
+      const part = this.#places.isRemote(partition.id)
+        ? this.#reportedProgress(partition.id, region)
+        : localProgress(partition, region);
       writes = writes === null || part === null || part.writes === null ? null : writes + part.writes;
       oldestMs =
         oldestMs === null || part === null || part.oldestMs === null ? null : Math.max(oldestMs, part.oldestMs);
@@ -68,14 +70,16 @@ export class ReplicationProgress {
 
   clockOffsetMs(region: RegionId): number | null {
     const [first] = this.#partitions as [Partition];
-    return (first.isLeader ? own(first, region) : this.#reported(first.id, region))?.clockOffsetMs ?? null;
+    return (
+      (first.isLeader ? localProgress(first, region) : this.#reportedProgress(first.id, region))?.clockOffsetMs ?? null
+    );
   }
 
-  #existing(): Partition[] {
+  #existingPartitions(): Partition[] {
     return this.#partitions.filter(({ id }) => this.#turn.slices.has(id));
   }
 
-  #reported(partition: PartitionId, region: RegionId): RegionProgress | null {
+  #reportedProgress(partition: PartitionId, region: RegionId): RegionProgress | null {
     const report = this.#reports.get(partition);
     const progress = report?.regions.find((one) => one.region === region);
     if (report === undefined || progress === undefined) return null;
@@ -86,7 +90,7 @@ export class ReplicationProgress {
   }
 }
 
-function own({ state, links }: Partition, region: RegionId): RegionProgress | null {
+function localProgress({ state, links }: Partition, region: RegionId): RegionProgress | null {
   const record = state.header.regions.get(region);
   return record === undefined ? null : links.outbound.progress(record);
 }

@@ -27,14 +27,14 @@ interface RegionDirectoryParts {
   readonly partitions: readonly Partition[];
   readonly places: Places;
   readonly admin: Admin;
-  readonly growth: SplitPolicy;
+  readonly splitPolicy: SplitPolicy;
   /** Returns the same object until the voters change. */
   readonly voters: () => Voters;
 }
 
 const pollMs = 200;
 /** A node that reaches no leader for this long is stranded. This is longer than an election takes. */
-const strandedMs = 1_500;
+const strandedAfterMs = 1_500;
 
 /**
  * One node's view of all regions. It reports them to the server, clients and operators, and routes their frames to the
@@ -47,37 +47,37 @@ export class RegionDirectory {
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
   readonly #admin: Admin;
-  readonly #growth: SplitPolicy;
+  readonly #splitPolicy: SplitPolicy;
   readonly #lockRegions: LockRegions;
   readonly #voters: () => Voters;
-  /** The voters in the last result of {@link take}. */
-  #toldVoters: Voters | null = null;
+  /** The voters in the last result of {@link takeIfChanged}. */
+  #reportedVoters: Voters | null = null;
   /**
    * For each partition that this node does not host, the log positions that its replicas reported in their responses.
    */
   readonly #remotePositions: Map<PartitionId, Map<ReplicaId, number>> = new Map();
-  #isDue = true;
+  #isChanged = true;
   #seenVersion = 0;
   malformedCount = 0;
   /** The monotonic time at which this node could last reach a leader to forward frames to. */
-  #leaderAtMs: number;
+  #leaderReachedAtMs: number;
   #isStranded = false;
 
-  constructor(turn: Turn, { partitions, places, admin, growth, voters }: RegionDirectoryParts) {
+  constructor(turn: Turn, { partitions, places, admin, splitPolicy, voters }: RegionDirectoryParts) {
     this.#voters = voters;
     this.#admin = admin;
-    this.#growth = growth;
+    this.#splitPolicy = splitPolicy;
     this.#lockRegions = new LockRegions(turn, partitions, admin);
     this.#turn = turn;
     this.#partitions = partitions;
     this.#places = places;
-    this.#leaderAtMs = turn.now.monoMs;
+    this.#leaderReachedAtMs = turn.now.monoMs;
     this.progress = new ReplicationProgress(turn, { partitions, places });
     this.synchronization = new Synchronization(turn, { partitions, places, progress: this.progress });
   }
 
   changed(): void {
-    this.#isDue = true;
+    this.#isChanged = true;
   }
 
   /**
@@ -89,11 +89,11 @@ export class RegionDirectory {
     this.synchronization.tick();
     this.#lockRegions.tick();
     const { monoMs } = this.#turn.now;
-    if (this.#partitions.some((partition) => this.#reachesLeaderOf(partition))) this.#leaderAtMs = monoMs;
-    const isStranded = monoMs - this.#leaderAtMs > strandedMs;
-    if (isStranded !== this.#isStranded) this.#isDue = true;
+    if (this.#partitions.some((partition) => this.#reachesLeaderOf(partition))) this.#leaderReachedAtMs = monoMs;
+    const isStranded = monoMs - this.#leaderReachedAtMs > strandedAfterMs;
+    if (isStranded !== this.#isStranded) this.#isChanged = true;
     this.#isStranded = isStranded;
-    if (this.#voters() !== this.#toldVoters) this.#isDue = true;
+    if (this.#voters() !== this.#reportedVoters) this.#isChanged = true;
   }
 
   /** Notes that a batch was applied, which advances the positions that sessions may have seen. */
@@ -106,15 +106,15 @@ export class RegionDirectory {
     this.#turn.nodes = members
       .filter(({ peerUrl }) => peerUrl !== '')
       .map(({ node, peerUrl, clientUrl, adminUrl }) => ({ node, peerUrl, clientUrl, adminUrl }));
-    this.#isDue = true;
+    this.#isChanged = true;
   }
 
   /** Returns all regions if they have changed since the last call, and otherwise null. */
-  take(): readonly RegionDirectoryEntry[] | null {
-    if (!this.#isDue) return null;
-    this.#isDue = false;
+  takeIfChanged(): readonly RegionDirectoryEntry[] | null {
+    if (!this.#isChanged) return null;
+    this.#isChanged = false;
     const voters = this.#voters();
-    this.#toldVoters = voters;
+    this.#reportedVoters = voters;
     const own = {
       region: this.#turn.options.region,
       self: true,
@@ -151,20 +151,20 @@ export class RegionDirectory {
     } = this.#turn;
     return {
       version: this.#seenVersion,
-      partitions: this.#partitions.map(({ id, state, slice, readAhead }) => ({
+      partitions: this.#partitions.map(({ id, state, slice, newerRemoteValues: readAhead }) => ({
         partition: id,
         positions: this.#places.isRemote(id)
           ? Array.from(this.#remotePositions.get(id) ?? [], ([origin, sequence]) => ({ origin, sequence }))
-          : sessionPositions({ state, readAhead }).map((one) =>
+          : sessionPositions({ state, newerRemoteValues: readAhead }).map((one) =>
               toClientForm.position(one, rankOf(slice, slices.roots)),
             ),
-        promoted: { replica, sequence: state.header.context.maxOf(replica) },
+        promoted: { replica, sequence: state.header.context.prefixEndOf(replica) },
       })),
     };
   }
 
   /** Records the positions that this node's clients have seen in partitions on other nodes. */
-  noteRemotePositions(seen: Seen['partitions']): void {
+  recordRemotePositions(seen: Seen['partitions']): void {
     for (const { partition, positions } of seen) {
       let known = this.#remotePositions.get(partition);
       if (known === undefined) this.#remotePositions.set(partition, (known = new Map()));
@@ -183,7 +183,7 @@ export class RegionDirectory {
     const partition = this.#partitionOf(number);
     if (partition === null) {
       if (number === null) this.malformedCount++;
-      else this.#growth.followRegion(from, sliceOf(number, this.#turn.slices.roots).modulus);
+      else this.#splitPolicy.followRegion(from, sliceOf(number, this.#turn.slices.roots).modulus);
       return;
     }
     const leader = this.#places.leaderOf(partition.id);
@@ -193,11 +193,11 @@ export class RegionDirectory {
   }
 
   receiveEntries(batch: LogBatch): void {
-    this.#partitionOf(batch.partition)?.links.batch(batch);
+    this.#partitionOf(batch.partition)?.links.onLogBatch(batch);
   }
 
   published(partition: PartitionId, origin: ReplicaId, last: number): void {
-    this.#partitionOf(partition)?.links.published(origin, last);
+    this.#partitionOf(partition)?.links.onPublished(origin, last);
   }
 
   request(

@@ -2,7 +2,7 @@ import type { Partition } from '../partition.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { Turn } from '../turn/turn.ts';
 
-const tellEveryMs = 500;
+const notifyEveryMs = 500;
 
 /**
  * Detects whether this node was removed from its region. A removed node receives no more log entries, so its peers also
@@ -12,8 +12,8 @@ export class RemovalDetector {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   /** The highest index of partition 0 at which a peer's member list lacked this node. */
-  #absentAt = 0;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  #absentAtIndex = 0;
+  #lastNotifyMs = Number.NEGATIVE_INFINITY;
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
     this.#turn = turn;
@@ -27,7 +27,7 @@ export class RemovalDetector {
   isRemoved(members: readonly MemberRecord[]): boolean {
     const [first] = this.#partitions as [Partition];
     if (!first.hasState) return false;
-    if (this.#absentAt > first.state.applied) return true;
+    if (this.#absentAtIndex > first.state.applied) return true;
     // A bootstrap member has no member list until it has applied the region's first entries.
     return members.length > 0 && !members.some(({ node }) => node === this.#turn.options.node);
   }
@@ -37,15 +37,15 @@ export class RemovalDetector {
    */
   receiveReport(index: number): boolean {
     const { applied } = (this.#partitions[0] as Partition).state;
-    const isNews = this.#absentAt <= applied && index > applied;
-    this.#absentAt = Math.max(this.#absentAt, index);
-    return isNews;
+    const isNew = this.#absentAtIndex <= applied && index > applied;
+    this.#absentAtIndex = Math.max(this.#absentAtIndex, index);
+    return isNew;
   }
 
   tick(members: readonly MemberRecord[]): void {
     const { now, connected } = this.#turn;
-    if (now.monoMs - this.#toldMs < tellEveryMs || members.length === 0) return;
-    this.#toldMs = now.monoMs;
+    if (now.monoMs - this.#lastNotifyMs < notifyEveryMs || members.length === 0) return;
+    this.#lastNotifyMs = now.monoMs;
     const { applied } = (this.#partitions[0] as Partition).state;
     for (const peer of connected)
       if (!members.some(({ node }) => node === peer)) this.#turn.send(peer, { kind: 'removed', index: applied });

@@ -44,7 +44,7 @@ export class Replacements {
    * Returns the handshake tokens. They include the epoch, because the log indices of different epochs cannot be
    * compared.
    */
-  words(): string[] {
+  handshakeTokens(): string[] {
     return this.#ownIndex === null ? [] : [`admitted=${this.#turn.epoch.value}.${this.#ownIndex}`];
   }
 
@@ -63,14 +63,14 @@ export class Replacements {
   /** True if the tokens of the peer's handshake show that it has replaced the incarnation that this node knows. */
   accept(
     { node, replica }: { readonly node: NodeId; readonly replica: ReplicaId },
-    words: ReadonlySet<string>,
+    tokens: ReadonlySet<string>,
     members: readonly MemberRecord[],
   ): boolean {
-    const found = [...words].map((word) => /^admitted=(\d{1,15})\.(\d{1,15})$/.exec(word)).find(Boolean);
+    const found = [...tokens].map((token) => /^admitted=(\d{1,15})\.(\d{1,15})$/.exec(token)).find(Boolean);
     if (found == null) return false;
     const [epoch, index] = [Number(found[1]), Number(found[2])];
-    const hasHistory = (this.#partitions[0] as Partition).state.header.origin !== 0;
-    if (hasHistory && epoch !== this.#turn.epoch.value) return false;
+    const isFounded = (this.#partitions[0] as Partition).state.header.origin !== 0;
+    if (isFounded && epoch !== this.#turn.epoch.value) return false;
     const earlier = this.#accepted.get(node);
     if (earlier !== undefined && earlier.index > index) return false;
     if (index <= this.#applied && !isListed(members, node, replica)) return false;

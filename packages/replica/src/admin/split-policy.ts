@@ -3,7 +3,7 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import { encodeLinkFrame } from '../regions/link-message.ts';
 import { peersOf } from '../state/lock-regions/stored.ts';
-import { numberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
+import { sliceNumberOf, partitionCountMax, splitFactorMax } from '../state/slice.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
@@ -13,7 +13,7 @@ import { frontEndIn } from './lock-regions.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 import { featuresPull } from '../state/legacy/features-log.ts';
 
-const againMs = 500;
+const repeatEveryMs = 500;
 
 interface SplitPolicyParts {
   readonly partitions: readonly Partition[];
@@ -28,14 +28,14 @@ interface SplitPolicyParts {
 export class SplitPolicy {
   readonly #turn: Turn;
   readonly #parts: SplitPolicyParts;
-  readonly #gauge: PartitionLoadMeter;
-  #proposedMs = Number.NEGATIVE_INFINITY;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  readonly #loadMeter: PartitionLoadMeter;
+  #lastProposalMs = Number.NEGATIVE_INFINITY;
+  #lastNotifyMs = Number.NEGATIVE_INFINITY;
 
   constructor(turn: Turn, parts: SplitPolicyParts) {
     this.#turn = turn;
     this.#parts = parts;
-    this.#gauge = new PartitionLoadMeter(turn);
+    this.#loadMeter = new PartitionLoadMeter(turn);
   }
 
   /** Responds once the region has `count` partitions, each with a leader. */
@@ -60,21 +60,21 @@ export class SplitPolicy {
     const { slices } = this.#turn;
     // Follow an evicted region too, or it could never rejoin. Do not wait for members that are down: all have already
     // reported support for splits.
-    const isKnown = this.#first.state.header.regions.has(from);
+    const isKnown = this.#partitionZero.state.header.regions.has(from);
     if (isKnown && count <= slices.roots * splitFactorMax) this.#proposeCount(count);
   }
 
   tick(): void {
     const { slices, now, link } = this.#turn;
-    const first = this.#first;
-    const wanted = this.#wanted;
-    if (this.#gauge.isAnyTooLarge(this.#parts.partitions, wanted) && this.#refusalOf(2 * wanted) === null)
+    const first = this.#partitionZero;
+    const wanted = this.#desiredCount;
+    if (this.#loadMeter.isAnyTooLarge(this.#parts.partitions, wanted) && this.#refusalOf(2 * wanted) === null)
       this.#proposeCount(2 * wanted);
-    if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#toldMs < againMs) return;
+    if (!first.isLeader || first.slice.modulus >= wanted || now.monoMs - this.#lastNotifyMs < repeatEveryMs) return;
     // Notify the other regions, so that all split at the same time. Any frame for one of the new hash ranges has that
     // effect.
-    this.#toldMs = now.monoMs;
-    const number = numberOf({ id: first.id, modulus: wanted }, slices.roots);
+    this.#lastNotifyMs = now.monoMs;
+    const number = sliceNumberOf({ id: first.id, modulus: wanted }, slices.roots);
     const message = isFinalized(first.state.header.clusterVersion)
       ? ({ kind: 'announcement', fields: { clusterVersion: first.state.header.clusterVersion } } as const)
       : featuresPull(false);
@@ -82,32 +82,32 @@ export class SplitPolicy {
     for (const region of first.state.header.regions.keys()) link.send(region, frame);
   }
 
-  get #first(): Partition {
+  get #partitionZero(): Partition {
     return this.#parts.partitions[0] as Partition;
   }
 
-  get #wanted(): number {
-    return Math.max(this.#turn.slices.count, this.#first.state.header.split.wanted);
+  get #desiredCount(): number {
+    return Math.max(this.#turn.slices.count, this.#partitionZero.state.header.split.wanted);
   }
 
   #proposeCount(count: number): void {
     const { monoMs } = this.#turn.now;
-    if (count <= this.#wanted || monoMs - this.#proposedMs < againMs) return;
-    this.#proposedMs = monoMs;
+    if (count <= this.#desiredCount || monoMs - this.#lastProposalMs < repeatEveryMs) return;
+    this.#lastProposalMs = monoMs;
     this.#parts.admin.propose({ kind: 'partitionsWanted', count });
   }
 
   #refusalOf(count: number): Refusal | null {
-    const wanted = this.#wanted;
+    const wanted = this.#desiredCount;
     const { slices } = this.#turn;
-    const { state } = this.#first;
+    const { state } = this.#partitionZero;
     if (count === wanted) return null;
     if (count < wanted)
       return {
         code: 'BAD_REQUEST',
         detail: `the cluster already has ${wanted} partitions, and partitions cannot be merged`,
       };
-    const frontEnd = wanted === 1 ? frontEndIn([state.regions.own, ...peersOf(state)], this.#first) : null;
+    const frontEnd = wanted === 1 ? frontEndIn([state.regions.own, ...peersOf(state)], this.#partitionZero) : null;
     if (frontEnd !== null)
       return {
         code: 'BAD_REQUEST',
@@ -116,8 +116,8 @@ export class SplitPolicy {
     const regionCount = state.header.regions.size + 1;
     const max = partitionCountMax(slices.roots, regionCount);
     if (count > max) {
-      const began = `${regionCount} region${regionCount === 1 ? '' : 's'} and an initial partition count of ${slices.roots}`;
-      return { code: 'LIMIT_EXCEEDED', detail: `a cluster with ${began} can have at most ${max} partitions` };
+      const description = `${regionCount} region${regionCount === 1 ? '' : 's'} and an initial partition count of ${slices.roots}`;
+      return { code: 'LIMIT_EXCEEDED', detail: `a cluster with ${description} can have at most ${max} partitions` };
     }
     if (!Number.isInteger(Math.log2(count / wanted)))
       return {

@@ -35,7 +35,7 @@ export class Synchronization {
     const stored = turn.store.get(synchronizedKey);
     // Data without the record was written by an earlier version.
     const isUpgraded = stored === undefined && parts.partitions.some(({ state }) => state.header.origin !== 0);
-    turn.isSynchronized = isUpgraded || stored?.[0] === 1 || this.#isAlone();
+    turn.isSynchronized = isUpgraded || stored?.[0] === 1 || this.#isOnlyRegion();
     if (stored?.[0] !== Number(turn.isSynchronized)) this.#store();
   }
 
@@ -44,17 +44,18 @@ export class Synchronization {
   }
 
   /** A peer reports that the region is synchronized. */
-  reported(): void {
+  onPeerReport(): void {
     this.#reads ??= new Map();
   }
 
   tick(): void {
     if (this.#turn.isSynchronized) return;
-    if (this.#isAlone() || this.#parts.progress.isCaughtUp() || this.#hasCaughtUpWithPeers()) this.declare();
+    if (this.#isOnlyRegion() || this.#parts.progress.isCaughtUp() || this.#hasCaughtUpWithPeers())
+      this.setSynchronized();
   }
 
   /** Marks responses that contain state as `behind`, until the region is synchronized. Watches mark their own pages. */
-  marked(answers: Effects['answers']): Effects['answers'] {
+  markAnswers(answers: Effects['answers']): Effects['answers'] {
     if (this.#turn.isSynchronized) return answers;
     return answers.map(({ handle, answer }) => ({
       handle,
@@ -62,7 +63,7 @@ export class Synchronization {
     }));
   }
 
-  declare(): void {
+  setSynchronized(): void {
     if (this.#turn.isSynchronized) return;
     this.#turn.isSynchronized = true;
     this.#store();
@@ -73,7 +74,7 @@ export class Synchronization {
    * True if there is no other region. A joining node may lack its region's configuration, so only a member decides
    * this.
    */
-  #isAlone(): boolean {
+  #isOnlyRegion(): boolean {
     const { regions, region: own } = this.#turn.options;
     const [first] = this.#parts.partitions as [Partition];
     return first.hasState && first.state.header.regions.size === 0 && regions.every(({ region }) => region === own);

@@ -3,18 +3,18 @@ import type { RegionUpgrade, UpgradeStatus } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
 import { currentRelease, isFinalized, previousRelease, releaseText } from '../state/cluster-version.ts';
 import type { MemberRelease } from '../turn/announcement.ts';
-import { rosterMsMax } from '../turn/region-versions.ts';
+import { rosterAgeMsMax } from '../turn/region-versions.ts';
 
 /** Returns the versions of all regions and nodes, as far as this node knows them. `first` is partition 0. */
 export function upgradeStatus(first: PartitionCore): UpgradeStatus {
   const { turn, regionState } = first;
   const { clusterVersion } = regionState.header;
-  const sinceMs = turn.now.monoMs - rosterMsMax;
+  const sinceMs = turn.now.monoMs - rosterAgeMsMax;
   const own: RegionUpgrade = {
     region: turn.options.region,
     state: 'self',
     clusterVersion: releaseText(clusterVersion.release),
-    nodes: regionState.memberReleases().map(shown),
+    nodes: regionState.memberReleases().map(nodeStatus),
     rejection: null,
   };
   const isFinal = isFinalized(clusterVersion);
@@ -29,9 +29,9 @@ export function upgradeStatus(first: PartitionCore): UpgradeStatus {
 
 function statusOf({ turn, regionState }: PartitionCore, region: RegionId, sinceMs: number): RegionUpgrade {
   const record = regionState.regions.get(region);
-  const heard = turn.regionVersions.of(region);
-  const roster = heard?.roster ?? null;
-  const isUp = heard !== null && heard.atMs >= sinceMs;
+  const announced = turn.regionVersions.of(region);
+  const roster = announced?.roster ?? null;
+  const isUp = announced !== null && announced.atMs >= sinceMs;
   const members =
     roster !== null && roster.atMs >= sinceMs
       ? roster.members
@@ -39,13 +39,13 @@ function statusOf({ turn, regionState }: PartitionCore, region: RegionId, sinceM
   return {
     region,
     state: record?.evicted === true ? 'evicted' : isUp ? 'up' : 'down',
-    clusterVersion: isUp ? releaseText(heard.clusterVersion.release) : null,
-    nodes: members.map(shown),
+    clusterVersion: isUp ? releaseText(announced.clusterVersion.release) : null,
+    nodes: members.map(nodeStatus),
     rejection: turn.regionVersions.rejectionOf(region),
   };
 }
 
-function shown({ node, release }: MemberRelease): RegionUpgrade['nodes'][number] {
+function nodeStatus({ node, release }: MemberRelease): RegionUpgrade['nodes'][number] {
   return { node, release: release === null ? null : releaseText(release) };
 }
 
@@ -60,11 +60,11 @@ export function obstaclesOf({ turn, regionState }: PartitionCore, sinceMs: numbe
   const regions = new Set([own, ...regionState.otherRegions({ withEvicted: false })]);
   for (const region of regions) {
     if (region === own) continue;
-    const heard = turn.regionVersions.of(region);
-    if (heard?.roster != null && heard.roster.atMs >= sinceMs) {
-      obstacles.push(...obstaclesIn(region, heard.roster.members));
-      for (const named of heard.roster.regions) regions.add(named);
-    } else if (heard?.readsAnnouncements === false && heard.atMs >= sinceMs)
+    const announced = turn.regionVersions.of(region);
+    if (announced?.roster != null && announced.roster.atMs >= sinceMs) {
+      obstacles.push(...obstaclesIn(region, announced.roster.members));
+      for (const named of announced.roster.regions) regions.add(named);
+    } else if (announced?.readsAnnouncements === false && announced.atMs >= sinceMs)
       obstacles.push(`a node of ${region} runs ${releaseText(previousRelease)}`);
     else obstacles.push(`region ${region} is unreachable`);
   }

@@ -2,10 +2,16 @@ import type { NodeId, RegionId } from '@skerry/base';
 import type { UpgradeStatus } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import { currentRelease, isFinalized, isLater, releaseText, type ClusterVersion } from '../state/cluster-version.ts';
+import {
+  currentRelease,
+  isFinalized,
+  isLaterVersion,
+  releaseText,
+  type ClusterVersion,
+} from '../state/cluster-version.ts';
 import type { Announcement } from '../turn/announcement.ts';
 import type { Responder } from '../turn/responder.ts';
-import { rosterMsMax } from '../turn/region-versions.ts';
+import { rosterAgeMsMax } from '../turn/region-versions.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { obstaclesOf, upgradeStatus } from './upgrade-status.ts';
@@ -17,12 +23,12 @@ interface UpgradeParts {
   readonly onChange: () => void;
 }
 
-const lookEveryMs = 20;
+const checkEveryMs = 20;
 /** Announcements are repeated, because messages between nodes may be lost. */
 const repeatEveryMs = 250;
 
 /** `isOrdered` means that an operator requested the version, so that it also spreads to upgraded regions. */
-const ordered: ClusterVersion = { release: currentRelease, isOrdered: true };
+const operatorVersion: ClusterVersion = { release: currentRelease, isOrdered: true };
 
 /**
  * Decides when the cluster version rises: on an operator's command, when all regions are new, or when another region
@@ -31,10 +37,10 @@ const ordered: ClusterVersion = { release: currentRelease, isOrdered: true };
 export class Upgrade {
   readonly #turn: Turn;
   readonly #parts: UpgradeParts;
-  #lookedMs = Number.NEGATIVE_INFINITY;
-  #repeatedMs = Number.NEGATIVE_INFINITY;
+  #lastCheckMs = Number.NEGATIVE_INFINITY;
+  #lastAnnounceMs = Number.NEGATIVE_INFINITY;
   #changeCount = 0;
-  #rejected = '';
+  #lastRejections = '';
   /** The cluster version of partition 0 for which the other partitions were last woken. */
   #committed: ClusterVersion | null = null;
 
@@ -44,11 +50,11 @@ export class Upgrade {
   }
 
   status(): UpgradeStatus {
-    return upgradeStatus(this.#first);
+    return upgradeStatus(this.#partitionZero);
   }
 
   /** Reports to a peer whether the region is new. */
-  tell(node: NodeId): void {
+  sendLineage(node: NodeId): void {
     const { versions } = this.#turn;
     if ((versions.releaseOf(node) ?? 0) >= currentRelease)
       this.#turn.send(node, { kind: 'announcement', fields: { lineage: versions.lineage } });
@@ -56,40 +62,43 @@ export class Upgrade {
 
   receive(from: NodeId, { lineage, clusterVersion }: Announcement): void {
     const { versions } = this.#turn;
-    versions.peerReported(from, lineage);
-    if (lineage === 'new' && versions.lineage === 'upgraded') this.tell(from);
+    versions.recordPeerLineage(from, lineage);
+    if (lineage === 'new' && versions.lineage === 'upgraded') this.sendLineage(from);
     // Any node can connect, but only a member decides for this region.
-    if (clusterVersion !== undefined && this.#first.regionState.memberReleases().some(({ node }) => node === from))
+    if (
+      clusterVersion !== undefined &&
+      this.#partitionZero.regionState.memberReleases().some(({ node }) => node === from)
+    )
       versions.raise(clusterVersion);
   }
 
   /** Partition 0 has applied an entry or a snapshot. */
   applied(): void {
-    const { clusterVersion } = this.#first.state.header;
-    if (clusterVersion !== this.#committed) this.#turn.schedule.alertAll();
+    const { clusterVersion } = this.#partitionZero.state.header;
+    if (clusterVersion !== this.#committed) this.#turn.schedule.keepAllAwake();
     this.#committed = clusterVersion;
   }
 
   tick(): void {
     const { now, versions, regionVersions, connected, schedule } = this.#turn;
-    if (now.monoMs - this.#lookedMs < lookEveryMs) return;
-    const { regionState, state, leader, isLeader, id } = this.#first;
-    const isSettled = isFinalized(state.header.clusterVersion) && versions.changeCount === this.#changeCount;
-    if (isSettled && now.monoMs - this.#lookedMs < repeatEveryMs) return;
-    this.#lookedMs = now.monoMs;
+    if (now.monoMs - this.#lastCheckMs < checkEveryMs) return;
+    const { regionState, state, leader, isLeader, id } = this.#partitionZero;
+    const isStable = isFinalized(state.header.clusterVersion) && versions.changeCount === this.#changeCount;
+    if (isStable && now.monoMs - this.#lastCheckMs < repeatEveryMs) return;
+    this.#lastCheckMs = now.monoMs;
     const others = regionState.otherRegions({ withEvicted: true });
-    this.#learn(others);
+    this.#followOtherRegions(others);
     const rejected = others.map((region) => regionVersions.rejectionOf(region) ?? '').join('');
     const isChanged = versions.changeCount !== this.#changeCount;
-    if (isChanged || rejected !== this.#rejected) this.#parts.onChange();
+    if (isChanged || rejected !== this.#lastRejections) this.#parts.onChange();
     this.#changeCount = versions.changeCount;
-    this.#rejected = rejected;
-    if (!isChanged && now.monoMs - this.#repeatedMs < repeatEveryMs) return;
-    this.#repeatedMs = now.monoMs;
+    this.#lastRejections = rejected;
+    if (!isChanged && now.monoMs - this.#lastAnnounceMs < repeatEveryMs) return;
+    this.#lastAnnounceMs = now.monoMs;
     if (isChanged || (versions.lineage === 'new' && !isFinalized(versions.cluster)))
-      for (const node of connected) this.tell(node);
-    if (!isLater(versions.cluster, state.header.clusterVersion) || leader === null) return;
-    if (isLeader) schedule.alert(id);
+      for (const node of connected) this.sendLineage(node);
+    if (!isLaterVersion(versions.cluster, state.header.clusterVersion) || leader === null) return;
+    if (isLeader) schedule.keepAwake(id);
     else this.#turn.send(leader, { kind: 'announcement', fields: { clusterVersion: versions.cluster } });
   }
 
@@ -100,33 +109,34 @@ export class Upgrade {
     const turn = this.#turn;
     const startMs = turn.now.monoMs;
     const whenCommitted = (): void => {
-      const isDone = ({ state }: Partition): boolean => !isLater(turn.versions.cluster, state.header.clusterVersion);
+      const isDone = ({ state }: Partition): boolean =>
+        !isLaterVersion(turn.versions.cluster, state.header.clusterVersion);
       if (this.#parts.places.hosted.every(isDone)) answer({ kind: 'done' });
-      else if (isOpen()) turn.at(turn.now.monoMs + lookEveryMs, whenCommitted);
+      else if (isOpen()) turn.at(turn.now.monoMs + checkEveryMs, whenCommitted);
     };
     const check = (): void => {
       if (!isOpen()) return;
       if (this.#isFinalEverywhere) return whenCommitted();
       // Only announcements that arrive after the request count, so that a node that has just stopped is noticed.
-      const obstacles = obstaclesOf(this.#first, startMs);
+      const obstacles = obstaclesOf(this.#partitionZero, startMs);
       if (obstacles.length === 0) {
-        turn.versions.raise(ordered);
+        turn.versions.raise(operatorVersion);
         whenCommitted();
-      } else if (turn.now.monoMs - startMs < Math.min(rosterMsMax, (timeoutMs ?? Infinity) / 2))
-        turn.at(turn.now.monoMs + lookEveryMs, check);
+      } else if (turn.now.monoMs - startMs < Math.min(rosterAgeMsMax, (timeoutMs ?? Infinity) / 2))
+        turn.at(turn.now.monoMs + checkEveryMs, check);
       else {
         const needed = `every node of every region that is not evicted must run ${releaseText(currentRelease)}`;
         answer(errorAnswer('UPGRADE_FIRST', `${needed}, but ${obstacles.join(', ')}`));
       }
     };
-    this.#first.linearize({ isOpen, serve: check });
+    this.#partitionZero.linearize({ isOpen, serve: check });
     if (timeoutMs !== null)
       turn.at(startMs + timeoutMs, () =>
         answer(errorAnswer('NO_LEADER', 'the region has no quorum; the finalization may still take effect')),
       );
   }
 
-  get #first(): Partition {
+  get #partitionZero(): Partition {
     return this.#parts.partitions[0] as Partition;
   }
 
@@ -136,23 +146,24 @@ export class Upgrade {
    */
   get #isFinalEverywhere(): boolean {
     const { versions, regionVersions } = this.#turn;
-    const others = this.#first.regionState.otherRegions({ withEvicted: false });
+    const others = this.#partitionZero.regionState.otherRegions({ withEvicted: false });
     const isLinked = (region: RegionId): boolean => regionVersions.isLinked(region);
     return isFinalized(versions.cluster) && (versions.cluster.isOrdered || others.every(isLinked));
   }
 
-  #learn(others: readonly RegionId[]): void {
+  #followOtherRegions(others: readonly RegionId[]): void {
     const { versions, regionVersions } = this.#turn;
-    const { isLeader, currentTerm, state, config } = this.#first;
-    const heard = others.flatMap((region) => regionVersions.of(region) ?? []);
-    if (heard.some((one) => one.lineage === 'upgraded' && !isFinalized(one.clusterVersion))) versions.markUpgraded();
+    const { isLeader, currentTerm, state, config } = this.#partitionZero;
+    const announced = others.flatMap((region) => regionVersions.of(region) ?? []);
+    if (announced.some((one) => one.lineage === 'upgraded' && !isFinalized(one.clusterVersion)))
+      versions.markUpgraded();
     // A new leader first applies what its predecessors committed, such as the addition of a region.
     if (!isLeader || state.header.term !== currentTerm) return;
     const isNew = versions.lineageOfRegion(config.voters) === 'new';
     // A region that returns from an eviction may be half upgraded. Rejecting a majority of its nodes would stop it.
     const current = config.voters.filter((node) => (versions.releaseOf(node) ?? 0) >= currentRelease);
     if (2 * current.length > config.voters.length)
-      for (const { clusterVersion } of heard)
+      for (const { clusterVersion } of announced)
         if (isFinalized(clusterVersion) && (clusterVersion.isOrdered || isNew)) versions.raise(clusterVersion);
     const isNewToo = (region: RegionId): boolean => {
       const other = regionVersions.of(region);

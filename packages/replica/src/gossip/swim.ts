@@ -65,12 +65,12 @@ interface Suspicion {
   pingsLeft: number;
 }
 
-/** At `dueMs` an indirect probe starts. If it has already started (`helped`), the target becomes suspect. */
+/** At `dueMs` an indirect probe starts. If it has already started (`isIndirect`), the target becomes suspect. */
 interface Probe {
   readonly target: Member;
   readonly sequence: number;
   dueMs: number;
-  helped: boolean;
+  isIndirect: boolean;
 }
 
 /** The number of nodes that relay an indirect probe: the paper's k. */
@@ -79,7 +79,7 @@ const pushCount = 3;
 /** Each message reports up to this many suspect or dead members in rotation, for nodes that missed the update. */
 const suspectClaimsMax = 4;
 /** Two further claims are reserved for the sender and the receiver. */
-const claimNewsMax = claimsMax - suspectClaimsMax - 2;
+const claimUpdatesMax = claimsMax - suspectClaimsMax - 2;
 /** A ping whose ack completes no probe, because probe sequence numbers start at 1. */
 const plainPing: Purpose = { kind: 'ping', sequence: 0, origin: null };
 
@@ -106,12 +106,12 @@ export class Swim {
   #periodDueMs = Infinity;
   #pushAllowedMs = 0;
   /** Health updates to disseminate, for current members only. */
-  readonly #news = new DisseminationQueue<Member>();
+  readonly #updates = new DisseminationQueue<Member>();
   readonly #facts = new FactStore();
   /** The fact name from which this node requests the next rotation. */
   #cursor = 0;
   /** The number of rotating claims about suspect or dead members sent so far, which selects the next one. */
-  #doubtsSent = 0;
+  #suspectClaimsSent = 0;
 
   constructor(options: SwimOptions) {
     this.#options = options;
@@ -147,7 +147,7 @@ export class Swim {
     for (const member of before.values()) {
       if (this.#members.has(member.node)) continue;
       this.#suspicions.delete(member);
-      this.#news.delete(member);
+      this.#updates.delete(member);
       this.#round = this.#round.filter((other) => other !== member);
       if (this.#probe?.target === member) this.#probe = null;
     }
@@ -177,7 +177,7 @@ export class Swim {
     for (const [member, suspicion] of this.#suspicions) {
       if (nowMs < suspicion.dueMs) continue;
       suspicion.dueMs = nowMs + this.#timing.periodMs;
-      if (suspicion.pingsLeft-- > 0) this.#send(member.node, plainPing);
+      if (suspicion.pingsLeft-- > 0) this.#sendWithPiggyback(member.node, plainPing);
       else this.#setHealth(member, 'dead', nowMs);
     }
     if (this.#hasFresh && nowMs >= this.#pushAllowedMs) this.#push(nowMs);
@@ -191,18 +191,18 @@ export class Swim {
     const wasBehind = this.#learn(rotation);
     switch (purpose.kind) {
       case 'ping':
-        return this.#send(from, { ...purpose, kind: 'ack' }, cursor);
+        return this.#sendWithPiggyback(from, { ...purpose, kind: 'ack' }, cursor);
       case 'pingRequest':
         if (!this.#members.has(purpose.target)) return;
-        return this.#send(purpose.target, { kind: 'ping', sequence: purpose.sequence, origin: from });
+        return this.#sendWithPiggyback(purpose.target, { kind: 'ping', sequence: purpose.sequence, origin: from });
       case 'ack': {
-        if (purpose.origin !== null) return this.#send(purpose.origin, { ...purpose, origin: null });
+        if (purpose.origin !== null) return this.#sendWithPiggyback(purpose.origin, { ...purpose, origin: null });
         if (purpose.sequence === this.#probe?.sequence) this.#probe = null;
         const last = rotation.at(-1);
         if (last === undefined || cursor !== this.#cursor) return;
         this.#cursor = nameAfter(last);
         // A node that missed these facts has probably missed the next ones too, so request them immediately.
-        if (wasBehind) this.#send(from, plainPing);
+        if (wasBehind) this.#sendWithPiggyback(from, plainPing);
         return;
       }
       case 'news':
@@ -213,7 +213,7 @@ export class Swim {
   }
 
   get #hasFresh(): boolean {
-    return this.#refuted || this.#news.hasFresh || this.#facts.hasFresh;
+    return this.#refuted || this.#updates.hasFresh || this.#facts.hasFresh;
   }
 
   /** The number of messages on which an update is piggybacked: the paper's λ log n. */
@@ -236,24 +236,24 @@ export class Swim {
     const target = (sequence % 2 === 0 ? this.#aliveMembers()[0] : undefined) ?? this.#round.pop();
     if (target === undefined) return;
     if (target.health === 'alive') {
-      this.#probe = { target, sequence, dueMs: nowMs + this.#timing.ackTimeoutMs, helped: false };
+      this.#probe = { target, sequence, dueMs: nowMs + this.#timing.ackTimeoutMs, isIndirect: false };
     }
-    this.#send(target.node, { kind: 'ping', sequence, origin: null });
+    this.#sendWithPiggyback(target.node, { kind: 'ping', sequence, origin: null });
   }
 
   #escalate(probe: Probe, nowMs: number): void {
     const { target, sequence } = probe;
-    if (probe.helped) {
+    if (probe.isIndirect) {
       this.#probe = null;
       if (target.health !== 'alive') return;
       this.#mergeClaim({ ...claimOf(target), suspected: true }, nowMs);
-      return this.#send(target.node, plainPing);
+      return this.#sendWithPiggyback(target.node, plainPing);
     }
-    probe.helped = true;
+    probe.isIndirect = true;
     probe.dueMs = nowMs + this.#timing.periodMs - this.#timing.ackTimeoutMs;
     const others = this.#aliveMembers().filter((member) => member !== target);
     for (const { node } of randomShuffle(this.#options.random, others).slice(0, indirectProbeCount)) {
-      this.#send(node, { kind: 'pingRequest', sequence, target: target.node });
+      this.#sendWithPiggyback(node, { kind: 'pingRequest', sequence, target: target.node });
     }
   }
 
@@ -263,11 +263,11 @@ export class Swim {
     const member = this.#members.get(claim.node);
     if (member === undefined) return;
     const known = claimOf(member);
-    const lead = claim.incarnation - known.incarnation || Number(claim.suspected) - Number(known.suspected);
-    if (lead < 0) this.#news.repeat(member, this.#piggybackCount);
-    if (lead <= 0) return;
+    const order = claim.incarnation - known.incarnation || Number(claim.suspected) - Number(known.suspected);
+    if (order < 0) this.#updates.repeat(member, this.#piggybackCount);
+    if (order <= 0) return;
     member.incarnation = claim.incarnation;
-    this.#news.add(member, this.#piggybackCount);
+    this.#updates.add(member, this.#piggybackCount);
     if (!claim.suspected) this.#setHealth(member, 'alive', nowMs);
     else if (member.health !== 'dead') this.#setHealth(member, 'suspect', nowMs);
   }
@@ -302,35 +302,35 @@ export class Swim {
   #push(nowMs: number): void {
     this.#pushAllowedMs = nowMs + this.#timing.pushGapMs;
     this.#refuted = false;
-    const news = this.#takeNews('fresh');
-    const living = this.#aliveMembers();
-    const targets = [...living.slice(0, 1), ...randomShuffle(this.#options.random, living.slice(1))];
+    const updates = this.#takeUpdates('fresh');
+    const alive = this.#aliveMembers();
+    const targets = [...alive.slice(0, 1), ...randomShuffle(this.#options.random, alive.slice(1))];
     for (const { node } of targets.slice(0, pushCount)) {
-      this.#post(node, { purpose: { kind: 'news' }, cursor: this.#cursor, ...news });
+      this.#transmit(node, { purpose: { kind: 'news' }, cursor: this.#cursor, ...updates });
     }
   }
 
-  #takeNews(which: 'fresh' | 'riding'): Pick<GossipMessage, 'claims' | 'facts'> {
-    let room = claimNewsMax;
-    return { claims: this.#news.take(which, () => room-- > 0).map(claimOf), facts: this.#facts.takeNews(which) };
+  #takeUpdates(which: 'fresh' | 'riding'): Pick<GossipMessage, 'claims' | 'facts'> {
+    let room = claimUpdatesMax;
+    return { claims: this.#updates.take(which, () => room-- > 0).map(claimOf), facts: this.#facts.takeUpdates(which) };
   }
 
-  #send(to: NodeId, purpose: Purpose, cursor = this.#cursor): void {
-    this.#post(to, { purpose, cursor, ...this.#takeNews('riding') });
+  #sendWithPiggyback(to: NodeId, purpose: Purpose, cursor = this.#cursor): void {
+    this.#transmit(to, { purpose, cursor, ...this.#takeUpdates('riding') });
   }
 
   /**
    * Sends a message with the parts that all messages have: claims about the sender, the receiver and suspects, and the
    * rotation.
    */
-  #post(to: NodeId, { purpose, cursor, claims: news, facts }: Omit<GossipMessage, 'rotation'>): void {
-    const claims = [{ node: this.#options.self, incarnation: this.#incarnation, suspected: false }, ...news];
+  #transmit(to: NodeId, { purpose, cursor, claims: updates, facts }: Omit<GossipMessage, 'rotation'>): void {
+    const claims = [{ node: this.#options.self, incarnation: this.#incarnation, suspected: false }, ...updates];
     const receiver = this.#members.get(to);
     if (receiver !== undefined) claims.push(claimOf(receiver));
-    const doubted: Member[] = [];
-    for (const member of this.#members.values()) if (member.health !== 'alive') doubted.push(member);
-    for (let left = Math.min(suspectClaimsMax, doubted.length); left > 0; left--) {
-      claims.push(claimOf(doubted[this.#doubtsSent++ % doubted.length] as Member));
+    const notAlive: Member[] = [];
+    for (const member of this.#members.values()) if (member.health !== 'alive') notAlive.push(member);
+    for (let left = Math.min(suspectClaimsMax, notAlive.length); left > 0; left--) {
+      claims.push(claimOf(notAlive[this.#suspectClaimsSent++ % notAlive.length] as Member));
     }
     this.#options.send(to, { purpose, claims, facts, cursor, rotation: this.#facts.rotation(cursor) });
   }

@@ -9,7 +9,7 @@
 export class ClusterTime {
   #baseMs: number;
   #sinceMs: number;
-  #runs = false;
+  #isRunning = false;
 
   /** `clusterMs` is the time of the applied state. `nowMs` is monotonic time in all methods. */
   constructor(clusterMs: number, nowMs: number) {
@@ -18,7 +18,7 @@ export class ClusterTime {
   }
 
   at(nowMs: number): number {
-    return this.#runs ? Math.floor(this.#baseMs + nowMs - this.#sinceMs) : this.#baseMs;
+    return this.#isRunning ? Math.floor(this.#baseMs + nowMs - this.#sinceMs) : this.#baseMs;
   }
 
   /**
@@ -31,10 +31,10 @@ export class ClusterTime {
   }
 
   /** The time advances only while a leader is known. */
-  setRunning(runs: boolean, nowMs: number): void {
-    if (runs === this.#runs) return;
+  setRunning(isRunning: boolean, nowMs: number): void {
+    if (isRunning === this.#isRunning) return;
     this.#baseMs = this.at(nowMs);
     this.#sinceMs = nowMs;
-    this.#runs = runs;
+    this.#isRunning = isRunning;
   }
 }

@@ -43,7 +43,7 @@ export class LinkCounters {
   /** Digests that differed at equal positions. */
   mismatches = 0;
   /** The number of times that this region proposed a new log because its own was set back, as after a restore. */
-  setBacks = 0;
+  logRestarts = 0;
   exchanges = 0;
   exchangedValues = 0;
 }
@@ -58,7 +58,7 @@ export interface ProposalQueue {
   add(
     command: Uint8Array,
     write: { sends: number } | null,
-    cost?: { readonly operations?: number; readonly decodes?: number },
+    cost?: { readonly operations?: number; readonly decodeBytes?: number },
   ): boolean;
   /** Proposes a command that the leader itself originates. */
   proposeOwn(command: Command): void;

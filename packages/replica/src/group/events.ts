@@ -9,10 +9,10 @@ export interface PartitionEvents<Partition> {
   /** The applied state was replaced by a snapshot. */
   onInstalled(partition: Partition): void;
   /**
-   * An installed snapshot includes a split that this node has not applied. `wasHere` is true if the node already had
+   * An installed snapshot includes a split that this node has not applied. `hadState` is true if the node already had
    * state for the partition.
    */
-  onMissedSplit(partition: Partition, wasHere: boolean): void;
+  onMissedSplit(partition: Partition, hadState: boolean): void;
   /** The group has removed this node. The node must replace this object with an empty partition. */
   onRemoved(partition: Partition): void;
   /** The leader or the members changed. */
@@ -28,9 +28,9 @@ export interface PartitionHost {
    */
   saveState(): void;
   /** The nodes to which pending writes are pushed. See {@link Places.pushTargetsOf}. */
-  keepersOf(partition: PartitionId, least: number): Iterable<NodeId>;
+  pushTargetsOf(partition: PartitionId, minCount: number): Iterable<NodeId>;
   /** True if this node does not host the partition. */
-  isAway(partition: PartitionId): boolean;
+  isRemote(partition: PartitionId): boolean;
   /** See `Places.replicasOf`. */
   replicasOf(partition: PartitionId): readonly NodeId[];
 }

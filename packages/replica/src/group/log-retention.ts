@@ -5,7 +5,7 @@ import type { StoredLog } from './stored-log.ts';
 
 /** The log may grow to this multiple of `logKeepBytes` for a follower that is catching up. */
 const heldBytesFactor = 16;
-const stalledMs = 10_000;
+const stallTimeoutMs = 10_000;
 /** Bounds the pause of one compaction when a long hold ends. */
 const stepEntriesMax = 16_384;
 
@@ -30,25 +30,25 @@ export class LogRetention {
   }
 
   /** The transfer of a snapshot at `index` has started or advanced. */
-  hold(follower: NodeId, index: number): void {
+  retainFor(follower: NodeId, index: number): void {
     this.#holds.set(follower, { index, progressMs: this.#turn.now.monoMs });
   }
 
   /** The last entry that may be dropped now. Ends the holds of followers that have caught up, stalled or left. */
-  droppableEnd(raft: { status(): Status }): number {
+  compactableIndex(raft: { status(): Status }): number {
     const { options, now } = this.#turn;
-    const surplusEnd = this.#log.surplusEnd(options.limits);
+    const surplusEnd = this.#log.compactionTarget(options.limits);
     let end = Math.min(surplusEnd, this.#log.firstIndex() + stepEntriesMax);
     if (this.#holds.size === 0) return end;
     if (this.#log.bytes > heldBytesFactor * options.limits.logKeepBytes) this.#holds.clear();
     const { peers } = raft.status();
     for (const [follower, { index, progressMs }] of this.#holds) {
       const match = peers.find(({ id }) => id === follower)?.match;
-      if (match === undefined || match >= Math.max(index, surplusEnd) || now.monoMs - progressMs > stalledMs) {
+      if (match === undefined || match >= Math.max(index, surplusEnd) || now.monoMs - progressMs > stallTimeoutMs) {
         this.#holds.delete(follower);
         continue;
       }
-      if (match > index) this.hold(follower, match);
+      if (match > index) this.retainFor(follower, match);
       end = Math.min(end, Math.max(index, match));
     }
     return end;

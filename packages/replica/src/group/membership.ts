@@ -42,9 +42,9 @@ const unlistedLeaderMsMax = 2_000;
 /**
  * Each member waits this much longer than the previous one in the directory, so that they do not all campaign together.
  */
-const takeOverStepMs = 300;
+const campaignStaggerMs = 300;
 /** A learner this close to the end of the log becomes a voter. */
-const caughtUpEntries = 64;
+const caughtUpLagMax = 64;
 
 /**
  * Reconciles a partition's Raft group with the member directory, which holds the operator's desired members. Each
@@ -53,10 +53,10 @@ const caughtUpEntries = 64;
 export class Membership {
   readonly #partition: PartitionCore;
   /** The directory, owned by partition 0 and known to all partitions of the node. */
-  #wanted: readonly MemberRecord[] = [];
+  #desiredMembers: readonly MemberRecord[] = [];
   /** The members that should vote in this group, or null for all members except learners. */
   #desiredVoters: readonly NodeId[] | null = null;
-  #lastMs = 0;
+  #lastReconcileMs = 0;
   /** The time since which the group's leader has been missing from the directory. */
   #leaderUnlistedSinceMs: number | null = null;
 
@@ -64,20 +64,20 @@ export class Membership {
     this.#partition = partition;
   }
 
-  setWanted(wanted: readonly MemberRecord[], holders: readonly NodeId[] | null = null): void {
-    this.#wanted = wanted;
-    this.#desiredVoters = holders;
-    this.#partition.turn.schedule.alert(this.#partition.id);
+  setDesired(wanted: readonly MemberRecord[], desiredVoters: readonly NodeId[] | null = null): void {
+    this.#desiredMembers = wanted;
+    this.#desiredVoters = desiredVoters;
+    this.#partition.turn.schedule.keepAwake(this.#partition.id);
   }
 
-  /** True while {@link takeOver} waits for this member's turn. */
-  get isTakingOver(): boolean {
+  /** True while {@link replaceRemovedLeader} waits for this member's turn. */
+  get isReplacingLeader(): boolean {
     return this.#leaderUnlistedSinceMs !== null;
   }
 
   /** The node's desired role in this group, or null if it should not be a member. */
-  wantedAs(node: NodeId): 'voter' | 'learner' | null {
-    const member = this.#wanted.find((one) => one.node === node);
+  desiredRoleOf(node: NodeId): 'voter' | 'learner' | null {
+    const member = this.#desiredMembers.find((one) => one.node === node);
     return member === undefined ? null : this.#roleOf(member);
   }
 
@@ -93,26 +93,27 @@ export class Membership {
    * Partition 0 is exempt, because its leader always knows the current members. If this node does not list that leader,
    * this node has missed its addition.
    */
-  takeOver(): void {
+  replaceRemovedLeader(): void {
     const { id, turn, config, raft, leader } = this.#partition;
-    const place = this.#wanted.findIndex(({ node }) => node === turn.options.node);
-    const isStranger = leader !== null && place >= 0 && this.#wanted.every(({ node }) => node !== leader);
-    if (id === 0 || !isStranger || !config.voters.includes(turn.options.node)) {
+    const position = this.#desiredMembers.findIndex(({ node }) => node === turn.options.node);
+    const isLeaderUnlisted =
+      leader !== null && position >= 0 && this.#desiredMembers.every(({ node }) => node !== leader);
+    if (id === 0 || !isLeaderUnlisted || !config.voters.includes(turn.options.node)) {
       this.#leaderUnlistedSinceMs = null;
       return;
     }
     const { monoMs } = turn.now;
     this.#leaderUnlistedSinceMs ??= monoMs;
-    if (monoMs - this.#leaderUnlistedSinceMs < unlistedLeaderMsMax + place * takeOverStepMs) return;
+    if (monoMs - this.#leaderUnlistedSinceMs < unlistedLeaderMsMax + position * campaignStaggerMs) return;
     this.#leaderUnlistedSinceMs = monoMs;
     raft.takeOver();
   }
 
   reconcile(): void {
     const { turn, config, raft } = this.#partition;
-    if (turn.now.monoMs - this.#lastMs < reconcileEveryMs || config.votersOutgoing.length > 0) return;
-    this.#lastMs = turn.now.monoMs;
-    if (this.#wanted.length === 0) {
+    if (turn.now.monoMs - this.#lastReconcileMs < reconcileEveryMs || config.votersOutgoing.length > 0) return;
+    this.#lastReconcileMs = turn.now.monoMs;
+    if (this.#desiredMembers.length === 0) {
       this.#seed();
       return;
     }
@@ -145,7 +146,7 @@ export class Membership {
 
   #recordIncarnations(): void {
     const { config, state, proposals } = this.#partition;
-    for (const member of this.#wanted) {
+    for (const member of this.#desiredMembers) {
       const { node, replica } = member;
       if (replica === null || state.admittedAs(node) === replica) continue;
       const isMember = config.voters.includes(node) || config.learners.includes(node);
@@ -154,13 +155,13 @@ export class Membership {
   }
 
   #nextChange(config: ConfigState): MemberChange[] {
-    const wanted = new Map(this.#wanted.map((member) => [member.node, member]));
+    const wanted = new Map(this.#desiredMembers.map((member) => [member.node, member]));
     const members = [...config.voters, ...config.learners];
-    const gone = members.filter((id) => {
+    const toRemove = members.filter((id) => {
       const member = wanted.get(id);
       return member === undefined || this.#isReplaced(member);
     });
-    if (gone.length > 0) return gone.map((id) => ({ kind: 'remove', id }));
+    if (toRemove.length > 0) return toRemove.map((id) => ({ kind: 'remove', id }));
     const change: MemberChange[] = [];
     for (const [id, member] of wanted) {
       const role = this.#roleOf(member);
@@ -179,24 +180,26 @@ export class Membership {
    * removal (see `replica-removal.ts`).
    */
   #demotions({ voters }: ConfigState, change: readonly MemberChange[]): MemberChange[] {
-    const votes = (id: NodeId): boolean =>
+    const willVote = (id: NodeId): boolean =>
       voters.includes(id) || change.some((one) => one.kind === 'addVoter' && one.id === id);
-    const holders = this.#wanted.filter((member) => this.#roleOf(member) === 'voter');
-    if (holders.length === 0 || !holders.every(({ node }) => votes(node))) return [];
+    const desiredVoters = this.#desiredMembers.filter((member) => this.#roleOf(member) === 'voter');
+    if (desiredVoters.length === 0 || !desiredVoters.every(({ node }) => willVote(node))) return [];
     // The change needs a majority of the new voters as soon as it is appended. Until they are reachable, keep the old
     // voters and their quorum.
     const { raft, turn } = this.#partition;
-    const heard = raft.status().peers.flatMap((one) => (one.recentActive && one.state === 'replicate' ? [one.id] : []));
-    const there = holders.filter(({ node }) => node === turn.options.node || heard.includes(node));
-    if (2 * there.length <= holders.length) return [];
-    return voters.filter((id) => this.wantedAs(id) === null).map((id) => ({ kind: 'addLearner', id }));
+    const activePeers = raft
+      .status()
+      .peers.flatMap((one) => (one.recentActive && one.state === 'replicate' ? [one.id] : []));
+    const reachable = desiredVoters.filter(({ node }) => node === turn.options.node || activePeers.includes(node));
+    if (2 * reachable.length <= desiredVoters.length) return [];
+    return voters.filter((id) => this.desiredRoleOf(id) === null).map((id) => ({ kind: 'addLearner', id }));
   }
 
   #isCaughtUp(id: NodeId): boolean {
     const { lastIndex, peers } = this.#partition.raft.status();
     const peer = peers.find((one) => one.id === id);
     return (
-      peer !== undefined && peer.recentActive && peer.state === 'replicate' && lastIndex - peer.match <= caughtUpEntries
+      peer !== undefined && peer.recentActive && peer.state === 'replicate' && lastIndex - peer.match <= caughtUpLagMax
     );
   }
 }

@@ -28,9 +28,9 @@ export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => Sna
   const { options, store, slices } = turn;
   const generation = store.get(raftKeys(id).generation)?.[0] ?? 0;
   // A node never bootstraps a group that it has left, or a group that a split creates.
-  const founders = id >= slices.roots || isForgotten(store, id) ? null : options.bootstrap;
-  const config = founders === null ? joiningConfig : simpleConfig(founders);
-  const initial = founders === null ? { index: 0, term: 0 } : logStart;
+  const initialVoters = id >= slices.roots || isForgotten(store, id) ? null : options.bootstrap;
+  const config = initialVoters === null ? joiningConfig : simpleConfig(initialVoters);
+  const initial = initialVoters === null ? { index: 0, term: 0 } : logStart;
   const state = new StateMachine(store, {
     region: options.region,
     partition: id,

@@ -39,7 +39,7 @@ export class PartitionSplit {
     return this.#partition.state.header.split.stage !== 'none' || !this.#sweep.isDone;
   }
 
-  get isCopied(): boolean {
+  get isCopyReady(): boolean {
     return this.#copy?.isReady === true;
   }
 
@@ -54,8 +54,8 @@ export class PartitionSplit {
     const { state, turn, slice } = this.#partition;
     if (!this.hasWork || !this.canProceed) return;
     if (state.header.split.stage === 'none') return this.#sweep.step();
-    const isKept = !turn.slices.has(halvesOf(slice)[1].id);
-    if (isKept || this.isDue) (this.#copy ??= new SplitCopy(state, isKept)).step();
+    const createsChild = !turn.slices.has(halvesOf(slice)[1].id);
+    if (createsChild || this.isDue) (this.#copy ??= new SplitCopy(state, createsChild)).step();
   }
 
   /** Performs step 3. The partition must reopen its state afterwards. */

@@ -14,7 +14,7 @@ interface Round {
 }
 
 /** The number of reads served between two checks of the time. The largest values take a millisecond or two each. */
-const readsAtOnce = 8;
+const readsPerTimeCheck = 8;
 /** Raft keeps a round until it has a response. Beyond this many, reads wait and share the next one. */
 const roundsMax = 1_024;
 
@@ -32,7 +32,7 @@ export class ReadIndexQueue {
   #isBehind = false;
   #nextContext = 1;
   /** True after a round has failed. The retry waits for the next tick. */
-  #resting = false;
+  #isBackingOff = false;
 
   constructor(raft: Raft) {
     this.#raft = raft;
@@ -56,19 +56,19 @@ export class ReadIndexQueue {
   }
 
   tick(): void {
-    this.#resting = false;
+    this.#isBackingOff = false;
   }
 
   /** Requeues the open rounds, which may never complete after a leader change. */
   restart(): void {
     for (const { reads } of this.#rounds) this.#queue.push(...reads);
     this.#rounds = [];
-    this.#resting = false;
+    this.#isBackingOff = false;
   }
 
   /** Requests a read index if reads are waiting and a leader is known. */
   ask(hasLeader: boolean): void {
-    if (!hasLeader || this.#resting || this.#queue.length === 0 || this.#rounds.length >= roundsMax) return;
+    if (!hasLeader || this.#isBackingOff || this.#queue.length === 0 || this.#rounds.length >= roundsMax) return;
     const reads = this.#queue.filter((read) => read.isOpen());
     this.#queue = [];
     if (reads.length === 0) return;
@@ -77,13 +77,13 @@ export class ReadIndexQueue {
     this.#raft.readIndex(context);
   }
 
-  answered(context: number, index: LogIndex | null): void {
+  onReadIndex(context: number, index: LogIndex | null): void {
     const position = this.#rounds.findIndex((each) => each.context === context);
     const [round] = position < 0 ? [] : this.#rounds.splice(position, 1);
     if (round === undefined) return;
     if (index === null) {
       this.#queue.push(...round.reads);
-      this.#resting = true;
+      this.#isBackingOff = true;
       return;
     }
     const reads = new Fifo<WaitingRead>();
@@ -98,16 +98,16 @@ export class ReadIndexQueue {
     return this.#isBehind;
   }
 
-  /** Serves the reads whose read index is at most `index`: at least `readsAtOnce`, and more while there is time. */
+  /** Serves the reads whose read index is at most `index`: at least `readsPerTimeCheck`, and more while there is time. */
   serve(index: number, hasTime: () => boolean): void {
     let served = 0;
     for (let next = this.#ready[0]; next !== undefined && next.index <= index; next = this.#ready[0]) {
       for (let read = next.reads.peek(); read !== undefined; read = next.reads.peek()) {
-        this.#isBehind = served === readsAtOnce && !hasTime();
+        this.#isBehind = served === readsPerTimeCheck && !hasTime();
         if (this.#isBehind) return;
         next.reads.shift();
         if (!read.isOpen()) continue;
-        served = (served % readsAtOnce) + 1;
+        served = (served % readsPerTimeCheck) + 1;
         read.serve();
       }
       this.#ready.shift();

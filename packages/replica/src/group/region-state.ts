@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { StateHeader } from '../state/header.ts';
-import type { HistoryFacts } from '../state/history/facts.ts';
+import type { HistoryMeta } from '../state/history/facts.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -51,14 +51,14 @@ export class RegionState {
     });
   }
 
-  get history(): Readonly<Pick<HistoryFacts, 'generation' | 'isEnabled'>> {
+  get history(): Readonly<Pick<HistoryMeta, 'generation' | 'isEnabled'>> {
     return this.header.history;
   }
 
   /** True if history is enabled, or the leaders of this new region are about to enable it. */
   get wantsHistory(): boolean {
     const { generation, isEnabled } = this.history;
-    return generation > 0 ? isEnabled : this.#turn.historyDefault.isWanted;
+    return generation > 0 ? isEnabled : this.#turn.historyDefault.wantsHistory;
   }
 
   /** The highest cluster time among the partitions. */

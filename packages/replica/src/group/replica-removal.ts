@@ -17,11 +17,11 @@ export interface LifeBegun {
 }
 
 /** The members of `Partition` that a removal uses. */
-interface Part extends PartitionCore {
+interface RemovalHost extends PartitionCore {
   afterDisk(effect: LifeBegun): void;
 }
 
-const askAgainMs = 100;
+const retryEveryMs = 100;
 /**
  * How long a node stays paused without being removed. It may have become a voter again, which the group may need, so it
  * then resumes following and retries later.
@@ -39,21 +39,21 @@ const pauseMsMax = 1_000;
  *    is added again.
  */
 export class ReplicaRemoval {
-  readonly #part: Part;
+  readonly #partition: RemovalHost;
   /** The membership generation: the number of times that this node has started to leave. */
   #generation: number;
   /** The time at which the node paused, or null while it follows the leader. */
   #pausedSinceMs: number | null = null;
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #lastRequestMs = Number.NEGATIVE_INFINITY;
   /**
    * On the leader, the lowest generation accepted from each removed node. It does not apply to a new incarnation, which
    * has an empty disk and starts again at 0.
    */
   readonly #generationFloors: Map<NodeId, { readonly life: number; readonly replica: ReplicaId | null }> = new Map();
 
-  constructor(part: Part) {
-    this.#part = part;
-    this.#generation = decoded(count, part.turn.store.get(raftKeys(part.id).life)) ?? 0;
+  constructor(part: RemovalHost) {
+    this.#partition = part;
+    this.#generation = decoded(count, part.turn.store.get(raftKeys(part.id).leaveCount)) ?? 0;
   }
 
   get isPaused(): boolean {
@@ -62,16 +62,16 @@ export class ReplicaRemoval {
 
   /** Wraps an outgoing Raft message with the current membership generation. */
   wrapOutgoing(message: Message): PeerMessage {
-    const { id: partition } = this.#part;
+    const { id: partition } = this.#partition;
     const life = this.#generation;
     return life === 0 ? { kind: 'raft', partition, message } : { kind: 'raftOf', partition, life, message };
   }
 
   /** Filters an incoming message. Returns the message to pass to Raft, or null to drop it. */
-  filterIncoming(from: NodeId, said: Extract<PeerMessage, { kind: 'raft' | 'raftOf' }>): Message | null {
-    if (this.isPaused || !this.#isCurrentGeneration(from, said.kind === 'raft' ? 0 : said.life)) return null;
-    const { message } = said;
-    if (!isJoining(this.#part.config)) return message;
+  filterIncoming(from: NodeId, envelope: Extract<PeerMessage, { kind: 'raft' | 'raftOf' }>): Message | null {
+    if (this.isPaused || !this.#isCurrentGeneration(from, envelope.kind === 'raft' ? 0 : envelope.life)) return null;
+    const { message } = envelope;
+    if (!isJoining(this.#partition.config)) return message;
     // A node without state must not vote: it may have lost entries that it acknowledged, and would accept any
     // candidate's log.
     if (message.kind === 'preVote' || message.kind === 'vote') return this.#mayVoteWithoutState ? message : null;
@@ -84,47 +84,47 @@ export class ReplicaRemoval {
    * vote, because the group may need its vote to elect a leader that sends the data.
    */
   get #mayVoteWithoutState(): boolean {
-    return this.#generation === 0 && this.#part.turn.slices.mayVoteWhileEmpty(this.#part.id);
+    return this.#generation === 0 && this.#partition.turn.slices.mayVoteWhileEmpty(this.#partition.id);
   }
 
   /** False if the sender has discarded its replica since it sent a message in generation `life`. */
   #isCurrentGeneration(from: NodeId, life: number): boolean {
-    const first = this.#generationFloors.get(from);
-    return first === undefined || life >= first.life || first.replica !== this.#part.state.admittedAs(from);
+    const floor = this.#generationFloors.get(from);
+    return floor === undefined || life >= floor.life || floor.replica !== this.#partition.state.admittedAs(from);
   }
 
   /** Requests removal. Call this repeatedly while the node wants to leave. `leader` is the last known leader. */
-  ask(leader: NodeId | null): void {
-    const { id, turn } = this.#part;
+  requestRemoval(leader: NodeId | null): void {
+    const { id, turn } = this.#partition;
     const { monoMs } = turn.now;
     if (this.#pausedSinceMs !== null && monoMs - this.#pausedSinceMs > turn.roundTrips.attemptTimeoutMs(pauseMsMax)) {
       this.#pausedSinceMs = null;
-      this.#askedMs = monoMs + pauseMsMax;
+      this.#lastRequestMs = monoMs + pauseMsMax;
       return;
     }
-    if (leader === null || leader === turn.options.node || monoMs - this.#askedMs < askAgainMs) return;
-    this.#askedMs = monoMs;
+    if (leader === null || leader === turn.options.node || monoMs - this.#lastRequestMs < retryEveryMs) return;
+    this.#lastRequestMs = monoMs;
     if (this.#pausedSinceMs === null) {
       this.#pausedSinceMs = monoMs;
       this.#generation++;
-      turn.store.put(raftKeys(id).life, encoded(count, this.#generation));
+      turn.store.put(raftKeys(id).leaveCount, encoded(count, this.#generation));
     }
-    this.#part.afterDisk({ kind: 'lifeBegun', leader, life: this.#generation });
+    this.#partition.afterDisk({ kind: 'lifeBegun', leader, life: this.#generation });
   }
 
-  generationStored({ leader, life }: LifeBegun): void {
-    const { id, turn } = this.#part;
+  onGenerationStored({ leader, life }: LifeBegun): void {
+    const { id, turn } = this.#partition;
     if (this.isPaused && life === this.#generation) turn.send(leader, { kind: 'leave', partition: id, life });
   }
 
   /** Cancels the removal, because the replica is needed again. */
-  stay(): void {
+  cancel(): void {
     this.#pausedSinceMs = null;
   }
 
   /** Handles a node's removal request on the leader. */
   receiveLeaveRequest(from: NodeId, { life }: Leave, isWanted: boolean): void {
-    const { id, turn, raft, config, isLeader, state } = this.#part;
+    const { id, turn, raft, config, isLeader, state } = this.#partition;
     if (!isLeader || !raft.quorumActive()) return;
     if (!membersOf(config).includes(from)) {
       if (this.#isCurrentGeneration(from, life))
@@ -135,6 +135,6 @@ export class ReplicaRemoval {
 
   /** True if the message confirms this node's removal, and the node has acknowledged nothing since its request. */
   isRemovalConfirmed({ life, term }: Left): boolean {
-    return this.isPaused && life === this.#generation && term >= this.#part.raft.status().term;
+    return this.isPaused && life === this.#generation && term >= this.#partition.raft.status().term;
   }
 }

@@ -34,7 +34,7 @@ it('takes nothing into a snapshot from a transfer that broke off before it', () 
     turn,
     partition,
     activeGeneration: 0,
-    afterDisk: (effect) => turn.whenDurable({ durable: () => receiver.staged(effect) }, effect),
+    afterDisk: (effect) => turn.whenDurable({ onDurable: () => receiver.onChunkStaged(effect) }, effect),
     onComplete: () => true,
   });
   const receive = (transfer: number, key: string, last: boolean): readonly unknown[] => {
@@ -53,7 +53,7 @@ it('takes nothing into a snapshot from a transfer that broke off before it', () 
     if (batch !== null) {
       storage.enqueue(batch.writes);
       storage.flushOne();
-      turn.durable(batch.id);
+      turn.onDurable(batch.id);
     }
     return turn.takeMessages().get(sender) ?? [];
   };

@@ -34,22 +34,22 @@ export class SnapshotReceiver {
   readonly #afterDisk: (effect: ChunkStaged) => void;
   #current: Transfer | null = null;
   /** A generation whose records are to be deleted. */
-  #clearing: number | null;
+  #generationToClear: number | null;
   /**
    * All records before this key have been deleted. Clearing resumes here, because skipping deleted records again would
    * get slower each time.
    */
-  #cleared = '';
+  #clearedUpToKey = '';
   #activeGeneration: number;
   /** True if the inactive generation may contain snapshot records. */
-  #isStaged = true;
+  #mayHaveStagedRecords = true;
 
   constructor(options: {
     turn: Turn;
     partition: PartitionId;
     activeGeneration: number;
     afterDisk: (effect: ChunkStaged) => void;
-    /** Returns true if Raft accepted the snapshot and {@link switched} was called. */
+    /** Returns true if Raft accepted the snapshot and {@link switchGenerations} was called. */
     onComplete: (message: SnapshotMessage) => boolean;
   }) {
     this.#turn = options.turn;
@@ -57,7 +57,7 @@ export class SnapshotReceiver {
     this.#activeGeneration = options.activeGeneration;
     this.#onComplete = options.onComplete;
     this.#afterDisk = options.afterDisk;
-    this.#clearing = 1 - options.activeGeneration;
+    this.#generationToClear = 1 - options.activeGeneration;
   }
 
   get stagedGeneration(): number {
@@ -67,15 +67,15 @@ export class SnapshotReceiver {
   receive(from: NodeId, chunk: Chunk): void {
     if (chunk.number === 0) {
       // An interrupted transfer may have left records that the new snapshot does not contain.
-      if (this.#current !== null) this.#clearing = this.stagedGeneration;
+      if (this.#current !== null) this.#generationToClear = this.stagedGeneration;
       this.#current = null;
-      if (this.#clearing !== null) {
+      if (this.#generationToClear !== null) {
         // The staging area still has records of an older snapshot.
-        this.#answer(from, chunk.transfer, -1);
+        this.#acknowledge(from, chunk.transfer, -1);
         return;
       }
       this.#current = { from, transfer: chunk.transfer, next: 0 };
-      this.#isStaged = true;
+      this.#mayHaveStagedRecords = true;
     }
     const current = this.#current;
     if (
@@ -84,7 +84,7 @@ export class SnapshotReceiver {
       current.transfer !== chunk.transfer ||
       current.next !== chunk.number
     ) {
-      this.#answer(from, chunk.transfer, -1);
+      this.#acknowledge(from, chunk.transfer, -1);
       return;
     }
     current.next++;
@@ -93,52 +93,56 @@ export class SnapshotReceiver {
     this.#afterDisk({ kind: 'chunkStaged', of: current, chunk });
   }
 
-  staged({ of, chunk }: ChunkStaged): void {
+  onChunkStaged({ of, chunk }: ChunkStaged): void {
     if (this.#current !== of) return;
     const { from } = of;
-    this.#answer(from, chunk.transfer, chunk.number);
+    this.#acknowledge(from, chunk.transfer, chunk.number);
     if (!chunk.last) return;
     this.#current = null;
     const { node } = this.#turn.options;
     const message: SnapshotMessage = { kind: 'snapshot', from, to: node, term: term(chunk.term), meta: chunk.meta };
     // If Raft ignores the snapshot, its records must be deleted before another one can be staged.
-    if (!this.#onComplete(message)) this.#clearing = this.stagedGeneration;
+    if (!this.#onComplete(message)) this.#generationToClear = this.stagedGeneration;
   }
 
   /** Called when Raft has accepted the snapshot. The staged generation becomes active, and the old one is deleted. */
-  switched(): void {
-    this.#clearing = this.#activeGeneration;
+  switchGenerations(): void {
+    this.#generationToClear = this.#activeGeneration;
     this.#activeGeneration = 1 - this.#activeGeneration;
   }
 
   /** True while the inactive generation is being deleted, one step per tick. */
   get isClearing(): boolean {
-    return this.#clearing !== null;
+    return this.#generationToClear !== null;
   }
 
   /** Returns true if the inactive generation is empty. Otherwise starts clearing it. */
   clearStaging(): boolean {
-    if (this.#isStaged && this.#clearing === null) {
+    if (this.#mayHaveStagedRecords && this.#generationToClear === null) {
       this.#current = null;
-      this.#clearing = this.stagedGeneration;
+      this.#generationToClear = this.stagedGeneration;
     }
-    return !this.#isStaged;
+    return !this.#mayHaveStagedRecords;
   }
 
   tick(): void {
-    if (this.#clearing === null) return;
-    const { from, to } = stateKeys(this.#partition, this.#clearing);
-    const range = { from: this.#cleared.startsWith(from) ? this.#cleared : from, to, limit: clearCountMax };
+    if (this.#generationToClear === null) return;
+    const { from, to } = stateKeys(this.#partition, this.#generationToClear);
+    const range = {
+      from: this.#clearedUpToKey.startsWith(from) ? this.#clearedUpToKey : from,
+      to,
+      limit: clearCountMax,
+    };
     const keys = Array.from(this.#turn.store.scan(range), ({ key }) => key);
     for (const key of keys) this.#turn.store.delete(key);
-    this.#cleared = keys.length === clearCountMax ? (keys.at(-1) as string) : '';
+    this.#clearedUpToKey = keys.length === clearCountMax ? (keys.at(-1) as string) : '';
     if (keys.length === clearCountMax) return;
-    this.#clearing = null;
-    this.#isStaged = false;
+    this.#generationToClear = null;
+    this.#mayHaveStagedRecords = false;
   }
 
   /** Acknowledges the chunk with this `number`, or aborts the transfer with -1. */
-  #answer(to: NodeId, transfer: number, number: number): void {
+  #acknowledge(to: NodeId, transfer: number, number: number): void {
     this.#turn.send(to, { kind: 'chunked', partition: this.#partition, transfer, number });
   }
 }

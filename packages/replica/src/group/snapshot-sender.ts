@@ -25,7 +25,7 @@ export interface TransferEvents {
 }
 
 const chunksInFlightMax = 4;
-const stalledMs = 10_000;
+const stallTimeoutMs = 10_000;
 
 /**
  * Streams a point-in-time snapshot of a partition's state to followers that need compacted entries (Raft paper, section
@@ -46,7 +46,7 @@ export class SnapshotSender {
   }
 
   /** The metadata of the durable state that a new transfer would send. */
-  newest(): SnapshotMeta | null {
+  newestMeta(): SnapshotMeta | null {
     return readMeta(this.#turn.store.durableSource, this.#partition)?.meta ?? null;
   }
 
@@ -77,7 +77,7 @@ export class SnapshotSender {
   }
 
   /** Handles the acknowledgement of a chunk. A negative `number` means that the follower has aborted the transfer. */
-  acknowledged(from: NodeId, transfer: number, number: number): void {
+  onAcknowledged(from: NodeId, transfer: number, number: number): void {
     const current = this.#transfers.get(from);
     if (current === undefined || current.id !== transfer) return;
     if (number < 0) {
@@ -92,7 +92,7 @@ export class SnapshotSender {
 
   tick(): void {
     for (const [to, transfer] of this.#transfers) {
-      if (this.#turn.now.monoMs - transfer.lastProgressMs > stalledMs) this.#end(to, false);
+      if (this.#turn.now.monoMs - transfer.lastProgressMs > stallTimeoutMs) this.#end(to, false);
     }
   }
 
@@ -114,10 +114,10 @@ export class SnapshotSender {
    * unconditionally, and the others while there is time.
    */
   flush(): void {
-    for (const [to, transfer] of this.#transfers) this.#pump(to, transfer);
+    for (const [to, transfer] of this.#transfers) this.#sendChunks(to, transfer);
   }
 
-  #pump(to: NodeId, transfer: Transfer): void {
+  #sendChunks(to: NodeId, transfer: Transfer): void {
     while (hasRoom(transfer) && (!this.#turn.hasSentSnapshotChunk || this.#turn.hasTime())) {
       this.#turn.hasSentSnapshotChunk = true;
       const records: { key: string; value: Uint8Array }[] = [];

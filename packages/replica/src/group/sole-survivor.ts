@@ -36,17 +36,17 @@ export function forceSoleVoter(
 ): void {
   state.header.config = simpleConfig([options.node]);
   state.trimFeed(state.applied);
-  const open = log.entries(logIndex(state.applied + 1), logIndex(log.lastIndex() + 1), Number.POSITIVE_INFINITY);
+  const unapplied = log.entries(logIndex(state.applied + 1), logIndex(log.lastIndex() + 1), Number.POSITIVE_INFINITY);
   const resigned = decoded(resignationLayout, store.get(raftKeys(id).resignation));
   const commit = Math.max(resigned?.commit ?? 0, log.hardState()?.commit ?? 0);
   // A later leader may have committed other writes under the same dots (write IDs). Other regions have those, and a
   // merge would discard them.
-  const mayBeReplaced = state.header.regions.size > 0 && open.at(-1)?.term === resigned?.term;
+  const mayBeReplaced = state.header.regions.size > 0 && unapplied.at(-1)?.term === resigned?.term;
   // A change of members would bring back the voters that are gone, and need their votes.
-  const isVoid = ({ kind, index, term }: Entry): boolean =>
+  const mustBlank = ({ kind, index, term }: Entry): boolean =>
     kind === 'config' || (mayBeReplaced && term === resigned?.term && index > commit);
-  const first = open.findIndex(isVoid);
+  const first = unapplied.findIndex(mustBlank);
   if (first < 0) return;
   const data = new Uint8Array();
-  log.append(open.slice(first).map((entry) => (isVoid(entry) ? { ...entry, kind: 'noop', data } : entry)));
+  log.append(unapplied.slice(first).map((entry) => (mustBlank(entry) ? { ...entry, kind: 'noop', data } : entry)));
 }

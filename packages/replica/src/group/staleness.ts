@@ -11,7 +11,7 @@ export class Staleness {
   readonly #partition: PartitionCore;
   /** When each peer last responded to this replica as the leader. */
   readonly #respondedMs: Map<NodeId, number> = new Map();
-  #heardMs = Number.NEGATIVE_INFINITY;
+  #lastContactMs = Number.NEGATIVE_INFINITY;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
@@ -21,18 +21,20 @@ export class Staleness {
   get ms(): number | undefined {
     const { isLeader, config, turn } = this.#partition;
     if (isLeader && config.voters.length === 1 && config.votersOutgoing.length === 0) return 0;
-    return this.#heardMs === Number.NEGATIVE_INFINITY ? undefined : Math.ceil(turn.now.monoMs - this.#heardMs);
+    return this.#lastContactMs === Number.NEGATIVE_INFINITY
+      ? undefined
+      : Math.ceil(turn.now.monoMs - this.#lastContactMs);
   }
 
-  received(from: NodeId, { kind, term }: Message): void {
+  onMessage(from: NodeId, { kind, term }: Message): void {
     const { isLeader, currentTerm, config, turn } = this.#partition;
     const { monoMs } = turn.now;
     if (kind === 'append' || kind === 'heartbeat' || kind === 'commit') {
-      if (term >= currentTerm) this.#heardMs = monoMs;
+      if (term >= currentTerm) this.#lastContactMs = monoMs;
     } else if (isLeader && term === currentTerm && (kind === 'appendResponse' || kind === 'heartbeatResponse')) {
       this.#respondedMs.set(from, monoMs);
       const majorityMs = Math.min(this.#majorityMs(config.voters), this.#majorityMs(config.votersOutgoing));
-      this.#heardMs = Math.max(this.#heardMs, majorityMs);
+      this.#lastContactMs = Math.max(this.#lastContactMs, majorityMs);
     }
   }
 
@@ -40,15 +42,15 @@ export class Staleness {
   #majorityMs(voters: readonly NodeId[]): number {
     let latestMs = voters.length === 0 ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
     for (const voter of voters) {
-      const atMs = this.#lastMs(voter);
+      const atMs = this.#lastResponseMs(voter);
       let count = 0;
-      for (const other of voters) if (this.#lastMs(other) >= atMs) count++;
+      for (const other of voters) if (this.#lastResponseMs(other) >= atMs) count++;
       if (2 * count > voters.length && atMs > latestMs) latestMs = atMs;
     }
     return latestMs;
   }
 
-  #lastMs(voter: NodeId): number {
+  #lastResponseMs(voter: NodeId): number {
     const { options, now } = this.#partition.turn;
     return voter === options.node ? now.monoMs : (this.#respondedMs.get(voter) ?? Number.NEGATIVE_INFINITY);
   }

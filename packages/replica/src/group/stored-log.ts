@@ -70,7 +70,7 @@ export class StoredLog implements LogReader {
   }
 
   hardState(): HardState | null {
-    const record = this.#store.get(this.#keys.hard);
+    const record = this.#store.get(this.#keys.hardState);
     return record === undefined ? null : decodeHardState(new ByteReader(record));
   }
 
@@ -78,7 +78,7 @@ export class StoredLog implements LogReader {
     const writer = new ByteWriter(64);
     encodeHardState(writer, state);
     this.storedCommit = state.commit;
-    this.#store.put(this.#keys.hard, writer.finish());
+    this.#store.put(this.#keys.hardState, writer.finish());
   }
 
   firstIndex(): LogIndex {
@@ -137,12 +137,12 @@ export class StoredLog implements LogReader {
       },
     );
     const last = this.lastIndex();
-    const cut = this.#offset(first.index);
-    for (let offset = cut; offset < this.#sizes.length; offset++) this.#bytes -= this.#sizes[offset] as number;
-    this.#chains.length = cut;
-    this.#sizes.length = cut;
-    this.#terms.length = cut;
-    let chain = cut === this.#head ? this.#base.chain : (this.#chains[cut - 1] as number);
+    const keptLength = this.#offset(first.index);
+    for (let offset = keptLength; offset < this.#sizes.length; offset++) this.#bytes -= this.#sizes[offset] as number;
+    this.#chains.length = keptLength;
+    this.#sizes.length = keptLength;
+    this.#terms.length = keptLength;
+    let chain = keptLength === this.#head ? this.#base.chain : (this.#chains[keptLength - 1] as number);
     for (const entry of entries) {
       const writer = new ByteWriter(entry.data.length + 32, slab).u32(0);
       encodeEntry(writer, entry);
@@ -160,7 +160,7 @@ export class StoredLog implements LogReader {
    * The index of the last entry that exceeds the retention limits, or 0 while the excess is too small to be worth
    * compacting.
    */
-  surplusEnd({
+  compactionTarget({
     logKeepEntries,
     logKeepBytes,
   }: {
@@ -169,8 +169,8 @@ export class StoredLog implements LogReader {
   }): number {
     const count = this.lastIndex() - this.firstIndex() + 1;
     if (count <= logKeepEntries * 1.25 && this.bytes <= logKeepBytes * 1.25) return 0;
-    const ofBytes = this.bytes > logKeepBytes ? Math.floor((count * logKeepBytes) / this.bytes) : count;
-    return this.lastIndex() - Math.min(logKeepEntries, ofBytes);
+    const countWithinBytes = this.bytes > logKeepBytes ? Math.floor((count * logKeepBytes) / this.bytes) : count;
+    return this.lastIndex() - Math.min(logKeepEntries, countWithinBytes);
   }
 
   /** Drops entries up to and including `index`. */
@@ -179,7 +179,7 @@ export class StoredLog implements LogReader {
     assert(index <= this.lastIndex(), 'compaction beyond the log', { index, last: this.lastIndex() });
     const offset = this.#offset(index);
     const base = { index, term: this.#terms[offset] as number, chain: this.#chains[offset] as number };
-    for (let gone = this.#base.index + 1; gone <= index; gone++) this.#store.delete(this.#keys.entry(gone));
+    for (let dropped = this.#base.index + 1; dropped <= index; dropped++) this.#store.delete(this.#keys.entry(dropped));
     for (let i = this.#head; i <= offset; i++) this.#bytes -= this.#sizes[i] as number;
     this.#head = offset + 1;
     this.#setBase(base);
@@ -194,7 +194,8 @@ export class StoredLog implements LogReader {
   }
 
   #startAt({ index, term: startTerm }: { readonly index: number; readonly term: number }): void {
-    for (let gone = this.#base.index + 1; gone <= this.lastIndex(); gone++) this.#store.delete(this.#keys.entry(gone));
+    for (let dropped = this.#base.index + 1; dropped <= this.lastIndex(); dropped++)
+      this.#store.delete(this.#keys.entry(dropped));
     this.#terms = [];
     this.#chains = [];
     this.#sizes = [];
@@ -227,7 +228,7 @@ export class StoredLog implements LogReader {
 
   #read(index: number): Entry {
     const record = this.#store.get(this.#keys.entry(index));
-    if (record === undefined) throw this.#corrupt(index, 'is missing');
+    if (record === undefined) throw this.#corruptionError(index, 'is missing');
     return decodeLogRecord(record);
   }
 
@@ -236,17 +237,17 @@ export class StoredLog implements LogReader {
     let chain = this.#base.chain;
     for (const { key, value } of this.#store.scan({ from: this.#keys.entry(index + 1), to: this.#keys.entriesTo })) {
       index++;
-      if (key !== this.#keys.entry(index)) throw this.#corrupt(index, 'is missing');
+      if (key !== this.#keys.entry(index)) throw this.#corruptionError(index, 'is missing');
       const reader = new ByteReader(value);
       const stored = reader.u32();
       const body = reader.raw(reader.remaining);
       chain = this.#crc32(body, chain);
-      if (stored !== chain) throw this.#corrupt(index, 'breaks the hash chain');
+      if (stored !== chain) throw this.#corruptionError(index, 'breaks the hash chain');
       this.#push(decodeEntry(new ByteReader(body)).term, chain, body.length);
     }
   }
 
-  #corrupt(index: number, what: string): StorageCorruptError {
+  #corruptionError(index: number, what: string): StorageCorruptError {
     return new StorageCorruptError(`log entry ${index} ${what}`, this.#keys.entry(index));
   }
 }

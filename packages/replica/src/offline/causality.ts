@@ -3,14 +3,14 @@ import { dotToText } from '@skerry/crdt';
 import type { Causality, ClientRequest } from '@skerry/api';
 import { causalityForSlice } from '../state/regions/session-slices.ts';
 import type { OfflineCore } from './core.ts';
-import type { Gates } from './gates.ts';
+import type { PendingWriteBarriers } from './gates.ts';
 import { neededPositions } from './session-marks.ts';
 
 /**
  * A request that must observe the writes in `after`: positions in region logs, and the dots (IDs) of quorum-less
  * writes.
  */
-interface Wanted {
+interface CausalWait {
   readonly after: Causality;
   readonly operation: ClientRequest['operation'];
   readonly isOpen: () => boolean;
@@ -25,13 +25,13 @@ const missesMax = 1_024;
  * does.
  */
 export class CausalityWaits {
-  readonly #partition: OfflineCore & { readonly gates: Gates };
-  #waiting: Wanted[] = [];
+  readonly #partition: OfflineCore & { readonly pendingWriteBarriers: PendingWriteBarriers };
+  #waiting: CausalWait[] = [];
   /** By log, the lowest position that did not arrive in time. */
   readonly #missedPositions: Map<ReplicaId, number> = new Map();
   readonly #missedDots: Set<string> = new Set();
 
-  constructor(partition: OfflineCore & { readonly gates: Gates }) {
+  constructor(partition: OfflineCore & { readonly pendingWriteBarriers: PendingWriteBarriers }) {
     this.#partition = partition;
   }
 
@@ -40,31 +40,31 @@ export class CausalityWaits {
   }
 
   /** True if this replica has all the writes that the request must observe. */
-  has({ after, operation }: Wanted): boolean {
+  isSatisfied({ after, operation }: CausalWait): boolean {
     const { state } = this.#partition;
-    const own = this.#own(after);
+    const own = this.#forThisPartition(after);
     if (own === null || state.regions.isReplacing()) return false;
     // Held-back entries delay a request for one key only if they affect that key. Null stands for any key.
     const isInterval = 'end' in operation || (operation.kind === 'watch' && operation.prefix);
     const key = 'key' in operation && !isInterval ? operation.key : null;
-    const { positions, dots } = this.#lacking(own, showsPending(operation));
+    const { positions, dots } = this.#missingFrom(own, showsPending(operation));
     return positions.length + dots.length === 0 && !state.regions.arrivals.holdsBack(key, own.positions);
   }
 
-  wait(wanted: Wanted): void {
-    this.#waiting.push(wanted);
-    if (showsPending(wanted.operation)) return;
+  wait(request: CausalWait): void {
+    this.#waiting.push(request);
+    if (showsPending(request.operation)) return;
     // A barrier makes this node promote the pending writes that it stores for other nodes.
-    const { pending, gates } = this.#partition;
-    const held = this.#own(wanted.after)?.dots.flatMap((dot) => pending.find(dot) ?? []) ?? [];
-    gates.wait(held, () => {}, wanted.isOpen);
+    const { pending, pendingWriteBarriers } = this.#partition;
+    const held = this.#forThisPartition(request.after)?.dots.flatMap((dot) => pending.find(dot) ?? []) ?? [];
+    pendingWriteBarriers.wait(held, () => {}, request.isOpen);
   }
 
   /** Entries were applied, or pending writes became durable. */
-  applied(): void {
+  wakeSatisfied(): void {
     if (this.#waiting.length === 0) return;
-    const ready = new Set(this.#waiting.filter((wanted) => this.has(wanted)));
-    if (ready.size > 0) this.#waiting = this.#waiting.filter((wanted) => !ready.has(wanted));
+    const ready = new Set(this.#waiting.filter((request) => this.isSatisfied(request)));
+    if (ready.size > 0) this.#waiting = this.#waiting.filter((request) => !ready.has(request));
     for (const { run } of ready) run();
   }
 
@@ -73,18 +73,18 @@ export class CausalityWaits {
   }
 
   /** Records a wait that timed out. The writes of a lost region may never arrive, and later requests should not each wait for them. */
-  missed(after: Causality): void {
+  recordTimeout(after: Causality): void {
     if (this.#missedPositions.size > missesMax) this.#missedPositions.clear();
     if (this.#missedDots.size > missesMax) this.#missedDots.clear();
-    const { positions, dots } = this.#lacking(this.#own(after) ?? after, true);
+    const { positions, dots } = this.#missingFrom(this.#forThisPartition(after) ?? after, true);
     for (const { origin, sequence } of positions)
       if (!this.#isMissed({ origin, sequence })) this.#missedPositions.set(origin, sequence);
     for (const dot of dots) this.#missedDots.add(dotToText(dot));
   }
 
   /** True if `after` includes a write that an earlier wait timed out on, and that is still missing. */
-  wasMissed(after: Causality): boolean {
-    const { positions, dots } = this.#lacking(this.#own(after) ?? after, true);
+  hasTimedOutBefore(after: Causality): boolean {
+    const { positions, dots } = this.#missingFrom(this.#forThisPartition(after) ?? after, true);
     return positions.some((one) => this.#isMissed(one)) || dots.some((dot) => this.#missedDots.has(dotToText(dot)));
   }
 
@@ -94,12 +94,12 @@ export class CausalityWaits {
   }
 
   /** The part of `after` that concerns this partition's hash range. */
-  #own(after: Causality): Causality | null {
+  #forThisPartition(after: Causality): Causality | null {
     const own = causalityForSlice(after, this.#partition.slice, this.#partition.turn.slices.roots);
     return own && { dots: own.dots, positions: neededPositions(this.#partition, own.positions) };
   }
 
-  #lacking({ positions, dots }: Causality, countsPending: boolean): Causality {
+  #missingFrom({ positions, dots }: Causality, countsPending: boolean): Causality {
     const { state, pending } = this.#partition;
     return {
       positions: positions.filter(({ origin, sequence }) => state.regions.taken(origin) < sequence),

@@ -1,14 +1,14 @@
 import type { NodeId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import type { Gates } from './gates.ts';
+import type { PendingWriteBarriers } from './gates.ts';
 import type { PendingWrites } from './pending.ts';
-import type { ReadAhead } from './read-ahead.ts';
+import type { NewerRemoteValues } from './read-ahead.ts';
 
 /** Extends `PartitionCore` with the members that the components for quorum-less writes share. */
 export interface OfflineCore extends PartitionCore {
   readonly pending: PendingWrites;
-  readonly gates: Gates;
-  readonly readAhead: ReadAhead;
+  readonly pendingWriteBarriers: PendingWriteBarriers;
+  readonly newerRemoteValues: NewerRemoteValues;
   /** The nodes that count for `w` and `r`, reachable or not. The list is empty until this node knows them. */
   replicas(): readonly NodeId[];
   /** Makes the next batch record that a restart must apply the log as far as it is applied now. */

@@ -4,8 +4,8 @@ import type { HeldWrite } from './pending.ts';
  * Runs callbacks once given pending writes are settled, that is, once this replica has applied their outcome from the
  * Raft log. A consistent call uses this to wait for the pending writes that its node already had.
  */
-export class Gates {
-  readonly #byWrite: Map<HeldWrite, Set<Gate>> = new Map();
+export class PendingWriteBarriers {
+  readonly #byWrite: Map<HeldWrite, Set<Barrier>> = new Map();
 
   get isEmpty(): boolean {
     return this.#byWrite.size === 0;
@@ -20,40 +20,40 @@ export class Gates {
       run();
       return;
     }
-    const gate: Gate = { left: new Set(held), run, isOpen };
+    const barrier: Barrier = { unsettled: new Set(held), run, isOpen };
     for (const one of held) {
-      const gates = this.#byWrite.get(one);
-      if (gates === undefined) this.#byWrite.set(one, new Set([gate]));
-      else gates.add(gate);
+      const barriers = this.#byWrite.get(one);
+      if (barriers === undefined) this.#byWrite.set(one, new Set([barrier]));
+      else barriers.add(barrier);
     }
   }
 
   /** Drops cancelled barriers, which would otherwise accumulate while there is no quorum. */
   prune(): void {
-    for (const [held, gates] of this.#byWrite) {
-      for (const gate of gates) if (!gate.isOpen()) gates.delete(gate);
-      if (gates.size === 0) this.#byWrite.delete(held);
+    for (const [held, barriers] of this.#byWrite) {
+      for (const barrier of barriers) if (!barrier.isOpen()) barriers.delete(barrier);
+      if (barriers.size === 0) this.#byWrite.delete(held);
     }
   }
 
   /** The writes that a barrier waits for. This node promotes them even if another node accepted them. */
-  wanted(): Iterable<HeldWrite> {
+  awaitedWrites(): Iterable<HeldWrite> {
     return this.#byWrite.keys();
   }
 
-  settled(held: HeldWrite): void {
-    const gates = this.#byWrite.get(held);
-    if (gates === undefined) return;
+  onSettled(held: HeldWrite): void {
+    const barriers = this.#byWrite.get(held);
+    if (barriers === undefined) return;
     this.#byWrite.delete(held);
-    for (const gate of gates) {
-      gate.left.delete(held);
-      if (gate.left.size === 0) gate.run();
+    for (const barrier of barriers) {
+      barrier.unsettled.delete(held);
+      if (barrier.unsettled.size === 0) barrier.run();
     }
   }
 }
 
-interface Gate {
-  readonly left: Set<HeldWrite>;
+interface Barrier {
+  readonly unsettled: Set<HeldWrite>;
   readonly run: () => void;
   readonly isOpen: () => boolean;
 }

@@ -19,7 +19,7 @@ describe('a node without a quorum that takes many writes of one key', () => {
     world.isolate('n1');
     world.run(1_000);
     const { views, state } = world.replica('n1').partitionsForTests[0] as Partition;
-    const putTogether = vi.spyOn(state.copies, 'distinct');
+    const putTogether = vi.spyOn(state.duplicates, 'distinctOperations');
     const calls = Array.from({ length: 300 }, (_, i) => world.call('n1', add(i % 3 === 0 ? 'b' : 'a', `e${i}`)));
     expect(putTogether.mock.calls.length).toBeLessThan(10);
     world.until(() => calls.every(({ answer }) => answer !== undefined));
@@ -27,11 +27,11 @@ describe('a node without a quorum that takes many writes of one key', () => {
       ['a', 200],
       ['b', 100],
     ] as const) {
-      expect(setValues(views.local(key))).toHaveLength(count);
-      expect(setValues(views.durable(key))).toEqual(setValues(views.local(key)));
+      expect(setValues(views.latestView(key))).toHaveLength(count);
+      expect(setValues(views.durableView(key))).toEqual(setValues(views.latestView(key)));
     }
     world.heal();
     world.until(() => setValues(state.read('a')?.value ?? null)?.length === 200);
-    expect(setValues(views.local('a'))).toHaveLength(200);
+    expect(setValues(views.latestView('a'))).toHaveLength(200);
   });
 });

@@ -49,12 +49,12 @@ class Node {
   /** Ends a turn and syncs its batch, which includes the applied state if `saves` is set. */
   sync({ saves = false } = {}): void {
     this.pending.flush();
-    if (saves) this.turn.store.promoteDeferred();
+    if (saves) this.turn.store.saveDeferred();
     const batch = this.turn.store.takeBatch();
     if (batch === null) return;
     this.storage.enqueue(batch.writes);
     this.storage.flushOne();
-    this.turn.durable(batch.id);
+    this.turn.onDurable(batch.id);
   }
 
   records(): string[] {
@@ -66,7 +66,7 @@ class Node {
   }
 
   #open(): PendingWrites {
-    const waiter = { durable: (effect: PackWritten | Acknowledgement) => void this.durable.push(effect) };
+    const waiter = { onDurable: (effect: PackWritten | Acknowledgement) => void this.durable.push(effect) };
     return new PendingWrites(partitionId(0), this.turn, (effect) => this.turn.whenDurable(waiter, effect));
   }
 }
@@ -88,13 +88,13 @@ it('tells that a write is held when it is durable, and not before', () => {
   const node = new Node();
   const held = node.hold(1);
   const push = { kind: 'pushHeld', from: options.node, dots: [node.dot(1)] } as const;
-  node.pending.acknowledge(push);
+  node.pending.acknowledgeWhenDurable(push);
   node.pending.flush();
   const batch = node.turn.store.takeBatch();
   // The write arrives again while its batch is in flight.
-  node.pending.acknowledge(push);
+  node.pending.acknowledgeWhenDurable(push);
   expect(node.durable).toEqual([]);
-  node.turn.durable(batch?.id ?? 0);
+  node.turn.onDurable(batch?.id ?? 0);
   expect(node.durable).toEqual([{ kind: 'packWritten', writes: [held], acknowledgements: [push] }, push]);
 });
 

@@ -16,7 +16,7 @@ interface Pack {
   /** The encoded record, which is empty until the turn ends. */
   bytes: Uint8Array;
   /** The number of its writes that are not settled. */
-  left: number;
+  unsettledCount: number;
 }
 
 /** The pack that the current turn is filling. */
@@ -132,9 +132,9 @@ interface KeyPendingWrites {
   /** Ordered by timestamp. */
   readonly held: HeldWrite[];
   /** The number of these writes that are not register writes. */
-  typed: number;
+  nonRegisterCount: number;
   /** The number of these writes that other nodes accepted. */
-  foreign: number;
+  foreignCount: number;
 }
 
 /** A new pack starts at this size, because settled writes stay on disk until their whole pack is settled. */
@@ -155,7 +155,7 @@ export class PendingWrites {
   /** By writer ID and sequence number. Each writer's writes are in arrival order. */
   readonly #byDot: Map<ReplicaId, Map<number, HeldWrite>> = new Map();
   readonly #byKey: Map<string, KeyPendingWrites> = new Map();
-  readonly #byWrite: ClientSequenceMap<HeldWrite> = new ClientSequenceMap();
+  readonly #byClientSequence: ClientSequenceMap<HeldWrite> = new ClientSequenceMap();
   /** The first attempt that arrived for each idempotency key. */
   readonly #byIdempotency: Map<string, HeldWrite> = new Map();
   /** The writes that other nodes accepted. */
@@ -164,9 +164,9 @@ export class PendingWrites {
   #hasDuplicates = false;
   #count = 0;
   #bytes = 0;
-  #open: OpenPack | null = null;
+  #openPack: OpenPack | null = null;
   #nextPack = 1;
-  #packBytes = 0;
+  #lastPackBytes = 0;
 
   constructor(partition: PartitionId, turn: Turn, afterDisk: AfterDisk) {
     this.#keys = pendingKeys(partition);
@@ -176,11 +176,11 @@ export class PendingWrites {
     const found: HeldWrite[] = [];
     for (const { key, value } of turn.store.scan({ from: this.#keys.from, to: this.#keys.to })) {
       this.#nextPack = this.#keys.numberOf(key) + 1;
-      found.push(...decodePack({ key, bytes: value.slice(), left: 0 }));
+      found.push(...decodePack({ key, bytes: value.slice(), unsettledCount: 0 }));
     }
     found.sort((a, b) => compareDots(a.write.op.dot, b.write.op.dot));
     for (const held of found) if (this.find(held.write.op.dot) === null) this.#index(held);
-    for (const { pack } of found) if (pack.left === 0) turn.store.deferDelete(pack.key);
+    for (const { pack } of found) if (pack.unsettledCount === 0) turn.store.deferDelete(pack.key);
   }
 
   get count(): number {
@@ -198,7 +198,7 @@ export class PendingWrites {
 
   /** Yields each writer's writes in dot order. The order across writers is unspecified. */
   *all(): Generator<HeldWrite, void, undefined> {
-    for (const ofReplica of this.#byDot.values()) yield* ofReplica.values();
+    for (const ofWriter of this.#byDot.values()) yield* ofWriter.values();
   }
 
   /** The writes that other nodes accepted. */
@@ -216,16 +216,16 @@ export class PendingWrites {
   }
 
   /** True if another node accepted one of the key's pending writes. */
-  isForeign(key: string): boolean {
-    return (this.#byKey.get(key)?.foreign ?? 0) > 0;
+  hasForeignWrite(key: string): boolean {
+    return (this.#byKey.get(key)?.foreignCount ?? 0) > 0;
   }
 
   /** True if only the key's last pending write matters, because all are register writes and none is a duplicate. */
-  isLastOnly(key: string): boolean {
-    return !this.#hasDuplicates && this.#byKey.get(key)?.typed === 0;
+  isLastWriteSufficient(key: string): boolean {
+    return !this.#hasDuplicates && this.#byKey.get(key)?.nonRegisterCount === 0;
   }
 
-  keysWith(prefix: string): string[] {
+  keysWithPrefix(prefix: string): string[] {
     return Array.from(this.#byKey.keys()).filter((key) => key.startsWith(prefix));
   }
 
@@ -235,11 +235,11 @@ export class PendingWrites {
 
   /** The earlier attempt of a retried write, if this node has it. */
   findWrite(client: ClientId, sequence: number): HeldWrite | null {
-    return this.#byWrite.get({ client, sequence }) ?? null;
+    return this.#byClientSequence.get({ client, sequence }) ?? null;
   }
 
   /** An earlier attempt with this idempotency key, which any node may have accepted. */
-  findAttempt({ name }: Idempotency): HeldWrite | null {
+  findByIdempotencyKey({ name }: Idempotency): HeldWrite | null {
     return this.#byIdempotency.get(name) ?? null;
   }
 
@@ -260,28 +260,28 @@ export class PendingWrites {
    * Copies the pending writes of the partition that split, so that both halves have them all. Durable writes stay
    * durable, because a crash would undo the split too.
    */
-  inherit(whole: PendingWrites): void {
-    whole.flush();
-    for (const held of whole.all()) this.holdReceived(held).durable = held.durable;
+  inherit(parent: PendingWrites): void {
+    parent.flush();
+    for (const held of parent.all()) this.holdReceived(held).durable = held.durable;
     this.flush();
   }
 
   /** Sends the acknowledgement once all current pending writes are durable. */
-  acknowledge(acknowledgement: Acknowledgement): void {
-    if (this.#open === null) this.#afterDisk(acknowledgement);
-    else this.#open.acknowledgements.push(acknowledgement);
+  acknowledgeWhenDurable(acknowledgement: Acknowledgement): void {
+    if (this.#openPack === null) this.#afterDisk(acknowledgement);
+    else this.#openPack.acknowledgements.push(acknowledgement);
   }
 
   /** Adds the open pack to the turn's storage batch. */
   flush(): void {
-    const open = this.#open;
+    const open = this.#openPack;
     if (open === null) return;
-    this.#open = null;
+    this.#openPack = null;
     const { pack, writes, acknowledgements } = open;
     pack.bytes = open.writer.finish();
-    this.#packBytes = pack.bytes.length;
+    this.#lastPackBytes = pack.bytes.length;
     // A pack that is already settled need not be stored. Its acknowledgements still wait for the rest of the batch.
-    if (pack.left > 0) this.#turn.store.put(pack.key, pack.bytes);
+    if (pack.unsettledCount > 0) this.#turn.store.put(pack.key, pack.bytes);
     this.#afterDisk({ kind: 'packWritten', writes, acknowledgements });
   }
 
@@ -290,30 +290,30 @@ export class PendingWrites {
    * write.
    */
   release(dot: Dot): HeldWrite | null {
-    const ofReplica = this.#byDot.get(dot.replica);
-    const held = ofReplica?.get(dot.sequence);
-    if (ofReplica === undefined || held === undefined) return null;
-    ofReplica.delete(dot.sequence);
-    if (ofReplica.size === 0) this.#byDot.delete(dot.replica);
+    const ofWriter = this.#byDot.get(dot.replica);
+    const held = ofWriter?.get(dot.sequence);
+    if (ofWriter === undefined || held === undefined) return null;
+    ofWriter.delete(dot.sequence);
+    if (ofWriter.size === 0) this.#byDot.delete(dot.replica);
     held.released = true;
     this.#count--;
     this.#bytes -= held.bytes;
     this.#releaseOfKey(held);
-    if (this.#byWrite.get(held) === held) this.#byWrite.delete(held);
-    if (held.idempotency !== undefined && this.findAttempt(held.idempotency) === held)
+    if (this.#byClientSequence.get(held) === held) this.#byClientSequence.delete(held);
+    if (held.idempotency !== undefined && this.findByIdempotencyKey(held.idempotency) === held)
       this.#byIdempotency.delete(held.idempotency.name);
     this.#foreign.delete(held);
     if (this.#count === 0) this.#hasDuplicates = false;
-    held.pack.left--;
-    if (held.pack.left === 0 && held.pack.bytes.length > 0) this.#turn.store.deferDelete(held.pack.key);
+    held.pack.unsettledCount--;
+    if (held.pack.unsettledCount === 0 && held.pack.bytes.length > 0) this.#turn.store.deferDelete(held.pack.key);
     return held;
   }
 
   #hold(pending: Omit<PendingWrite, 'command'>, command: Command | Uint8Array): HeldWrite {
-    if (this.#open !== null && this.#open.writer.length >= packBytesMax) this.flush();
-    const { pack, writer, writes } = (this.#open ??= {
-      pack: { key: this.#keys.pack(this.#nextPack++), bytes: new Uint8Array(0), left: 0 },
-      writer: new ByteWriter(this.#packBytes),
+    if (this.#openPack !== null && this.#openPack.writer.length >= packBytesMax) this.flush();
+    const { pack, writer, writes } = (this.#openPack ??= {
+      pack: { key: this.#keys.pack(this.#nextPack++), bytes: new Uint8Array(0), unsettledCount: 0 },
+      writer: new ByteWriter(this.#lastPackBytes),
       writes: [],
       acknowledgements: [],
     });
@@ -331,28 +331,28 @@ export class PendingWrites {
 
   #index(held: HeldWrite): void {
     const { key, op } = held.write;
-    held.pack.left++;
+    held.pack.unsettledCount++;
     this.#count++;
     this.#bytes += held.bytes;
-    let ofReplica = this.#byDot.get(op.dot.replica);
-    if (ofReplica === undefined) this.#byDot.set(op.dot.replica, (ofReplica = new Map()));
-    ofReplica.set(op.dot.sequence, held);
+    let ofWriter = this.#byDot.get(op.dot.replica);
+    if (ofWriter === undefined) this.#byDot.set(op.dot.replica, (ofWriter = new Map()));
+    ofWriter.set(op.dot.sequence, held);
     let ofKey = this.#byKey.get(key);
-    if (ofKey === undefined) this.#byKey.set(key, (ofKey = { held: [held], typed: 0, foreign: 0 }));
+    if (ofKey === undefined) this.#byKey.set(key, (ofKey = { held: [held], nonRegisterCount: 0, foreignCount: 0 }));
     else {
       let at = ofKey.held.length;
       while (at > 0 && compareStamps((ofKey.held[at - 1] as HeldWrite).write.op.stamp, op.stamp) > 0) at--;
       ofKey.held.splice(at, 0, held);
     }
-    if (op.body.type !== 'register') ofKey.typed++;
+    if (op.body.type !== 'register') ofKey.nonRegisterCount++;
     if (held.origin !== this.#turn.options.node) {
-      ofKey.foreign++;
+      ofKey.foreignCount++;
       this.#foreign.add(held);
     }
-    if (this.#byWrite.get(held) !== undefined) this.#hasDuplicates = true;
-    this.#byWrite.set(held, held);
+    if (this.#byClientSequence.get(held) !== undefined) this.#hasDuplicates = true;
+    this.#byClientSequence.set(held, held);
     if (held.idempotency === undefined) return;
-    if (this.findAttempt(held.idempotency) === null) this.#byIdempotency.set(held.idempotency.name, held);
+    if (this.findByIdempotencyKey(held.idempotency) === null) this.#byIdempotency.set(held.idempotency.name, held);
     else this.#hasDuplicates = true;
   }
 
@@ -366,8 +366,8 @@ export class PendingWrites {
     }
     if (ofKey.held[0] === held) ofKey.held.shift();
     else ofKey.held.splice(ofKey.held.indexOf(held), 1);
-    if (op.body.type !== 'register') ofKey.typed--;
-    if (held.origin !== this.#turn.options.node) ofKey.foreign--;
+    if (op.body.type !== 'register') ofKey.nonRegisterCount--;
+    if (held.origin !== this.#turn.options.node) ofKey.foreignCount--;
   }
 }
 

@@ -16,11 +16,11 @@ const inFlightBytesMax = 4 * 1_024 * 1_024;
 /** Limits on the number and size of pending writes that were pushed to one peer and are not confirmed yet. */
 const pushCountMax = 512;
 const pushBytesMax = 2 * 1_024 * 1_024;
-const pushAgainMs = 1_000;
+const pushRetryMs = 1_000;
 /** A write with `w` = 1 is pushed to peers only if it has not been promoted within this time. */
 const pushAfterMs = 50;
 /** The number of nodes that store a write while it cannot be promoted, if the region has that many. */
-const copiesUnpromoted = 3;
+const unpromotedCopyCount = 3;
 const sweepEveryMs = 50;
 
 interface SettleWait {
@@ -51,51 +51,51 @@ function confirm(window: PushWindow, held: HeldWrite): void {
  * one is reachable. `PendingWrites` defines the terms.
  */
 export class Promotions {
-  readonly copyWaits: ReplicationWaits;
+  readonly replicationWaits: ReplicationWaits;
   readonly #partition: OfflineCore;
   /** Writes that this node accepted and has not sent to the leader, in dot order. */
-  readonly #own: Fifo<HeldWrite> = new Fifo();
-  #ownBytes = 0;
+  readonly #unsent: Fifo<HeldWrite> = new Fifo();
+  #unsentBytes = 0;
   readonly #batcher: Batcher = new Batcher(batchPolicies.promotions);
   /** Writes that were sent to the leader, oldest first. */
   readonly #sent: Fifo<HeldWrite> = new Fifo();
   /** True if the writes that other nodes accepted need to be checked for promotion. */
-  #sweepDue = true;
-  #inFlight = 0;
+  #shouldCheckForeign = true;
+  #inFlightCount = 0;
   #inFlightBytes = 0;
   /** When promotion last made progress: the leader changed, or a write was settled. */
   #progressMs = Number.NEGATIVE_INFINITY;
   #lastSweepMs = 0;
   /** The unconfirmed pushes to each peer. */
-  readonly #pushed: Map<NodeId, PushWindow> = new Map();
+  readonly #pushWindows: Map<NodeId, PushWindow> = new Map();
   readonly #refused: RefusedPushes = new RefusedPushes();
   readonly #settleWaits: Map<string, SettleWait[]> = new Map();
 
   constructor(partition: OfflineCore) {
     this.#partition = partition;
-    this.copyWaits = new ReplicationWaits(partition);
+    this.replicationWaits = new ReplicationWaits(partition);
   }
 
   /** Called when these writes have become durable on this node. */
-  durable(writes: readonly HeldWrite[]): void {
+  onDurable(writes: readonly HeldWrite[]): void {
     const { node } = this.#partition.turn.options;
-    for (const held of writes) if (held.origin === node) this.#addOwn(held);
+    for (const held of writes) if (held.origin === node) this.#addUnsent(held);
   }
 
-  #addOwn(held: HeldWrite): void {
-    this.#own.push(held);
-    this.#ownBytes += held.bytes;
+  #addUnsent(held: HeldWrite): void {
+    this.#unsent.push(held);
+    this.#unsentBytes += held.bytes;
   }
 
-  #clearOwn(): void {
-    this.#own.clear();
-    this.#ownBytes = 0;
+  #clearUnsent(): void {
+    this.#unsent.clear();
+    this.#unsentBytes = 0;
   }
 
   /** Runs `run` once `copies` replicas have the write durably. */
   whenReplicated(held: HeldWrite, wait: ReplicationWait): void {
-    this.copyWaits.add(held.write.op.dot, held, wait);
-    if (this.copyWaits.pending.has(held)) this.#push(true);
+    this.replicationWaits.add(held.write.op.dot, held, wait);
+    if (this.replicationWaits.pending.has(held)) this.#push(true);
   }
 
   /** Runs `run` when the write with this dot is settled here. */
@@ -110,21 +110,21 @@ export class Promotions {
     pruneWaits(this.#settleWaits);
   }
 
-  settled(dot: Dot, held: HeldWrite | null): void {
+  onSettled(dot: Dot, held: HeldWrite | null): void {
     if (held !== null) {
       if (held.promotionSentMs !== null) {
-        this.#inFlight--;
+        this.#inFlightCount--;
         this.#inFlightBytes -= held.bytes;
       }
       this.#progressMs = this.#partition.turn.now.monoMs;
-      for (const pushed of this.#pushed.values()) confirm(pushed, held);
-      this.copyWaits.pending.delete(held);
+      for (const pushed of this.#pushWindows.values()) confirm(pushed, held);
+      this.replicationWaits.pending.delete(held);
     }
     if (this.#settleWaits.size > 0) this.#runAll(this.#settleWaits, dotToText(dot), (wait) => wait.run());
   }
 
   /** Called after a snapshot is installed. It may have settled awaited writes that this node never stored. */
-  installed(): void {
+  onSnapshotInstalled(): void {
     const { context } = this.#partition.state.header;
     for (const dotText of [...this.#settleWaits.keys()]) {
       const dot = dotFromText(dotText);
@@ -135,33 +135,33 @@ export class Promotions {
   /** Queues all writes again in order, because those sent to the previous leader may be lost. */
   leaderChanged(): void {
     const { pending, turn } = this.#partition;
-    this.#inFlight = 0;
+    this.#inFlightCount = 0;
     this.#inFlightBytes = 0;
     this.#progressMs = turn.now.monoMs;
-    this.#sweepDue = true;
+    this.#shouldCheckForeign = true;
     this.#sent.clear();
-    this.#clearOwn();
+    this.#clearUnsent();
     for (const held of pending.all()) {
       held.promotionSentMs = null;
-      if (held.durable && held.origin === turn.options.node) this.#addOwn(held);
+      if (held.durable && held.origin === turn.options.node) this.#addUnsent(held);
     }
   }
 
   peerUp(_node: NodeId): void {
-    this.#sweepDue = true;
+    this.#shouldCheckForeign = true;
     this.#push(this.#partition.leader === null);
   }
 
   peerDown(node: NodeId): void {
-    this.#pushed.delete(node);
+    this.#pushWindows.delete(node);
   }
 
   tick(): void {
-    this.copyWaits.tick();
+    this.replicationWaits.tick();
     const { pending, turn } = this.#partition;
     if (pending.count === 0 || turn.now.monoMs - this.#lastSweepMs < sweepEveryMs) return;
     this.#lastSweepMs = turn.now.monoMs;
-    this.#sweepDue = true;
+    this.#shouldCheckForeign = true;
     this.#push(this.#partition.leader === null);
   }
 
@@ -173,35 +173,35 @@ export class Promotions {
    * 3. This node's own writes, in dot order.
    * 4. Writes that the accepting node has not promoted in time.
    */
-  pump(): void {
+  sendToLeader(): void {
     const { pending, canPropose } = this.#partition;
     if (pending.count === 0) {
-      this.#clearOwn();
+      this.#clearUnsent();
       this.#sent.clear();
       return;
     }
     if (!canPropose) return;
     const commands: Uint8Array[] = [];
     if (
-      this.#handOverWanted(commands) &&
-      this.#handOverAgain(commands) &&
-      this.#handOverOwn(commands) &&
-      this.#sweepDue
+      this.#takeAwaited(commands) &&
+      this.#takeRetries(commands) &&
+      this.#takeOwn(commands) &&
+      this.#shouldCheckForeign
     )
-      this.#sweepDue = !this.#handOverForeign(commands);
+      this.#shouldCheckForeign = !this.#takeForeign(commands);
     this.#send(commands);
   }
 
   // Each of the next four methods adds writes to `commands`, and returns false if it reached the in-flight limits.
 
-  #handOverWanted(commands: Uint8Array[]): boolean {
-    for (const held of this.#partition.gates.wanted()) {
+  #takeAwaited(commands: Uint8Array[]): boolean {
+    for (const held of this.#partition.pendingWriteBarriers.awaitedWrites()) {
       if (held.promotionSentMs === null && !this.#takeWithPredecessors(held, commands)) return false;
     }
     return true;
   }
 
-  #handOverAgain(commands: Uint8Array[]): boolean {
+  #takeRetries(commands: Uint8Array[]): boolean {
     const { turn } = this.#partition;
     const before = turn.now.monoMs - turn.options.timing.forwardRetryMs;
     for (let held = this.#sent.peek(); held !== undefined; held = this.#sent.peek()) {
@@ -214,34 +214,37 @@ export class Promotions {
     return true;
   }
 
-  #handOverOwn(commands: Uint8Array[]): boolean {
+  #takeOwn(commands: Uint8Array[]): boolean {
     const { pending, turn } = this.#partition;
-    if (this.#own.size === 0) return true;
+    if (this.#unsent.size === 0) return true;
     const { monoMs } = turn.now;
-    if (this.#inFlight > 0 && this.#batcher.shouldWait(monoMs, { count: this.#own.size, bytes: this.#ownBytes }))
+    if (
+      this.#inFlightCount > 0 &&
+      this.#batcher.shouldWait(monoMs, { count: this.#unsent.size, bytes: this.#unsentBytes })
+    )
       return true;
-    this.#batcher.sent(monoMs);
-    for (let held = this.#own.peek(); held !== undefined; held = this.#own.peek()) {
+    this.#batcher.recordSend(monoMs);
+    for (let held = this.#unsent.peek(); held !== undefined; held = this.#unsent.peek()) {
       if (!held.released && held.promotionSentMs === null) {
-        const hasRoom = pending.isForeign(held.write.key)
+        const hasRoom = pending.hasForeignWrite(held.write.key)
           ? this.#takeWithPredecessors(held, commands)
           : this.#take(held, commands);
         if (!hasRoom) return false;
       }
-      this.#own.shift();
-      this.#ownBytes -= held.bytes;
+      this.#unsent.shift();
+      this.#unsentBytes -= held.bytes;
     }
     return true;
   }
 
-  #handOverForeign(commands: Uint8Array[]): boolean {
+  #takeForeign(commands: Uint8Array[]): boolean {
     const { pending, turn, isLeader, config } = this.#partition;
     const since = turn.now.monoMs - turn.options.timing.promotionGraceMs;
     const members = new Set(membersOf(config));
     for (const held of pending.foreign()) {
       // A node that is not a member of the group does not send its writes to the leader itself.
-      const isDue = held.heldSinceMs <= since || (isLeader && !members.has(held.origin));
-      if (!held.durable || held.promotionSentMs !== null || !isDue) continue;
+      const shouldPromote = held.heldSinceMs <= since || (isLeader && !members.has(held.origin));
+      if (!held.durable || held.promotionSentMs !== null || !shouldPromote) continue;
       if (!this.#take(held, commands)) return false;
     }
     return true;
@@ -252,9 +255,9 @@ export class Promotions {
    * successor's.
    */
   #takeWithPredecessors(held: HeldWrite, commands: Uint8Array[]): boolean {
-    for (const seen of this.#partition.pending.ofKey(held.write.key)) {
-      if (seen.promotionSentMs === null && seen.durable && !this.#take(seen, commands)) return false;
-      if (seen === held) break;
+    for (const earlier of this.#partition.pending.ofKey(held.write.key)) {
+      if (earlier.promotionSentMs === null && earlier.durable && !this.#take(earlier, commands)) return false;
+      if (earlier === held) break;
     }
     return true;
   }
@@ -262,9 +265,9 @@ export class Promotions {
   /** Adds the write to `commands`, or returns false if the in-flight limits are reached. */
   #take(held: HeldWrite, commands: Uint8Array[]): boolean {
     if (held.promotionSentMs === null) {
-      if (this.#inFlight >= inFlightMax) return false;
-      if (this.#inFlight > 0 && this.#inFlightBytes + held.bytes > inFlightBytesMax) return false;
-      this.#inFlight++;
+      if (this.#inFlightCount >= inFlightMax) return false;
+      if (this.#inFlightCount > 0 && this.#inFlightBytes + held.bytes > inFlightBytesMax) return false;
+      this.#inFlightCount++;
       this.#inFlightBytes += held.bytes;
     }
     held.promotionSentMs = this.#partition.turn.now.monoMs;
@@ -284,21 +287,21 @@ export class Promotions {
     const dots = message.dots.filter((dot) => state.header.context.has(dot));
     if (dots.length === 0) return;
     this.#partition.persistCommit();
-    pending.acknowledge({ kind: 'commitHeld', from, dots });
+    pending.acknowledgeWhenDurable({ kind: 'commitHeld', from, dots });
   }
 
   receivePush(from: NodeId, writes: readonly PendingWrite[]): void {
     const { pending, turn, clock, state } = this.#partition;
     const dots: Dot[] = [];
     const { monoMs } = turn.now;
-    const isHere = (dot: Dot): boolean => state.header.context.has(dot) || pending.find(dot) !== null;
+    const isKnown = (dot: Dot): boolean => state.header.context.has(dot) || pending.find(dot) !== null;
     for (const write of writes) {
       const { dot, stamp } = write.write.op;
       clock.observe(stamp);
       if (state.header.context.has(dot)) this.#partition.persistCommit();
-      if (!isHere(dot)) {
+      if (!isKnown(dot)) {
         const isFull = turn.storageFull || pending.isFull(turn.options.limits);
-        if (isFull || this.#refused.followsRefusedWrite(dot, isHere, monoMs)) {
+        if (isFull || this.#refused.followsRefusedWrite(dot, isKnown, monoMs)) {
           this.#refused.refuse(dot, monoMs);
           continue;
         }
@@ -306,18 +309,18 @@ export class Promotions {
       }
       dots.push(dot);
     }
-    pending.acknowledge({ kind: 'pushHeld', from, dots });
+    pending.acknowledgeWhenDurable({ kind: 'pushHeld', from, dots });
   }
 
   #receivePushed(from: NodeId, dots: readonly Dot[]): void {
-    const pushed = this.#pushed.get(from);
+    const pushed = this.#pushWindows.get(from);
     for (const dot of dots) {
       const held = this.#partition.pending.find(dot);
       if (held === null) continue;
       if (pushed !== undefined) confirm(pushed, held);
       held.addHolder(from);
     }
-    this.copyWaits.confirm(from, dots);
+    this.replicationWaits.confirm(from, dots);
     this.#push(this.#partition.leader === null);
   }
 
@@ -330,19 +333,19 @@ export class Promotions {
     const { turn, id, pending, canPropose } = this.#partition;
     if (pending.count === 0) return;
     const now = turn.now.monoMs;
-    const isPromoting = !all && canPropose && now - this.#progressMs < pushAgainMs;
-    const awaited = this.copyWaits.pending;
+    const isPromoting = !all && canPropose && now - this.#progressMs < pushRetryMs;
+    const awaited = this.replicationWaits.pending;
     if (isPromoting && awaited.size === 0) return;
-    for (const peer of this.#partition.pushTargets(canPropose ? 0 : copiesUnpromoted)) {
-      const pushed = this.#pushed.get(peer) ?? { sentMs: new Map<HeldWrite, number>(), bytes: 0 };
-      this.#pushed.set(peer, pushed);
+    for (const peer of this.#partition.pushTargets(canPropose ? 0 : unpromotedCopyCount)) {
+      const pushed = this.#pushWindows.get(peer) ?? { sentMs: new Map<HeldWrite, number>(), bytes: 0 };
+      this.#pushWindows.set(peer, pushed);
       const writes: PendingWrite[] = [];
       for (const held of isPromoting ? awaited : pending.all()) {
         // Push even to the node that accepted the write, which may have lost its disk. If it has the write, it just
         // confirms.
         if (!held.durable || held.isHeldBy(peer)) continue;
         const sentMs = pushed.sentMs.get(held);
-        if (sentMs !== undefined && now - sentMs < pushAgainMs) continue;
+        if (sentMs !== undefined && now - sentMs < pushRetryMs) continue;
         const isEarly = !all && !isPromoting && now - held.heldSinceMs < pushAfterMs;
         if (isEarly && !awaited.has(held)) continue;
         if (sentMs === undefined) {

@@ -16,7 +16,7 @@ import {
   type ValueLimits,
   type WriteRequest,
 } from '@skerry/crdt';
-import { errorAnswer, keyReused, reusedId, writeAnswer } from '../writes/answers.ts';
+import { errorAnswer, keyReusedError, reusedIdError, writeAnswer } from '../writes/answers.ts';
 import { nodeRecordKey } from '../store/keys.ts';
 import { limitDetail } from '../writes/limit-detail.ts';
 import { formatReceipt, versionOf } from '../state/public-ids.ts';
@@ -31,7 +31,7 @@ import { readList } from '../state/fields.ts';
 import { updateRequestOf } from '../state/values/write-request.ts';
 import type { Turn } from '../turn/turn.ts';
 import { viewOf } from '../state/values/view.ts';
-import { numberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
+import { sliceNumberOf, rankOf, writerIdForRank, type Slice } from '../state/slice.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 
 /** The components of a partition that a quorum-less write passes through. */
@@ -41,7 +41,7 @@ export interface QuorumlessPartition extends OfflineCore {
   afterDisk(effect: Acknowledgement): void;
 }
 
-type Settled = Pick<WriteSettled, 'answer' | 'dot'>;
+type RetryResult = Pick<WriteSettled, 'answer' | 'dot'>;
 
 type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
 
@@ -87,15 +87,18 @@ export class QuorumlessWrites {
     const { answer } = responder;
     const { idempotency } = id;
     const copies = operation.w ?? 1;
-    const replayed = idempotency === undefined ? null : this.#replay(partition, idempotency);
-    if (replayed !== null) return whenSettled(partition, { ...replayed, copies, timeoutMs, responder });
-    const attempt = idempotency === undefined ? null : partition.pending.findAttempt(idempotency);
-    if (attempt !== null && attempt.idempotency?.fingerprint !== idempotency?.fingerprint) return answer(keyReused);
-    const again = attempt ?? partition.pending.findWrite(id.client, id.sequence);
-    if (again !== null && again.write.key !== operation.key) return answer(reusedId);
-    const before = again === null ? this.#settledBefore(partition, id) : null;
-    if (before !== null) return whenSettled(partition, { ...before, copies, timeoutMs, responder });
-    if (again !== null) return this.#whenHeld(partition, again, { copies, timeoutMs, responder });
+    const replayed = idempotency === undefined ? null : this.#resultOfIdempotencyKey(partition, idempotency);
+    if (replayed !== null) return answerSettledRetry(partition, { ...replayed, copies, timeoutMs, responder });
+    const attempt = idempotency === undefined ? null : partition.pending.findByIdempotencyKey(idempotency);
+    if (attempt !== null && attempt.idempotency?.fingerprint !== idempotency?.fingerprint)
+      return answer(keyReusedError);
+    const earlierWrite = attempt ?? partition.pending.findWrite(id.client, id.sequence);
+    if (earlierWrite !== null && earlierWrite.write.key !== operation.key) return answer(reusedIdError);
+    const settledResult = earlierWrite === null ? this.#resultOfSettled(partition, id) : null;
+    if (settledResult !== null)
+      return answerSettledRetry(partition, { ...settledResult, copies, timeoutMs, responder });
+    if (earlierWrite !== null)
+      return this.#answerWhenDurable(partition, earlierWrite, { copies, timeoutMs, responder });
     // Without a quorum, only a real write can record an idempotency key.
     if (idempotency !== undefined && idempotency.mode !== 'write')
       return answer(writeAnswer(operation.kind, '', noEarlierAttempt));
@@ -110,19 +113,19 @@ export class QuorumlessWrites {
     const held = this.#hold(partition, operation, id);
     if (held === null) return answer({ kind: 'key', valid: true, timeout: false, value: null, version: null });
     if ('kind' in held) return answer(held);
-    this.#whenHeld(partition, held, { copies, timeoutMs, responder });
+    this.#answerWhenDurable(partition, held, { copies, timeoutMs, responder });
   }
 
   /** Acknowledges the write once it is durable here and on the requested number of replicas. */
-  #whenHeld(
+  #answerWhenDurable(
     partition: QuorumlessPartition,
     held: HeldWrite,
     { copies, timeoutMs, responder }: { copies: number; timeoutMs: number | null; responder: Responder },
   ): void {
     // A response with the resulting value must be computed now. A register's response does not change, and is created
     // later so that it is short-lived.
-    const early = held.write.op.body.type === 'register' ? null : accepted(partition, held);
-    partition.pending.acknowledge({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });
+    const early = held.write.op.body.type === 'register' ? null : acceptedAnswer(partition, held);
+    partition.pending.acknowledgeWhenDurable({ kind: 'writeHeld', held, copies, timeoutMs, responder, early });
   }
 
   /** Creates and stores the pending write. Returns null if the operation changes nothing. */
@@ -132,7 +135,7 @@ export class QuorumlessWrites {
     id: CommandId,
   ): HeldWrite | Extract<Answer, { kind: 'error' }> | null {
     const { node } = this.#turn.options;
-    const seen = partition.views.local(operation.key);
+    const localView = partition.views.latestView(operation.key);
     const request = requestOf(operation);
     if (request === null) return { kind: 'error', code: 'BAD_REQUEST', detail: 'invalid causal context' };
     const stamp = this.#clock.next(this.#turn.clocks.wallMs());
@@ -140,7 +143,7 @@ export class QuorumlessWrites {
     const dot = this.#nextDot(partition);
     let op: Operation | null;
     try {
-      op = prepareOperation(seen, partition.state.copies.renameContext(request), {
+      op = prepareOperation(localView, partition.state.duplicates.resolveContext(request), {
         dot,
         stamp,
         limits: this.#limits,
@@ -152,12 +155,12 @@ export class QuorumlessWrites {
       throw error;
     }
     if (op === null) return null;
-    this.#used(slices.numberOf(partition.id), dot.sequence, stamp);
+    this.#recordIssued(slices.numberOf(partition.id), dot.sequence, stamp);
     const write = {
       key: operation.key,
       op,
-      base: seen === null ? null : valueStamp(seen),
-      baseDeleted: seen !== null && isTombstone(seen),
+      base: localView === null ? null : valueStamp(localView),
+      baseDeleted: localView !== null && isTombstone(localView),
     };
     const { client, sequence, answeredBelow, idempotency, note } = id;
     return partition.pending.hold({ client, sequence, answeredBelow, idempotency, note, origin: node, write });
@@ -172,12 +175,12 @@ export class QuorumlessWrites {
     const { slices, restored } = this.#turn;
     const slice = slices.of(id);
     const replica = writerIdForRank(restored.writer, rankOf(slice, slices.roots));
-    const last = Math.max(this.lastIn(slice), header.context.lastOf(replica), header.takenAway.lastOf(replica));
+    const last = Math.max(this.lastSequenceIn(slice), header.context.lastOf(replica), header.takenAway.lastOf(replica));
     return { replica, sequence: last + 1 };
   }
 
   /** Records the dot and timestamp so that they are never reused, even after a restart with the clock set back. */
-  #used(slice: number, sequence: number, stamp: Stamp): void {
+  #recordIssued(slice: number, sequence: number, stamp: Stamp): void {
     while (this.#lastSequences.length <= slice) this.#lastSequences.push(0);
     this.#lastSequences[slice] = sequence;
     this.#lastStamp = stamp;
@@ -186,13 +189,13 @@ export class QuorumlessWrites {
   /** Resets the sequence numbers, because the node has taken a new writer ID. */
   resetSequences(): void {
     this.#lastSequences.length = 0;
-    this.#used(0, 0, this.#clock.next(0));
+    this.#recordIssued(0, 0, this.#clock.next(0));
     this.flush();
   }
 
   /** The last sequence number that this node assigned in the hash range. */
-  lastIn(slice: Slice): number {
-    return this.#lastSequences[numberOf(slice, this.#turn.slices.roots)] ?? 0;
+  lastSequenceIn(slice: Slice): number {
+    return this.#lastSequences[sliceNumberOf(slice, this.#turn.slices.roots)] ?? 0;
   }
 
   /**
@@ -211,7 +214,7 @@ export class QuorumlessWrites {
   }
 
   /** Returns the response to a retry of a write that is already promoted, or null for any other write. */
-  #settledBefore(partition: QuorumlessPartition, id: WriteId): Settled | null {
+  #resultOfSettled(partition: QuorumlessPartition, id: WriteId): RetryResult | null {
     const session = partition.state.sessions.find(id.client);
     if (session === null || !session.done.has(id.sequence)) return null;
     const result = partition.state.resultOf(session, id);
@@ -220,20 +223,23 @@ export class QuorumlessWrites {
         answer: errorAnswer('SEQUENCE_ANSWERED', 'the response to this write was already delivered'),
         dot: null,
       };
-    return this.#promoted(partition, result);
+    return this.#promotedResult(partition, result);
   }
 
   /** The response if an earlier attempt with this idempotency key is committed. */
-  #replay(partition: QuorumlessPartition, idempotency: Idempotency): Settled | null {
+  #resultOfIdempotencyKey(partition: QuorumlessPartition, idempotency: Idempotency): RetryResult | null {
     const first = partition.state.idempotency.find(idempotency);
     if (first === null) return null;
-    if (first.fingerprint !== idempotency.fingerprint) return { answer: keyReused, dot: null };
+    if (first.fingerprint !== idempotency.fingerprint) return { answer: keyReusedError, dot: null };
     return first.result.kind === 'promoted'
-      ? this.#promoted(partition, first.result)
+      ? this.#promotedResult(partition, first.result)
       : { answer: writeAnswer('update', '', first.result), dot: null };
   }
 
-  #promoted({ id }: QuorumlessPartition, { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null }): Settled {
+  #promotedResult(
+    { id }: QuorumlessPartition,
+    { dot, stamp }: { readonly dot: Dot; readonly stamp: Stamp | null },
+  ): RetryResult {
     const receipt = formatReceipt(this.#turn.options, this.#turn.slices.of(id), dot);
     return {
       answer: { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(stamp), receipt },
@@ -255,13 +261,13 @@ export function acknowledge(
   { held, copies, timeoutMs, responder, early }: WriteHeld,
 ): void {
   const { answer, isOpen } = responder;
-  const given = early ?? accepted(partition, held);
-  if (copies <= 1) return answer(given);
-  partition.promotions.whenReplicated(held, { copies, run: () => answer(given), isOpen });
-  undecidedAfter(partition, given, { timeoutMs, responder });
+  const response = early ?? acceptedAnswer(partition, held);
+  if (copies <= 1) return answer(response);
+  partition.promotions.whenReplicated(held, { copies, run: () => answer(response), isOpen });
+  answerUndecidedAtDeadline(partition, response, { timeoutMs, responder });
 }
 
-function whenSettled(partition: QuorumlessPartition, retry: Omit<WriteSettled, 'kind'>): void {
+function answerSettledRetry(partition: QuorumlessPartition, retry: Omit<WriteSettled, 'kind'>): void {
   if (retry.copies > 1) partition.persistCommit();
   partition.afterDisk({ kind: 'writeSettled', ...retry });
 }
@@ -272,27 +278,27 @@ export function acknowledgeRetry(
   { answer, dot, copies, timeoutMs, responder }: WriteSettled,
 ): void {
   if (copies <= 1 || dot === null || answer.kind !== 'key') return responder.answer(answer);
-  partition.promotions.copyWaits.add(dot, null, {
+  partition.promotions.replicationWaits.add(dot, null, {
     copies,
     run: () => responder.answer(answer),
     isOpen: responder.isOpen,
   });
-  undecidedAfter(partition, answer, { timeoutMs, responder });
+  answerUndecidedAtDeadline(partition, answer, { timeoutMs, responder });
 }
 
 /** At the deadline, the write is stored and takes effect, but fewer replicas than requested have confirmed it. */
-function undecidedAfter(
+function answerUndecidedAtDeadline(
   { turn }: QuorumlessPartition,
-  given: Extract<Answer, { kind: 'key' }>,
+  response: Extract<Answer, { kind: 'key' }>,
   { timeoutMs, responder }: Pick<WriteHeld, 'timeoutMs' | 'responder'>,
 ): void {
   if (timeoutMs === null) return;
   turn.at(turn.now.monoMs + timeoutMs, () =>
-    responder.answer({ ...given, valid: false, timeout: true, outcome: 'undecided' }),
+    responder.answer({ ...response, valid: false, timeout: true, outcome: 'undecided' }),
   );
 }
 
-function accepted(partition: QuorumlessPartition, { write }: HeldWrite): Extract<Answer, { kind: 'key' }> {
+function acceptedAnswer(partition: QuorumlessPartition, { write }: HeldWrite): Extract<Answer, { kind: 'key' }> {
   const { body, dot, stamp } = write.op;
   const receipt = formatReceipt(partition.turn.options, partition.turn.slices.of(partition.id), dot);
   const answer = {
@@ -306,7 +312,7 @@ function accepted(partition: QuorumlessPartition, { write }: HeldWrite): Extract
   // Include the resulting local value only for types whose values are small.
   if (body.type === 'register' || body.type === 'delete' || body.type === 'set' || body.type === 'document')
     return answer;
-  const view = viewOf(partition.views.local(write.key));
+  const view = viewOf(partition.views.latestView(write.key));
   return view === null || view.type !== body.type ? answer : { ...answer, view };
 }
 

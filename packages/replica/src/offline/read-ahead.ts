@@ -4,7 +4,7 @@ import type { Positions } from '../state/regions/region-record.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { ReplicaValue } from '../turn/peer-message.ts';
 
-interface Ahead extends ReplicaValue {
+interface SizedValue extends ReplicaValue {
   readonly bytes: number;
 }
 
@@ -20,20 +20,20 @@ const bytesMax = 16 * 1_024 * 1_024;
  * from read repair, and from consistent reads that the leader served for this node (I13). All replicas apply the same
  * log, so such a value supersedes the local value.
  */
-export class ReadAhead {
+export class NewerRemoteValues {
   /** Differs between processes, because a restart loses the values. */
-  readonly name: string;
+  readonly instanceId: string;
   /** The highest log positions among all the values. */
   positions: Positions = new Map();
-  readonly #byKey: Map<string, Ahead> = new Map();
+  readonly #byKey: Map<string, SizedValue> = new Map();
   #bytes = 0;
   #appliedMax = 0;
 
   constructor(name: string) {
-    this.name = name;
+    this.instanceId = name;
   }
 
-  note(key: string, { value, applied, positions }: ReplicaValue): void {
+  record(key: string, { value, applied, positions }: ReplicaValue): void {
     const known = this.#byKey.get(key);
     if (known !== undefined && known.applied >= applied) return;
     this.#forget(key);
@@ -50,21 +50,21 @@ export class ReadAhead {
 
   /** The value to read instead of the local value, or undefined if the local state is at least as new. */
   find(key: string, applied: number): Value | null | undefined {
-    return this.copyOf(key, applied)?.value;
+    return this.replicaValueOf(key, applied)?.value;
   }
 
-  copyOf(key: string, applied: number): ReplicaValue | undefined {
+  replicaValueOf(key: string, applied: number): ReplicaValue | undefined {
     if (this.#byKey.size === 0) return undefined;
     const known = this.#byKey.get(key);
     return known === undefined || known.applied <= applied ? undefined : known;
   }
 
-  keysWith(prefix: string): string[] {
+  keysWithPrefix(prefix: string): string[] {
     return Array.from(this.#byKey.keys()).filter((key) => key.startsWith(prefix));
   }
 
   /** Drops all values once the local applied index has reached the newest of them. */
-  caughtUp(applied: number): void {
+  clearIfCaughtUp(applied: number): void {
     if (this.#appliedMax === 0 || applied < this.#appliedMax) return;
     this.#appliedMax = 0;
     this.positions = new Map();

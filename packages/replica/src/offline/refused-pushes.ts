@@ -7,7 +7,7 @@ import type { Dot } from '@skerry/crdt';
  */
 const giveUpMs = 10_000;
 
-interface Range {
+interface RefusedRange {
   /** The first refused sequence number that is still missing, and the last refused one. */
   next: number;
   last: number;
@@ -20,7 +20,7 @@ interface Range {
  * or this node might promote them without their predecessors: nodes promote in dot order. A writer's dots have no gaps.
  */
 export class RefusedPushes {
-  readonly #ranges: Map<ReplicaId, Range> = new Map();
+  readonly #ranges: Map<ReplicaId, RefusedRange> = new Map();
 
   refuse({ replica, sequence }: Dot, nowMs: number): void {
     const range = this.#ranges.get(replica);
@@ -34,13 +34,13 @@ export class RefusedPushes {
   }
 
   /**
-   * True if an earlier write of this writer was refused and is still missing. `isHere` returns whether a dot is pending
+   * True if an earlier write of this writer was refused and is still missing. `isKnown` returns whether a dot is pending
    * or settled.
    */
-  followsRefusedWrite({ replica, sequence }: Dot, isHere: (dot: Dot) => boolean, nowMs: number): boolean {
+  followsRefusedWrite({ replica, sequence }: Dot, isKnown: (dot: Dot) => boolean, nowMs: number): boolean {
     const range = this.#ranges.get(replica);
     if (range === undefined) return false;
-    while (range.next <= range.last && isHere({ replica, sequence: range.next })) {
+    while (range.next <= range.last && isKnown({ replica, sequence: range.next })) {
       range.next++;
       range.refusedMs = nowMs;
     }

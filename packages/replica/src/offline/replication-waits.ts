@@ -49,7 +49,7 @@ export class ReplicationWaits {
     write.confirmed.add(this.#partition.turn.options.node);
     write.waits.push(wait);
     if (held?.released === false) this.pending.add(held);
-    this.#review(write, this.#partition.replicas());
+    this.#runSatisfied(write, this.#partition.replicas());
   }
 
   confirm(from: NodeId, dots: readonly Dot[]): void {
@@ -58,7 +58,7 @@ export class ReplicationWaits {
     for (const dot of dots) {
       const write = this.#byDot.get(dotToText(dot));
       write?.confirmed.add(from);
-      if (write !== undefined) this.#review(write, replicas);
+      if (write !== undefined) this.#runSatisfied(write, replicas);
     }
   }
 
@@ -69,7 +69,7 @@ export class ReplicationWaits {
     this.#askedMs = turn.now.monoMs;
     const replicas = this.#partition.replicas();
     // The replicas may have changed, and callers may have left.
-    for (const write of this.#byDot.values()) this.#review(write, replicas);
+    for (const write of this.#byDot.values()) this.#runSatisfied(write, replicas);
     const committed = [...this.#byDot.values()].filter(({ held }) => held?.released !== false);
     for (const node of replicas.filter((one) => turn.connected.has(one))) {
       const dots = committed.flatMap((write) => (isStoredAt(write, node) ? [] : [write.dot])).slice(0, dotsAskedMax);
@@ -77,7 +77,7 @@ export class ReplicationWaits {
     }
   }
 
-  #review(write: AwaitedWrite, replicas: readonly NodeId[]): void {
+  #runSatisfied(write: AwaitedWrite, replicas: readonly NodeId[]): void {
     const count = replicas.filter((node) => isStoredAt(write, node)).length;
     const isMet = ({ copies }: ReplicationWait): boolean => count > 0 && count >= Math.min(copies, replicas.length);
     const met = write.waits.filter(isMet);

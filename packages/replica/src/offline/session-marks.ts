@@ -13,38 +13,38 @@ import type { OfflineCore } from './core.ts';
  * its scope, a mark is satisfied as long as the replica has those values. Elsewhere it means the log position itself.
  */
 
-type Replica = Pick<OfflineCore, 'state' | 'readAhead'>;
+type ReplicaView = Pick<OfflineCore, 'state' | 'newerRemoteValues'>;
 
-const logBits = 2 ** 32;
+const logIdModulus = 2 ** 32;
 /** The mark with this origin holds the Raft index of the last merged page, because all pages can have the same positions. */
-const pages = replicaId(0);
+const lastPageOrigin = replicaId(0);
 
 /** The positions that a session has seen after a read at this replica. */
-export function sessionPositions(replica: Replica): Position[] {
+export function sessionPositions(replica: ReplicaView): Position[] {
   const { header } = replica.state;
   const own = Array.from(header.origins, ([origin, { applied }]) => ({ origin, sequence: applied }));
-  if (header.ahead === undefined && replica.readAhead.positions.size === 0) return own;
+  if (header.ahead === undefined && replica.newerRemoteValues.positions.size === 0) return own;
   const marks = scopesOf(replica).flatMap(({ scope, positions }) =>
     [...positions].flatMap(([origin, sequence]) => {
-      const mark = { origin: inScope(origin, scope), sequence };
+      const mark = { origin: toggleScope(origin, scope), sequence };
       // Always report the log's own position too, or `dropCoveredMarks` would mistake the mark for it.
-      return origin === pages || header.origins.has(origin) ? [mark] : [mark, { origin, sequence: 0 }];
+      return origin === lastPageOrigin || header.origins.has(origin) ? [mark] : [mark, { origin, sequence: 0 }];
     }),
   );
   return [...own, ...marks];
 }
 
 /** The log positions that this replica needs to serve a session. A mark of a log that it does not know remains, and is never reached. */
-export function neededPositions(replica: Replica, seen: readonly Position[]): readonly Position[] {
+export function neededPositions(replica: ReplicaView, seen: readonly Position[]): readonly Position[] {
   const { origins } = replica.state.header;
   if (seen.every(({ origin }) => origins.has(origin))) return seen;
   const scopes = scopesOf(replica);
   return seen.flatMap((mark) => {
     if (origins.has(mark.origin)) return [mark];
-    const known = scopes.flatMap(({ scope, positions }) => positions.get(inScope(mark.origin, scope)) ?? []);
+    const known = scopes.flatMap(({ scope, positions }) => positions.get(toggleScope(mark.origin, scope)) ?? []);
     if (known.some((sequence) => sequence >= mark.sequence)) return [];
     // The order of pages matters only in a region that is still merging them.
-    if (isOfLog(mark.origin, pages)) return known.length === 0 ? [] : [mark];
+    if (isOfLog(mark.origin, lastPageOrigin)) return known.length === 0 ? [] : [mark];
     const log = [...origins.keys()].find((origin) => isOfLog(mark.origin, origin));
     return [log === undefined ? mark : { origin: log, sequence: mark.sequence }];
   });
@@ -52,7 +52,7 @@ export function neededPositions(replica: Replica, seen: readonly Position[]): re
 
 /** Deletes the marks from `known` once a replica reports positions that cover them all. Both hold positions as clients see them. */
 export function dropCoveredMarks(known: Map<ReplicaId, number>, reported: readonly Position[]): void {
-  if (reported.some(({ origin }) => isOfLog(origin, pages))) return;
+  if (reported.some(({ origin }) => isOfLog(origin, lastPageOrigin))) return;
   const ranks = new Set(reported.map((one) => fromClientForm.rank(one)));
   const absent = Array.from(known, ([origin, sequence]) => ({ origin, sequence })).filter(
     (mark) => ranks.has(fromClientForm.rank(mark)) && !reported.some(({ origin }) => origin === mark.origin),
@@ -61,18 +61,23 @@ export function dropCoveredMarks(known: Map<ReplicaId, number>, reported: readon
     const ofLog = reported.filter(
       (one) => isOfLog(one.origin, mark.origin) && fromClientForm.rank(one) === fromClientForm.rank(mark),
     );
-    return isOfLog(mark.origin, pages) || (ofLog.length > 0 && ofLog.every((one) => one.sequence >= mark.sequence));
+    return (
+      isOfLog(mark.origin, lastPageOrigin) || (ofLog.length > 0 && ofLog.every((one) => one.sequence >= mark.sequence))
+    );
   };
   if (absent.every(isCovered)) for (const { origin } of absent) known.delete(origin);
 }
 
-function scopesOf({ state, readAhead }: Replica): { readonly scope: number; readonly positions: Positions }[] {
+function scopesOf({
+  state,
+  newerRemoteValues,
+}: ReplicaView): { readonly scope: number; readonly positions: Positions }[] {
   const { header, regions } = state;
   const merged = regions.unreached(header.ahead?.positions ?? new Map());
-  if (merged.size > 0) merged.set(pages, header.ahead?.index ?? 0);
+  if (merged.size > 0) merged.set(lastPageOrigin, header.ahead?.index ?? 0);
   return [
     { scope: scopeOf(`${header.origin}`), positions: merged },
-    { scope: scopeOf(readAhead.name), positions: regions.unreached(readAhead.positions) },
+    { scope: scopeOf(newerRemoteValues.instanceId), positions: regions.unreached(newerRemoteValues.positions) },
   ];
 }
 
@@ -82,10 +87,10 @@ function scopeOf(name: string): number {
 }
 
 /** This function is its own inverse. */
-function inScope(origin: ReplicaId, scope: number): ReplicaId {
-  return replicaId((Math.floor(origin / logBits) ^ scope) * logBits + (origin % logBits));
+function toggleScope(origin: ReplicaId, scope: number): ReplicaId {
+  return replicaId((Math.floor(origin / logIdModulus) ^ scope) * logIdModulus + (origin % logIdModulus));
 }
 
 function isOfLog(mark: ReplicaId, log: ReplicaId): boolean {
-  return mark % logBits === log % logBits;
+  return mark % logIdModulus === log % logIdModulus;
 }

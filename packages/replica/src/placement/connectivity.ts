@@ -4,7 +4,7 @@ import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { Turn } from '../turn/turn.ts';
 
 const reportEveryMs = 500;
-const reportKeptMs = 3_000;
+const reportTtlMs = 3_000;
 /**
  * How long a peer must stay better connected before leadership moves. Nodes notice at different times that a member has
  * stopped or started, which briefly looks like a broken link.
@@ -62,19 +62,19 @@ export class Connectivity {
     const isChanged = unreached.join() !== this.#unreached.join();
     this.#unreached = unreached;
     for (const [peer, report] of this.#reports) {
-      if (!connected.has(peer) || now.monoMs - report.atMs > reportKeptMs) this.#reports.delete(peer);
+      if (!connected.has(peer) || now.monoMs - report.atMs > reportTtlMs) this.#reports.delete(peer);
       else if (isChanged) this.#reports.set(peer, { ...report, betterSinceMs: null });
     }
     if (unreached.length === 0) return;
     for (const peer of connected) this.#report(peer);
-    this.#handOver();
+    this.#transferToBetterPeers();
   }
 
   #report(to: NodeId): void {
     this.#turn.send(to, { kind: 'unreached', members: this.#unreached });
   }
 
-  #handOver(): void {
+  #transferToBetterPeers(): void {
     const better = [...this.#reports]
       .filter(([, { atMs, betterSinceMs }]) => betterSinceMs !== null && atMs - betterSinceMs >= confirmMs)
       .sort(([, a], [, b]) => a.unreached.length - b.unreached.length)

@@ -1,6 +1,6 @@
 import type { PartitionId } from '@skerry/base';
 import { parseTicket, ticketText, type Answer, type ClientRequest } from '@skerry/api';
-import { orderId, type LeaseOrder } from '../state/leases/lease-order.ts';
+import { leaseOrderId, type LeaseOrder } from '../state/leases/lease-order.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import { writeAnswer } from '../writes/answers.ts';
@@ -8,17 +8,17 @@ import { leaseKeysIn, withLeaseKeys } from '../writes/lease-keys.ts';
 import type { RequestForwarder } from './request-forwarder.ts';
 import { placeholderKey } from './scope.ts';
 
-type Ordered = Answer & { readonly order: LeaseOrder };
+type AnswerWithOrder = Answer & { readonly order: LeaseOrder };
 
 /**
  * Adds the lease order (the decided grant or revocation) to the initial partition's response. The forwarding node
  * passes the order on to the other descendants.
  */
-export function withOrder(answer: Answer, { lease, ttlMs, order, atMs }: LeaseOrder): Ordered {
+export function withOrder(answer: Answer, { lease, ttlMs, order, atMs }: LeaseOrder): AnswerWithOrder {
   return { ...answer, order: { lease, ttlMs, order, atMs } };
 }
 
-function isOrdered(answer: Answer): answer is Ordered {
+function hasOrder(answer: Answer): answer is AnswerWithOrder {
   return 'order' in answer;
 }
 
@@ -42,9 +42,9 @@ export class DescendantRequests {
     const { operation } = request;
     const startMs = this.#turn.now.monoMs;
     const isForRoot = operation.kind === 'leaseGrant' || operation.kind === 'leaseRevoke';
-    const asked = isForRoot ? partitions.slice(0, 1) : partitions;
-    this.#askAll(asked, { request, isWanted: responder.isOpen }, (answer) => {
-      if (isOrdered(answer)) this.#forwardOrder(answer, { request, partitions, responder, startMs });
+    const targets = isForRoot ? partitions.slice(0, 1) : partitions;
+    this.#askAll(targets, { request, isWanted: responder.isOpen }, (answer) => {
+      if (hasOrder(answer)) this.#forwardOrder(answer, { request, partitions, responder, startMs });
       else responder.answer(answer);
     });
   }
@@ -53,23 +53,25 @@ export class DescendantRequests {
    * Forwards a grant or revocation to the other descendants. The initial partition's decision is final, so no fence
    * stops this. At the deadline the client gets a ticket, and resolving it resumes here.
    */
-  #forwardOrder({ order, ...answer }: Ordered, { request, partitions, responder, startMs }: Call): void {
+  #forwardOrder({ order, ...answer }: AnswerWithOrder, { request, partitions, responder, startMs }: Call): void {
     const { options } = this.#turn;
     const { lease, ttlMs } = order;
     const [root = 0, ...others] = partitions;
     const key = placeholderKey;
-    const told: ClientRequest = {
+    const orderRequest: ClientRequest = {
       operation: ttlMs === 0 ? { kind: 'leaseRevoke', lease, key } : { kind: 'leaseGrant', lease, key, ttlMs },
-      id: { ...orderId(order), retry: true },
+      id: { ...leaseOrderId(order), retry: true },
       timeoutMs: null,
     };
-    this.#askAll(others, { request: told, isWanted: responder.isOpen }, () => responder.answer(answer));
+    this.#askAll(others, { request: orderRequest, isWanted: responder.isOpen }, () => responder.answer(answer));
     const { operation, id, timeoutMs } = request;
     const name = operation.kind === 'resolve' ? parseTicket(operation.ticket) : id;
     if (timeoutMs === null || name == null) return;
     const ticket = ticketText({ ...name, region: options.region, partition: root });
-    const late = writeAnswer(operation.kind === 'resolve' ? 'resolve' : 'leaseRevoke', ticket, { kind: 'undecided' });
-    this.#turn.at(startMs + timeoutMs + options.timing.fenceGraceMs, () => responder.answer(late));
+    const timeoutAnswer = writeAnswer(operation.kind === 'resolve' ? 'resolve' : 'leaseRevoke', ticket, {
+      kind: 'undecided',
+    });
+    this.#turn.at(startMs + timeoutMs + options.timing.fenceGraceMs, () => responder.answer(timeoutAnswer));
   }
 
   /** Calls `onAnswer` once, as soon as the responses determine the result. */
@@ -87,7 +89,7 @@ export class DescendantRequests {
         if (!isOpen()) return;
         answers[at] = given;
         // Only the partition that owns the key can report a final result.
-        isAnswered = kind === 'resolve' ? isCarriedOut(given) : kind === 'receipt' && isSettled(given);
+        isAnswered = kind === 'resolve' ? isFinalOutcome(given) : kind === 'receipt' && isFinalReceipt(given);
         if (isAnswered) onAnswer(given);
         else if (answers.every((one) => one !== null)) onAnswer(mergeAnswers(kind, answers));
       };
@@ -103,13 +105,13 @@ interface Call {
   readonly startMs: number;
 }
 
-function isCarriedOut(answer: Answer): boolean {
-  if (isOrdered(answer)) return true;
+function isFinalOutcome(answer: Answer): boolean {
+  if (hasOrder(answer)) return true;
   if (answer.kind !== 'key' && answer.kind !== 'txn' && answer.kind !== 'program') return false;
   return answer.outcome !== 'notApplied' && answer.outcome !== 'undecided';
 }
 
-function isSettled(answer: Answer): boolean {
+function isFinalReceipt(answer: Answer): boolean {
   return answer.kind === 'receipt' && answer.state !== 'accepted' && answer.state !== 'unknown';
 }
 

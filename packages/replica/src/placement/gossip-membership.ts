@@ -4,7 +4,7 @@ import { Swim } from '../gossip/swim.ts';
 
 import { readNode } from '../state/fields.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
-import { groupsLayout, type GroupFacts } from '../turn/placement-message.ts';
+import { groupsLayout, type GroupMembership } from '../turn/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Places } from './places.ts';
 
@@ -26,7 +26,7 @@ export class GossipMembership {
   readonly #dead: Set<NodeId> = new Set();
   #swim: Swim | null = null;
   #members: readonly MemberRecord[] = [];
-  #changes = 0;
+  #changeCount = 0;
 
   /** `onChange` is called when a member dies or recovers, or a leader changes. */
   constructor(turn: Turn, places: Places, onChange: () => void) {
@@ -36,7 +36,7 @@ export class GossipMembership {
   }
 
   /** The number of ticks until gossip has work. */
-  restTicks(): number {
+  idleTicks(): number {
     const { now, options } = this.#turn;
     return Math.max(
       1,
@@ -46,8 +46,8 @@ export class GossipMembership {
 
   tick(members: readonly MemberRecord[]): void {
     const turn = this.#turn;
-    const copies = this.#places.table?.copies ?? Number.POSITIVE_INFINITY;
-    if (members.length <= copies) {
+    const replicationFactor = this.#places.table?.copies ?? Number.POSITIVE_INFINITY;
+    if (members.length <= replicationFactor) {
       this.#swim = turn.dead = null;
       return;
     }
@@ -70,14 +70,14 @@ export class GossipMembership {
   }
 
   /** Spreads the reports of the groups that this node leads. It is called when any of them changes. */
-  spread(groups: readonly GroupFacts[]): void {
+  spreadReports(groups: readonly GroupMembership[]): void {
     if (this.#swim === null) return;
-    this.#changes++;
+    this.#changeCount++;
     for (const group of groups) {
       const writer = new ByteWriter(128).text(this.#turn.options.node);
       groupsLayout.write(writer, [group]);
       const bytes = writer.finish();
-      const version = group.term * changesPerTerm + (this.#changes % changesPerTerm);
+      const version = group.term * changesPerTerm + (this.#changeCount % changesPerTerm);
       if (group.partition < factNamesMax && bytes.length <= factBytesMax)
         this.#swim.spread({ name: group.partition, version, bytes });
     }

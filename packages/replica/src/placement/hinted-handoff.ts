@@ -4,13 +4,13 @@ import type { Partition } from '../partition.ts';
 import { isSeenIn } from '../state/regions/session-slices.ts';
 import type { Turn } from '../turn/turn.ts';
 import { markBehind } from '../writes/answers.ts';
-import { afterOf, isKeyRead, isLocalWrite } from './scope.ts';
+import { afterOf, isKeyRead, isQuorumlessWrite } from './scope.ts';
 import type { SubRequests } from './sub-requests.ts';
 
 /** The number of nodes that store a write while it cannot be promoted. */
 const hintNodeCount = 3;
 /** A read waits this long for the other hint nodes, unless links are slow. */
-const viewMsMax = 100;
+const readWaitMsMax = 100;
 /** A key that no hint node has may be written later, so it is read again after this time. */
 const readAgainMs = 250;
 
@@ -45,7 +45,8 @@ export class HintedHandoff {
     const { operation } = request;
     if (id === undefined || others.length > 0) return false;
     if (isKeyRead(operation) && !operation.consistent) this.#read({ ...request, operation }, id, callbacks);
-    else if (!isLocalWrite(operation) || (operation.kind === 'update' && removesSeen(operation.change))) return false;
+    else if (!isQuorumlessWrite(operation) || (operation.kind === 'update' && isObservedRemove(operation.change)))
+      return false;
     else if (!this.#sessionHasSeen(given, id)) this.#serveHere(request, id, callbacks);
     else this.#serveHere(request, id, { ...callbacks, onAnswer: (answer) => callbacks.onAnswer(markBehind(answer)) });
     return true;
@@ -68,21 +69,24 @@ export class HintedHandoff {
     const nextMs = this.#turn.now.monoMs + readAgainMs;
     const r =
       1 + [...(this.#parts.partitions[id] as Partition).pushTargets(Math.max(hintNodeCount, operation.r ?? 1))].length;
-    const waitMs = Math.max(viewMsMax, Math.ceil(2 * this.#turn.roundTrips.slowestMs));
+    const waitMs = Math.max(readWaitMsMax, Math.ceil(2 * this.#turn.roundTrips.slowestMs));
     const timeoutMs = Math.min(request.timeoutMs ?? waitMs, waitMs);
     const finish = (answer: Answer): void => {
       if (answer.kind !== 'key') return onAnswer(answer);
       // A response without a version means that the key does not exist, which is known only if it was deleted here.
-      if (answer.version === null && this.#parts.partitions[id]?.views.durable(operation.key) === null)
+      if (answer.version === null && this.#parts.partitions[id]?.views.durableView(operation.key) === null)
         onNothing(nextMs);
       else onAnswer(markBehind(answer));
     };
-    const retryAlone = (answer: Answer): void => {
+    const retryLocally = (answer: Answer): void => {
       if (answer.kind !== 'key' || !answer.timeout) return finish(answer);
       // This node has stored the writes of the hint nodes that responded in time.
       this.#serveHere({ ...request, operation: { ...operation, r: 1 } }, id, { onNothing, onAnswer: finish });
     };
-    this.#serveHere({ ...request, operation: { ...operation, r }, timeoutMs }, id, { onNothing, onAnswer: retryAlone });
+    this.#serveHere({ ...request, operation: { ...operation, r }, timeoutMs }, id, {
+      onNothing,
+      onAnswer: retryLocally,
+    });
   }
 
   #serveHere(request: ClientRequest, id: PartitionId, { onAnswer, onNothing }: Callbacks): void {
@@ -102,6 +106,6 @@ export class HintedHandoff {
  * True if the change removes the writes that the node has seen. A hint node has seen none, and would report success
  * without an effect.
  */
-function removesSeen(change: ValueChange): boolean {
+function isObservedRemove(change: ValueChange): boolean {
   return 'action' in change && ['remove', 'disable', 'reset', 'compact'].includes(change.action);
 }

@@ -28,11 +28,11 @@ interface Source {
   /** The source has another page, and waits until the client has room. */
   isWaiting: boolean;
   /** The client has received part of this source's state. */
-  isInState: boolean;
+  isStatePartlySent: boolean;
 }
 
 /** The maximum number of events that may be buffered while the state is sent. Beyond it, the watch starts over. */
-const heldEventsMax = 50_000;
+const bufferedEventsMax = 50_000;
 const retryMs = 50;
 
 /**
@@ -48,9 +48,9 @@ export class JoinedWatch {
   /** The partitions whose state is still to be sent. Empty while the watch follows changes. */
   #unsent: readonly PartitionId[] = [];
   /** The client has received a part of the state. */
-  #isInState = false;
+  #isStatePartlySent = false;
   /** Changes that wait for the end of the state, or until every source has reported where it starts. */
-  #held: { readonly source: Source; readonly page: WatchPage }[] = [];
+  #buffered: { readonly source: Source; readonly page: WatchPage }[] = [];
   /** The time since which each partition has had no responding source. */
   readonly #silentSinceMs: Map<PartitionId, number> = new Map();
   /** Partitions that have been silent for too long, or whose source reports `behind`. */
@@ -73,10 +73,10 @@ export class JoinedWatch {
    * Stops the watch, and returns an operation that resumes it. If it cannot be resumed, sends the client an error and
    * returns null.
    */
-  take(): WatchOperation | null {
+  detach(): WatchOperation | null {
     this.stop();
     const { handle, operation } = this.#watch;
-    if (this.#isInState) {
+    if (this.#isStatePartlySent) {
       this.#context.turn.answer(handle, stateBroken);
       return null;
     }
@@ -100,16 +100,16 @@ export class JoinedWatch {
   }
 
   #follow(partitions: readonly PartitionId[]): void {
-    for (const { to, partitions: some } of this.#context.forwarder.groupsOf(partitions)) {
+    for (const { to, partitions: some } of this.#context.forwarder.groupByNode(partitions)) {
       if (to === null) this.#retry(some, () => this.#follow(some));
-      else this.#open(to, some, this.#hasPositions(some) ? this.#bareCursor() : null);
+      else this.#open(to, some, this.#hasPositions(some) ? this.#cursorWithoutEpoch() : null);
     }
   }
 
   /** Requests the next node's part of the state, unless a node is still sending its part. */
   #requestState(): void {
     if ([...this.#sources].some((source) => this.#sendsState(source))) return;
-    for (const { to, partitions } of this.#context.forwarder.groupsOf(this.#unsent))
+    for (const { to, partitions } of this.#context.forwarder.groupByNode(this.#unsent))
       if (to !== null) return this.#open(to, partitions, '');
     if (this.#unsent.length > 0) this.#retry(this.#unsent, () => this.#requestState());
   }
@@ -120,18 +120,18 @@ export class JoinedWatch {
       partitions,
       request: { operation: { ...this.#watch.operation, cursor }, timeoutMs: null },
       // After an error, such as too many watches, another attempt can succeed.
-      onAnswer: (answer) => (answer.kind === 'watch' ? this.#received(source, answer) : this.#lost(source)),
-      onEnd: () => this.#lost(source),
+      onAnswer: (answer) => (answer.kind === 'watch' ? this.#onPage(source, answer) : this.#onSourceLost(source)),
+      onEnd: () => this.#onSourceLost(source),
     });
-    const source: Source = { partitions, sent, isWaiting: false, isInState: false };
+    const source: Source = { partitions, sent, isWaiting: false, isStatePartlySent: false };
     this.#sources.add(source);
   }
 
-  #lost(source: Source): void {
+  #onSourceLost(source: Source): void {
     if (!this.#sources.delete(source)) return;
     // The replacement source resumes from the client's position, and so sends these pages again.
-    this.#held = this.#held.filter((one) => one.source !== source);
-    if (source.isInState) return this.#startOver();
+    this.#buffered = this.#buffered.filter((one) => one.source !== source);
+    if (source.isStatePartlySent) return this.#startOver();
     const { partitions } = source;
     this.#retry(partitions, () => (this.#sendsState(source) ? this.#requestState() : this.#follow(partitions)));
   }
@@ -151,22 +151,22 @@ export class JoinedWatch {
     if (!wasBehind && this.#behind.size > 0 && this.#unsent.length === 0 && this.#hasPositions()) this.#sendChanges();
   }
 
-  #received(source: Source, page: WatchPage): void {
+  #onPage(source: Source, page: WatchPage): void {
     for (const id of source.partitions) {
       this.#silentSinceMs.delete(id);
       if (page.behind === true) this.#behind.add(id);
       else this.#behind.delete(id);
     }
     if (page.reset !== undefined) return this.#sendsState(source) ? this.#sendState(source, page) : this.#startOver();
-    this.#held.push({ source, page });
+    this.#buffered.push({ source, page });
     if (this.#unsent.length > 0) {
-      if (this.#held.reduce((sum, one) => sum + one.page.events.length, 0) > heldEventsMax) this.#startOver();
+      if (this.#buffered.reduce((sum, one) => sum + one.page.events.length, 0) > bufferedEventsMax) this.#startOver();
       else if (page.more === true) source.sent.ready();
       return;
     }
     source.isWaiting = page.more === true;
-    const heard = new Set(this.#held.flatMap((one) => one.source.partitions));
-    if (this.#hasPositions(this.#watch.partitions.filter((id) => !heard.has(id)))) this.#sendChanges();
+    const responded = new Set(this.#buffered.flatMap((one) => one.source.partitions));
+    if (this.#hasPositions(this.#watch.partitions.filter((id) => !responded.has(id)))) this.#sendChanges();
   }
 
   /**
@@ -175,34 +175,34 @@ export class JoinedWatch {
    */
   #startOver(): void {
     this.stop();
-    if (this.#isInState) {
+    if (this.#isStatePartlySent) {
       this.#context.turn.answer(this.#watch.handle, stateBroken);
       return this.#watch.onOver();
     }
-    this.#held = [];
+    this.#buffered = [];
     this.#positions.fill(null);
     this.#unsent = this.#watch.partitions;
     this.#requestState();
   }
 
   #sendState(source: Source, { events, cursor, reset }: WatchPage): void {
-    source.isWaiting = source.isInState = reset === 'more';
+    source.isWaiting = source.isStatePartlySent = reset === 'more';
     if (reset === 'last') {
       this.#advance(source, cursor);
       this.#unsent = this.#unsent.filter((id) => !source.partitions.includes(id));
     }
-    this.#isInState = this.#unsent.length > 0;
-    if (this.#isInState) return this.#send({ kind: 'watch', events, cursor: '', reset: 'more' });
+    this.#isStatePartlySent = this.#unsent.length > 0;
+    if (this.#isStatePartlySent) return this.#send({ kind: 'watch', events, cursor: '', reset: 'more' });
     this.#send({ kind: 'watch', events, cursor: this.#cursor(), reset: 'last' });
-    if (this.#held.length > 0) this.#sendChanges();
+    if (this.#buffered.length > 0) this.#sendChanges();
   }
 
   #sendChanges(): void {
-    const held = this.#held.splice(0);
+    const buffered = this.#buffered.splice(0);
     // Positions advance only now, because a client that resumes from an earlier page must still get these changes.
-    for (const { source, page } of held) this.#advance(source, page.cursor);
-    const more = held.some(({ source }) => source.isWaiting) ? { more: true as const } : {};
-    this.#send({ kind: 'watch', events: held.flatMap(({ page }) => page.events), cursor: this.#cursor(), ...more });
+    for (const { source, page } of buffered) this.#advance(source, page.cursor);
+    const more = buffered.some(({ source }) => source.isWaiting) ? { more: true as const } : {};
+    this.#send({ kind: 'watch', events: buffered.flatMap(({ page }) => page.events), cursor: this.#cursor(), ...more });
   }
 
   #send(page: WatchPage): void {
@@ -225,12 +225,12 @@ export class JoinedWatch {
   }
 
   /** Sources get no epoch, because this node has checked it. */
-  #bareCursor(): string {
+  #cursorWithoutEpoch(): string {
     const { options, slices } = this.#context.turn;
     return formatCursor(options.region, this.#positions, slices);
   }
 
   #cursor(): string {
-    return withEpoch(this.#bareCursor(), this.#context.turn);
+    return withEpoch(this.#cursorWithoutEpoch(), this.#context.turn);
   }
 }

@@ -2,7 +2,7 @@ import { nodeId, partitionId, type NodeId } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextLeaderTransfer, type LedGroup } from './leader-balancer.ts';
-import { place } from './place.ts';
+import { placePartitions } from './place.ts';
 
 const node = (number: number): NodeId => nodeId(`n${number}`);
 
@@ -28,7 +28,7 @@ describe('leadership', () => {
     fc.assert(
       fc.property(fc.integer({ min: 3, max: 9 }), fc.infiniteStream(fc.nat()), (nodeCount, chance) => {
         const members = Array.from({ length: nodeCount }, (_, i) => ({ node: node(i), zone: `${i}`, weight: 1 }));
-        const groups = place(members, 8 * nodeCount, 3).map((voters, partition) => ({
+        const groups = placePartitions(members, 8 * nodeCount, 3).map((voters, partition) => ({
           partition: partitionId(partition),
           leader: voters[(chance.next().value as number) % voters.length] as NodeId,
           voters,

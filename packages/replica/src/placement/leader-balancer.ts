@@ -16,7 +16,7 @@ export interface LedGroup {
  * stopping node transfers its leaderships in a fifth of this time, and so gets none back.
  */
 const stableLeadersMs = 5_000;
-const lookEveryMs = 250;
+const checkEveryMs = 250;
 
 /**
  * Balances leaders across nodes, because leaders do more work than followers. A node transfers a partition to another
@@ -28,9 +28,9 @@ export class LeaderBalancer {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #places: Places;
-  #seen = '';
-  #sinceMs = 0;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #lastLeaders = '';
+  #stableSinceMs = 0;
+  #checkedMs = Number.NEGATIVE_INFINITY;
 
   constructor(turn: Turn, partitions: readonly Partition[], places: Places) {
     this.#turn = turn;
@@ -41,16 +41,16 @@ export class LeaderBalancer {
 
   tick(): void {
     const { now, connected, peersFull, options } = this.#turn;
-    if (this.#places.table === null || now.monoMs - this.#lookedMs < lookEveryMs) return;
-    this.#lookedMs = now.monoMs;
+    if (this.#places.table === null || now.monoMs - this.#checkedMs < checkEveryMs) return;
+    this.#checkedMs = now.monoMs;
     if (!this.#partitions.some(({ isLeader }) => isLeader)) return;
-    const seen = this.#partitions.map(({ id }) => this.#places.leaderOf(id)).join();
-    if (seen !== this.#seen) {
-      this.#seen = seen;
-      this.#sinceMs = now.monoMs;
+    const leaders = this.#partitions.map(({ id }) => this.#places.leaderOf(id)).join();
+    if (leaders !== this.#lastLeaders) {
+      this.#lastLeaders = leaders;
+      this.#stableSinceMs = now.monoMs;
     }
-    if (now.monoMs - this.#sinceMs < stableLeadersMs) return;
-    this.#sinceMs = now.monoMs;
+    if (now.monoMs - this.#stableSinceMs < stableLeadersMs) return;
+    this.#stableSinceMs = now.monoMs;
     const groups = this.#partitions.map(({ id, config, isLeader }): LedGroup => ({
       partition: id,
       leader: this.#places.leaderOf(id),
@@ -74,10 +74,10 @@ export function nextLeaderTransfer(
   node: NodeId,
   groups: readonly LedGroup[],
 ): { readonly partition: PartitionId; readonly to: NodeId } | null {
-  const ledBy = (one: NodeId): number => groups.filter(({ leader }) => leader === one).length;
-  const own = ledBy(node);
+  const ledCount = (one: NodeId): number => groups.filter(({ leader }) => leader === one).length;
+  const own = ledCount(node);
   const choices = groups.flatMap(({ partition, leader, voters }) =>
-    leader === node ? voters.map((to) => ({ partition, to, count: ledBy(to) })) : [],
+    leader === node ? voters.map((to) => ({ partition, to, count: ledCount(to) })) : [],
   );
   const [best] = choices.filter(({ count }) => count + 2 <= own).sort((a, b) => a.count - b.count);
   return best === undefined ? null : { partition: best.partition, to: best.to };

@@ -1,11 +1,11 @@
 import { nodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
-import { place } from './place.ts';
+import { placePartitions } from './place.ts';
 
 it('places 4,096 partitions on 50 nodes in much less time than an election takes', () => {
   const members = Array.from({ length: 50 }, (_, i) => ({ node: nodeId(`n${i + 1}`), zone: `z${i}`, weight: 1 }));
-  place(members, 4_096, 3);
+  placePartitions(members, 4_096, 3);
   const startMs = performance.now();
-  place(members, 4_096, 3);
+  placePartitions(members, 4_096, 3);
   expect(performance.now() - startMs).toBeLessThan(200);
 });

@@ -1,6 +1,6 @@
 import { nodeId, SeededRandom, type NodeId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
-import { place, type PlaceMember } from './place.ts';
+import { placePartitions, type PlaceMember } from './place.ts';
 
 const copies = 3;
 
@@ -25,7 +25,7 @@ describe('place', () => {
   it.each([8, 32, 256, 1_024])('gives no node above 1.25 times the mean of %i partitions', (partitions) => {
     for (let count = copies + 1; count <= 24; count++) {
       const mean = (partitions * copies) / count;
-      const found = loads(place(members(count), partitions, copies));
+      const found = loads(placePartitions(members(count), partitions, copies));
       expect(Math.max(...found.values())).toBeLessThanOrEqual(Math.max(Math.ceil(mean), mean * 1.25));
     }
   });
@@ -33,8 +33,8 @@ describe('place', () => {
   it('gives a node that joins about its share, and moves little between the others', () => {
     for (let count = copies; count <= 20; count++) {
       const all = members(count + 1);
-      const before = place(all.slice(0, count), 1_024, copies);
-      const [joined, others] = moved(before, place(all, 1_024, copies), nodeId(`n${count + 1}`));
+      const before = placePartitions(all.slice(0, count), 1_024, copies);
+      const [joined, others] = moved(before, placePartitions(all, 1_024, copies), nodeId(`n${count + 1}`));
       const share = (1_024 * copies) / (count + 1);
       expect(joined / share).toBeGreaterThan(0.6);
       expect(joined / share).toBeLessThanOrEqual(1.26);
@@ -45,11 +45,11 @@ describe('place', () => {
   it('is the same in whatever order the members are named', () => {
     const random = new SeededRandom(1);
     const all = members(9, 4);
-    const expected = place(all, 64, copies);
+    const expected = placePartitions(all, 64, copies);
     for (let i = 0; i < 20; i++) {
       const order = new Map(all.map((member) => [member, random.uint32()]));
       const shuffled = [...all].sort((a, b) => (order.get(a) as number) - (order.get(b) as number));
-      expect(place(shuffled, 64, copies)).toEqual(expected);
+      expect(placePartitions(shuffled, 64, copies)).toEqual(expected);
     }
   });
 
@@ -61,18 +61,18 @@ describe('place', () => {
   ])('puts the copies into as many zones as there are: of %i, into %i', (zones, expected) => {
     const all = members(12, zones);
     const zoneOf = new Map(all.map(({ node, zone }) => [node, zone]));
-    for (const holders of place(all, 256, copies))
+    for (const holders of placePartitions(all, 256, copies))
       expect(new Set(holders.map((node) => zoneOf.get(node))).size).toBe(expected);
   });
 
   it('holds everything everywhere where there are no more nodes than copies', () => {
-    expect(place(members(2), 4, copies)).toEqual(Array.from({ length: 4 }, () => ['n1', 'n2']));
-    expect(place([], 2, copies)).toEqual([[], []]);
+    expect(placePartitions(members(2), 4, copies)).toEqual(Array.from({ length: 4 }, () => ['n1', 'n2']));
+    expect(placePartitions([], 2, copies)).toEqual([[], []]);
   });
 
   it('gives twice as much to a node of twice the weight', () => {
     const all = members(8).map((member, i) => ({ ...member, weight: i === 0 ? 2 : 1 }));
-    const found = loads(place(all, 1_024, copies));
+    const found = loads(placePartitions(all, 1_024, copies));
     const others = all.slice(1).map(({ node }) => found.get(node) ?? 0);
     const mean = others.reduce((a, b) => a + b, 0) / others.length;
     expect((found.get(nodeId('n1')) ?? 0) / mean).toBeGreaterThan(1.5);

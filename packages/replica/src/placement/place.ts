@@ -12,7 +12,7 @@ export interface PlaceMember {
 /** Virtual nodes per member of weight 1. More points spread the load more evenly, but make the ring larger. */
 const pointsPerMember = 128;
 /** No member gets more than this multiple of its fair share, unless rounding to a partition requires it. */
-const loadMax = 1.25;
+const loadFactorMax = 1.25;
 
 /** A virtual node: its position on the ring, and an index into the sorted members. */
 interface Point {
@@ -29,20 +29,20 @@ interface Point {
  * members. The result does not depend on the order of `members`, so all nodes with the same member list compute the
  * same placement.
  */
-export function place(members: readonly PlaceMember[], partitionCount: number, copies: number): NodeId[][] {
+export function placePartitions(members: readonly PlaceMember[], partitionCount: number, copies: number): NodeId[][] {
   const sorted = [...members].sort((a, b) => compareText(a.node, b.node));
   const count = Math.min(copies, sorted.length);
   const ring = ringOf(sorted);
   const spareCapacity = capacitiesOf(sorted, partitionCount * count);
   const zoneOf = sorted.map(({ zone }) => zone);
-  const places: number[][] = [];
+  const placement: number[][] = [];
   for (let partition = 0; partition < partitionCount; partition++) {
     const chosen: number[] = [];
     const start = firstAfter(ring, positionOf(partition));
-    const take = (isFit: (member: number) => boolean): void => {
+    const take = (isEligible: (member: number) => boolean): void => {
       for (let i = 0; i < ring.length && chosen.length < count; i++) {
         const { member } = ring[(start + i) % ring.length] as Point;
-        if (chosen.includes(member) || !isFit(member)) continue;
+        if (chosen.includes(member) || !isEligible(member)) continue;
         chosen.push(member);
         (spareCapacity[member] as number)--;
       }
@@ -53,11 +53,11 @@ export function place(members: readonly PlaceMember[], partitionCount: number, c
     take(hasRoom);
     // All members with spare capacity already host this partition, so a full member moves another partition to one of
     // them.
-    take((member) => hasRoom(member) || makeRoom(member, places, spareCapacity));
+    take((member) => hasRoom(member) || makeRoom(member, placement, spareCapacity));
     take(() => true);
-    places.push(chosen);
+    placement.push(chosen);
   }
-  return places.map((chosen) => chosen.map((member) => (sorted[member] as PlaceMember).node).sort(compareText));
+  return placement.map((chosen) => chosen.map((member) => (sorted[member] as PlaceMember).node).sort(compareText));
 }
 
 /** Returns, for each partition, all members in the order in which they follow it on the ring. */
@@ -81,8 +81,8 @@ function positionOf(partition: number): number {
  * Moves one of the member's partitions to a member that has spare capacity and does not host it. Returns false if none
  * can move.
  */
-function makeRoom(member: number, places: readonly number[][], spareCapacity: number[]): boolean {
-  for (const holders of places) {
+function makeRoom(member: number, placement: readonly number[][], spareCapacity: number[]): boolean {
+  for (const holders of placement) {
     const at = holders.indexOf(member);
     const other = at < 0 ? -1 : spareCapacity.findIndex((room, one) => room > 0 && !holders.includes(one));
     if (other < 0) continue;
@@ -106,10 +106,10 @@ function ringOf(members: readonly PlaceMember[]): Point[] {
 
 /** Returns the maximum number of replicas for each member, given `copies` replicas in total. */
 function capacitiesOf(members: readonly PlaceMember[], copies: number): number[] {
-  const weights = members.reduce((sum, { weight }) => sum + weight, 0);
+  const totalWeight = members.reduce((sum, { weight }) => sum + weight, 0);
   return members.map(({ weight }) => {
-    const fair = (copies * weight) / weights;
-    return Math.max(Math.ceil(fair), Math.floor(fair * loadMax));
+    const fair = (copies * weight) / totalWeight;
+    return Math.max(Math.ceil(fair), Math.floor(fair * loadFactorMax));
   });
 }
 

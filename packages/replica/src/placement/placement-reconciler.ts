@@ -4,9 +4,9 @@ import type { Command } from '../state/command.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
 import type { Turn } from '../turn/turn.ts';
-import { place } from './place.ts';
+import { placePartitions } from './place.ts';
 import type { Places } from './places.ts';
-import { agreedReplicationFactor, fullMembers, placeMembers } from './traits.ts';
+import { agreedReplicationFactor, eligibleMembers, placeMembers } from './traits.ts';
 
 const planEveryMs = 200;
 /**
@@ -14,12 +14,12 @@ const planEveryMs = 200;
  * network and disk.
  */
 const movesMax = 2;
-const copiesDefault = 3;
+const defaultReplicationFactor = 3;
 
 /** The desired placement of the partitions. */
 interface Plan {
   /** The serialized inputs of the plan, used as its cache key. */
-  readonly of: string;
+  readonly cacheKey: string;
   /** The nodes that are eligible to host replicas. */
   readonly nodes: readonly NodeId[];
   /** The desired replica nodes of each partition. */
@@ -58,14 +58,14 @@ export class PlacementReconciler {
     this.#plannedMs = now.monoMs;
     this.#trackDownMembers(members);
     const { table } = this.#places;
-    const commands = table === null ? this.#begin(members) : this.#next(table, members);
+    const commands = table === null ? this.#initialCommands(members) : this.#nextCommands(table, members);
     if (commands.length > 0) first.proposals.proposeTogether(commands);
   }
 
   /** Creates the initial table, which matches the current placement: every partition is on all voters. */
-  #begin(members: readonly MemberRecord[]): Command[] {
+  #initialCommands(members: readonly MemberRecord[]): Command[] {
     const holders = members.flatMap(({ node, learner }) => (learner ? [] : [node]));
-    const copies = this.#turn.options.replication ?? Math.max(copiesDefault, holders.length);
+    const copies = this.#turn.options.replication ?? Math.max(defaultReplicationFactor, holders.length);
     return [
       ...this.#turn.slices
         .all()
@@ -75,12 +75,12 @@ export class PlacementReconciler {
     ];
   }
 
-  #next(table: PlacementTable, members: readonly MemberRecord[]): Command[] {
+  #nextCommands(table: PlacementTable, members: readonly MemberRecord[]): Command[] {
     const { holders: plan, nodes } = this.#planOf(table, members);
     const commands: Command[] = [];
     // Stop draining nodes that have left, so that a new node with the same name gets replicas.
     const drained = table.drained.filter((node) => members.some((member) => member.node === node));
-    const copies = agreedReplicationFactor(table, fullMembers(table, members));
+    const copies = agreedReplicationFactor(table, eligibleMembers(table, members));
     if (drained.length < table.drained.length || copies !== table.copies)
       commands.push({ kind: 'placementRules', rules: { copies, drained } });
     const ids = this.#turn.slices.all().slice(1);
@@ -90,11 +90,11 @@ export class PlacementReconciler {
       const holders = this.#places.groupOf(partition)?.voters;
       if (holders !== undefined) commands.push({ kind: 'place', partition, holders });
     }
-    const moving = ids.filter((id) => !unplaced.includes(id) && !this.isSettled(id, table));
+    const moving = ids.filter((id) => !unplaced.includes(id) && !this.matchesTable(id, table));
     for (const id of ids) {
       const holders = plan[id] ?? [];
       const before = table.holders.get(id) ?? [];
-      if (unplaced.includes(id) || holders.length === 0 || same(holders, before)) continue;
+      if (unplaced.includes(id) || holders.length === 0 || haveSameNodes(holders, before)) continue;
       // Let a move in progress finish, because its targets may have most of the data, unless one of them is no longer
       // eligible.
       const isMoving = moving.includes(id);
@@ -106,22 +106,23 @@ export class PlacementReconciler {
   }
 
   /** True if the partition's leader reports exactly the voters that the table lists. */
-  isSettled(id: PartitionId, { holders }: PlacementTable): boolean {
+  matchesTable(id: PartitionId, { holders }: PlacementTable): boolean {
     const group = this.#places.groupOf(id);
-    return group !== null && !group.isChanging && same(group.voters, holders.get(id) ?? []);
+    return group !== null && !group.isChanging && haveSameNodes(group.voters, holders.get(id) ?? []);
   }
 
   #planOf(table: PlacementTable, members: readonly MemberRecord[]): Plan {
     const { copies } = table;
-    const full = fullMembers(table, members);
+    const full = eligibleMembers(table, members);
     const { replaceAfterMs } = this.#turn.options.timing;
     const { monoMs } = this.#turn.now;
-    const there = full.filter((node) => monoMs - (this.#downSinceMs.get(node) ?? monoMs) < replaceAfterMs);
+    const available = full.filter((node) => monoMs - (this.#downSinceMs.get(node) ?? monoMs) < replaceAfterMs);
     // If too few nodes are up to reach the replication factor, excluding the down nodes gains nothing.
-    const nodes = there.length >= copies ? there : full;
+    const nodes = available.length >= copies ? available : full;
     const all = placeMembers(nodes, table);
-    const of = JSON.stringify([copies, all, this.#partitions.length]);
-    if (this.#plan?.of !== of) this.#plan = { of, nodes, holders: place(all, this.#partitions.length, copies) };
+    const cacheKey = JSON.stringify([copies, all, this.#partitions.length]);
+    if (this.#plan?.cacheKey !== cacheKey)
+      this.#plan = { cacheKey, nodes, holders: placePartitions(all, this.#partitions.length, copies) };
     return this.#plan;
   }
 
@@ -135,6 +136,6 @@ export class PlacementReconciler {
   }
 }
 
-function same(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+function haveSameNodes(a: readonly NodeId[], b: readonly NodeId[]): boolean {
   return a.length === b.length && a.every((node) => b.includes(node));
 }

@@ -6,14 +6,14 @@ import type { Partition } from '../partition.ts';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
-import type { GroupFacts } from '../turn/placement-message.ts';
+import type { GroupMembership } from '../turn/placement-message.ts';
 import type { Turn } from '../turn/turn.ts';
-import { fullMembers, placeMembers } from './traits.ts';
-import { numberOf, sliceOf, type Slice } from '../state/slice.ts';
+import { eligibleMembers, placeMembers } from './traits.ts';
+import { sliceNumberOf, sliceOf, type Slice } from '../state/slice.ts';
 import { ringOrders, type PlaceMember } from './place.ts';
 
 /** A Raft group's membership, as its last known leader reported it. */
-export interface KnownGroup extends GroupFacts {
+export interface KnownGroup extends GroupMembership {
   readonly leader: NodeId;
 }
 
@@ -23,7 +23,7 @@ interface PlacesEvents {
   /** A leader has reported a group with this hash range, which may reveal a split. */
   onSliceReported(slice: Slice): void;
   /** The groups that this node leads, or their terms or members, have changed. */
-  onLedGroupsChanged(groups: readonly GroupFacts[]): void;
+  onLedGroupsChanged(groups: readonly GroupMembership[]): void;
   /** See `PartitionHost`. */
   saveState(): void;
 }
@@ -59,7 +59,7 @@ export class Places {
    * By partition, the supposed replicas that responded that they do not host it. This happens if the group changed and
    * its leader failed before reporting the change.
    */
-  readonly #denied: Map<PartitionId, Set<NodeId>> = new Map();
+  readonly #notHostedBy: Map<PartitionId, Set<NodeId>> = new Map();
   /** The partitions whose requests this node forwards to other nodes. */
   readonly #remote: Set<PartitionId> = new Set();
   #checkedMs = Number.NEGATIVE_INFINITY;
@@ -80,7 +80,7 @@ export class Places {
 
   setTable(table: PlacementTable | null, members: readonly MemberRecord[]): void {
     this.#table = table;
-    const placed = placeMembers(fullMembers(table, members), table);
+    const placed = placeMembers(eligibleMembers(table, members), table);
     if (JSON.stringify(placed) !== JSON.stringify(this.#members)) this.#ringOrders = [];
     this.#members = placed;
     this.#checkedMs = Number.NEGATIVE_INFINITY;
@@ -96,9 +96,9 @@ export class Places {
    * and no reads.
    */
   acceptsMessage(partition: PartitionId, { kind }: PeerMessage): boolean {
-    const isAway = this.isRemote(partition);
+    const isRemote = this.isRemote(partition);
     // `push` carries pending writes, and `viewAsk` is a read with `r` above 1.
-    if (kind === 'push' || kind === 'viewAsk') return !isAway || !this.#canFinishLeaving(partition);
+    if (kind === 'push' || kind === 'viewAsk') return !isRemote || !this.#canFinishLeaving(partition);
     return true;
   }
 
@@ -109,8 +109,8 @@ export class Places {
   #canFinishLeaving(partition: PartitionId): boolean {
     const { connected, now } = this.#turn;
     const group = this.#reports.get(partition);
-    const isLed = group !== undefined && connected.has(group.leader) && now.monoMs - group.toldMs < silentMsMax;
-    return isLed && this.#partitions[partition]?.hasState === true;
+    const hasLiveLeader = group !== undefined && connected.has(group.leader) && now.monoMs - group.toldMs < silentMsMax;
+    return hasLiveLeader && this.#partitions[partition]?.hasState === true;
   }
 
   /** True if the partition needs no work, because this node has no data of it and is not assigned a replica. */
@@ -118,7 +118,7 @@ export class Places {
     const { slices, options } = this.#turn;
     if (!slices.has(partition.id)) return true;
     if (!this.isRemote(partition.id) || partition.hasState) return false;
-    return partition.membership.wantedAs(options.node) === null && !partition.hasWork;
+    return partition.membership.desiredRoleOf(options.node) === null && !partition.hasWork;
   }
 
   /** The partitions whose groups this node is in, or is about to join. */
@@ -150,32 +150,35 @@ export class Places {
     return this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
   }
 
-  /** The replicas according to the leader's report or else the placement table, without the nodes in `#denied`. */
+  /** The replicas according to the leader's report or else the placement table, without the nodes in `#notHostedBy`. */
   #knownReplicasOf(partition: PartitionId): readonly NodeId[] {
-    const holders = this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
-    const denied = this.#denied.get(partition);
-    return denied === undefined ? holders : holders.filter((node) => !denied.has(node));
+    const replicaNodes = this.groupOf(partition)?.voters ?? this.#table?.holders.get(partition) ?? [];
+    const notHostedBy = this.#notHostedBy.get(partition);
+    return notHostedBy === undefined ? replicaNodes : replicaNodes.filter((node) => !notHostedBy.has(node));
   }
 
   /**
    * The peers that store the partition's quorum-less writes: the reachable replicas, followed by the next members on
-   * the ring as hint nodes, until there are `least` nodes including this one.
+   * the ring as hint nodes, until there are `nodeCountMin` nodes including this one.
    */
-  pushTargetsOf(partition: PartitionId, least: number): Iterable<NodeId> {
+  pushTargetsOf(partition: PartitionId, nodeCountMin: number): Iterable<NodeId> {
     const { options, slices, connected } = this.#turn;
     if (this.#table === null || partition === 0) return connected;
     const isPeer = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node);
     const replicas = this.#knownReplicasOf(partition).filter(isPeer);
-    if (replicas.length + 1 >= least) return replicas;
+    if (replicas.length + 1 >= nodeCountMin) return replicas;
     if (this.#ringOrders.length !== slices.count) this.#ringOrders = ringOrders(this.#members, slices.count);
-    return [...new Set([...replicas, ...(this.#ringOrders[partition] ?? []).filter(isPeer)])].slice(0, least - 1);
+    return [...new Set([...replicas, ...(this.#ringOrders[partition] ?? []).filter(isPeer)])].slice(
+      0,
+      nodeCountMin - 1,
+    );
   }
 
   /** Records that `node` has responded that it does not host the partition. The leader's next report clears this. */
   markNotHosted(partition: PartitionId, node: NodeId): void {
-    const denied = this.#denied.get(partition);
-    if (denied === undefined) this.#denied.set(partition, new Set([node]));
-    else denied.add(node);
+    const notHostedBy = this.#notHostedBy.get(partition);
+    if (notHostedBy === undefined) this.#notHostedBy.set(partition, new Set([node]));
+    else notHostedBy.add(node);
   }
 
   /** A peer that can serve the partition, preferably its leader. Returns null if none is reachable. */
@@ -183,8 +186,9 @@ export class Places {
     const group = this.groupOf(partition);
     if (group === null) return null;
     const { options } = this.#turn;
-    const denied = this.#denied.get(partition) ?? noNodes;
-    const canServe = (node: NodeId): boolean => node !== options.node && this.#turn.canReach(node) && !denied.has(node);
+    const notHostedBy = this.#notHostedBy.get(partition) ?? noNodes;
+    const canServe = (node: NodeId): boolean =>
+      node !== options.node && this.#turn.canReach(node) && !notHostedBy.has(node);
     return canServe(group.leader) ? group.leader : (group.voters.find(canServe) ?? null);
   }
 
@@ -206,19 +210,19 @@ export class Places {
   }
 
   /** Records the groups that `from` reports that it leads. Returns true if any partition's known leader has changed. */
-  receiveReports(from: NodeId, groups: readonly GroupFacts[]): boolean {
-    let isNews = false;
-    for (const told of groups) {
-      const slice = sliceOf(told.partition, this.#turn.slices.roots);
-      const group = { ...told, partition: slice.id };
+  receiveReports(from: NodeId, groups: readonly GroupMembership[]): boolean {
+    let hasLeaderChanged = false;
+    for (const reported of groups) {
+      const slice = sliceOf(reported.partition, this.#turn.slices.roots);
+      const group = { ...reported, partition: slice.id };
       this.#events.onSliceReported(slice);
       const known = this.#reports.get(group.partition);
       if (known !== undefined && group.term < known.term) continue;
       this.#reports.set(group.partition, { ...group, leader: from, toldMs: this.#turn.now.monoMs });
-      this.#denied.delete(group.partition);
-      isNews ||= known?.leader !== from;
+      this.#notHostedBy.delete(group.partition);
+      hasLeaderChanged ||= known?.leader !== from;
     }
-    return isNews;
+    return hasLeaderChanged;
   }
 
   /** Makes the next check repeat this node's report, because the peer that connected may have missed it. */
@@ -235,12 +239,12 @@ export class Places {
     this.#reportLedGroups();
   }
 
-  /** Initializes `half`, which has split off `whole`. It has its parent's members until its own leader reports. */
-  inherit(half: Partition, whole: PartitionId): void {
-    const group = this.groupOf(whole);
+  /** Initializes `half`, which has split off `parent`. It has its parent's members until its own leader reports. */
+  inherit(half: Partition, parent: PartitionId): void {
+    const group = this.groupOf(parent);
     if (group !== null && !this.#reports.has(half.id))
       this.#reports.set(half.id, { ...group, partition: half.id, term: 0, toldMs: this.#turn.now.monoMs });
-    if (!half.hasState || this.#remote.has(whole)) this.#remote.add(half.id);
+    if (!half.hasState || this.#remote.has(parent)) this.#remote.add(half.id);
   }
 
   /**
@@ -248,21 +252,21 @@ export class Places {
    * replica.
    */
   #checkPartition(partition: Partition): void {
-    const { id, config, hasState, membership, departure } = partition;
+    const { id, config, hasState, membership, removal } = partition;
     const { node } = this.#turn.options;
     // A node that is being removed from the region keeps its replicas, because it will be shut down.
-    const isMember = this.#partitions[0]?.membership.wantedAs(node) !== null;
-    const isLeaving = isMember && hasState && membership.wantedAs(node) === null && !isVoter(config, node);
+    const isMember = this.#partitions[0]?.membership.desiredRoleOf(node) !== null;
+    const isLeaving = isMember && hasState && membership.desiredRoleOf(node) === null && !isVoter(config, node);
     // The leader counts this node as a voter, although the local log may not show that yet. The group needs the node,
     // and a snapshot can take long.
     const isNeeded = this.#reports.get(id)?.voters.includes(node) === true;
-    if (!isLeaving || isNeeded) departure.stay();
+    if (!isLeaving || isNeeded) removal.cancel();
     // A replica that missed writes while requests were forwarded must catch up first. It has done so once it is a
     // voter.
-    const isOld = this.#remote.has(id) && membership.wantedAs(node) === 'voter' && !isVoter(config, node);
+    const isCatchingUp = this.#remote.has(id) && membership.desiredRoleOf(node) === 'voter' && !isVoter(config, node);
     // The local state predates a split, so it has keys whose requests go to the other half.
     const predatesSplit = partition.slice.modulus < this.#turn.slices.of(id).modulus;
-    if (hasState && !isLeaving && !isOld && !predatesSplit) {
+    if (hasState && !isLeaving && !isCatchingUp && !predatesSplit) {
       this.#remote.delete(id);
       return;
     }
@@ -282,22 +286,22 @@ export class Places {
    * This node does not follow the partition's log, so it cannot see the promotions itself.
    */
   #queryPromoted({ id, pending }: Partition): void {
-    const holder = pending.count === 0 ? null : this.reachableReplicaOf(id);
-    if (holder === null) return;
-    const holders = this.#knownReplicasOf(id);
+    const replica = pending.count === 0 ? null : this.reachableReplicaOf(id);
+    if (replica === null) return;
+    const replicaNodes = this.#knownReplicasOf(id);
     const dots: Dot[] = [];
     for (const held of pending.all()) {
-      if (!holders.some((node) => held.isHeldBy(node))) continue;
+      if (!replicaNodes.some((node) => held.isHeldBy(node))) continue;
       if (dots.push(held.write.op.dot) === dotsAskedMax) break;
     }
-    if (dots.length > 0) this.#turn.send(holder, { kind: 'settledAsk', partition: id, dots });
+    if (dots.length > 0) this.#turn.send(replica, { kind: 'settledAsk', partition: id, dots });
   }
 
   /** Reports the groups that this node leads to all connected peers. */
   #reportLedGroups(): void {
     const { now, connected, slices } = this.#turn;
     const led = this.#partitions.filter(({ id, isLeader }) => id !== 0 && isLeader);
-    const groups = led.map((one) => ({ ...this.#factsOf(one), partition: numberOf(one.slice, slices.roots) }));
+    const groups = led.map((one) => ({ ...this.#factsOf(one), partition: sliceNumberOf(one.slice, slices.roots) }));
     const text = JSON.stringify(groups);
     if (groups.length === 0 || (text === this.#lastReport && now.monoMs - this.#reportedMs < reportEveryMs)) return;
     if (text !== this.#lastReport) this.#events.onLedGroupsChanged(groups);

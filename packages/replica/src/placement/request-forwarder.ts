@@ -11,17 +11,17 @@ import type { Turn } from '../turn/turn.ts';
 import { markBehind, timedOutRead, writeAnswer } from '../writes/answers.ts';
 import { HintedHandoff, type HandoffParts } from './hinted-handoff.ts';
 import type { Places } from './places.ts';
-import { afterOf, consistentKeysOf, isKeyRead, isLocalWrite, shortened } from './scope.ts';
+import { afterOf, consistentKeysOf, isKeyRead, isQuorumlessWrite, withRemainingTime } from './scope.ts';
 import type { SubRequestServer, SubRequest } from './sub-requests.ts';
 
 const retryDelayMs = 25;
 /** Time for a response that was sent before the deadline to arrive. */
-export const slackMs = 250;
+export const responseSlackMs = 250;
 /**
  * A forwarded local read waits this long for the replica to apply the writes that this node's clients have already
  * seen.
  */
-export const orderMsMax = 1_000;
+export const monotonicWaitMsMax = 1_000;
 /**
  * A quorum-less write waits this long for a replica before this node accepts it. With a shorter wait, a busy region
  * would promote many writes twice.
@@ -34,7 +34,7 @@ const replicaWaitMsMax = 500;
 const dotsMax = 32;
 
 /** A node that responds with one of these codes has not executed the request. */
-const refusals: ReadonlySet<string> = new Set(['OVERLOADED', 'STORAGE_FULL', 'PENDING_FULL']);
+const refusalCodes: ReadonlySet<string> = new Set(['OVERLOADED', 'STORAGE_FULL', 'PENDING_FULL']);
 
 export interface RequestForwarderParts extends HandoffParts, Pick<SubRequestServer, 'seen'> {
   readonly places: Places;
@@ -77,7 +77,7 @@ export class RequestForwarder {
   readonly #parts: RequestForwarderParts;
   readonly #handoff: HintedHandoff;
   /** The latest quorum-less writes that were accepted through this node, by partition. */
-  readonly #dots: Map<PartitionId, Causality['dots']> = new Map();
+  readonly #recentDots: Map<PartitionId, Causality['dots']> = new Map();
 
   constructor(turn: Turn, parts: RequestForwarderParts) {
     this.#turn = turn;
@@ -88,10 +88,10 @@ export class RequestForwarder {
   /** Forwards a client's request, taking into account the pending writes that this node holds for the replicas. */
   ask(request: ClientRequest, partitions: readonly PartitionId[], responder: Responder): void {
     const { operation } = request;
-    if (this.#isHeldHere(operation, partitions))
+    if (this.#isLocalPendingReceipt(operation, partitions))
       return responder.answer({ kind: 'receipt', state: 'accepted', version: null, timeout: false });
-    const call = this.#call(request, partitions, responder);
-    if (isLocalWrite(operation))
+    const call = this.#newCall(request, partitions, responder);
+    if (isQuorumlessWrite(operation))
       this.#turn.at(call.startMs + Math.min(request.timeoutMs ?? replicaWaitMsMax, replicaWaitMsMax), () =>
         this.#acceptAsHint(call),
       );
@@ -100,7 +100,7 @@ export class RequestForwarder {
 
   /** Forwards a request of the node itself. */
   send(request: SubRequest, partitions: readonly PartitionId[], responder: Responder): void {
-    this.#begin(this.#call(request, partitions, responder));
+    this.#begin(this.#newCall(request, partitions, responder));
   }
 
   /** Has a replica of the partition run the wait stage for the request. */
@@ -117,13 +117,13 @@ export class RequestForwarder {
    * False if `after` requires nothing from the partition, or a remote replica is known to have applied all that it
    * requires.
    */
-  mayLack(id: PartitionId, after: After): boolean {
+  mayBeMissingWrites(id: PartitionId, after: After): boolean {
     const { slices } = this.#turn;
     const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
     if (marks === undefined || !isSeenIn(marks, slices.of(id), slices.roots)) return false;
     const own = causalityForSlice(marks, slices.of(id), slices.roots);
     if (!this.#parts.places.isRemote(id) || own === null || own.dots.length > 0) return true;
-    const known = this.#seen(id).map((position) => fromClientForm.position(position));
+    const known = this.#seenPositions(id).map((position) => fromClientForm.position(position));
     return !own.positions.every((one) =>
       known.some(({ origin, sequence }) => origin === one.origin && sequence >= one.sequence),
     );
@@ -143,30 +143,32 @@ export class RequestForwarder {
     for (const id of partitions) {
       const pending = this.#parts.partitions[id]?.pending;
       if (pending === undefined || !this.#parts.places.isRemote(id)) continue;
-      const keys = operation.kind === 'list' ? pending.keysWith(operation.prefix) : [operation.key];
+      const keys = operation.kind === 'list' ? pending.keysWithPrefix(operation.prefix) : [operation.key];
       const held = keys.flatMap((key) => pending.ofKey(key)).sort((a, b) => a.heldSinceMs - b.heldSinceMs);
-      const kept = held
+      const pendingDots = held
         .slice(-dotsMax)
         .map(({ write }) => toClientForm.dot(write.op.dot, rankOf(slices.of(id), slices.roots)));
       const partition = id % slices.roots;
       const { positions = [], dots = [] } = byRoot.get(partition) ?? {};
       byRoot.set(partition, {
         partition,
-        positions: [...positions, ...this.#seen(id)],
-        dots: [...dots, ...(this.#dots.get(id) ?? []), ...kept],
+        positions: [...positions, ...this.#seenPositions(id)],
+        dots: [...dots, ...(this.#recentDots.get(id) ?? []), ...pendingDots],
       });
     }
-    const waitMs = request.after !== undefined && 'waitMs' in request.after ? request.after.waitMs : orderMsMax;
+    const waitMs = request.after !== undefined && 'waitMs' in request.after ? request.after.waitMs : monotonicWaitMsMax;
     return { ...request, after: { ...given, partitions: [...byRoot.values()], waitMs } };
   }
 
-  /** `half` has split off `whole`. */
-  inherit(half: PartitionId, whole: PartitionId): void {
-    this.#dots.set(half, this.#dots.get(whole) ?? []);
+  /** `half` has split off `parent`. */
+  inherit(half: PartitionId, parent: PartitionId): void {
+    this.#recentDots.set(half, this.#recentDots.get(parent) ?? []);
   }
 
   /** Groups the partitions by the node that should serve them. `to` is null if no replica is reachable. */
-  groupsOf(partitions: readonly PartitionId[]): { readonly to: NodeId | null; readonly partitions: PartitionId[] }[] {
+  groupByNode(
+    partitions: readonly PartitionId[],
+  ): { readonly to: NodeId | null; readonly partitions: PartitionId[] }[] {
     const { places } = this.#parts;
     const groups = new Map<NodeId | null, PartitionId[]>();
     for (const partition of partitions) {
@@ -177,23 +179,24 @@ export class RequestForwarder {
   }
 
   /** The region-log positions of the partition that this node's clients may have observed. */
-  #seen(id: PartitionId): Causality['positions'] {
+  #seenPositions(id: PartitionId): Causality['positions'] {
     return this.#parts.seen([id]).flatMap(({ positions }) => positions);
   }
 
-  #call(request: SubRequest, partitions: readonly PartitionId[], responder: Responder): Call {
+  #newCall(request: SubRequest, partitions: readonly PartitionId[], responder: Responder): Call {
     const { now, options } = this.#turn;
     const progress = { isSent: request.id?.retry === true, isTakenHere: false };
     // The serving node enforces the deadline. This timer covers a node that has gone silent.
     if (request.timeoutMs !== null)
-      this.#turn.at(now.monoMs + request.timeoutMs + options.timing.fenceGraceMs + slackMs, () => {
-        if (responder.isOpen()) responder.answer(lateAnswer(this.#turn, retried(request, progress.isSent), partitions));
+      this.#turn.at(now.monoMs + request.timeoutMs + options.timing.fenceGraceMs + responseSlackMs, () => {
+        if (responder.isOpen())
+          responder.answer(timeoutAnswer(this.#turn, markedAsRetry(request, progress.isSent), partitions));
       });
     return { request, partitions, responder, startMs: now.monoMs, progress };
   }
 
   /** True for the receipt of a write that this node holds and the replicas may not have yet. */
-  #isHeldHere(operation: ClientRequest['operation'], [id = -1]: readonly number[]): boolean {
+  #isLocalPendingReceipt(operation: ClientRequest['operation'], [id = -1]: readonly number[]): boolean {
     if (operation.kind !== 'receipt' || operation.wait || !this.#parts.places.isRemote(id as PartitionId)) return false;
     const { region, partitionCount } = this.#turn.options;
     const named = parseLocalReceipt(operation.receipt, region, partitionCount);
@@ -208,9 +211,11 @@ export class RequestForwarder {
     const next = (at: number): void => {
       const partition = this.#parts.partitions[ids[at] ?? -1];
       if (partition === undefined) return run();
-      const { pending, gates } = partition;
-      const held = (typeof keys === 'string' ? pending.keysWith(keys) : keys).flatMap((key) => pending.ofKey(key));
-      gates.wait(held, () => next(at + 1), responder.isOpen);
+      const { pending, pendingWriteBarriers } = partition;
+      const held = (typeof keys === 'string' ? pending.keysWithPrefix(keys) : keys).flatMap((key) =>
+        pending.ofKey(key),
+      );
+      pendingWriteBarriers.wait(held, () => next(at + 1), responder.isOpen);
     };
     next(0);
   }
@@ -219,7 +224,7 @@ export class RequestForwarder {
   #acceptAsHint(call: Call): void {
     const { partitions, responder, progress } = call;
     if (!responder.isOpen()) return;
-    progress.isTakenHere = this.#handoff.serve(retried(this.#remainingRequest(call), true), partitions, {
+    progress.isTakenHere = this.#handoff.serve(markedAsRetry(this.#remainingRequest(call), true), partitions, {
       onAnswer: (answer) => {
         // This node's own refusal is ignored, because another node may have accepted the write.
         if (answer.kind === 'key') this.#answer(answer, { ...call, to: null });
@@ -230,13 +235,13 @@ export class RequestForwarder {
   }
 
   #remainingRequest({ request, startMs }: Call): SubRequest {
-    return shortened(request, this.#turn.now.monoMs - startMs);
+    return withRemainingTime(request, this.#turn.now.monoMs - startMs);
   }
 
   #begin(call: Call): void {
     const { operation, waitOnly, id } = call.request;
     const { responder } = call;
-    const groups = this.groupsOf(call.partitions);
+    const groups = this.groupByNode(call.partitions);
     const answers: Answer[] = [];
     const answer = (given: Answer): void => {
       const isPaged = operation.kind === 'list' || operation.kind === 'conflicts' || isHistoryQuery(operation);
@@ -260,24 +265,25 @@ export class RequestForwarder {
     const { to, partitions, responder, mayBeDone, progress } = one;
     if (!responder.isOpen()) return;
     const { now } = this.#turn;
-    const left = retried(this.#remainingRequest(one), mayBeDone);
+    const remaining = markedAsRetry(this.#remainingRequest(one), mayBeDone);
     const onAnswer = (answer: Answer): void => {
       // An earlier attempt, or this node, may have accepted the write, so a refusal is not definite.
-      if ((mayBeDone || progress.isTakenHere) && answer.kind === 'error' && refusals.has(answer.code))
+      if ((mayBeDone || progress.isTakenHere) && answer.kind === 'error' && refusalCodes.has(answer.code))
         this.#retry({ ...one, mayBeDone: true });
       else this.#answer(answer, one);
     };
     // No replica is reachable: use hinted handoff if it applies, and otherwise retry until the deadline.
     if (to === null) {
       const onNothing = (lookMs: number): void =>
-        this.#retry({ ...one, lookMs, mayBeDone: mayBeDone || !isKeyRead(left.operation) });
+        this.#retry({ ...one, lookMs, mayBeDone: mayBeDone || !isKeyRead(remaining.operation) });
       if (
-        left.waitOnly !== true &&
+        remaining.waitOnly !== true &&
         now.monoMs >= one.lookMs &&
-        this.#handoff.serve(left, partitions, { onAnswer, onNothing })
+        this.#handoff.serve(remaining, partitions, { onAnswer, onNothing })
       )
         progress.isSent = true;
-      else if (left.timeoutMs === 0 && !mayBeDone) responder.answer(lateAnswer(this.#turn, left, partitions));
+      else if (remaining.timeoutMs === 0 && !mayBeDone)
+        responder.answer(timeoutAnswer(this.#turn, remaining, partitions));
       else this.#retry(one);
       return;
     }
@@ -286,19 +292,19 @@ export class RequestForwarder {
     this.#parts.subRequests.send({
       to,
       partitions,
-      request: left,
+      request: remaining,
       givenUp: one.givenUp,
       onAnswer,
-      onEnd: (isDone) => {
-        if (!isDone && partitions.length === 1) this.#parts.places.markNotHosted(first, to);
-        this.#retry({ ...one, mayBeDone: mayBeDone || isDone, givenUp: one.givenUp + Number(isDone) });
+      onEnd: (mayHaveRun) => {
+        if (!mayHaveRun && partitions.length === 1) this.#parts.places.markNotHosted(first, to);
+        this.#retry({ ...one, mayBeDone: mayBeDone || mayHaveRun, givenUp: one.givenUp + Number(mayHaveRun) });
       },
     });
   }
 
   #retry(one: Attempt): void {
     this.#turn.at(this.#turn.now.monoMs + retryDelayMs, () => {
-      const [group, ...others] = this.groupsOf(one.partitions);
+      const [group, ...others] = this.groupByNode(one.partitions);
       if (group !== undefined && others.length === 0) this.#attempt({ ...one, to: group.to });
       // The partitions have moved to different nodes.
       else this.#begin(one);
@@ -311,20 +317,21 @@ export class RequestForwarder {
   ): void {
     // The writes may be lost with their replica. Later reads should not keep waiting for them.
     const hasWaited = after !== undefined && 'waitMs' in after && after.waitMs !== 0 && waitOnly !== true;
-    if ('behind' in answer && hasWaited && to !== null) for (const id of partitions) this.#dots.delete(id);
+    if ('behind' in answer && hasWaited && to !== null) for (const id of partitions) this.#recentDots.delete(id);
     const dot = answer.kind === 'key' && answer.receipt !== undefined ? parseReceipt(answer.receipt)?.dot : undefined;
     const [id] = partitions;
-    if (dot !== undefined && id !== undefined) this.#dots.set(id, [...(this.#dots.get(id) ?? []), dot].slice(-dotsMax));
+    if (dot !== undefined && id !== undefined)
+      this.#recentDots.set(id, [...(this.#recentDots.get(id) ?? []), dot].slice(-dotsMax));
     responder.answer(answer);
   }
 }
 
-function retried(request: SubRequest, mayBeDone: boolean): SubRequest {
+function markedAsRetry(request: SubRequest, mayBeDone: boolean): SubRequest {
   return request.id === undefined || !mayBeDone ? request : { ...request, id: { ...request.id, retry: true } };
 }
 
 /** The response at the deadline if no replica has responded. */
-function lateAnswer(
+function timeoutAnswer(
   { options }: Turn,
   request: ClientRequest,
   [partition = 0 as PartitionId]: readonly PartitionId[],

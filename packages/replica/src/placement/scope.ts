@@ -21,7 +21,7 @@ export function isKeyRead(operation: AnyOperation): operation is Extract<AnyOper
 }
 
 /** A quorum-less write. */
-export function isLocalWrite(
+export function isQuorumlessWrite(
   operation: AnyOperation,
 ): operation is Extract<AnyOperation, { kind: 'set' | 'delete' | 'update' }> & { readonly consistent: false } {
   return (
@@ -36,12 +36,12 @@ export function afterOf({ after, operation }: ClientRequest, root: number): Afte
 }
 
 /** The request with its timeout and its session wait reduced by `elapsedMs`. */
-export function shortened<R extends ClientRequest>(request: R, elapsedMs: number): R {
-  const left = (ms: number | null): number | null => (ms === null ? null : Math.max(0, Math.ceil(ms - elapsedMs)));
+export function withRemainingTime<R extends ClientRequest>(request: R, elapsedMs: number): R {
+  const remaining = (ms: number | null): number | null => (ms === null ? null : Math.max(0, Math.ceil(ms - elapsedMs)));
   const { after, timeoutMs } = request;
   if (elapsedMs === 0) return request;
-  const waits = after !== undefined && 'waitMs' in after && { after: { ...after, waitMs: left(after.waitMs) } };
-  return { ...request, timeoutMs: left(timeoutMs), ...waits };
+  const waits = after !== undefined && 'waitMs' in after && { after: { ...after, waitMs: remaining(after.waitMs) } };
+  return { ...request, timeoutMs: remaining(timeoutMs), ...waits };
 }
 
 /** The partitions that a node must host to serve the operation. The list is empty if any node can serve it. */

@@ -20,9 +20,9 @@ interface SplitsParts {
   /** See `PartitionHost`. */
   readonly saveState: () => void;
   /** A partition is about to split. */
-  readonly onDue: () => void;
-  /** `half` has split off `whole`, and now serves the requests for its keys. */
-  readonly onSplit: (half: Partition, whole: PartitionId) => void;
+  readonly onBeforeSplit: () => void;
+  /** `half` has split off `parent`, and now serves the requests for its keys. */
+  readonly onSplit: (half: Partition, parent: PartitionId) => void;
 }
 
 /**
@@ -47,18 +47,18 @@ export class Splits {
   tick(): void {
     const { partitions } = this.#parts;
     const { now, slices } = this.#turn;
-    const wanted = partitions[0]?.state.header.split.wanted ?? 0;
-    if ((wanted === 0 && !slices.isSplit) || now.monoMs - this.#proposedMs < proposeEveryMs) return;
+    const wantedCount = partitions[0]?.state.header.split.wanted ?? 0;
+    if ((wantedCount === 0 && !slices.isSplit) || now.monoMs - this.#proposedMs < proposeEveryMs) return;
     this.#proposedMs = now.monoMs;
-    for (const { isLeader, state, slice, division, proposals, raft } of partitions) {
+    for (const { isLeader, state, slice, split, proposals, raft } of partitions) {
       if (!isLeader) continue;
       const { stage } = state.header.split;
       const { modulus } = slice;
       // A split is closed once its keys are copied, and the proposal is repeated while it closes. Any Raft entry also
       // applies the held-back region-log entries that a split has unblocked.
       const isClosing =
-        (stage === 'copies' && division.isCopied) || stage === 'closes' || state.regions.arrivals.hasFreed;
-      if (!isClosing && (stage !== 'none' || modulus >= wanted)) continue;
+        (stage === 'copies' && split.isCopyReady) || stage === 'closes' || state.regions.arrivals.hasFreed;
+      if (!isClosing && (stage !== 'none' || modulus >= wantedCount)) continue;
       if (raft.quorumActive()) proposals.proposeOwn({ kind: isClosing ? 'splitClose' : 'splitBegin', modulus });
     }
   }
@@ -71,25 +71,25 @@ export class Splits {
     const { schedule } = this.#turn;
     for (const id of schedule.active) {
       if (!schedule.isAwake(id)) continue;
-      const whole = this.#parts.partitions[id] as Partition;
-      const { division } = whole;
-      if (!division.isDue) continue;
-      do division.step();
-      while (!division.isCopied && division.canProceed && this.#turn.hasTime() && !this.#hasMuchToSave);
-      if (this.#hasMuchToSave) this.#parts.saveState();
-      if (division.isCopied) this.#divide(whole);
+      const parent = this.#parts.partitions[id] as Partition;
+      const { split } = parent;
+      if (!split.isDue) continue;
+      do split.step();
+      while (!split.isCopyReady && split.canProceed && this.#turn.hasTime() && !this.#shouldSaveState);
+      if (this.#shouldSaveState) this.#parts.saveState();
+      if (split.isCopyReady) this.#completeSplit(parent);
     }
   }
 
-  get #hasMuchToSave(): boolean {
+  get #shouldSaveState(): boolean {
     return this.#turn.store.deferredBytes >= 2 ** 21;
   }
 
-  /** Records the splits that this node missed: `whole` has installed a snapshot that covers a smaller hash range. */
-  recordMissedSplits(whole: Partition, wasHere: boolean): void {
+  /** Records the splits that this node missed: `parent` has installed a snapshot that covers a smaller hash range. */
+  recordMissedSplits(parent: Partition, wasHosted: boolean): void {
     const { slices } = this.#turn;
-    const isUnharmed = wasHere || slices.mayVoteWhileEmpty(whole.id);
-    while (slices.of(whole.id).modulus < whole.slice.modulus) this.#split(whole, isUnharmed);
+    const isUnharmed = wasHosted || slices.mayVoteWhileEmpty(parent.id);
+    while (slices.of(parent.id).modulus < parent.slice.modulus) this.#openNewHalf(parent, isUnharmed);
   }
 
   /**
@@ -100,23 +100,23 @@ export class Splits {
     const { slices } = this.#turn;
     const { partitions, places } = this.#parts;
     for (let at = slices.roots; at < Math.min(modulus, slices.roots * splitFactorMax); at *= 2) {
-      const whole = partitions[id % at] as Partition;
-      if (slices.of(whole.id).modulus > at) continue;
-      if (!places.isRemote(whole.id)) return;
-      this.#parts.onDue();
-      whole.division.restart();
-      this.#split(whole, whole.hasState || slices.mayVoteWhileEmpty(whole.id));
+      const parent = partitions[id % at] as Partition;
+      if (slices.of(parent.id).modulus > at) continue;
+      if (!places.isRemote(parent.id)) return;
+      this.#parts.onBeforeSplit();
+      parent.split.restart();
+      this.#openNewHalf(parent, parent.hasState || slices.mayVoteWhileEmpty(parent.id));
     }
   }
 
-  #divide(whole: Partition): void {
+  #completeSplit(parent: Partition): void {
     const { slices, now, options } = this.#turn;
-    const isNew = !slices.has(halvesOf(whole.slice)[1].id);
-    this.#parts.onDue();
-    whole.completeSplit();
+    const isNew = !slices.has(halvesOf(parent.slice)[1].id);
+    this.#parts.onBeforeSplit();
+    parent.completeSplit();
     if (!isNew) return;
-    const half = this.#split(whole, false);
-    if (!whole.isLeader) return;
+    const half = this.#openNewHalf(parent, false);
+    if (!parent.isLeader) return;
     const { heartbeatTicks, tickMs } = options.timing;
     this.#turn.at(now.monoMs + campaignAfterHeartbeats * heartbeatTicks * tickMs, () => {
       if (half.leader === null && half.raft.status().term === half.state.header.term) half.raft.takeOver();
@@ -128,18 +128,18 @@ export class Splits {
    * that this node missed the split as a member, so it has acknowledged nothing in the new partition and may vote there
    * while empty.
    */
-  #split(whole: Partition, isUnharmed: boolean): Partition {
+  #openNewHalf(parent: Partition, isUnharmed: boolean): Partition {
     const { slices, store } = this.#turn;
     const { partitions, places, open, onSplit } = this.#parts;
-    const id = slices.split(whole.id, { isUnharmed });
+    const id = slices.split(parent.id, { isUnharmed });
     store.put(slicesKey, slices.encode());
     while (partitions.length < slices.count) partitions.push(open(partitions.length as PartitionId));
     const half = open(id);
     partitions[id] = half;
-    half.pending.inherit(whole.pending);
+    half.pending.inherit(parent.pending);
     this.#parts.saveState();
-    places.inherit(half, whole.id);
-    onSplit(half, whole.id);
+    places.inherit(half, parent.id);
+    onSplit(half, parent.id);
     return half;
   }
 }

@@ -50,8 +50,8 @@ export interface SentSubRequest {
 interface Served extends Assignment {
   readonly from: NodeId;
   readonly ask: number;
-  count: number;
-  toldMs: number;
+  responseCount: number;
+  respondedMs: number;
 }
 
 /**
@@ -80,7 +80,7 @@ const firstHandle = 2 ** 50;
 /** An idle watch gets a keepalive at this interval, and fails after three are missed. */
 const keepaliveMs = 5_000;
 /** Replaces a response's number if the partition left the node while it served the sub-request. */
-const goneCount = -1;
+const partitionGoneMarker = -1;
 const checkEveryMs = 250;
 const doublingsMax = 4;
 
@@ -91,19 +91,19 @@ const doublingsMax = 4;
  */
 export class SubRequests {
   readonly #turn: Turn;
-  readonly #table: PeerRequests;
+  readonly #peerRequests: PeerRequests;
   readonly #server: SubRequestServer;
   readonly #served: Map<RequestHandle, Served> = new Map();
   /** The keys of `#served`, by sender and number. */
   readonly #handles: Map<string, RequestHandle> = new Map();
   /** Sub-requests that this node sent to itself. They are served in the next flush. */
-  readonly #own: (readonly [ask: number, assignment: Assignment])[] = [];
+  readonly #toSelf: (readonly [ask: number, assignment: Assignment])[] = [];
   #nextHandle = firstHandle;
   #checkedMs = 0;
 
   constructor(turn: Turn, table: PeerRequests, server: SubRequestServer) {
     this.#turn = turn;
-    this.#table = table;
+    this.#peerRequests = table;
     this.#server = server;
   }
 
@@ -111,66 +111,66 @@ export class SubRequests {
   send(outgoing: Outgoing): SentSubRequest {
     const { to, partitions, request, onAnswer, onEnd } = outgoing;
     const turn = this.#turn;
-    const { open } = this.#table;
-    let received = 0;
-    let heardMs = turn.now.monoMs;
-    const say = (isOver: boolean): void => {
+    const { open } = this.#peerRequests;
+    let receivedCount = 0;
+    let lastResponseMs = turn.now.monoMs;
+    const sendControl = (isOver: boolean): void => {
       if (open.has(ask)) this.#transmit(to, { kind: 'asked', ask, isOver });
     };
     const fail = (mayBeDone: boolean): void => {
       if (open.delete(ask)) onEnd(mayBeDone);
     };
     const giveUp = (): void => {
-      say(true);
+      sendControl(true);
       fail(true);
     };
     const onResponse = (from: NodeId, response: PeerResponse): void => {
       if (from !== to || response.kind !== 'told') return;
-      const told = response.answer as SubRequestResponse | null;
-      if (told === null || told.count === goneCount) return fail(told !== null);
-      heardMs = turn.now.monoMs;
-      const { answer, count, seen } = told;
+      const reply = response.answer as SubRequestResponse | null;
+      if (reply === null || reply.count === partitionGoneMarker) return fail(reply !== null);
+      lastResponseMs = turn.now.monoMs;
+      const { answer, count, seen } = reply;
       // The network can repeat a response, or lose one.
-      if (answer !== null && count <= received) return;
-      if (count !== received + (answer === null ? 0 : 1)) return giveUp();
+      if (answer !== null && count <= receivedCount) return;
+      if (count !== receivedCount + (answer === null ? 0 : 1)) return giveUp();
       if (answer === null) return;
-      received = count;
+      receivedCount = count;
       if (from !== turn.options.node) this.#server.onSeen(seen);
       if (answer.kind !== 'watch') open.delete(ask);
       onAnswer(answer);
     };
-    const ask = this.#table.add({
+    const ask = this.#peerRequests.add({
       onResponse,
-      onCheck: () => turn.now.monoMs - heardMs >= this.#timeoutMs(outgoing) && giveUp(),
+      onCheck: () => turn.now.monoMs - lastResponseMs >= this.#timeoutMs(outgoing) && giveUp(),
       onPeerDown: (node) => node === to && fail(true),
     });
-    if (to === turn.options.node) this.#own.push([ask, outgoing]);
+    if (to === turn.options.node) this.#toSelf.push([ask, outgoing]);
     else turn.send(to, { kind: 'ask', ask, partitions: partitions.map((id) => turn.slices.numberOf(id)), request });
     const cancel = (): void => {
-      say(true);
+      sendControl(true);
       open.delete(ask);
     };
-    return { ready: () => say(false), cancel };
+    return { ready: () => sendControl(false), cancel };
   }
 
   flush(): void {
-    for (const [ask, assignment] of this.#own.splice(0))
-      if (this.#table.open.has(ask)) this.#serve(this.#turn.options.node, ask, assignment);
+    for (const [ask, assignment] of this.#toSelf.splice(0))
+      if (this.#peerRequests.open.has(ask)) this.#serve(this.#turn.options.node, ask, assignment);
   }
 
   get isBehind(): boolean {
-    return this.#own.length > 0;
+    return this.#toSelf.length > 0;
   }
 
   /** Returns false if the message is not about sub-requests. */
   receive(from: NodeId, message: PeerMessage): message is SubRequestMessage {
-    if (message.kind === 'told') this.#table.receive(from, message);
+    if (message.kind === 'told') this.#peerRequests.receive(from, message);
     else if (message.kind === 'asked') {
-      const handle = this.#handles.get(nameOf(from, message.ask));
+      const handle = this.#handles.get(handleKeyOf(from, message.ask));
       if (handle !== undefined && message.isOver) this.#drop(handle);
       else if (handle !== undefined) this.#server.ready(handle);
     } else if (message.kind !== 'ask') return false;
-    else if (!this.#handles.has(nameOf(from, message.ask))) {
+    else if (!this.#handles.has(handleKeyOf(from, message.ask))) {
       const partitions = message.partitions.flatMap((number) => this.#turn.slices.idOf(number) ?? []);
       // One of the two nodes has not learned of a split yet.
       if (partitions.length < message.partitions.length) this.#respond(from, message.ask, null);
@@ -180,17 +180,18 @@ export class SubRequests {
   }
 
   peerDown(node: NodeId): void {
-    this.#table.peerDown(node);
+    this.#peerRequests.peerDown(node);
     for (const [handle, { from }] of [...this.#served]) if (from === node) this.#drop(handle);
   }
 
   /** Fails the sub-requests for a partition that has left this node, or all of them after a split (null), so that they are routed again. */
   partitionGone(partition: PartitionId | null): void {
-    if (partition === null) for (const [ask] of this.#own.splice(0)) this.#respond(this.#turn.options.node, ask, null);
+    if (partition === null)
+      for (const [ask] of this.#toSelf.splice(0)) this.#respond(this.#turn.options.node, ask, null);
     for (const [handle, { from, ask, partitions }] of [...this.#served]) {
       if (partition !== null && !partitions.includes(partition)) continue;
       this.#drop(handle);
-      this.#respond(from, ask, { answer: null, count: goneCount, seen: [] });
+      this.#respond(from, ask, { answer: null, count: partitionGoneMarker, seen: [] });
     }
   }
 
@@ -199,11 +200,11 @@ export class SubRequests {
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     for (const served of this.#served.values()) {
-      if (served.request.operation.kind !== 'watch' || monoMs - served.toldMs < keepaliveMs) continue;
-      served.toldMs = monoMs;
-      this.#respond(served.from, served.ask, { answer: null, count: served.count, seen: [] });
+      if (served.request.operation.kind !== 'watch' || monoMs - served.respondedMs < keepaliveMs) continue;
+      served.respondedMs = monoMs;
+      this.#respond(served.from, served.ask, { answer: null, count: served.responseCount, seen: [] });
     }
-    this.#table.check();
+    this.#peerRequests.check();
   }
 
   /** Sends the turn's responses to sub-requests, and returns the responses for clients. */
@@ -213,7 +214,7 @@ export class SubRequests {
     for (let taken = this.#turn.takeAnswers(); taken.length > 0; taken = this.#turn.takeAnswers()) {
       for (const one of taken) {
         if (one.handle < firstHandle) answers.push(one);
-        else this.#answered(one.handle, one.answer);
+        else this.#onAnswer(one.handle, one.answer);
       }
     }
     return answers;
@@ -225,20 +226,24 @@ export class SubRequests {
     return roundTrips.attemptTimeoutMs(options.timing.forwardRetryMs) * 2 ** Math.min(givenUp, doublingsMax);
   }
 
-  #answered(handle: RequestHandle, answer: NodeAnswer): void {
+  #onAnswer(handle: RequestHandle, answer: NodeAnswer): void {
     const served = this.#served.get(handle);
     if (served === undefined) return;
     const partitions = partitionsSeenBy(served.request, served.partitions, this.#turn);
-    served.toldMs = this.#turn.now.monoMs;
+    served.respondedMs = this.#turn.now.monoMs;
     if (answer.kind !== 'watch') this.#drop(handle);
-    this.#respond(served.from, served.ask, { answer, count: ++served.count, seen: this.#server.seen(partitions) });
+    this.#respond(served.from, served.ask, {
+      answer,
+      count: ++served.responseCount,
+      seen: this.#server.seen(partitions),
+    });
   }
 
   #serve(from: NodeId, ask: number, assignment: Assignment): void {
     const { partitions, request } = assignment;
     const handle = this.#nextHandle++;
-    this.#served.set(handle, { from, ask, partitions, request, count: 0, toldMs: this.#turn.now.monoMs });
-    this.#handles.set(nameOf(from, ask), handle);
+    this.#served.set(handle, { from, ask, partitions, request, responseCount: 0, respondedMs: this.#turn.now.monoMs });
+    this.#handles.set(handleKeyOf(from, ask), handle);
     if (this.#server.serve(handle, assignment)) return;
     this.#drop(handle);
     this.#respond(from, ask, null);
@@ -248,13 +253,13 @@ export class SubRequests {
     const served = this.#served.get(handle);
     if (served === undefined) return;
     this.#served.delete(handle);
-    this.#handles.delete(nameOf(served.from, served.ask));
+    this.#handles.delete(handleKeyOf(served.from, served.ask));
     this.#server.cancel(handle);
   }
 
   /** A null `told` means that this node has not started the sub-request, and will not. */
-  #respond(to: NodeId, ask: number, told: SubRequestResponse | null): void {
-    this.#transmit(to, { kind: 'told', ask, answer: told });
+  #respond(to: NodeId, ask: number, reply: SubRequestResponse | null): void {
+    this.#transmit(to, { kind: 'told', ask, answer: reply });
   }
 
   #transmit(to: NodeId, message: SubRequestMessage): void {
@@ -263,6 +268,6 @@ export class SubRequests {
   }
 }
 
-function nameOf(node: NodeId, ask: number): string {
+function handleKeyOf(node: NodeId, ask: number): string {
   return `${ask} ${node}`;
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '@skerry/base';
 import type { MemberRecord } from '../state/cluster/member-record.ts';
-import type { MemberTraits, PlacementTable } from '../state/cluster/placement.ts';
+import type { MemberPlacement, PlacementTable } from '../state/cluster/placement.ts';
 import type { ReplicaOptions } from '../turn/replica-api.ts';
 import type { PlaceMember } from './place.ts';
 
@@ -8,7 +8,7 @@ import type { PlaceMember } from './place.ts';
 const defaultWeight = 100;
 
 /** The members that are assigned replicas: all except learners and drained nodes. */
-export function fullMembers(
+export function eligibleMembers(
   table: Pick<PlacementTable, 'drained'> | null,
   members: readonly Pick<MemberRecord, 'node' | 'learner'>[],
 ): NodeId[] {
@@ -30,7 +30,7 @@ export function placeMembers(nodes: readonly NodeId[], table: Pick<PlacementTabl
 export function changedTraits(
   { traits, copies }: Pick<PlacementTable, 'traits' | 'copies'>,
   { node, zone = '', weight = 1, replication }: Pick<ReplicaOptions, 'node' | 'zone' | 'weight' | 'replication'>,
-): MemberTraits | null {
+): MemberPlacement | null {
   const known = traits.get(node) ?? { zone: '', weight: defaultWeight, copies };
   const own = {
     node,

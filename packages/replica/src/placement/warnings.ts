@@ -1,6 +1,6 @@
 import type { MemberRecord } from '../state/cluster/member-record.ts';
 import type { PlacementTable } from '../state/cluster/placement.ts';
-import { fullMembers } from './traits.ts';
+import { eligibleMembers } from './traits.ts';
 
 /**
  * The region is available, but less fault-tolerant than configured. `what` describes the problem, and `todo` the
@@ -17,17 +17,17 @@ export function placementWarnings(
 ): PlacementWarning[] {
   if (table === null) return [];
   const { copies, traits } = table;
-  const nodes = fullMembers(table, members);
+  const nodes = eligibleMembers(table, members);
   const warnings: PlacementWarning[] = [];
   if (nodes.length < copies)
     warnings.push({
       what: `The replication factor is ${copies}, but each partition can have only ${nodes.length} ${nodes.length === 1 ? 'replica' : 'replicas'}.`,
       todo: `Add ${copies - nodes.length} more ${copies - nodes.length === 1 ? 'node' : 'nodes'} with skerry member add.`,
     });
-  const alone = nodes.filter((node) => (traits.get(node)?.zone ?? '') === '');
-  if (alone.length > 0 && alone.length < nodes.length)
+  const withoutZone = nodes.filter((node) => (traits.get(node)?.zone ?? '') === '');
+  if (withoutZone.length > 0 && withoutZone.length < nodes.length)
     warnings.push({
-      what: `No zone is known for ${alone.join(', ')}, but other nodes have one.`,
+      what: `No zone is known for ${withoutZone.join(', ')}, but other nodes have one.`,
       todo: 'Set zone on every node, so that replicas do not share a failure domain.',
     });
   return warnings;

@@ -37,16 +37,20 @@ export function conflictsPage(partitions: readonly Partition[], operation: Confl
   const parts = before?.split(',');
   if (parts?.every((part) => positionText.test(part)) === false)
     return errorAnswer('BAD_REQUEST', 'before must be a comma-separated list of PARTITION:NUMBER');
-  const below = parts && new Map(parts.map(positionOf));
+  const upperBound = parts && new Map(parts.map(positionOf));
   const ledgers = partitions
-    .filter(({ id }) => below?.has(id) !== false)
-    .map((partition) => readLedger(partition, operation, below?.get(partition.id) ?? Number.MAX_SAFE_INTEGER));
+    .filter(({ id }) => upperBound?.has(id) !== false)
+    .map((partition) => readLedger(partition, operation, upperBound?.get(partition.id) ?? Number.MAX_SAFE_INTEGER));
   return mergeConflicts(ledgers, limit);
 }
 
-/** The partition's matching records whose number is less than `below`, newest first. */
-function* readLedger({ id, state }: Partition, operation: ConflictsOperation, below: number): Iterable<ConflictEntry> {
-  for (const { number, record } of state.conflictsBelow(below)) {
+/** The partition's matching records whose number is less than `upperBound`, newest first. */
+function* readLedger(
+  { id, state }: Partition,
+  operation: ConflictsOperation,
+  upperBound: number,
+): Iterable<ConflictEntry> {
+  for (const { number, record } of state.conflictsBelow(upperBound)) {
     const key = conflictKey(record);
     if (key.startsWith(operation.prefix) && isWithin(key, operation))
       yield conflictEntry(decodeConflict(record), id, number);

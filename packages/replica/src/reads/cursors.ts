@@ -6,7 +6,7 @@ import type { Turn } from '../turn/turn.ts';
 /** A Raft log index for each partition, or null for a partition that did not exist yet. */
 export type CursorPositions = (number | null)[];
 
-const index = /^[0-9a-z]{1,10}$/;
+const indexPattern = /^[0-9a-z]{1,10}$/;
 /** A new region issues such cursors until it has an epoch. Its first leader's empty entry has index 2, so they precede all data. */
 const beforeFirstWrite = /:[12](\.[12])*$/;
 
@@ -39,7 +39,7 @@ export class CursorFormatter {
     this.#turn = turn;
   }
 
-  of(positions: Readonly<CursorPositions>, { hasEpoch }: { readonly hasEpoch: boolean }): string {
+  format(positions: Readonly<CursorPositions>, { hasEpoch }: { readonly hasEpoch: boolean }): string {
     const { options, slices, epoch } = this.#turn;
     const isSame = this.#epoch === epoch.value && positions.length === this.#positions.length;
     if (!isSame || !this.#positions.every((position, id) => position === positions[id])) {
@@ -71,7 +71,10 @@ export function parseCursor(cursor: string, region: RegionId, slices: HashRanges
   const [ofRoots = [], ofHalves = [], ...more] = indices.split('_').map((part) => part.split('.'));
   if (name !== region || rest.length + more.length > 0) return null;
   if (ofRoots.length !== slices.roots || ofHalves.length >= slices.roots * splitFactorMax) return null;
-  if (!ofRoots.every((part) => index.test(part)) || !ofHalves.every((part) => part === '' || index.test(part)))
+  if (
+    !ofRoots.every((part) => indexPattern.test(part)) ||
+    !ofHalves.every((part) => part === '' || indexPattern.test(part))
+  )
     return null;
   const positions = [...ofRoots, ...ofHalves].map((part) => (part === '' ? null : Number.parseInt(part, 36)));
   for (let id = slices.roots; id < slices.count; id++)

@@ -26,7 +26,7 @@ export interface FeedHost extends WatchHost {
    * The last page built from the unfiltered changes of one entry, for reuse by other watchers. `Watches` clears it
    * whenever the state may have changed.
    */
-  lastNews: { readonly news: EntryChanges<PendingEvent>; readonly page: WatchPage } | null;
+  lastLivePage: { readonly news: EntryChanges<PendingEvent>; readonly page: WatchPage } | null;
   readonly overwritten: OverwrittenValues;
   /** The watchers that are sending the current state. They add and remove themselves. */
   readonly sendingState: Set<FeedWatcher>;
@@ -87,7 +87,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
 
   /** Empty while the state is being sent, because a partial state cannot be resumed. */
   get cursor(): string {
-    return this.state === null ? this.#host.cursors.of(this.#positions, { hasEpoch: this.scope === null }) : '';
+    return this.state === null ? this.#host.cursors.format(this.#positions, { hasEpoch: this.scope === null }) : '';
   }
 
   isSource(partition: Partition): boolean {
@@ -101,7 +101,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   nextPage(room: PageRoom): WatchPage | null {
     if (this.#awaitsSplit) return null;
     if (this.state !== null) return this.#statePage(this.state, room);
-    return this.isReplaying ? this.#replayPage(room) : this.#newsPage(room);
+    return this.isReplaying ? this.#replayPage(room) : this.#livePage(room);
   }
 
   /**
@@ -137,7 +137,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
    * Handles a snapshot that replaced the partition's state. This node has not seen the changes that the snapshot
    * skipped.
    */
-  installed(partition: Partition): void {
+  onSnapshotInstalled(partition: Partition): void {
     if (!this.isSource(partition) || this.state?.isReading(partition) === false) return;
     // A cursor from a node that is ahead can already cover the snapshot.
     if (this.state === null && (this.#positions[partition.id] as number) >= partition.state.applied) return;
@@ -187,13 +187,14 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return this.isReplaying ? { kind: 'watch', events, cursor, more: true } : { kind: 'watch', events, cursor };
   }
 
-  #newsPage(room: PageRoom): WatchPage | null {
+  #livePage(room: PageRoom): WatchPage | null {
     // Watchers whose only queued item is the same unfiltered entry share one page.
-    const news = this.queued.length === 1 && this.within === undefined ? this.queued[0] : undefined;
-    const last = this.#host.lastNews;
-    if (last === null || last.news !== news) {
-      const page = this.#buildNewsPage(room);
-      if (news?.pages != null && page !== null && page.reset === undefined) this.#host.lastNews = { news, page };
+    const liveChanges = this.queued.length === 1 && this.within === undefined ? this.queued[0] : undefined;
+    const last = this.#host.lastLivePage;
+    if (last === null || last.news !== liveChanges) {
+      const page = this.#buildLivePage(room);
+      if (liveChanges?.pages != null && page !== null && page.reset === undefined)
+        this.#host.lastLivePage = { news: liveChanges, page };
       return page;
     }
     this.queued.pop();
@@ -202,16 +203,16 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return this.cursor === last.page.cursor ? last.page : this.#page(last.page.events);
   }
 
-  #buildNewsPage(room: PageRoom): WatchPage | null {
+  #buildLivePage(room: PageRoom): WatchPage | null {
     const batch = new EventBatch();
-    const news = this.takeQueued();
-    for (const { events } of news)
+    const liveChanges = this.takeQueued();
+    for (const { events } of liveChanges)
       for (const event of events) {
         if (!isWithin(event.change.key, this)) continue;
         if (event.isPurged) return this.#statePage(this.beginReset(), room);
         batch.add(event);
       }
-    const page = this.#page(sharedEvents(batch.events, news));
+    const page = this.#page(sharedEvents(batch.events, liveChanges));
     // An empty page would reveal that a hidden key has changed.
     return this.within !== undefined && page.events.length === 0 && !this.isReportDue ? null : page;
   }
@@ -231,22 +232,22 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   }
 
   /** The next page of the changes that the watcher missed, each in order. */
-  #replayPage(whole: PageRoom): WatchPage | null {
+  #replayPage(fullRoom: PageRoom): WatchPage | null {
     const batch = new EventBatch();
-    const room = { ...whole };
+    const room = { ...fullRoom };
     for (const partition of this.#sources()) {
       const position = this.#positions[partition.id] as number;
       const ranges = feedRanges(this.#host.partitions, partition, position + 1);
-      if (ranges === null) return this.#statePage(this.beginReset(), whole);
+      if (ranges === null) return this.#statePage(this.beginReset(), fullRoom);
       if (position >= partition.state.applied) continue;
       const name = JSON.stringify(['feed', partition.id, this.key, this.prefix, this.within]);
-      const quiet = this.#host.cache.facts(name, quietSpansBytes, () => new QuietSpans());
+      const quiet = this.#host.cache.getOrCreate(name, quietSpansBytes, () => new QuietSpans());
       for (const { index, changes } of readFeed(partition, ranges, { target: this, quiet })) {
         if (!hasRoom(room)) return this.#page(batch.events);
         for (const change of changes) {
           // A purge from before a split is recorded in the partition that had the key then.
           if (ranges.some(({ source }) => source.state.values.history.isPurged(change)))
-            return this.#statePage(this.beginReset(), whole);
+            return this.#statePage(this.beginReset(), fullRoom);
           const event = batch.add(new PendingEvent(partition, change));
           room.events--;
           room.bytes -= event === null ? 0 : eventBytes(event);

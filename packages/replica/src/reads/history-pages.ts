@@ -17,7 +17,7 @@ export function isHistoryQuery(operation: ClientRequest['operation']): operation
 }
 
 /** A page continues at `revision`, after the first `skip` of its changes that match the request. */
-export interface Position {
+export interface HistoryPosition {
   readonly revision: number;
   readonly skip: number;
 }
@@ -25,16 +25,21 @@ export interface Position {
 /** `PARTITION:REVISION:SKIP` for each partition that has more, separated by commas, then `_` and the number of partitions. */
 const cursorPattern = /^\d{1,5}:\d{1,15}:\d{1,9}(?:,\d{1,5}:\d{1,15}:\d{1,9})*_\d{1,5}$/;
 
-export function formatPositions(positions: ReadonlyMap<number, Position>, partitionCount: number): string | null {
+export function formatPositions(
+  positions: ReadonlyMap<number, HistoryPosition>,
+  partitionCount: number,
+): string | null {
   const parts = Array.from(positions, ([partition, { revision, skip }]) => `${partition}:${revision}:${skip}`);
   return parts.length === 0 ? null : `${parts.join(',')}_${partitionCount}`;
 }
 
 /** Returns null if the text is not a valid cursor. */
-export function parsePositions(cursor: string): { positions: Map<number, Position>; partitionCount: number } | null {
+export function parsePositions(
+  cursor: string,
+): { positions: Map<number, HistoryPosition>; partitionCount: number } | null {
   if (!cursorPattern.test(cursor)) return null;
   const [parts = '', count] = cursor.split('_');
-  const positions = parts.split(',').map((part): [number, Position] => {
+  const positions = parts.split(',').map((part): [number, HistoryPosition] => {
     const [partition = 0, revision = 0, skip = 0] = part.split(':').map(Number);
     return [partition, { revision, skip }];
   });
@@ -42,7 +47,7 @@ export function parsePositions(cursor: string): { positions: Map<number, Positio
 }
 
 /** The position after `entry`, which follows the position `from`. */
-export function positionAfter(from: Position | undefined, { revision }: HistoryEntry): Position {
+export function positionAfter(from: HistoryPosition | undefined, { revision }: HistoryEntry): HistoryPosition {
   return { revision, skip: from?.revision === revision ? from.skip + 1 : 1 };
 }
 
@@ -103,7 +108,7 @@ function mergeHistories(
     entries.push(entry);
     bytes += entryBytes(entry);
   }
-  const reached = parsePositions(before ?? '')?.positions ?? new Map<number, Position>();
+  const reached = parsePositions(before ?? '')?.positions ?? new Map<number, HistoryPosition>();
   for (const entry of entries) reached.set(entry.partition, positionAfter(reached.get(entry.partition), entry));
   const positions = new Map(queues.flatMap(({ next }) => [...(next?.positions ?? [])]));
   for (const { partition, revision } of queues.flatMap(({ left }) => left)) {

@@ -1,8 +1,8 @@
 import { equalBytes } from '@skerry/base';
 import { equalStamps, stampToText, valueStamp, valueType } from '@skerry/crdt';
 import type { Answer, HistoryEntry, HistoryOperation, RangeEntry, RangeOperation } from '@skerry/api';
-import type { Version } from '../state/history/chunk.ts';
-import { restoreGap, type HistoryFacts } from '../state/history/facts.ts';
+import type { RegisterVersion } from '../state/history/chunk.ts';
+import { restoreGap, type HistoryMeta } from '../state/history/facts.ts';
 import { HistoryReader, type HistoryEvent, type Steps } from '../state/history/reader.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { conflictKey } from '../state/values/ledger.ts';
@@ -13,7 +13,7 @@ import {
   parsePositions,
   positionAfter,
   type HistoryQuery,
-  type Position,
+  type HistoryPosition,
 } from './history-pages.ts';
 import { isoTime } from './iso-time.ts';
 import { pageBytesMax } from './merge.ts';
@@ -40,7 +40,7 @@ export function* answerQuery(state: StateMachine, operation: HistoryQuery, parti
     : historyPage(state, operation, partitionCount);
 }
 
-function trimmed({ oldestRevision, oldestMs }: HistoryFacts, what: string): Answer {
+function trimmedError({ oldestRevision, oldestMs }: HistoryMeta, what: string): Answer {
   const time = oldestMs === 0 ? '' : `, from ${isoTime(oldestMs)}`;
   return errorAnswer(
     'HISTORY_TRIMMED',
@@ -50,26 +50,29 @@ function trimmed({ oldestRevision, oldestMs }: HistoryFacts, what: string): Answ
 
 function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answer> {
   const { key, prefix, timeMs, limit } = operation;
-  const facts = state.header.history;
+  const meta = state.header.history;
   const reader = new HistoryReader(state);
-  if (timeMs !== undefined && timeMs < facts.oldestMs) return trimmed(facts, isoTime(timeMs));
-  if (operation.recordedOnly === true && timeMs !== undefined && timeMs < facts.baseMs)
+  if (timeMs !== undefined && timeMs < meta.oldestMs) return trimmedError(meta, isoTime(timeMs));
+  if (operation.recordedOnly === true && timeMs !== undefined && timeMs < meta.baseMs)
     return errorAnswer(
       'HISTORY_TRIMMED',
-      `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${facts.oldestRevision}, from ${isoTime(facts.baseMs)}`,
+      `${isoTime(timeMs)} is before the history began; the oldest revision kept is ${meta.oldestRevision}, from ${isoTime(meta.baseMs)}`,
     );
-  const asked = operation.revision ?? reader.revisionAt(timeMs ?? 0);
-  const lastKept = state.header.revisionBeforeRestore ?? facts.restoredRevision - restoreGap;
-  const isLost = asked > lastKept && asked < facts.restoredRevision;
+  const requested = operation.revision ?? reader.revisionAt(timeMs ?? 0);
+  const lastKept = state.header.revisionBeforeRestore ?? meta.restoredRevision - restoreGap;
+  const isLost = requested > lastKept && requested < meta.restoredRevision;
   if (isLost)
-    return errorAnswer('REVISION_UNKNOWN', `revision ${asked} was lost when this region was restored or rebuilt`);
-  if (asked > facts.revision)
-    return errorAnswer('REVISION_UNKNOWN', `revision ${asked} does not exist yet; the latest one is ${facts.revision}`);
-  const revision = Math.max(asked, facts.oldestRevision);
-  if (revision > asked) {
+    return errorAnswer('REVISION_UNKNOWN', `revision ${requested} was lost when this region was restored or rebuilt`);
+  if (requested > meta.revision)
+    return errorAnswer(
+      'REVISION_UNKNOWN',
+      `revision ${requested} does not exist yet; the latest one is ${meta.revision}`,
+    );
+  const revision = Math.max(requested, meta.oldestRevision);
+  if (revision > requested) {
     // A key's oldest retained value predates the oldest revision, and is listed under the revision that wrote it.
     const oldest = prefix ? null : yield* reader.versionAt(key, revision);
-    if (oldest === null || oldest.modRevision > asked) return trimmed(facts, `revision ${asked}`);
+    if (oldest === null || oldest.modRevision > requested) return trimmedError(meta, `revision ${requested}`);
   }
   const entries: RangeEntry[] = [];
   let bytes = 0;
@@ -78,7 +81,9 @@ function* rangePage(state: StateMachine, operation: RangeOperation): Steps<Answe
       if (entries.length >= limit || bytes >= pageBytesMax)
         return { kind: 'range', entries, next: entries.at(-1)?.key ?? null, timeout: false };
       const past = state.owns(one) ? yield* reader.versionAt(one, revision) : null;
-      const entry = operation.changedOnly ? difference(one, past, reader.current(one)) : past && rangeEntry(one, past);
+      const entry = operation.changedOnly
+        ? changedEntry(one, past, reader.current(one))
+        : past && rangeEntry(one, past);
       if (entry === null) continue;
       const isUnknown = past === null && timeMs !== undefined && (yield* arrivedLate(state, one, { revision, timeMs }));
       const isOtherType = entry.current?.version === null && valueType(state.values.read(one)?.value ?? null) !== null;
@@ -103,13 +108,20 @@ function* arrivedLate(
   return creation.region === null || (created?.stamp.wallMs ?? 0) <= timeMs;
 }
 
-function rangeEntry(key: string, version: Version | null): RangeEntry {
+function rangeEntry(key: string, version: RegisterVersion | null): RangeEntry {
   const { createRevision = 0, modRevision = 0, changeCount = 0, flags } = version ?? {};
-  const entry = { key, ...shown(version), purged: version?.value === null, createRevision, modRevision, changeCount };
+  const entry = {
+    key,
+    ...valueFields(version),
+    purged: version?.value === null,
+    createRevision,
+    modRevision,
+    changeCount,
+  };
   return flags === undefined ? entry : { ...entry, flags };
 }
 
-function difference(key: string, past: Version | null, current: Version | null): RangeEntry | null {
+function changedEntry(key: string, past: RegisterVersion | null, current: RegisterVersion | null): RangeEntry | null {
   const isSame =
     past?.value == null || current?.value == null
       ? past === current
@@ -117,34 +129,37 @@ function difference(key: string, past: Version | null, current: Version | null):
   if (isSame) return null;
   return {
     ...rangeEntry(key, past),
-    current: shown(current),
+    current: valueFields(current),
     ...((past?.isLeased === true || current?.isLeased === true) && { leased: true }),
   };
 }
 
 /** Copies the value, because a view would keep its whole chunk in memory. */
-function shown(version: Version | null): Pick<RangeEntry, 'value' | 'version'> {
+function valueFields(version: RegisterVersion | null): Pick<RangeEntry, 'value' | 'version'> {
   return { value: version?.value?.slice() ?? null, version: version === null ? null : stampToText(version.stamp) };
 }
 
 function* historyPage(state: StateMachine, operation: HistoryOperation, partitionCount: number): Steps<Answer> {
   const { key, prefix, limit, sinceMs, before } = operation;
-  const facts = state.header.history;
-  if (sinceMs !== undefined && sinceMs <= facts.oldestMs && facts.oldestRevision > facts.baseRevision)
-    return trimmed(facts, isoTime(sinceMs));
+  const meta = state.header.history;
+  if (sinceMs !== undefined && sinceMs <= meta.oldestMs && meta.oldestRevision > meta.baseRevision)
+    return trimmedError(meta, isoTime(sinceMs));
   const cursor = before === undefined ? null : parsePositions(before);
   if (before !== undefined && (cursor === null || (prefix && cursor.partitionCount !== partitionCount)))
     return errorAnswer(
       'CURSOR_INVALID',
       'before is not the next of an earlier page, or partitions have split since; start again',
     );
-  const given = prefix ? cursor?.positions.get(state.partition) : [...(cursor?.positions.values() ?? [])][0];
+  const cursorPosition = prefix ? cursor?.positions.get(state.partition) : [...(cursor?.positions.values() ?? [])][0];
   const conflicts = !prefix && cursor === null && (yield* hasConflicts(state, key));
   const page = { kind: 'history', entries: [] as HistoryEntry[], next: null, conflicts, timeout: false } as const;
-  if (cursor !== null && given === undefined) return page;
-  const from = given !== undefined && given.revision <= facts.revision ? given : { revision: facts.revision, skip: 0 };
-  if (from.revision < facts.oldestRevision && prefix) return trimmed(facts, `revision ${from.revision}`);
-  let reached: Position | undefined;
+  if (cursor !== null && cursorPosition === undefined) return page;
+  const from =
+    cursorPosition !== undefined && cursorPosition.revision <= meta.revision
+      ? cursorPosition
+      : { revision: meta.revision, skip: 0 };
+  if (from.revision < meta.oldestRevision && prefix) return trimmedError(meta, `revision ${from.revision}`);
+  let reached: HistoryPosition | undefined;
   let bytes = 0;
   for (const entry of (prefix ? changesOfPrefix : changesOfKey)(state, operation, from.revision)) {
     if (entry === undefined) {
@@ -169,10 +184,10 @@ type Entries = Generator<HistoryEntry | void, void, undefined>;
 /** Follows the key's own chain, so the cost does not depend on the changes of other keys. */
 function* changesOfKey(state: StateMachine, { key, sinceMs = 0 }: HistoryOperation, from: number): Entries {
   const reader = new HistoryReader(state);
-  const facts = state.header.history;
-  let revision = Math.max(from, facts.oldestRevision);
+  const meta = state.header.history;
+  let revision = Math.max(from, meta.oldestRevision);
   for (let version = yield* reader.versionAt(key, revision); ; yield) {
-    if (version !== null && version.modRevision <= facts.oldestRevision) {
+    if (version !== null && version.modRevision <= meta.oldestRevision) {
       if (version.stamp.wallMs >= sinceMs && version.modRevision <= from) yield baselineEntry(state, key, version);
       return;
     }
@@ -188,8 +203,8 @@ function* changesOfPrefix(state: StateMachine, operation: HistoryOperation & Nar
   const isListed = (key: string): boolean => key.startsWith(operation.key) && isWithin(key, operation);
   const reader = new HistoryReader(state);
   /** For each key that was listed, the version that its next entry wrote. */
-  const versions: Map<string, Version | null> = new Map();
-  for (const changes of reader.changesDown(isListed, from, operation.sinceMs ?? 0)) {
+  const versions: Map<string, RegisterVersion | null> = new Map();
+  for (const changes of reader.changesDescending(isListed, from, operation.sinceMs ?? 0)) {
     for (const change of changes) {
       const { key, revision } = change;
       const known = versions.get(key);
@@ -221,7 +236,7 @@ function entryOf({ partition, header }: StateMachine, { change, version }: Histo
   };
 }
 
-function baselineEntry(state: StateMachine, key: string, version: Version): HistoryEntry {
+function baselineEntry(state: StateMachine, key: string, version: RegisterVersion): HistoryEntry {
   const { modRevision: revision, stamp } = version;
   const current = state.values.read(key);
   const isCurrent = current !== null && equalStamps(valueStamp(current.value), stamp);

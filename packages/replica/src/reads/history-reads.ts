@@ -82,7 +82,7 @@ export class HistoryReads {
         errorAnswer('BAD_REQUEST', 'each partition counts its own revisions, so read a prefix at a time instead'),
       );
     const begin = (): void =>
-      this.#join(JSON.stringify([operation, scope]), { responder, isLocal: false }, () =>
+      this.#joinOrStartJob(JSON.stringify([operation, scope]), { responder, isLocal: false }, () =>
         this.#answer(operation, scope),
       );
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => responder.answer(timedOutQuery(operation)));
@@ -101,8 +101,8 @@ export class HistoryReads {
     if (options.hasFrontEnd === true && slices.count === 1) this.#blocks.step((this.#partitions[0] as Partition).state);
   }
 
-  applied({ state }: Partition): void {
-    this.#blocks.applied(state);
+  onApplied({ state }: Partition): void {
+    this.#blocks.onApplied(state);
   }
 
   flush(): void {
@@ -120,7 +120,7 @@ export class HistoryReads {
     }
   }
 
-  #join(name: string, caller: Caller, read: Read): void {
+  #joinOrStartJob(name: string, caller: Caller, read: Read): void {
     if (this.#waiting.get(name)?.push(caller) !== undefined) return;
     const waiting = [caller];
     const held = { bytes: 0 };
@@ -169,8 +169,10 @@ export class HistoryReads {
       hasBegun = true;
       const answer = readKey(this.#partitions[0] as Partition, operation, isLocal);
       if (answer !== null) return responder.answer(answer);
-      this.#join(JSON.stringify(operation), { responder, isLocal }, (held) =>
-        this.#restarting(0, (one) => readInterval(one, operation, { cache: this.#cache, blocks: this.#blocks, held })),
+      this.#joinOrStartJob(JSON.stringify(operation), { responder, isLocal }, (held) =>
+        this.#readWithRestarts(0, (one) =>
+          readInterval(one, operation, { cache: this.#cache, blocks: this.#blocks, held }),
+        ),
       );
     };
     if (!operation.consistent) return begin(true);
@@ -184,7 +186,7 @@ export class HistoryReads {
     const partitionCount = this.#turn.slices.all().length;
     const answers: Answer[] = [];
     for (const id of scope) {
-      const answer = yield* this.#restarting(id, ({ state }) => answerQuery(state, operation, partitionCount));
+      const answer = yield* this.#readWithRestarts(id, ({ state }) => answerQuery(state, operation, partitionCount));
       if (answer.kind === 'error') return answer;
       answers.push(answer);
     }
@@ -192,7 +194,7 @@ export class HistoryReads {
   }
 
   /** Starts again if a snapshot replaces the state, or trimming overtakes the read. */
-  *#restarting<Result>(id: number, read: (partition: Partition) => Steps<Result>): Steps<Result> {
+  *#readWithRestarts<Result>(id: number, read: (partition: Partition) => Steps<Result>): Steps<Result> {
     for (; ; yield) {
       const partition = this.#partitions[id] as Partition;
       const { state } = partition;

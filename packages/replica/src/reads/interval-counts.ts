@@ -8,7 +8,7 @@ import type { Machine } from '../state/machine.ts';
 type Interval = Required<KeyInterval>;
 
 /** The number of registers that an interval had at a revision. */
-export interface Counted extends Interval {
+export interface IntervalCount extends Interval {
   readonly revision: number;
   readonly count: number;
 }
@@ -28,15 +28,15 @@ export const intervalCountsBytes: number = countsMax * 2_400;
  */
 export class IntervalCounts {
   /** The remembered counts, oldest first. */
-  #known: readonly Counted[] = [];
-  readonly #around: (interval: Interval) => Counted | null;
+  #known: readonly IntervalCount[] = [];
+  readonly #enclosingCount: (interval: Interval) => IntervalCount | null;
 
-  /** `around` supplies the count of an enclosing interval where no earlier read has recorded one. */
-  constructor(around: (interval: Interval) => Counted | null) {
-    this.#around = around;
+  /** `enclosingCount` supplies the count of an enclosing interval where no earlier read has recorded one. */
+  constructor(enclosingCount: (interval: Interval) => IntervalCount | null) {
+    this.#enclosingCount = enclosingCount;
   }
 
-  note(counted: Counted): void {
+  record(counted: IntervalCount): void {
     if (counted.count < countMin) return;
     const others = this.#known.filter(({ key, end }) => key !== counted.key || end !== counted.end);
     this.#known = [...others, counted].slice(-countsMax);
@@ -45,7 +45,7 @@ export class IntervalCounts {
   *count(machine: Machine, interval: Interval, revision: number): Steps<number> {
     if (isEmptyInterval(interval)) return 0;
     const { oldestRevision } = machine.header.history;
-    let nearest = this.#around(interval);
+    let nearest = this.#enclosingCount(interval);
     for (const known of this.#known) {
       const isNearer = known.count <= (nearest?.count ?? known.count) && known.revision >= oldestRevision;
       if (isNearer && contains(known, interval)) nearest = known;
@@ -53,10 +53,10 @@ export class IntervalCounts {
     const scan = scanCount(machine, interval, revision);
     if (nearest === null) return yield* scan;
     // Either method can be the slower one, so they alternate until one has the count.
-    const ways = [derivedCount(machine, nearest, { ...interval, revision }), scan];
+    const methods = [derivedCount(machine, nearest, { ...interval, revision }), scan];
     for (; ; yield) {
-      for (const way of ways) {
-        const step = way.next();
+      for (const method of methods) {
+        const step = method.next();
         if (step.done === true) return step.value;
       }
     }
@@ -64,7 +64,7 @@ export class IntervalCounts {
 }
 
 /** How a change alters the number of registers. */
-export function growthOf({ previous, deletedAs }: LoggedChange): number {
+export function countDeltaOf({ previous, deletedAs }: LoggedChange): number {
   return deletedAs === null ? Number(previous === null) : -1;
 }
 
@@ -84,17 +84,17 @@ function* scanCount(machine: Machine, interval: Interval, revision: number): Ste
 
 function* derivedCount(
   machine: Machine,
-  known: Counted,
-  { key, end, revision }: Omit<Counted, 'count'>,
+  known: IntervalCount,
+  { key, end, revision }: Omit<IntervalCount, 'count'>,
 ): Steps<number> {
   const [low, high] = [Math.min(known.revision, revision), Math.max(known.revision, revision)];
-  let [growth, seen] = [0, 0];
+  let [delta, scanned] = [0, 0];
   for (const change of low === high ? [] : changesAfter(machine, low)) {
     if (change.revision > high) break;
-    if (inInterval(change.key, known)) growth += growthOf(change);
-    if (++seen % changesPerStep === 0 || (change.previous?.value?.length ?? 0) > 16 * 1_024) yield;
+    if (inInterval(change.key, known)) delta += countDeltaOf(change);
+    if (++scanned % changesPerStep === 0 || (change.previous?.value?.length ?? 0) > 16 * 1_024) yield;
   }
-  let count = known.count + (revision === high ? growth : -growth);
+  let count = known.count + (revision === high ? delta : -delta);
   if (key !== known.key) count -= yield* scanCount(machine, { key: known.key, end: key }, revision);
   if (end !== known.end) count -= yield* scanCount(machine, { key: end, end: known.end }, revision);
   return count;

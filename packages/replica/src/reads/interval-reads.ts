@@ -11,7 +11,7 @@ import {
   type RangeSummary,
 } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { currentState, unreadable } from '../state/history/interval-reader.ts';
+import { currentState, revisionErrorOf } from '../state/history/interval-reader.ts';
 import type { Steps } from '../state/history/reader.ts';
 import { Selector, stateBytes } from '../state/history/selection.ts';
 import { errorAnswer } from '../writes/answers.ts';
@@ -38,12 +38,16 @@ interface Wait {
 }
 
 /** Runs a consistent read once the interval's pending writes are promoted and this node has caught up with the leader. */
-export function whenReadable({ pending, gates, heldKeys }: Partition, interval: KeyInterval, wait: Wait): void {
-  const isMeant = (key: string): boolean => inInterval(key, interval);
-  if (pending.count === 0) return heldKeys.whenReadable(isMeant, wait);
-  const keys = interval.end === undefined ? [interval.key] : pending.keysWith('').filter(isMeant);
+export function whenReadable(
+  { pending, pendingWriteBarriers, lockedKeyReads }: Partition,
+  interval: KeyInterval,
+  wait: Wait,
+): void {
+  const isIncluded = (key: string): boolean => inInterval(key, interval);
+  if (pending.count === 0) return lockedKeyReads.whenReadable(isIncluded, wait);
+  const keys = interval.end === undefined ? [interval.key] : pending.keysWithPrefix('').filter(isIncluded);
   const held = keys.flatMap((key) => [...pending.ofKey(key)]);
-  gates.wait(held, () => heldKeys.whenReadable(isMeant, wait), wait.isOpen);
+  pendingWriteBarriers.wait(held, () => lockedKeyReads.whenReadable(isIncluded, wait), wait.isOpen);
 }
 
 /**
@@ -88,7 +92,7 @@ export interface IntervalOutcome extends Pick<IntervalResult, 'count' | 'more'> 
 
 type Found = Selected & Pick<IntervalOutcome, 'entries'>;
 
-interface Reading {
+interface ReadContext {
   readonly cache: ReadCache;
   readonly blocks: KeyBlocks;
   readonly held: HeldBytes;
@@ -98,44 +102,45 @@ interface Reading {
 export function* readInterval(
   partition: Partition,
   operation: RangeOperation,
-  reading: Reading,
+  context: ReadContext,
 ): Steps<IntervalOutcome | Answer> {
   const { state } = partition;
-  const facts = state.header.history;
-  const latest = facts.revision;
+  const meta = state.header.history;
+  const latest = meta.revision;
   const { revision = latest } = operation;
-  if (!facts.isEnabled) return historyDisabled;
+  if (!meta.isEnabled) return historyDisabled;
   if (state.header.split.modulus > 1) return singlePartitionRequired;
-  const problem = unreadable(facts, revision);
+  const problem = revisionErrorOf(meta, revision);
   if (problem === 'compacted') return errorAnswer('HISTORY_TRIMMED', `revision ${revision} was compacted`);
   if (problem !== null)
     return errorAnswer('REVISION_UNKNOWN', `revision ${revision} does not exist yet; the latest one is ${latest}`);
-  const found = yield* findOrSelect(partition, operation, reading);
+  const found = yield* findOrSelect(partition, operation, context);
   if ('kind' in found) return found;
   const { entries, count, more, changed, removed } = found;
   // The last change includes deletions, which can matter only for an interval or a missing key.
-  const isExact = intervalOf(operation).end === undefined && count > 0;
+  const isExistingKey = intervalOf(operation).end === undefined && count > 0;
   const index =
-    changed === 0 ? revision : Math.min(revision, Math.max(changed, removed, isExact ? 0 : facts.lastRemoval));
+    changed === 0 ? revision : Math.min(revision, Math.max(changed, removed, isExistingKey ? 0 : meta.lastRemoval));
   return { entries, count, more, revision: latest, lastChange: operation.lastChange === true ? index : undefined };
 }
 
 function* findOrSelect(
   partition: Partition,
   operation: RangeOperation,
-  { cache, blocks, held }: Reading,
+  { cache, blocks, held }: ReadContext,
 ): Steps<Found | Failure> {
-  const { facts, purges } = partition.state.values.history;
-  const { select = {}, within, lastChange, revision = facts.revision } = operation;
+  const { meta, purges } = partition.state.values.history;
+  const { select = {}, within, lastChange, revision = meta.revision } = operation;
   const { key, end } = intervalOf(operation);
   // Only a purge changes the past.
-  const past = revision === facts.revision ? null : [revision, purges.addedCount];
-  const name = JSON.stringify(['range', facts.generation, key, end, select, within, lastChange, past]);
+  const past = revision === meta.revision ? null : [revision, purges.addedCount];
+  const name = JSON.stringify(['range', meta.generation, key, end, select, within, lastChange, past]);
   const known = cache.find<Found>(name);
   if (known !== undefined) return known;
   const reservation = cache.reserve<Found>(name, past !== null ? null : end === undefined ? { key } : { key, end });
-  const newCounts = (): IntervalCounts => new IntervalCounts((interval) => blocks.around(partition.state, interval));
-  const counts = cache.facts(`counts ${facts.generation}`, intervalCountsBytes, newCounts);
+  const newCounts = (): IntervalCounts =>
+    new IntervalCounts((interval) => blocks.enclosingCount(partition.state, interval));
+  const counts = cache.getOrCreate(`counts ${meta.generation}`, intervalCountsBytes, newCounts);
   const selected = yield* selectInterval(operation, { partition, revision, counts, held });
   if ('kind' in selected) return selected;
   if (select.keysOnly !== true && selected.entries.some(({ value }) => value === null))

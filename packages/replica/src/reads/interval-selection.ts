@@ -10,7 +10,7 @@ import {
   type Selection,
 } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { scanInterval, scanIntervalDown, type States } from '../state/history/interval-reader.ts';
+import { scanInterval, scanIntervalDescending, type KeyStateScan } from '../state/history/interval-reader.ts';
 import type { Steps } from '../state/history/reader.ts';
 import { Selector } from '../state/history/selection.ts';
 import { errorAnswer } from '../writes/answers.ts';
@@ -60,18 +60,18 @@ function* selectPage(
   const selector = new Selector(select);
   if (!countOnly) {
     const scan = { revision, isWithoutValues: isWithoutValues(select), wantedCount: limit + 1 };
-    const states = (descending ? scanIntervalDown : scanInterval)(partition.state, interval, scan);
+    const states = (descending ? scanIntervalDescending : scanInterval)(partition.state, interval, scan);
     const failure = yield* collect(states, selector, { ...context, isDone: () => selector.isFull });
     if (failure !== null) return failure;
   }
   const { entries, more, count: visited } = selector.result();
   const count = more || countOnly ? yield* counts.count(partition.state, interval, revision) : visited;
-  counts.note({ ...interval, revision, count });
+  counts.record({ ...interval, revision, count });
   const last = entries.at(-1)?.key;
   // The next page lies in the rest of the interval, which here includes the last key. Filters may have skipped keys before that one.
   if (more && last !== undefined && visited === limit + 1) {
     const rest = descending ? { key: interval.key, end: `${last}\0` } : { key: last, end: interval.end };
-    counts.note({ ...rest, revision, count: count - limit + 1 });
+    counts.record({ ...rest, revision, count: count - limit + 1 });
   }
   return { entries, count, more, changed: 0, removed: 0 };
 }
@@ -80,8 +80,8 @@ function* selectFromAll(operation: RangeOperation, context: SelectionContext): S
   const { partition, revision, counts } = context;
   const { state } = partition;
   const { select = {}, within, lastChange = false } = operation;
-  const whole = intervalOf(operation);
-  const parts = within?.flatMap((prefix) => intersection(whole, prefixInterval(prefix)) ?? []) ?? [whole];
+  const fullInterval = intervalOf(operation);
+  const parts = within?.flatMap((prefix) => intersection(fullInterval, prefixInterval(prefix)) ?? []) ?? [fullInterval];
   const selector = new Selector(select);
   let [changed, matchCount, removed] = [0, 0, 0];
   const onMatch = (modRevision: number): void => {
@@ -98,20 +98,20 @@ function* selectFromAll(operation: RangeOperation, context: SelectionContext): S
       removed = Math.max(removed, yield* state.values.history.removals.latestIn(part, matchCount > 0));
   }
   const result = selector.result();
-  if (whole.end !== undefined && within === undefined)
-    counts.note({ key: whole.key, end: whole.end, revision, count: result.count });
+  if (fullInterval.end !== undefined && within === undefined)
+    counts.record({ key: fullInterval.key, end: fullInterval.end, revision, count: result.count });
   return { changed, removed, ...result };
 }
 
-interface Collecting extends SelectionContext {
+interface CollectContext extends SelectionContext {
   readonly onMatch?: (modRevision: number) => void;
   readonly isDone?: () => boolean;
 }
 
 function* collect(
-  states: States,
+  states: KeyStateScan,
   selector: Selector,
-  { partition, held, onMatch, isDone }: Collecting,
+  { partition, held, onMatch, isDone }: CollectContext,
 ): Steps<Failure | null> {
   const { intervalKeysMax = Number.POSITIVE_INFINITY } = partition.turn.options;
   for (const found of states) {

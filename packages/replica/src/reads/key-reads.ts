@@ -32,14 +32,14 @@ export class KeyReads {
    * Prepares a fallback response for a read whose wait stage may last until its deadline. No time would be left to
    * contact other nodes, so a read that needs them also starts immediately.
    */
-  lateAnswer(partition: Partition, operation: KeyRead, isOpen: () => boolean): () => Answer {
+  prepareFallback(partition: Partition, operation: KeyRead, isOpen: () => boolean): () => Answer {
     if (isLocal(operation)) return () => localAnswer(partition, operation);
-    let early: Answer = timedOutRead;
+    let fallback: Answer = timedOutRead;
     const answer = (given: Answer): void => {
-      early = given;
+      fallback = given;
     };
     this.read(partition, operation, { timeoutMs: null, responder: { isOpen, answer } });
-    return () => early;
+    return () => fallback;
   }
 
   /** Returns false if the message is not about reads. */
@@ -98,7 +98,11 @@ export class KeyReads {
     const onResponse = (_from: NodeId, response: PeerResponse): void => {
       if (response.kind !== 'read') return;
       this.#peerRequests.open.delete(ask);
-      partition.readAhead.note(key, { value: response.value, applied: response.applied, positions: new Map() });
+      partition.newerRemoteValues.record(key, {
+        value: response.value,
+        applied: response.applied,
+        positions: new Map(),
+      });
       responder.answer(readAnswer(response.value, typeOf(operation)));
     };
     const ask = this.#peerRequests.add({ onResponse });
@@ -116,8 +120,8 @@ function readLinearizably(
   { isOpen, respond }: { readonly isOpen: () => boolean; readonly respond: (value: Value | null) => void },
 ): void {
   const run = (): void => respond(partition.state.read(key)?.value ?? null);
-  const read = (): void => partition.heldKeys.whenReadable((one) => one === key, { run, isOpen });
-  partition.gates.wait(partition.pending.ofKey(key), read, isOpen);
+  const read = (): void => partition.lockedKeyReads.whenReadable((one) => one === key, { run, isOpen });
+  partition.pendingWriteBarriers.wait(partition.pending.ofKey(key), read, isOpen);
 }
 
 function isLocal({ consistent, r = 1 }: KeyRead): boolean {
@@ -125,7 +129,7 @@ function isLocal({ consistent, r = 1 }: KeyRead): boolean {
 }
 
 function localAnswer({ views, staleness }: Partition, operation: KeyRead): Answer {
-  return localReadAnswer(views.durable(operation.key), typeOf(operation), staleness.ms);
+  return localReadAnswer(views.durableView(operation.key), typeOf(operation), staleness.ms);
 }
 
 function typeOf(operation: KeyRead): Extract<KeyRead, { kind: 'read' }>['type'] | null {

@@ -7,7 +7,7 @@ export const behindAfterMs = 2_000;
 export class LeaderContact {
   readonly #onChange: (partition: Partition) => void;
   /** Since when each partition has been out of contact. */
-  readonly #lostMs: WeakMap<Partition, number> = new WeakMap();
+  readonly #lostSinceMs: WeakMap<Partition, number> = new WeakMap();
   readonly #behind: WeakSet<Partition> = new WeakSet();
   readonly #catchingUp: WeakSet<Partition> = new WeakSet();
 
@@ -25,12 +25,12 @@ export class LeaderContact {
     const { now, storageFull, isSynchronized } = partition.turn;
     // A follower with a full disk is in contact with the leader, but cannot store its entries.
     if (!partition.hasState || (partition.canPropose && (partition.isLeader || !storageFull))) {
-      this.#lostMs.delete(partition);
+      this.#lostSinceMs.delete(partition);
       if (this.#behind.has(partition) && partition.hasState && isSynchronized) this.#catchUp(partition);
       return;
     }
-    const lostMs = this.#lostMs.get(partition) ?? now.monoMs;
-    this.#lostMs.set(partition, lostMs);
+    const lostMs = this.#lostSinceMs.get(partition) ?? now.monoMs;
+    this.#lostSinceMs.set(partition, lostMs);
     if (now.monoMs - lostMs < behindAfterMs || this.#behind.has(partition)) return;
     this.#behind.add(partition);
     this.#onChange(partition);

@@ -36,11 +36,11 @@ interface Listing extends Query {
 export class LeaseReads {
   readonly #turn: Turn;
   readonly #listings: Fifo<Listing> = new Fifo();
-  /** Queries that wait for the session index to rise. None can proceed while the index is `#waitingAt`. */
+  /** Queries that wait for the session index to rise. None can proceed while the index is `#waitingAtIndex`. */
   #waiting: Query[] = [];
-  #waitingAt = 0;
+  #waitingAtIndex = 0;
   /** Cancelled queries are dropped when `#waiting` reaches this length. */
-  #pruneAt = 64;
+  #pruneAtLength = 64;
 
   constructor(turn: Turn) {
     this.#turn = turn;
@@ -52,7 +52,7 @@ export class LeaseReads {
 
   get #hasIndexChanged(): boolean {
     const first = this.#waiting[0];
-    return first !== undefined && first.partition.state.leases.sessionIndex !== this.#waitingAt;
+    return first !== undefined && first.partition.state.leases.sessionIndex !== this.#waitingAtIndex;
   }
 
   read(query: Query, timeoutMs: number | null): void {
@@ -85,10 +85,10 @@ export class LeaseReads {
   }
 
   #wait(query: Query, sessionIndex: number): void {
-    if (this.#waiting.length === 0) this.#waitingAt = sessionIndex;
-    if (this.#waiting.push(query) < this.#pruneAt) return;
+    if (this.#waiting.length === 0) this.#waitingAtIndex = sessionIndex;
+    if (this.#waiting.push(query) < this.#pruneAtLength) return;
     this.#waiting = this.#waiting.filter(({ responder }) => responder.isOpen());
-    this.#pruneAt = 64 + 2 * this.#waiting.length;
+    this.#pruneAtLength = 64 + 2 * this.#waiting.length;
   }
 }
 

@@ -41,8 +41,8 @@ export class Lists {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #cache: ReadCache;
-  readonly #open: Fifo<Listing> = new Fifo();
-  /** The listings whose scan has not begun, by {@link nameOf}. */
+  readonly #queue: Fifo<Listing> = new Fifo();
+  /** The listings whose scan has not begun, by {@link queryKeyOf}. */
   readonly #waiting: Map<string, Listing> = new Map();
 
   constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
@@ -52,13 +52,13 @@ export class Lists {
   }
 
   get isBehind(): boolean {
-    return this.#open.size > 0;
+    return this.#queue.size > 0;
   }
 
   /** A local listing shows committed values together with this node's pending writes. */
   read(query: Query, timeoutMs: number | null, responder: Responder): void {
-    if (!query.operation.consistent) return this.#begin(query, responder);
-    const begin = { run: () => this.#begin(query, responder), isOpen: responder.isOpen };
+    if (!query.operation.consistent) return this.#enqueue(query, responder);
+    const begin = { run: () => this.#enqueue(query, responder), isOpen: responder.isOpen };
     whenLinearized(inScope(this.#partitions, query.scope), query.operation.prefix, begin);
     if (timeoutMs === null) return;
     this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => responder.answer(timedOutList));
@@ -66,15 +66,15 @@ export class Lists {
 
   /** Serves as many queued listings as the turn has time for. */
   flush(): void {
-    for (let first = this.#open.peek(); first !== undefined; first = this.#open.peek()) {
-      if ((first.steps ??= this.#serve(first)).next().done === true) this.#open.shift();
+    for (let first = this.#queue.peek(); first !== undefined; first = this.#queue.peek()) {
+      if ((first.steps ??= this.#serve(first)).next().done === true) this.#queue.shift();
       if (!this.#turn.mayRespond || !this.#turn.hasTime()) return;
     }
   }
 
   /** Queues the listing until the end of the turn, because thousands can become ready together. */
-  #begin(query: Query, responder: Responder): void {
-    const name = nameOf(query);
+  #enqueue(query: Query, responder: Responder): void {
+    const name = queryKeyOf(query);
     const same = this.#waiting.get(name);
     if (same !== undefined) {
       same.callers.push(responder);
@@ -82,13 +82,13 @@ export class Lists {
     }
     const listing: Listing = { ...query, callers: [responder], steps: null };
     this.#waiting.set(name, listing);
-    this.#open.push(listing);
+    this.#queue.push(listing);
   }
 
   *#serve(listing: Listing): Steps<void> {
     const { operation, scope, callers } = listing;
     const { prefix, after, limit, keysOnly } = operation;
-    this.#waiting.delete(nameOf(listing));
+    this.#waiting.delete(queryKeyOf(listing));
     const parts = inScope(this.#partitions, scope).map((one) => new ListPart(one, operation));
     const name = JSON.stringify(['list', prefix, after, limit, keysOnly, scope]);
     let page = parts.some((part) => part.pendingKeys().length > 0) ? undefined : this.#cache.find<Page>(name);
@@ -135,10 +135,12 @@ export function whenLinearized(
   const run = (): void => {
     if (--left === 0) read();
   };
-  const isMeant = (key: string): boolean => (typeof keys === 'string' ? key.startsWith(keys) : keys.includes(key));
-  for (const { pending, gates, heldKeys } of partitions) {
-    const held = (typeof keys === 'string' ? pending.keysWith(keys) : keys).flatMap((key) => [...pending.ofKey(key)]);
-    gates.wait(held, () => heldKeys.whenReadable(isMeant, { run, isOpen }), isOpen);
+  const isIncluded = (key: string): boolean => (typeof keys === 'string' ? key.startsWith(keys) : keys.includes(key));
+  for (const { pending, pendingWriteBarriers, lockedKeyReads } of partitions) {
+    const held = (typeof keys === 'string' ? pending.keysWithPrefix(keys) : keys).flatMap((key) => [
+      ...pending.ofKey(key),
+    ]);
+    pendingWriteBarriers.wait(held, () => lockedKeyReads.whenReadable(isIncluded, { run, isOpen }), isOpen);
   }
 }
 
@@ -146,7 +148,7 @@ export function inScope(partitions: readonly Partition[], scope: Query['scope'])
   return scope === null ? partitions : partitions.filter(({ id }) => scope.includes(id));
 }
 
-function nameOf({ operation: { prefix, after, limit, consistent, keysOnly }, scope }: Query): string {
+function queryKeyOf({ operation: { prefix, after, limit, consistent, keysOnly }, scope }: Query): string {
   return JSON.stringify([prefix, after, limit, consistent, keysOnly, scope]);
 }
 
@@ -216,13 +218,15 @@ class ListPart implements ListPage {
   pendingKeys(): readonly string[] {
     if (this.#operation.consistent) return [];
     const { prefix } = this.#operation;
-    const { pending, readAhead, state } = this.#partition;
-    const overlaid = new Set([...pending.keysWith(prefix), ...readAhead.keysWith(prefix)].filter(state.owns));
+    const { pending, newerRemoteValues, state } = this.#partition;
+    const overlaid = new Set(
+      [...pending.keysWithPrefix(prefix), ...newerRemoteValues.keysWithPrefix(prefix)].filter(state.owns),
+    );
     return [...overlaid].filter((key) => this.#after === '' || compareText(key, this.#after) > 0).sort(compareText);
   }
 
   #addView(key: string): void {
-    this.#add(key, this.#partition.views.durable(key));
+    this.#add(key, this.#partition.views.durableView(key));
   }
 
   #add(key: string, value: Value | null): void {

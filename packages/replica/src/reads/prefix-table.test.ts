@@ -19,7 +19,7 @@ describe('a table by prefix', () => {
           model.delete(oldest);
         }
         const wanted = [...model].filter(([, prefix]) => key.startsWith(prefix)).map(([at]) => at);
-        expect([...table.of(key)].flatMap((items) => [...items]).sort((a, b) => a - b)).toEqual(wanted);
+        expect([...table.matching(key)].flatMap((items) => [...items]).sort((a, b) => a - b)).toEqual(wanted);
       }),
     );
   });
@@ -28,7 +28,7 @@ describe('a table by prefix', () => {
     const table = new PrefixTable<number>();
     for (let i = 10_000; i < 20_000; i++) table.add(`tenant/${i}/`, i);
     expect(table.lengthCount).toBe(1);
-    expect([...table.of('tenant/12345/name')]).toEqual([new Set([12_345])]);
+    expect([...table.matching('tenant/12345/name')]).toEqual([new Set([12_345])]);
     for (let i = 10_000; i < 20_000; i++) table.delete(`tenant/${i}/`, i);
     expect(table.lengthCount).toBe(0);
   });

@@ -33,7 +33,7 @@ export class PrefixTable<T> {
   }
 
   /** One set of items for each prefix of `key`. A prefix always yields the same `Set` object. */
-  of(key: string): readonly ReadonlySet<T>[] {
+  matching(key: string): readonly ReadonlySet<T>[] {
     const found: ReadonlySet<T>[] = [];
     for (const length of this.#lengths.keys()) {
       const items = length <= key.length ? this.#byPrefix.get(key.slice(0, length)) : undefined;

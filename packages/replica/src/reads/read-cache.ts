@@ -70,7 +70,7 @@ export class ReadCache {
 
   /** `name` must identify the kind of the read and all of its parameters. */
   find<Result>(name: string): Result | undefined {
-    const result = this.#use(name)?.result as Result | undefined;
+    const result = this.#touch(name)?.result as Result | undefined;
     if (result === undefined) this.#missCount++;
     else this.#hitCount++;
     return result;
@@ -94,8 +94,8 @@ export class ReadCache {
    * Returns a cached object of at most `bytes` that collects facts about past revisions or log entries. No write
    * invalidates those facts.
    */
-  facts<Facts>(name: string, bytes: number, make: () => Facts): Facts {
-    const slot = this.#use(name) ?? this.#add(name, null);
+  getOrCreate<Facts>(name: string, bytes: number, make: () => Facts): Facts {
+    const slot = this.#touch(name) ?? this.#add(name, null);
     if (slot.result === undefined) {
       slot.result = make();
       this.#grow(slot, bytes);
@@ -112,8 +112,8 @@ export class ReadCache {
     this.#sources = [];
   }
 
-  #use(name: string): Slot | undefined {
-    this.#followSources();
+  #touch(name: string): Slot | undefined {
+    this.#dropIfSourcesChanged();
     const slot = this.#slots.get(name);
     if (slot === undefined) return undefined;
     this.#slots.delete(name);
@@ -123,7 +123,7 @@ export class ReadCache {
   }
 
   #add(name: string, keys: Watched | null): Slot {
-    const earlier = this.#use(name);
+    const earlier = this.#touch(name);
     if (earlier !== undefined) this.#drop(earlier);
     const slot: Slot = { name, keys, result: undefined, bytes: 0, usedMs: this.#turn.now.monoMs };
     this.#slots.set(name, slot);
@@ -155,11 +155,11 @@ export class ReadCache {
 
   readonly #onChange = (key: string): void => {
     if (this.#byKeys.all.size === 0) return;
-    for (const slots of this.#byKeys.of(key)) for (const slot of slots) this.#drop(slot);
+    for (const slots of this.#byKeys.matching(key)) for (const slot of slots) this.#drop(slot);
   };
 
   /** A snapshot, a move or a split changes keys without writing them one by one, so it drops all results. */
-  #followSources(): void {
+  #dropIfSourcesChanged(): void {
     const { slices } = this.#turn;
     const isKnown = ({ id, state }: Partition): boolean => {
       const source = this.#sources[id];

@@ -65,7 +65,7 @@ export class ReplicaReads {
     const partition = (): Partition => partitions[id] as Partition;
     // Only a hinted read is served without a replica here, and it consults the hint nodes.
     const isHinted = places.isRemote(id);
-    const counted = (): readonly NodeId[] =>
+    const eligibleNodes = (): readonly NodeId[] =>
       isHinted ? [turn.options.node, ...partition().pushTargets(r)] : partition().replicas();
     const views = new Map<NodeId, View>();
     let unrepaired: Set<NodeId> | null = null;
@@ -77,8 +77,8 @@ export class ReplicaReads {
     const onRepaired = (node: NodeId): void => {
       if (unrepaired?.delete(node) === true && unrepaired.size === 0) finish();
     };
-    const review = (): void => {
-      const nodes = counted();
+    const finishIfEnough = (): void => {
+      const nodes = eligibleNodes();
       const count = nodes.filter((node) => node === turn.options.node || views.has(node)).length;
       if (count === 0 || count < Math.min(r, nodes.length)) return;
       const newest = newestOf(partition(), key, [...views.values()]);
@@ -92,7 +92,7 @@ export class ReplicaReads {
           .pending.ofKey(key)
           .some(({ durable, origin }) => !durable && origin !== turn.options.node)
       )
-        partition().pending.acknowledge({ kind: 'repairHeld', done });
+        partition().pending.acknowledgeWhenDurable({ kind: 'repairHeld', done });
       else done();
       if (unrepaired.size > 0) turn.at(turn.now.monoMs + Math.max(repairMsMax, 2 * turn.roundTrips.slowestMs), finish);
     };
@@ -101,13 +101,13 @@ export class ReplicaReads {
       if ((response.kind !== 'view' && response.kind !== 'replicaView') || unrepaired !== null) return;
       if (response.writes.length > 0) partition().promotions.receivePush(from, response.writes);
       views.set(from, { ...response, partition: id, writes: response.writes.map(copyOfPending) });
-      review();
+      finishIfEnough();
     };
     const ask = peerRequests.add({ onResponse });
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, finish);
     peerRequests.repeat(ask, responder.isOpen, () => {
-      if (unrepaired === null) review();
-      for (const node of unrepaired === null ? counted() : [])
+      if (unrepaired === null) finishIfEnough();
+      for (const node of unrepaired === null ? eligibleNodes() : [])
         if (turn.connected.has(node) && !views.has(node)) turn.send(node, { kind: 'viewAsk', partition: id, ask, key });
     });
   }
@@ -119,9 +119,9 @@ export class ReplicaReads {
     if (message.kind === 'repair') {
       this.#repair(partition, message);
       const done = (): void => this.#turn.send(from, { kind: 'repaired', partition: id, ask });
-      return pending.acknowledge({ kind: 'repairHeld', done });
+      return pending.acknowledgeWhenDurable({ kind: 'repairHeld', done });
     }
-    const copy = copyOf(partition, key);
+    const copy = replicaValueOf(partition, key);
     const view = { partition: id, ask, writes: pending.ofKey(key).filter(({ durable }) => durable) };
     const isCurrent = (this.#turn.versions.releaseOf(from) ?? 0) >= currentRelease;
     this.#turn.send(
@@ -148,25 +148,25 @@ export class ReplicaReads {
    * 0.3 node would never reach.
    */
   #repair(partition: Partition, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
-    const { id, state, readAhead, clock } = partition;
+    const { id, state, newerRemoteValues, clock } = partition;
     if (this.#parts.places.isRemote(id) || !isFinalized(this.#turn.versions.cluster)) return;
-    if (!state.owns(key) || !isNewer(key, copy, copyOf(partition, key))) return;
-    readAhead.note(key, copy);
+    if (!state.owns(key) || !isNewer(key, copy, replicaValueOf(partition, key))) return;
+    newerRemoteValues.record(key, copy);
     // A later write at this node must replace the value (I6).
     if (copy.value !== null) clock.observe(valueStamp(copy.value));
     this.#parts.onRepaired();
   }
 }
 
-function copyOf({ state, readAhead }: Partition, key: string): ReplicaValue {
-  const positions = laterPositions(state.regions.positions(), state.regions.beyondPositions());
+function replicaValueOf({ state, newerRemoteValues }: Partition, key: string): ReplicaValue {
+  const positions = laterPositions(state.regions.positions(), state.regions.positionsAhead());
   const own = { value: state.read(key)?.value ?? null, applied: state.applied, positions };
-  return readAhead.copyOf(key, state.applied) ?? own;
+  return newerRemoteValues.replicaValueOf(key, state.applied) ?? own;
 }
 
 /** All replicas apply one log, so the highest index has the newest value. A merge would undo a delete whose tombstone was collected. */
 function newestOf(partition: Partition, key: string, views: readonly View[]): Newest {
-  let copy = copyOf(partition, key);
+  let copy = replicaValueOf(partition, key);
   const writes: PendingWrite[] = partition.pending.ofKey(key).filter(({ durable }) => durable);
   for (const view of views) {
     if (view.kind === 'replicaView' && view.copy.applied > copy.applied) copy = view.copy;
@@ -183,7 +183,8 @@ function mergedView({ state }: Partition, { copy, writes }: Newest, views: reado
   for (const view of views)
     if (view.kind === 'view' && view.committed !== null)
       value = value === null ? view.committed : mergeValues(value, view.committed).state;
-  for (const op of state.copies.distinct(writes, value)) value = applyOperation(value, op, state.header.context).state;
+  for (const op of state.duplicates.distinctOperations(writes, value))
+    value = applyOperation(value, op, state.header.context).state;
   return value;
 }
 

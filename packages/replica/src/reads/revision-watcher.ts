@@ -8,7 +8,7 @@ import {
   type KeyState,
 } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import type { Version } from '../state/history/chunk.ts';
+import type { RegisterVersion } from '../state/history/chunk.ts';
 import { stateOf } from '../state/history/interval-reader.ts';
 import { TrimmedMeanwhile, type Steps } from '../state/history/reader.ts';
 import { replayPage, type ReplayPage, type RevisionEvent } from '../state/history/replay.ts';
@@ -21,7 +21,7 @@ import type { PageRoom } from './watch-state.ts';
 import { sharedEvents, Watcher, type EntryChanges, type ChangesOrigin, type WatchHost } from './watcher.ts';
 
 /** A page of live changes is larger than a replayed page, so that a watcher keeps up with the writes of a busy turn. */
-const newsPageBytes = 1_024 * 1_024;
+const livePageBytes = 1_024 * 1_024;
 
 /** A page that takes several turns holds its events meanwhile, so only this many are under way at a time. */
 const replaysMax = 8;
@@ -42,7 +42,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
    */
   #position: number;
   /** The page that is being replayed. */
-  #steps: Steps<ReplayPage | null> | null = null;
+  #replaySteps: Steps<ReplayPage | null> | null = null;
 
   constructor(host: WatchHost, handle: RequestHandle, operation: ChangesOperation) {
     super(handle);
@@ -72,7 +72,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
    */
   restartAfter(revision: number): void {
     this.#advanceTo(revision);
-    this.#dropSteps();
+    this.#cancelReplay();
     this.fallBackToReplay();
   }
 
@@ -80,12 +80,14 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     const { revision } = this.#partition.state.header.history;
     if (this.isReplaying) return this.isReportDue ? this.#page([]) : this.#replay(room);
     if (this.queued.length > 0 && !this.isReportDue) {
-      const news = this.takeQueued(newsPageBytes);
+      const liveChanges = this.takeQueued(livePageBytes);
       const all =
-        news.length === 1 ? (news[0] as EntryChanges<RevisionEvent>).events : news.flatMap(({ events }) => events);
+        liveChanges.length === 1
+          ? (liveChanges[0] as EntryChanges<RevisionEvent>).events
+          : liveChanges.flatMap(({ events }) => events);
       const last = this.queued.length === 0 ? revision : (all.at(-1) as RevisionEvent).change.revision;
       const events = all.filter((event) => this.#isNew(event));
-      return this.#pageOf({ events: sharedEvents(events, news), revision: last });
+      return this.#pageOf({ events: sharedEvents(events, liveChanges), revision: last });
     }
     this.#advanceTo(revision);
     if (this.isReportDue) return this.#page([]);
@@ -102,8 +104,8 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     if (!this.isReplaying && this.queued.length === 0) this.#position = Math.max(this.#position, revision);
   }
 
-  #dropSteps(): void {
-    this.#steps = null;
+  #cancelReplay(): void {
+    this.#replaySteps = null;
     this.#host.replaying.delete(this);
   }
 
@@ -113,16 +115,16 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
 
   #replay(room: PageRoom): ChangesAnswer | null {
     const { state } = this.#partition;
-    const facts = state.header.history;
-    if (!facts.isEnabled) return this.#end(historyDisabled);
+    const meta = state.header.history;
+    if (!meta.isEnabled) return this.#end(historyDisabled);
     // The first revision of a region that began with history has no changes, so none of them is lost.
-    const first = Math.max(facts.compactedRevision, facts.oldestMs === 0 ? 0 : facts.oldestRevision + 1);
+    const first = Math.max(meta.compactedRevision, meta.oldestMs === 0 ? 0 : meta.oldestRevision + 1);
     if (this.#position + 1 < first) return this.#endCompacted(first);
     const { replaying } = this.#host;
-    if (this.#steps === null && replaying.size >= replaysMax) return null;
+    if (this.#replaySteps === null && replaying.size >= replaysMax) return null;
     replaying.add(this);
-    const steps = (this.#steps ??= replayPage(state, {
-      after: Math.max(this.#position, facts.oldestRevision),
+    const steps = (this.#replaySteps ??= replayPage(state, {
+      after: Math.max(this.#position, meta.oldestRevision),
       isWatched: (key) => inInterval(key, this.operation) && isWithin(key, this.operation),
       quiet: this.#quietSpans(),
       withPrevious: this.operation.previous === true,
@@ -132,20 +134,20 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
       let step = steps.next();
       while (step.done !== true && this.#host.turn.hasTime()) step = steps.next();
       if (step.done !== true) return null;
-      this.#dropSteps();
+      this.#cancelReplay();
       if (step.value === null) return this.#end(revisionTooLarge);
-      this.isReplaying = step.value.revision < facts.revision;
-      return this.#pageOf(step.value, facts.compactedRevision);
+      this.isReplaying = step.value.revision < meta.revision;
+      return this.#pageOf(step.value, meta.compactedRevision);
     } catch (error) {
       if (!(error instanceof TrimmedMeanwhile)) throw error;
-      return this.#endCompacted(facts.oldestRevision + 1);
+      return this.#endCompacted(meta.oldestRevision + 1);
     }
   }
 
   #quietSpans(): QuietSpans {
     const { key, end, within } = this.operation;
     const name = JSON.stringify(['history', this.#partition.state.header.history.generation, key, end, within]);
-    return this.#host.cache.facts(name, quietSpansBytes, () => new QuietSpans());
+    return this.#host.cache.getOrCreate(name, quietSpansBytes, () => new QuietSpans());
   }
 
   /** The page ends before a revision that wrote a purged value, and the watch ends there. */
@@ -164,7 +166,8 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
   }
 
   #eventOf({ change: { key, revision, previous }, version }: RevisionEvent, compactedRevision: number): ChangeEvent {
-    const shown = (one: Version): KeyState => stateOf(key, one, this.operation.keysOnly === true ? null : one.value);
+    const shown = (one: RegisterVersion): KeyState =>
+      stateOf(key, one, this.operation.keysOnly === true ? null : one.value);
     const event: ChangeEvent =
       version === null
         ? { key, value: null, createRevision: 0, modRevision: revision, changeCount: 0, deleted: true }

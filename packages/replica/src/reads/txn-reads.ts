@@ -2,7 +2,7 @@ import { registerValue } from '@skerry/crdt';
 import type { ReplicaLimits } from '../turn/replica-api.ts';
 import type { TxnOperation, WriteOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { isRead, transactions, type TxnCommand } from '../state/commands/txn.ts';
+import { isReadOnly, txnCommands, type TxnCommand } from '../state/commands/txn.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { limitExceededMessage, type Refusal } from '../turn/validate.ts';
 import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
@@ -50,23 +50,23 @@ export function refusalOfReads(
  * committed when the retry arrived.
  */
 export function rereadIfResultDropped(
-  partition: Pick<Partition, 'heldKeys' | 'state' | 'turn'>,
+  partition: Pick<Partition, 'lockedKeyReads' | 'state' | 'turn'>,
   command: TxnCommand,
   { waiter, timeoutMs }: { readonly waiter: WriteWaiter; readonly timeoutMs: number | null },
 ): void {
-  if (!isRead(command)) return;
+  if (!isReadOnly(command)) return;
   const tell = waiter.tell.bind(waiter);
-  waiter.tell = (end) => {
-    if (end.kind !== 'error' || end.code !== 'SEQUENCE_ANSWERED') return tell(end);
+  waiter.tell = (outcome) => {
+    if (outcome.kind !== 'error' || outcome.code !== 'SEQUENCE_ANSWERED') return tell(outcome);
     let isOpen = true;
     const finish = (last: WriteOutcome): void => {
       if (isOpen) tell(last);
       isOpen = false;
     };
-    const { turn, heldKeys } = partition;
+    const { turn, lockedKeyReads } = partition;
     const keys = new Set([...command.compares, ...command.then, ...command.otherwise].map(({ key }) => key));
-    const run = (): void => finish(transactions.txn.answer(partition.state, command));
-    heldKeys.whenReadable((key) => keys.has(key), { run, isOpen: () => isOpen });
+    const run = (): void => finish(txnCommands.txn.answer(partition.state, command));
+    lockedKeyReads.whenReadable((key) => keys.has(key), { run, isOpen: () => isOpen });
     if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => finish({ kind: 'timedOut' }));
   };
 }

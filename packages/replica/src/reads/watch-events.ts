@@ -37,7 +37,7 @@ export class PendingEvent {
   readonly #partition: Partition;
   #event: WatchEvent | null = null;
   /** The applied index at which `#event` was read. */
-  #readAt = -1;
+  #readAtIndex = -1;
 
   constructor(partition: Partition, change: Change) {
     this.#partition = partition;
@@ -56,8 +56,8 @@ export class PendingEvent {
     const { key, value, stamp, typed } = this.change;
     if (!typed) return (this.#event ??= { key, value, version: stampToText(stamp) });
     const { state } = this.#partition;
-    if (this.#readAt !== state.applied) {
-      this.#readAt = state.applied;
+    if (this.#readAtIndex !== state.applied) {
+      this.#readAtIndex = state.applied;
       const current = state.read(key)?.value ?? null;
       const event = current !== null && compareStamps(valueStamp(current), stamp) === 0 ? eventOf(key, current) : null;
       this.#event = event?.view === undefined ? null : event;
@@ -70,15 +70,15 @@ export class PendingEvent {
 export class EventBatch {
   readonly events: WatchEvent[] = [];
   /** Keys whose last event has the current value of a merging type. A merge can change that value without changing its version. */
-  #current: Set<string> | null = null;
+  #keysWithCurrentValue: Set<string> | null = null;
 
   /** Returns the event, or null if another one reports the change. */
   add(pending: PendingEvent): WatchEvent | null {
     const { key, typed } = pending.change;
-    const event = typed && this.#current?.has(key) === true ? null : pending.event();
+    const event = typed && this.#keysWithCurrentValue?.has(key) === true ? null : pending.event();
     if (event === null) return null;
-    if (typed) (this.#current ??= new Set()).add(key);
-    else this.#current?.delete(key);
+    if (typed) (this.#keysWithCurrentValue ??= new Set()).add(key);
+    else this.#keysWithCurrentValue?.delete(key);
     this.events.push(event);
     return event;
   }

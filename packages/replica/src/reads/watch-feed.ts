@@ -70,12 +70,12 @@ function* recordsIn(
   quiet: QuietSpans,
 ): Iterable<{ readonly index: number; readonly bytes: Uint8Array }> {
   const { keys, store } = source.state;
-  for (let after = quiet.skip(first - 1); after < last;) {
+  for (let after = quiet.quietUntil(first - 1); after < last;) {
     const records = store.scan({ from: keys.feed(after + 1), to: keys.feed(last + 1) });
     after = last;
     for (const { key, value } of records) {
       const index = Number.parseInt(key.slice(-12), 16);
-      const quietUntil = quiet.skip(index - 1);
+      const quietUntil = quiet.quietUntil(index - 1);
       if (quietUntil < index) yield { index, bytes: value };
       else {
         after = quietUntil;

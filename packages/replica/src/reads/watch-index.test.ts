@@ -24,7 +24,7 @@ it('finds each watcher of a key once, while watchers come and go', () => {
           index.add(step, id);
           open.set(id, step);
         }
-        const found = index.of(key).flatMap((group) => [...group]);
+        const found = index.matching(key).flatMap((group) => [...group]);
         const wanted = [...open].filter(([, one]) => inInterval(key, intervalOf(one))).map(([each]) => each);
         expect(found.sort((a, b) => a - b)).toEqual(wanted);
       }

@@ -29,11 +29,11 @@ export class WatchIndex<T> {
   }
 
   /** One set for each key, prefix or interval that includes `key`. Each of them always yields the same `Set` object. */
-  of(key: string): readonly ReadonlySet<T>[] {
+  matching(key: string): readonly ReadonlySet<T>[] {
     const ofKey = this.#byKey.at(key);
-    const ofPrefixes = this.#byPrefix.of(key);
+    const ofPrefixes = this.#byPrefix.matching(key);
     const found = ofKey === undefined ? ofPrefixes : [ofKey, ...ofPrefixes];
-    return this.#byInterval.isEmpty ? found : [...found, ...this.#byInterval.of(key)];
+    return this.#byInterval.isEmpty ? found : [...found, ...this.#byInterval.matching(key)];
   }
 
   #tableOf({ key, end, prefix }: Watched): PrefixTable<T> | null {
@@ -46,14 +46,14 @@ export class WatchIndex<T> {
 interface Group<T> extends Required<KeyInterval> {
   readonly items: Set<T>;
   /** The highest end in the subtree whose root this group is; '' is above all keys. */
-  reach: string;
+  maxEnd: string;
 }
 
 /** An interval tree in a sorted array: the root of each part of the array is its middle element. */
 class IntervalTable<T> {
   /** Sorted by start, then by end. */
   readonly #groups: Group<T>[] = [];
-  #isReachKnown = true;
+  #areMaxEndsValid = true;
 
   get isEmpty(): boolean {
     return this.#groups.length === 0;
@@ -63,25 +63,25 @@ class IntervalTable<T> {
     if (isEmptyInterval({ key, end })) return;
     const { at, group } = this.#find(key, end);
     if (group !== null) return void group.items.add(item);
-    this.#groups.splice(at, 0, { key, end, items: new Set([item]), reach: end });
-    this.#isReachKnown = false;
+    this.#groups.splice(at, 0, { key, end, items: new Set([item]), maxEnd: end });
+    this.#areMaxEndsValid = false;
   }
 
   delete({ key, end = '' }: KeyInterval, item: T): void {
     const { at, group } = this.#find(key, end);
     if (group?.items.delete(item) !== true || group.items.size > 0) return;
     this.#groups.splice(at, 1);
-    this.#isReachKnown = false;
+    this.#areMaxEndsValid = false;
   }
 
-  of(key: string): ReadonlySet<T>[] {
-    if (!this.#isReachKnown) this.#measure(0, this.#groups.length);
-    this.#isReachKnown = true;
+  matching(key: string): ReadonlySet<T>[] {
+    if (!this.#areMaxEndsValid) this.#updateMaxEnds(0, this.#groups.length);
+    this.#areMaxEndsValid = true;
     const found: ReadonlySet<T>[] = [];
     const search = (low: number, high: number): void => {
       const middle = (low + high) >>> 1;
       const group = low < high ? this.#groups[middle] : undefined;
-      if (group === undefined || (group.reach !== '' && compareText(group.reach, key) <= 0)) return;
+      if (group === undefined || (group.maxEnd !== '' && compareText(group.maxEnd, key) <= 0)) return;
       search(low, middle);
       if (inInterval(key, group)) found.push(group.items);
       if (compareText(group.key, key) <= 0) search(middle + 1, high);
@@ -90,12 +90,15 @@ class IntervalTable<T> {
     return found;
   }
 
-  #measure(low: number, high: number): string | null {
+  #updateMaxEnds(low: number, high: number): string | null {
     if (low >= high) return null;
     const middle = (low + high) >>> 1;
     const group = this.#groups[middle] as Group<T>;
-    group.reach = higher(higher(group.end, this.#measure(low, middle)), this.#measure(middle + 1, high));
-    return group.reach;
+    group.maxEnd = higherEnd(
+      higherEnd(group.end, this.#updateMaxEnds(low, middle)),
+      this.#updateMaxEnds(middle + 1, high),
+    );
+    return group.maxEnd;
   }
 
   #find(key: string, end: string): { readonly at: number; readonly group: Group<T> | null } {
@@ -112,6 +115,6 @@ class IntervalTable<T> {
   }
 }
 
-function higher(a: string, b: string | null): string {
+function higherEnd(a: string, b: string | null): string {
   return b === null || a === '' || (b !== '' && compareText(b, a) <= 0) ? a : b;
 }

@@ -37,7 +37,7 @@ interface Overwritten {
    */
   readonly stamp?: Stamp | undefined;
   readonly bytes: number;
-  users: number;
+  refCount: number;
 }
 
 /** The overwritten values that a node's watches have yet to send. Watches share them, so each counts once. */
@@ -50,15 +50,15 @@ export class OverwrittenValues {
     if (value === undefined) {
       const event = eventOf(change.key, change.before);
       const stamp = change.before === null ? undefined : valueStamp(change.before);
-      value = { event, stamp, bytes: event === null ? change.key.length : eventBytes(event), users: 0 };
+      value = { event, stamp, bytes: event === null ? change.key.length : eventBytes(event), refCount: 0 };
       this.#byChange.set(change, value);
     }
-    this.bytes += eventOverheadBytes + (value.users++ === 0 ? value.bytes : 0);
+    this.bytes += eventOverheadBytes + (value.refCount++ === 0 ? value.bytes : 0);
     return value;
   }
 
   release(value: Overwritten): void {
-    this.bytes -= eventOverheadBytes + (--value.users === 0 ? value.bytes : 0);
+    this.bytes -= eventOverheadBytes + (--value.refCount === 0 ? value.bytes : 0);
   }
 }
 
@@ -99,7 +99,7 @@ export class WatchState {
     return this.#unsent[0]?.id === id && this.positions[id] != null;
   }
 
-  changed(partition: Partition, change: AppliedChange): void {
+  onChange(partition: Partition, change: AppliedChange): void {
     if (!this.isReading(partition) || this.#overwritten.has(change.key) || !isWithin(change.key, this.#target)) return;
     if (this.#after === null || compareText(change.key, this.#after) <= 0) return;
     const value = this.#shared.retain(change);

@@ -25,9 +25,9 @@ const sharedPagesMax = 4;
  */
 export function sharedEvents<Event>(
   events: readonly Event[],
-  news: readonly EntryChanges<unknown>[],
+  liveChanges: readonly EntryChanges<unknown>[],
 ): readonly Event[] {
-  const pages = news.at(-1)?.pages ?? null;
+  const pages = liveChanges.at(-1)?.pages ?? null;
   if (pages === null) return events;
   for (const page of pages) if (areIdentical(page, events)) return page as Event[];
   shareList(events);

@@ -46,7 +46,7 @@ type ChangesByGroup<Event> = Map<ReadonlySet<Watcher<Event>>, EntryChanges<Event
 interface HistoryMark {
   readonly revision: number;
   /** Changes when history is switched on or off, the region is restored, or a value is purged. */
-  readonly breaks: number;
+  readonly discontinuities: number;
 }
 
 /**
@@ -59,21 +59,21 @@ export class Watches {
   readonly #partitions: readonly Partition[];
   readonly #host: FeedHost;
   readonly #byHandle: Map<RequestHandle, FeedWatcher | RevisionWatcher> = new Map();
-  readonly #ofFeed: WatchIndex<FeedWatcher> = new WatchIndex();
-  readonly #ofRevisions: WatchIndex<RevisionWatcher> = new WatchIndex();
+  readonly #feedWatchers: WatchIndex<FeedWatcher> = new WatchIndex();
+  readonly #revisionWatchers: WatchIndex<RevisionWatcher> = new WatchIndex();
   /** The watchers that have a page to send. */
-  readonly #due: Set<Watcher<unknown>> = new Set();
+  readonly #sendQueue: Set<Watcher<unknown>> = new Set();
   /** Watchers that queued changes while they waited for their client. */
   readonly #backedUp: Set<Watcher<unknown>> = new Set();
   readonly #periodic: Set<RevisionWatcher> = new Set();
   readonly #contact: LeaderContact = new LeaderContact((partition) => {
-    for (const watcher of this.#byHandle.values()) if (watcher.isSource(partition)) this.#report(watcher);
+    for (const watcher of this.#byHandle.values()) if (watcher.isSource(partition)) this.#forcePage(watcher);
   });
   #checkedMs = 0;
   /** The epoch in which the open watches got their positions. */
   #epoch: number;
   /** Valid while there are watchers of revisions. */
-  #mark: HistoryMark = { revision: 0, breaks: 0 };
+  #mark: HistoryMark = { revision: 0, discontinuities: 0 };
 
   constructor(turn: Turn, partitions: readonly Partition[], cache: ReadCache) {
     this.#turn = turn;
@@ -84,7 +84,7 @@ export class Watches {
       partitions,
       cache,
       cursors: new CursorFormatter(turn),
-      lastNews: null,
+      lastLivePage: null,
       overwritten: new OverwrittenValues(),
       sendingState: new Set(),
       replaying: new Set(),
@@ -99,7 +99,7 @@ export class Watches {
 
   /** The last turn had no time for some watchers. */
   get isBehind(): boolean {
-    return this.#due.size > 0;
+    return this.#sendQueue.size > 0;
   }
 
   /** Returns false if the cursor is invalid. */
@@ -109,13 +109,14 @@ export class Watches {
     scope: ReadonlySet<PartitionId> | null = null,
   ): boolean {
     const { options, slices } = this.#turn;
-    const positions = cursor === null || cursor === '' ? this.#applied() : parseCursor(cursor, options.region, slices);
+    const positions =
+      cursor === null || cursor === '' ? this.#appliedPositions() : parseCursor(cursor, options.region, slices);
     if (positions === null) return false;
     const watcher = new FeedWatcher(this.#host, handle, { key, prefix, within, scope, positions });
     if (cursor === '' || (scope === null && isFromOtherEpoch(cursor, this.#turn))) watcher.beginReset();
     else if (cursor !== null) watcher.verifyCursor();
     this.#byHandle.set(handle, watcher);
-    this.#ofFeed.add(watcher, watcher);
+    this.#feedWatchers.add(watcher, watcher);
     this.#wake(watcher);
     return true;
   }
@@ -125,7 +126,7 @@ export class Watches {
     this.#mark = markOf(this.#partitions[0] as Partition);
     const watcher = new RevisionWatcher(this.#host, handle, operation);
     this.#byHandle.set(handle, watcher);
-    this.#ofRevisions.add(operation, watcher);
+    this.#revisionWatchers.add(operation, watcher);
     if (operation.progressEveryMs !== undefined) this.#periodic.add(watcher);
     this.#wake(watcher);
   }
@@ -135,14 +136,14 @@ export class Watches {
     if (watcher === undefined) return;
     watcher.isOpen = false;
     this.#byHandle.delete(handle);
-    this.#due.delete(watcher);
+    this.#sendQueue.delete(watcher);
     this.#backedUp.delete(watcher);
     if (watcher instanceof RevisionWatcher) {
-      this.#ofRevisions.delete(watcher.operation, watcher);
+      this.#revisionWatchers.delete(watcher.operation, watcher);
       this.#periodic.delete(watcher);
       this.#host.replaying.delete(watcher);
     } else {
-      this.#ofFeed.delete(watcher, watcher);
+      this.#feedWatchers.delete(watcher, watcher);
       this.#host.sendingState.delete(watcher);
       watcher.state?.close();
     }
@@ -158,7 +159,7 @@ export class Watches {
   }
 
   /** A watcher of revisions sends a progress page once it has sent all that this node has applied. */
-  progress(handle: RequestHandle): void {
+  requestProgress(handle: RequestHandle): void {
     const watcher = this.#byHandle.get(handle);
     if (!(watcher instanceof RevisionWatcher)) return;
     watcher.isProgressDue = true;
@@ -171,9 +172,9 @@ export class Watches {
   ): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
     const { slices } = this.#turn;
     if ((partition ?? 0) === 0)
-      for (const watcher of this.#ofRevisions.all)
+      for (const watcher of this.#revisionWatchers.all)
         this.#end(watcher, partition === 0 ? replicaGone : singlePartitionRequired);
-    return [...this.#ofFeed.all].flatMap((watcher) => {
+    return [...this.#feedWatchers.all].flatMap((watcher) => {
       const { handle, key, prefix, within, scope } = watcher;
       if (partition !== null && (scope?.has(partition) === false || (!prefix && slices.partitionOf(key) !== partition)))
         return [];
@@ -186,14 +187,14 @@ export class Watches {
 
   /** Before watches are restarted for a split or a move: brings their positions up to date, so that the feed can resume them. */
   syncPositions(): void {
-    for (const watcher of this.#ofFeed.all) {
+    for (const watcher of this.#feedWatchers.all) {
       if (!watcher.isLive) continue;
       // A `JoinedWatch` knows only the positions that it was sent.
       watcher.isReportDue ||= watcher.scope !== null;
       if (watcher.queued.length > 0 || watcher.scope !== null) this.#sendPage(watcher);
       else watcher.advanceToApplied();
     }
-    this.#host.lastNews = null;
+    this.#host.lastLivePage = null;
   }
 
   tick(): void {
@@ -202,7 +203,7 @@ export class Watches {
     this.#checkedMs = monoMs;
     for (const partition of this.#partitions) this.#contact.check(partition);
     for (const { handle, sentMs, operation } of this.#periodic)
-      if (monoMs - sentMs >= (operation.progressEveryMs as number)) this.progress(handle);
+      if (monoMs - sentMs >= (operation.progressEveryMs as number)) this.requestProgress(handle);
     for (const watcher of this.#backedUp) {
       if (monoMs - watcher.sentMs < stalledAfterMs) continue;
       this.#backedUp.delete(watcher);
@@ -210,17 +211,17 @@ export class Watches {
     }
   }
 
-  applied(partition: Partition, batch: AppliedBatch): void {
-    if (this.#ofFeed.all.size > 0) this.#offerFeed(partition, batch);
-    if (this.#ofRevisions.all.size > 0 && partition.id === 0) this.#offerRevisions(partition, batch);
+  onApplied(partition: Partition, batch: AppliedBatch): void {
+    if (this.#feedWatchers.all.size > 0) this.#offerFeed(partition, batch);
+    if (this.#revisionWatchers.all.size > 0 && partition.id === 0) this.#offerRevisions(partition, batch);
   }
 
   /**
    * Handles a snapshot that replaced the partition's state. This node has not seen the changes that the snapshot
    * skipped.
    */
-  installed(partition: Partition): void {
-    for (const watcher of this.#ofFeed.all) watcher.installed(partition);
+  onSnapshotInstalled(partition: Partition): void {
+    for (const watcher of this.#feedWatchers.all) watcher.onSnapshotInstalled(partition);
     if (partition.id === 0) this.#restartRevisions(partition);
   }
 
@@ -229,19 +230,20 @@ export class Watches {
     if (this.#epoch !== this.#turn.epoch.value) {
       this.#epoch = this.#turn.epoch.value;
       // A node can learn the epoch after it has accepted cursors of an earlier one.
-      for (const watcher of this.#ofFeed.all) if (watcher.isResumed && watcher.state === null) watcher.beginReset();
+      for (const watcher of this.#feedWatchers.all)
+        if (watcher.isResumed && watcher.state === null) watcher.beginReset();
     }
-    for (const watcher of [...this.#due]) {
+    for (const watcher of [...this.#sendQueue]) {
       this.#sendPage(watcher);
       if (!this.#turn.mayRespond || !this.#turn.hasTime()) break;
     }
-    this.#host.lastNews = null;
+    this.#host.lastLivePage = null;
   }
 
   #offerFeed(partition: Partition, batch: AppliedBatch): void {
     const byGroup: ChangesByGroup<PendingEvent> = new Map();
     for (const change of batch.changes) {
-      const groups = this.#ofFeed.of(change.key);
+      const groups = this.#feedWatchers.matching(change.key);
       if (groups.length === 0 || !belongsTo(partition, change.key)) continue;
       const bytes = eventOverheadBytes + change.key.length + (change.value?.length ?? 0);
       addChange(byGroup, groups, { event: new PendingEvent(partition, change), bytes });
@@ -249,21 +251,22 @@ export class Watches {
     this.#offer(byGroup, { partition: partition.id, index: batch.index, revisionBefore: 0 });
     if (this.#host.sendingState.size > 0) this.#retainOverwritten(partition, batch);
     if (batch.index % progressEveryEntries !== 0) return;
-    for (const watcher of this.#ofFeed.all) if (watcher.scope?.has(partition.id) === true) this.#report(watcher);
+    for (const watcher of this.#feedWatchers.all)
+      if (watcher.scope?.has(partition.id) === true) this.#forcePage(watcher);
   }
 
   #offerRevisions(partition: Partition, { index }: AppliedBatch): void {
     const mark = markOf(partition);
-    if (mark.breaks !== this.#mark.breaks) return this.#restartRevisions(partition);
+    if (mark.discontinuities !== this.#mark.discontinuities) return this.#restartRevisions(partition);
     const byGroup: ChangesByGroup<RevisionEvent> = new Map();
-    for (const event of latestEvents(partition.state, (key) => this.#ofRevisions.of(key).length > 0))
-      addChange(byGroup, this.#ofRevisions.of(event.change.key), { event, bytes: eventSize(event) });
+    for (const event of latestEvents(partition.state, (key) => this.#revisionWatchers.matching(key).length > 0))
+      addChange(byGroup, this.#revisionWatchers.matching(event.change.key), { event, bytes: eventSize(event) });
     this.#offer(byGroup, { partition: partition.id, index, revisionBefore: this.#mark.revision });
     this.#mark = mark;
   }
 
   #restartRevisions(partition: Partition): void {
-    for (const watcher of this.#ofRevisions.all) {
+    for (const watcher of this.#revisionWatchers.all) {
       watcher.restartAfter(this.#mark.revision);
       this.#wake(watcher);
     }
@@ -271,12 +274,12 @@ export class Watches {
   }
 
   #offer<Event>(byGroup: ChangesByGroup<Event>, origin: ChangesOrigin): void {
-    for (const [watchers, news] of byGroup) {
+    for (const [watchers, liveChanges] of byGroup) {
       for (const watcher of watchers) {
         if (!watcher.accepts(origin)) continue;
-        (watcher.isWaiting ? this.#backedUp : this.#due).add(watcher);
-        watcher.queued.push(news);
-        watcher.queuedBytes += news.bytes;
+        (watcher.isWaiting ? this.#backedUp : this.#sendQueue).add(watcher);
+        watcher.queued.push(liveChanges);
+        watcher.queuedBytes += liveChanges.bytes;
         if (watcher.queuedBytes > queuedBytesMax) watcher.fallBackToReplay();
       }
     }
@@ -286,8 +289,8 @@ export class Watches {
     const { overwritten, sendingState } = this.#host;
     for (const change of changes) {
       if (!belongsTo(partition, change.key)) continue;
-      for (const watchers of this.#ofFeed.of(change.key))
-        for (const { state } of watchers) state?.changed(partition, change);
+      for (const watchers of this.#feedWatchers.matching(change.key))
+        for (const { state } of watchers) state?.onChange(partition, change);
     }
     const { logKeepBytes } = this.#turn.options.limits;
     if (overwritten.bytes <= logKeepBytes) return;
@@ -301,32 +304,32 @@ export class Watches {
   #sendPage(watcher: Watcher<unknown>): void {
     const bytes = Math.min(pageBytesMax, this.#turn.options.limits.snapshotChunkBytes);
     const page = watcher.nextPage({ events: pageEventsMax, bytes });
-    this.#due.delete(watcher);
+    this.#sendQueue.delete(watcher);
     if (page !== null) {
       watcher.isReportDue = false;
       watcher.isWaiting = awaitsReady(page);
       watcher.sentMs = this.#turn.now.monoMs;
       if (watcher.queued.length > 0 && watcher.isWaiting) this.#backedUp.add(watcher);
-      const isBehind = this.#isBehind(watcher);
+      const isBehind = this.#hasLaggingSource(watcher);
       this.#turn.countResponse(pageBytes(page));
       this.#turn.answer(watcher.handle, isBehind ? { ...page, behind: true } : page);
     }
     if (watcher.hasWork) this.#wake(watcher);
   }
 
-  #isBehind(watcher: Watcher<unknown>): boolean {
+  #hasLaggingSource(watcher: Watcher<unknown>): boolean {
     for (const one of this.#partitions) if (this.#contact.isBehind(one) && watcher.isSource(one)) return true;
     return false;
   }
 
   /** Sends a page even without events. */
-  #report(watcher: Watcher<unknown>): void {
+  #forcePage(watcher: Watcher<unknown>): void {
     watcher.isReportDue = true;
     this.#wake(watcher);
   }
 
   #wake(watcher: Watcher<unknown>): void {
-    if (watcher.isOpen && !watcher.isWaiting) this.#due.add(watcher);
+    if (watcher.isOpen && !watcher.isWaiting) this.#sendQueue.add(watcher);
   }
 
   #end({ handle }: Watcher<unknown>, answer: Answer): void {
@@ -334,7 +337,7 @@ export class Watches {
     this.#turn.answer(handle, answer);
   }
 
-  #applied(): CursorPositions {
+  #appliedPositions(): CursorPositions {
     return this.#partitions.map(({ id, state }) => (this.#turn.slices.has(id) ? state.applied : null));
   }
 }
@@ -345,11 +348,11 @@ function addChange<Event>(
   { event, bytes }: { readonly event: Event; readonly bytes: number },
 ): void {
   for (const watchers of groups) {
-    let news = byGroup.get(watchers);
-    if (news === undefined)
-      byGroup.set(watchers, (news = { events: [], bytes: 0, pages: watchers.size > 1 ? [] : null }));
-    news.events.push(event);
-    news.bytes += bytes;
+    let liveChanges = byGroup.get(watchers);
+    if (liveChanges === undefined)
+      byGroup.set(watchers, (liveChanges = { events: [], bytes: 0, pages: watchers.size > 1 ? [] : null }));
+    liveChanges.events.push(event);
+    liveChanges.bytes += bytes;
   }
 }
 
@@ -360,6 +363,6 @@ function pageBytes({ events }: Page): number {
 }
 
 function markOf({ state }: Partition): HistoryMark {
-  const { facts, purges } = state.values.history;
-  return { revision: facts.revision, breaks: facts.generation + facts.restoredRevision + purges.addedCount };
+  const { meta, purges } = state.values.history;
+  return { revision: meta.revision, discontinuities: meta.generation + meta.restoredRevision + purges.addedCount };
 }

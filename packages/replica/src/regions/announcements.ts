@@ -37,8 +37,8 @@ export class Announcements {
     const { regionVersions, now } = this.#partition.turn;
     // Version 0.3 has no `announcement`, and encodes its features in a special `pull`, where `again` means
     // causal-context merge.
-    if (message.kind === 'announcement') regionVersions.announced(from, message.fields, now.monoMs);
-    else regionVersions.announcedFeatures(from, { isCurrent: readsAnnouncements(message.from), atMs: now.monoMs });
+    if (message.kind === 'announcement') regionVersions.recordAnnouncement(from, message.fields, now.monoMs);
+    else regionVersions.recordFeatures(from, { isCurrent: readsAnnouncements(message.from), atMs: now.monoMs });
     if (message.kind === 'announcement' ? message.fields.hasCausalMerge : message.again)
       this.#causalMergeRegions.add(from);
   }
@@ -47,8 +47,8 @@ export class Announcements {
     const { turn, state } = this.#partition;
     for (const region of state.header.regions.keys()) {
       const sent = this.#sent.get(region);
-      const sinceMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
-      if (sinceMs >= announceEveryMs || (sinceMs >= checkEveryMs && sent?.state !== this.#stateFor(region)))
+      const elapsedMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
+      if (elapsedMs >= announceEveryMs || (elapsedMs >= checkEveryMs && sent?.state !== this.#fingerprintFor(region)))
         this.announce(region);
     }
   }
@@ -56,16 +56,16 @@ export class Announcements {
   /** The other region holds back this region's traffic until the first announcement, so one precedes the first heartbeat. */
   announce(region: RegionId): void {
     const { turn, state, regionState } = this.#partition;
-    this.#sent.set(region, { state: this.#stateFor(region), atMs: turn.now.monoMs });
+    this.#sent.set(region, { state: this.#fingerprintFor(region), atMs: turn.now.monoMs });
     const other = turn.regionVersions.of(region);
     const isFinal = isFinalized(regionState.header.clusterVersion);
     const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= currentRelease) === true;
     if (isFinal || other?.readsAnnouncements === true)
-      this.#send(region, { kind: 'announcement', fields: this.#own() });
+      this.#send(region, { kind: 'announcement', fields: this.#ownAnnouncement() });
     if (!isFinal && !isCurrent) this.#send(region, featuresPull(usesCausalMerge(state.header)));
   }
 
-  #own(): Announcement {
+  #ownAnnouncement(): Announcement {
     const { id, turn, state, regionState } = this.#partition;
     const { clusterVersion, config } = regionState.header;
     const lineage = turn.versions.lineageOfRegion(config.voters);
@@ -79,7 +79,7 @@ export class Announcements {
   }
 
   /** Changes when the other region should not have to wait for the next regular announcement. */
-  #stateFor(region: RegionId): string {
+  #fingerprintFor(region: RegionId): string {
     const { turn, regionState } = this.#partition;
     const { clusterVersion, config } = regionState.header;
     const other = turn.regionVersions.of(region);

@@ -20,12 +20,12 @@ type ValuesAsk = Extract<LinkMessage, { kind: 'valuesAsk' }>;
 
 /**
  * Flow control for the pages of values sent to one region. A request for the next page acknowledges the previous one.
- * `count` is the number of pages sent, and `asked` the latest request.
+ * `count` is the number of pages sent, and `lastRequest` the latest request.
  */
 interface SentPages {
   readonly flow: Flow;
   count: number;
-  asked: ValuesAsk | null;
+  lastRequest: ValuesAsk | null;
 }
 
 /** The responding side of anti-entropy (see `AntiEntropy`): serves another region's requests from the current state. */
@@ -69,7 +69,7 @@ export class AntiEntropyResponder {
         return;
       }
       case 'purgesAsk': {
-        const purges = state.values.history.purges.after(message.after).slice(0, purgeCountMax);
+        const purges = state.values.history.purges.listAfter(message.after).slice(0, purgeCountMax);
         return this.#send(from, { kind: 'purges', exchange, after: message.after, purges });
       }
       case 'keysAsk': {
@@ -85,14 +85,15 @@ export class AntiEntropyResponder {
   #sendValues(from: RegionId, message: ValuesAsk): void {
     const { state, turn } = this.#partition;
     const { monoMs } = turn.now;
-    const pace = turn.link.windowOf(from);
-    const told: SentPages = this.#sentPages.get(from) ?? { flow: pace.flow(), count: 0, asked: null };
-    this.#sentPages.set(from, told);
-    const isRepeated = told.asked?.exchange === message.exchange && told.asked.keys[0] === message.keys[0];
+    const window = turn.link.windowOf(from);
+    const pages: SentPages = this.#sentPages.get(from) ?? { flow: window.newFlow(), count: 0, lastRequest: null };
+    this.#sentPages.set(from, pages);
+    const isRepeated =
+      pages.lastRequest?.exchange === message.exchange && pages.lastRequest.keys[0] === message.keys[0];
     // The response to this request is still in flight.
-    if (isRepeated && told.flow.isInFlight(monoMs)) return;
-    told.flow.acknowledged(told.count, monoMs);
-    told.asked = message;
+    if (isRepeated && pages.flow.isInFlight(monoMs)) return;
+    pages.flow.recordAck(pages.count, monoMs);
+    pages.lastRequest = message;
     const values: { key: string; value: Uint8Array | null }[] = [];
     let bytes = 0;
     for (const key of message.keys) {
@@ -100,9 +101,9 @@ export class AntiEntropyResponder {
       const value = record === null ? null : encodeExchanged(record);
       values.push({ key, value });
       bytes += key.length + (value?.length ?? 0);
-      if (bytes > pace.answerBytes) break;
+      if (bytes > window.answerBytes) break;
     }
-    told.flow.sent(++told.count, bytes, monoMs);
+    pages.flow.recordSend(++pages.count, bytes, monoMs);
     this.#send(from, { kind: 'values', exchange: message.exchange, values, ...this.#pagePositions() });
   }
 
@@ -112,7 +113,7 @@ export class AntiEntropyResponder {
     const positions = regions.list();
     if (!isFinalized(header.clusterVersion)) return { positions };
     const { release } = header.clusterVersion;
-    const ahead = regions.beyondPositions();
+    const ahead = regions.positionsAhead();
     return { positions, fields: ahead.size === 0 ? { release } : { release, ahead } };
   }
 }

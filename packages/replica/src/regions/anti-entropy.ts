@@ -14,7 +14,7 @@ import { bucketOf } from '../state/values/digests.ts';
 import { commandBytes } from '../state/command.ts';
 import { takenPositions, type OriginPosition } from '../state/regions/region-log.ts';
 import type { LinkMessage } from './link-message.ts';
-import { isSwitchDue } from './merge-rule.ts';
+import { needsCausalMergeSwitch } from './merge-rule.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
 import { decodeExchanged } from '../state/values/attributes.ts';
@@ -42,10 +42,10 @@ export interface Comparison {
 }
 
 /** The progress of one exchange (one run of anti-entropy) with another region. */
-interface Running {
+interface ExchangeProgress {
   /** Identifies the exchange in its requests, so that late responses to an earlier exchange are ignored. */
   number: number;
-  readonly with: RegionId;
+  readonly peer: RegionId;
   /**
    * True for a join, which uses causal-context merge. The legacy merge instead assumes that each region has applied
    * every delete whose tombstone the other has collected.
@@ -65,7 +65,7 @@ interface Running {
   /** The key after which the next page starts, or null on the last page. */
   next: string | null;
   /** The keys of the current page whose values must still be fetched. */
-  wanted: string[];
+  toFetch: string[];
   /** Commands that the leader's proposal queue has not accepted yet. */
   queued: Uint8Array[];
   askedMs: number;
@@ -73,10 +73,10 @@ interface Running {
    * The time until a request is repeated. It adapts to the link, because a slow link would otherwise carry each
    * response twice.
    */
-  patienceMs: number;
+  retryAfterMs: number;
   progressMs: number;
-  readonly sinceMs: number;
-  merged: number;
+  readonly startedMs: number;
+  mergedCount: number;
 }
 
 interface AntiEntropyParts {
@@ -105,7 +105,7 @@ export class AntiEntropy {
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   readonly #onAdopted: () => void;
   readonly #logReceiver: LogReceiver;
-  #running: Running | null = null;
+  #running: ExchangeProgress | null = null;
   #count = 0;
   #finishedMs = Number.NEGATIVE_INFINITY;
 
@@ -126,15 +126,16 @@ export class AntiEntropy {
     const { monoMs } = turn.now;
     const { linkRetryMs } = turn.options.timing;
     // A comparison is interrupted, because it may be waiting for the entries that this exchange replaces.
-    const before = this.#running?.comparison === null ? this.#running : null;
+    const current = this.#running?.comparison === null ? this.#running : null;
     // A region that has not sent its digests may be unable to, so another region can take over.
-    const givesWay = before?.digests === null && region !== before.with && monoMs - before.sinceMs > 5 * linkRetryMs;
-    if (before !== null ? !givesWay : monoMs - this.#finishedMs < linkRetryMs) return;
+    const isStalled =
+      current?.digests === null && region !== current.peer && monoMs - current.startedMs > 5 * linkRetryMs;
+    if (current !== null ? !isStalled : monoMs - this.#finishedMs < linkRetryMs) return;
     this.#start(region, null);
   }
 
   /** Starts a comparison. Returns false if it cannot start yet. */
-  compare(region: RegionId, comparison: Comparison): boolean {
+  beginComparison(region: RegionId, comparison: Comparison): boolean {
     if (this.#running !== null || !usesCausalMerge(this.#partition.state.header)) return false;
     this.#start(region, comparison);
     return true;
@@ -146,7 +147,7 @@ export class AntiEntropy {
     const { linkRetryMs } = turn.options.timing;
     this.#running = {
       number: this.#nextNumber(),
-      with: region,
+      peer: region,
       isJoin: usesCausalMerge(state.header),
       comparison,
       pagePositions: new Map(),
@@ -155,13 +156,13 @@ export class AntiEntropy {
       purgesAfter: null,
       after: '',
       next: '',
-      wanted: [],
+      toFetch: [],
       queued: [],
       askedMs: monoMs,
-      patienceMs: linkRetryMs,
+      retryAfterMs: linkRetryMs,
       progressMs: monoMs,
-      sinceMs: monoMs,
-      merged: 0,
+      startedMs: monoMs,
+      mergedCount: 0,
     };
     this.#sendRequest();
   }
@@ -172,12 +173,12 @@ export class AntiEntropy {
   }
 
   regionGone(region: RegionId): void {
-    if (this.#running?.with === region) this.clear();
+    if (this.#running?.peer === region) this.clear();
   }
 
   receive(from: RegionId, message: Extract<LinkMessage, { kind: 'digests' | 'purges' | 'keys' | 'values' }>): void {
     const running = this.#running;
-    if (running === null || running.with !== from || running.number !== message.exchange) return;
+    if (running === null || running.peer !== from || running.number !== message.exchange) return;
     if (message.kind === 'purges') return this.#onPurges(running, message);
     if (running.digests !== null && !isAtLeast(message.positions, running.digests.positions)) {
       // The other region was restored from a backup meanwhile, so its pages are older than its digests.
@@ -200,12 +201,12 @@ export class AntiEntropy {
     const { regions, header } = this.#partition.state;
     // Stop if the merge rule has changed, or if the other region was evicted: tombstone collection no longer waits for
     // it, and could overtake the merge of its pages.
-    if (regions.isEvicted(running.with) || running.isJoin !== usesCausalMerge(header)) return this.clear();
-    if (running.queued.length > 0) return this.#drain(running);
+    if (regions.isEvicted(running.peer) || running.isJoin !== usesCausalMerge(header)) return this.clear();
+    if (running.queued.length > 0) return this.#proposeQueued(running);
     if (now.monoMs - running.progressMs > giveUpMs) this.clear();
-    else if (running.digests !== null && running.buckets === null) this.#compare(running, running.digests);
-    else if (now.monoMs - running.askedMs > running.patienceMs) {
-      running.patienceMs *= 2;
+    else if (running.digests !== null && running.buckets === null) this.#compareDigests(running, running.digests);
+    else if (now.monoMs - running.askedMs > running.retryAfterMs) {
+      running.retryAfterMs *= 2;
       this.#sendRequest();
     }
   }
@@ -215,11 +216,12 @@ export class AntiEntropy {
     if (running === null) return;
     running.askedMs = this.#partition.turn.now.monoMs;
     const { number: exchange } = running;
-    if (running.digests === null) this.#send(running.with, { kind: 'digestsAsk', exchange });
+    if (running.digests === null) this.#send(running.peer, { kind: 'digestsAsk', exchange });
     else if (running.purgesAfter !== null)
-      this.#send(running.with, { kind: 'purgesAsk', exchange, after: running.purgesAfter });
-    else if (running.wanted.length > 0) this.#send(running.with, { kind: 'valuesAsk', exchange, keys: running.wanted });
-    else this.#send(running.with, { kind: 'keysAsk', exchange, after: running.after, buckets: running.buckets ?? [] });
+      this.#send(running.peer, { kind: 'purgesAsk', exchange, after: running.purgesAfter });
+    else if (running.toFetch.length > 0)
+      this.#send(running.peer, { kind: 'valuesAsk', exchange, keys: running.toFetch });
+    else this.#send(running.peer, { kind: 'keysAsk', exchange, after: running.after, buckets: running.buckets ?? [] });
   }
 
   /**
@@ -232,7 +234,7 @@ export class AntiEntropy {
     return offset + currentTerm * 1_000_000 + (++this.#count % 1_000_000);
   }
 
-  #onDigests(running: Running, message: Digests): void {
+  #onDigests(running: ExchangeProgress, message: Digests): void {
     if (running.digests !== null) return;
     // Copy the digests, because they are a view into the received frame.
     running.digests = { ...message, sums: message.sums.slice() };
@@ -241,42 +243,42 @@ export class AntiEntropy {
     if (comparison === null) {
       if (running.isJoin) this.#logReceiver.holdBack(positions);
     } else if (!covers(positions, comparison.positions)) return this.clear();
-    this.#noteProgress(running);
-    this.#compare(running, running.digests);
+    this.#recordProgress(running);
+    this.#compareDigests(running, running.digests);
   }
 
-  #compare(running: Running, digests: Digests): void {
+  #compareDigests(running: ExchangeProgress, digests: Digests): void {
     const { sums, collected } = digests;
     const { state, currentTerm } = this.#partition;
     // Regions that have never collected a tombstone have discarded the same writes.
     if (running.comparison !== null && compareStamps(stampMax(collected, state.header.collected), stampZero) === 0)
       return this.#finish(running, digests);
     if (running.isJoin && (!this.#logReceiver.isHoldBackComplete || state.header.term !== currentTerm)) return;
-    running.buckets = state.values.digests.differing(sums);
+    running.buckets = state.values.digests.differingBuckets(sums);
     if (running.buckets === null) return this.clear();
     // Purges are fetched after the digests, so they include the purges of every log entry that the exchange skips.
     if (running.comparison === null) running.purgesAfter = '';
     this.#advance(running);
   }
 
-  #onPurges(running: Running, { after, purges }: Extract<LinkMessage, { kind: 'purges' }>): void {
+  #onPurges(running: ExchangeProgress, { after, purges }: Extract<LinkMessage, { kind: 'purges' }>): void {
     const last = purges.at(-1)?.key ?? null;
     if (after !== running.purgesAfter || (last !== null && compareText(last, after) <= 0)) return;
     running.purgesAfter = last;
     const missing = purges.filter((purge) => !this.#partition.state.values.history.purges.covers(purge));
     if (missing.length > 0) running.queued.push(commandBytes({ kind: 'adoptPurges', purges: missing }));
-    this.#noteProgress(running);
-    this.#drain(running);
+    this.#recordProgress(running);
+    this.#proposeQueued(running);
   }
 
-  #onKeys(running: Running, page: Extract<LinkMessage, { kind: 'keys' }>): void {
+  #onKeys(running: ExchangeProgress, page: Extract<LinkMessage, { kind: 'keys' }>): void {
     const { after, keys, next } = page;
     const { buckets } = running;
-    if (buckets === null || running.wanted.length > 0 || running.queued.length > 0 || after !== running.after) return;
+    if (buckets === null || running.toFetch.length > 0 || running.queued.length > 0 || after !== running.after) return;
     // Ignore a page that does not advance, because the exchange would never finish.
     if (next !== null && compareText(next, after) <= 0) return;
     running.next = next;
-    running.wanted = keys
+    running.toFetch = keys
       .filter(({ key, digest }) => this.#isExamined(running, key) && this.#differs(key, digest))
       .map(({ key }) => key);
     if (running.isJoin) {
@@ -286,43 +288,44 @@ export class AntiEntropy {
       if (own.until !== next) {
         // This region has far more keys in the page's range, so the rest of the page is requested again.
         running.next = own.until;
-        running.wanted = running.wanted.filter((key) => compareText(key, own.until ?? key) <= 0);
+        running.toFetch = running.toFetch.filter((key) => compareText(key, own.until ?? key) <= 0);
       }
-      this.#queue(
+      this.#queueValues(
         running,
         lacking.filter((key) => this.#isExamined(running, key)).map((key) => ({ key, value: null })),
         page,
       );
     }
-    this.#noteProgress(running);
-    this.#drain(running);
+    this.#recordProgress(running);
+    this.#proposeQueued(running);
   }
 
-  #onValues(running: Running, page: Extract<LinkMessage, { kind: 'values' }>): void {
+  #onValues(running: ExchangeProgress, page: Extract<LinkMessage, { kind: 'values' }>): void {
     const { values, positions, fields } = page;
     // This partition could not store the values' attributes. It repeats the request, and has usually been finalized by
     // then.
     if ((fields?.release ?? 0) > this.#partition.state.header.clusterVersion.release) return;
-    if (values.length === 0 || values.some(({ key }, index) => key !== running.wanted[index])) return;
+    if (values.length === 0 || values.some(({ key }, index) => key !== running.toFetch[index])) return;
     // The page predates that region's latest report, on which this region may have collected tombstones. The request is
     // repeated.
-    if (!running.isJoin && !this.#partition.state.regions.isCovered(running.with, takenPositions(positions))) return;
+    if (!running.isJoin && !this.#partition.state.regions.coversReportOf(running.peer, takenPositions(positions)))
+      return;
     // The legacy merge could bring back a key whose tombstone was collected. A join follows the switch.
-    if (!running.isJoin && isSwitchDue(this.#partition)) return this.clear();
-    running.wanted = running.wanted.slice(values.length);
-    running.merged += values.filter(({ value }) => value !== null).length;
+    if (!running.isJoin && needsCausalMergeSwitch(this.#partition)) return this.clear();
+    running.toFetch = running.toFetch.slice(values.length);
+    running.mergedCount += values.filter(({ value }) => value !== null).length;
     const isWanted = ({ value }: PageValues[number]): boolean =>
       running.comparison === null || value === null || !this.#isRecentRegister(running, decodeExchanged(value).value);
     // Use the page's positions and not those of the digests, because a tombstone among the values may come from a later
     // entry.
-    this.#queue(running, values.filter(isWanted), page);
-    this.#noteProgress(running);
-    this.#drain(running);
+    this.#queueValues(running, values.filter(isWanted), page);
+    this.#recordProgress(running);
+    this.#proposeQueued(running);
   }
 
   /** Splits the values into commands that are each quick to apply, and queues them. */
-  #queue(
-    running: Running,
+  #queueValues(
+    running: ExchangeProgress,
     given: PageValues,
     page: Pick<Extract<LinkMessage, { kind: 'keys' }>, 'positions' | 'fields'>,
   ): void {
@@ -344,7 +347,7 @@ export class AntiEntropy {
     if (part.length > 0) running.queued.push(commandOf(running, part, positions));
   }
 
-  #drain(running: Running): void {
+  #proposeQueued(running: ExchangeProgress): void {
     const { state, turn } = this.#partition;
     if (
       running.comparison !== null &&
@@ -354,15 +357,15 @@ export class AntiEntropy {
       return turn.now.monoMs - running.progressMs > giveUpMs ? this.clear() : undefined;
     while (running.queued.length > 0) {
       const command = running.queued[0] as Uint8Array;
-      if (!this.#partition.proposals.add(command, null, { decodes: command.length })) return;
+      if (!this.#partition.proposals.add(command, null, { decodeBytes: command.length })) return;
       running.queued.shift();
     }
     running.progressMs = this.#partition.turn.now.monoMs;
     this.#advance(running);
   }
 
-  #advance(running: Running): void {
-    if (running.purgesAfter !== null || running.wanted.length > 0) return this.#sendRequest();
+  #advance(running: ExchangeProgress): void {
+    if (running.purgesAfter !== null || running.toFetch.length > 0) return this.#sendRequest();
     if (running.next !== null) {
       running.after = running.next;
       return this.#sendRequest();
@@ -370,13 +373,13 @@ export class AntiEntropy {
     if (running.digests !== null) this.#finish(running, running.digests);
   }
 
-  #finish(running: Running, digests: Digests): void {
+  #finish(running: ExchangeProgress, digests: Digests): void {
     if (running.comparison === null) return this.#adopt(running, digests);
     this.clear();
-    this.#partition.proposals.proposeOwn({ kind: 'compared', region: running.with, index: running.comparison.index });
+    this.#partition.proposals.proposeOwn({ kind: 'compared', region: running.peer, index: running.comparison.index });
   }
 
-  #adopt(running: Running, digests: Digests): void {
+  #adopt(running: ExchangeProgress, digests: Digests): void {
     this.clear();
     // This command follows the merges in the Raft log, so a replica that applies it has applied them too.
     const adopt = commandBytes({
@@ -392,19 +395,19 @@ export class AntiEntropy {
     if (!this.#partition.proposals.add(adopt, null)) return;
     this.#partition.linkCounters.exchanges++;
     this.#finishedMs = this.#partition.turn.now.monoMs;
-    this.#partition.linkCounters.exchangedValues += running.merged;
+    this.#partition.linkCounters.exchangedValues += running.mergedCount;
     this.#onAdopted();
   }
 
   /** Records progress, and adapts the retry timeout to the last round trip. */
-  #noteProgress(running: Running): void {
+  #recordProgress(running: ExchangeProgress): void {
     const { now, options } = this.#partition.turn;
     running.progressMs = now.monoMs;
-    running.patienceMs = Math.max(options.timing.linkRetryMs, 4 * (now.monoMs - running.askedMs));
+    running.retryAfterMs = Math.max(options.timing.linkRetryMs, 4 * (now.monoMs - running.askedMs));
   }
 
   /** A comparison examines only the keys whose value here may have lost to a collected tombstone elsewhere. */
-  #isExamined(running: Running, key: string): boolean {
+  #isExamined(running: ExchangeProgress, key: string): boolean {
     if (running.comparison === null) return true;
     const own = this.#partition.state.read(key)?.value;
     return own !== undefined && !isTombstone(own) && !this.#isRecentRegister(running, own);
@@ -414,7 +417,7 @@ export class AntiEntropy {
    * True for a register that is newer than every collected tombstone. It wins or loses alike in all regions, and
    * merging an earlier state of it would record a conflict that never happened.
    */
-  #isRecentRegister({ digests }: Running, value: Value): boolean {
+  #isRecentRegister({ digests }: ExchangeProgress, value: Value): boolean {
     const collected = stampMax(this.#partition.state.header.collected, digests?.collected ?? stampZero);
     return value.parts.every(({ type }) => type === 'register') && compareStamps(valueStamp(value), collected) > 0;
   }
@@ -430,13 +433,17 @@ export class AntiEntropy {
   }
 }
 
-function commandOf({ with: region, isJoin, digests }: Running, values: PageValues, positions: Positions): Uint8Array {
+function commandOf(
+  { peer: region, isJoin, digests }: ExchangeProgress,
+  values: PageValues,
+  positions: Positions,
+): Uint8Array {
   if (isJoin && digests !== null) {
     const { context, takenAway, collected } = digests;
     return commandBytes({ kind: 'joinValues', region, positions, context, takenAway, collected, values });
   }
-  const there = values.flatMap(({ key, value }) => (value === null ? [] : [{ key, value }]));
-  return commandBytes({ kind: 'mergeValues', region, positions, values: there });
+  const present = values.flatMap(({ key, value }) => (value === null ? [] : [{ key, value }]));
+  return commandBytes({ kind: 'mergeValues', region, positions, values: present });
 }
 
 function isAtLeast(positions: readonly OriginPosition[], others: readonly OriginPosition[]): boolean {

@@ -8,7 +8,7 @@ interface Bounds {
 }
 
 /** How fast two clocks are assumed to drift apart, in milliseconds per millisecond. */
-const drift = 0.001;
+const driftRate = 0.001;
 /** Wider bounds, or older ones, do not count as a measurement. */
 const widthMsMax = 1_000;
 const ageMsMax = 10_000;
@@ -25,11 +25,11 @@ export class ClockOffsets {
    * Records one round trip. `sentMs` and `monoMs` are this node's monotonic clock at the request and at the response,
    * and `wallMs` is the time that the other region reported.
    */
-  measured(region: RegionId, { sentMs, wallMs }: { sentMs: number; wallMs: number }, monoMs: number): void {
+  recordSample(region: RegionId, { sentMs, wallMs }: { sentMs: number; wallMs: number }, monoMs: number): void {
     if (sentMs > monoMs) return;
     const sample = { lowMs: wallMs - monoMs, highMs: wallMs - sentMs, atMs: monoMs };
     const known = this.#bounds.get(region) ?? sample;
-    const slackMs = (monoMs - known.atMs) * drift;
+    const slackMs = (monoMs - known.atMs) * driftRate;
     const lowMs = Math.max(sample.lowMs, known.lowMs - slackMs);
     const highMs = Math.min(sample.highMs, known.highMs + slackMs);
     // Disjoint bounds mean that the remote clock was stepped, so the earlier samples are discarded.
@@ -37,7 +37,7 @@ export class ClockOffsets {
   }
 
   /** The other region's wall clock at `monoMs`, or null if it is unknown. */
-  wallMs(region: RegionId, monoMs: number): number | null {
+  estimateWallMs(region: RegionId, monoMs: number): number | null {
     const bounds = this.#bounds.get(region);
     if (bounds === undefined || monoMs - bounds.atMs > ageMsMax || bounds.highMs - bounds.lowMs > widthMsMax)
       return null;

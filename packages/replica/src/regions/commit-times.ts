@@ -25,7 +25,7 @@ export class CommitTimes {
   #marks: Mark[] = [];
 
   /** Call before a batch is applied. */
-  follow(state: StateMachine): void {
+  resetIfReplaced(state: StateMachine): void {
     if (state === this.#state && state.header.origin === this.#origin) return;
     this.#state = state;
     this.#origin = state.header.origin;
@@ -34,7 +34,7 @@ export class CommitTimes {
   }
 
   /** Call after a batch is applied. `wallMs` is the batch's time. */
-  applied(state: StateMachine, wallMs: number): void {
+  recordBatch(state: StateMachine, wallMs: number): void {
     const head = state.regions.received(state.header.origin);
     if (head === this.#head) return;
     const last = this.#marks.at(-1);
@@ -48,7 +48,7 @@ export class CommitTimes {
   }
 
   /** Halves the older marks. The times of the `oldestUnconfirmed` entries stay exact, however long an outage lasts. */
-  thin(oldestUnconfirmed: readonly number[]): void {
+  downsample(oldestUnconfirmed: readonly number[]): void {
     const needed = new Set(oldestUnconfirmed.map((sequence) => this.#markOf(sequence)));
     this.#marks = this.#marks.filter((mark, at) => at % 2 === 0 || at >= marksMax / 2 || needed.has(mark));
   }
@@ -57,8 +57,8 @@ export class CommitTimes {
    * Returns the entry's commit time, or null if it was committed before this process started and has since been dropped
    * from the log.
    */
-  of(state: StateMachine, sequence: number): number | null {
-    this.follow(state);
+  commitTimeOf(state: StateMachine, sequence: number): number | null {
+    this.resetIfReplaced(state);
     const mark = this.#markOf(sequence);
     if (mark !== undefined) return mark.wallMs;
     const { origin, origins } = state.header;

@@ -10,14 +10,14 @@ import type { Comparison, AntiEntropy } from './anti-entropy.ts';
  */
 export class Comparisons {
   readonly #partition: PartitionCore;
-  readonly #exchange: AntiEntropy;
+  readonly #antiEntropy: AntiEntropy;
   readonly #planned: Map<RegionId, Comparison & { readonly sinceMs: number }> = new Map();
   /** For each region, the value of `header.ahead.index` when its digest was last equal. */
   readonly #equalAt: Map<RegionId, number> = new Map();
 
-  constructor(partition: PartitionCore, exchange: AntiEntropy) {
+  constructor(partition: PartitionCore, antiEntropy: AntiEntropy) {
     this.#partition = partition;
-    this.#exchange = exchange;
+    this.#antiEntropy = antiEntropy;
   }
 
   clear(): void {
@@ -30,14 +30,14 @@ export class Comparisons {
     const index = this.#partition.state.header.uncompared?.get(region);
     if (index !== undefined) this.#partition.proposals.proposeOwn({ kind: 'compared', region, index });
     this.#planned.delete(region);
-    this.#noteShared(region);
+    this.#recordShared(region);
   }
 
   /**
    * The positions of merged values are never reached if their region was lost during the merge. Once all other regions
    * have those values too, sessions need not wait for the positions.
    */
-  #noteShared(region: RegionId): void {
+  #recordShared(region: RegionId): void {
     const { state, proposals } = this.#partition;
     const index = state.header.ahead?.index;
     if (index === undefined) return;
@@ -59,6 +59,7 @@ export class Comparisons {
       return void this.#planned.set(region, { index, positions: state.regions.positions(), sinceMs: turn.now.monoMs });
     // Equal digests are much cheaper, so they get a chance first.
     if (turn.now.monoMs - planned.sinceMs < turn.options.timing.linkRetryMs) return;
-    if (covers(positions, planned.positions) && this.#exchange.compare(region, planned)) this.#planned.delete(region);
+    if (covers(positions, planned.positions) && this.#antiEntropy.beginComparison(region, planned))
+      this.#planned.delete(region);
   }
 }

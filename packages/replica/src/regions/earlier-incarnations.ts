@@ -28,7 +28,7 @@ export class EarlierIncarnations {
    * the leader can change.
    */
   readonly #reported: Set<ReplicaId> = new Set();
-  #dueSinceMs: number | null = null;
+  #neededSinceMs: number | null = null;
   #proposedMs = Number.NEGATIVE_INFINITY;
 
   constructor(partition: PartitionCore) {
@@ -44,7 +44,7 @@ export class EarlierIncarnations {
   }
 
   /** Only the leader calls this. */
-  proposeIfDue(): void {
+  proposeSkipIfNeeded(): void {
     const { state, turn, proposals } = this.#partition;
     const { history, origin } = state.header;
     // Generation 0 means that history was never enabled, so no client knows a revision.
@@ -52,8 +52,8 @@ export class EarlierIncarnations {
     this.#reported.delete(origin);
     if (history.restoredRevision > 0) this.#reported.clear();
     if (this.#reported.size === 0) return;
-    this.#dueSinceMs ??= turn.now.monoMs;
-    if (awaitsFinalization(this.#partition, this.#dueSinceMs)) return;
+    this.#neededSinceMs ??= turn.now.monoMs;
+    if (awaitsFinalization(this.#partition, this.#neededSinceMs)) return;
     if (turn.now.monoMs - this.#proposedMs < turn.options.timing.linkRetryMs) return;
     if (proposals.proposeTogether([{ kind: 'historyRestored', origin }])) this.#proposedMs = turn.now.monoMs;
   }

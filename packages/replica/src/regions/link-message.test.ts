@@ -17,7 +17,7 @@ const positions = [position(11, r2, 5, 0), position(12, r3, 6, 8)];
 const context = (...sequences: number[]): CausalContext =>
   CausalContext.of(sequences.map((sequence) => ({ replica: replicaId(21), sequence })));
 const takenAway = UnseenRemovals.empty();
-takenAway.note('set', { type: 'set', action: 'remove', observed: [...(context(5, 9).dots(2) ?? [])] }, context());
+takenAway.record('set', { type: 'set', action: 'remove', observed: [...(context(5, 9).dots(2) ?? [])] }, context());
 const entries = [utf8Encode('one'), utf8Encode('')];
 const exchange = 7_000_003;
 const ofRound = { node: nodeId('n1'), round: 17, purpose: 'write', version: 3 } as const;

@@ -59,7 +59,7 @@ export interface LogPosition {
 const roundPurposes = ['read', 'write', 'transaction', 'everything'] as const;
 export type RoundPurpose = (typeof roundPurposes)[number];
 
-interface OfRound {
+interface RoundFields {
   /** The node whose calls wait, and the number that it gave to the request. */
   readonly node: NodeId;
   readonly round: number;
@@ -72,8 +72,12 @@ interface OfRound {
 export type VoterMessage =
   | { readonly kind: 'voters'; readonly record: VoterRecord }
   /** Requests a report as soon as the partition has reached `after`. */
-  | (OfRound & { readonly kind: 'positionsAsk'; readonly after: readonly LogPosition[] })
-  | (OfRound & { readonly kind: 'positions'; readonly counts: boolean; readonly positions: readonly LogPosition[] });
+  | (RoundFields & { readonly kind: 'positionsAsk'; readonly after: readonly LogPosition[] })
+  | (RoundFields & {
+      readonly kind: 'positions';
+      readonly counts: boolean;
+      readonly positions: readonly LogPosition[];
+    });
 
 /**
  * Messages between the leaders of one partition in two regions (docs/internals/replication.md). They may be lost,
@@ -175,7 +179,7 @@ const digest: Field<Digest> = {
 };
 const exchange = count;
 const next = optional(text);
-const ofRound = { node, round: count, purpose: oneOf('purpose of a round', roundPurposes), version: count };
+const roundFields = { node, round: count, purpose: oneOf('purpose of a round', roundPurposes), version: count };
 const logPositions = list(record<LogPosition>({ origin: replica, region, applied: count, received: count }));
 const voterCodes = { first: 16, last: 18 } as const;
 
@@ -274,8 +278,8 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   purges: [31, { exchange, after: text, purges: purgedKeysLayout }],
   announcement: [32, { fields: announcementLayout }],
   voters: [voterCodes.first, { record: voterRecordLayout }],
-  positionsAsk: [17, { ...ofRound, after: logPositions }],
-  positions: [voterCodes.last, { ...ofRound, counts: bool, positions: logPositions }],
+  positionsAsk: [17, { ...roundFields, after: logPositions }],
+  positions: [voterCodes.last, { ...roundFields, counts: bool, positions: logPositions }],
 });
 
 const version = 5;

@@ -1,6 +1,6 @@
 import type { PartitionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import { numberOf } from '../state/slice.ts';
+import { sliceNumberOf } from '../state/slice.ts';
 
 /**
  * The number that identifies the partition's hash range on links. Both halves of a split continue their parent's logs,
@@ -8,5 +8,5 @@ import { numberOf } from '../state/slice.ts';
  * exchange messages.
  */
 export function linkNumberOf({ slice, turn }: PartitionCore): PartitionId {
-  return numberOf(slice, turn.slices.roots);
+  return sliceNumberOf(slice, turn.slices.roots);
 }

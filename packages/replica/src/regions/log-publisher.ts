@@ -13,30 +13,31 @@ export class LogPublisher {
   readonly #onPublish: () => void;
   #publishedLog: ReplicaId | null = null;
   /** The last entry of that log that the link was given, and the last one that it has acknowledged. */
-  #offered = 0;
-  #published = 0;
-  #publishedMs = 0;
+  #lastOffered = 0;
+  #lastAcknowledged = 0;
+  #progressMs = 0;
 
   constructor(partition: PartitionCore, onPublish: () => void) {
     this.#partition = partition;
     this.#onPublish = onPublish;
   }
 
-  elected(): void {
+  onElected(): void {
     this.#publishedLog = null;
   }
 
-  acknowledged(last: number): void {
-    this.#published = Math.max(this.#published, last);
-    this.#publishedMs = this.#partition.turn.now.monoMs;
+  onAcknowledged(last: number): void {
+    this.#lastAcknowledged = Math.max(this.#lastAcknowledged, last);
+    this.#progressMs = this.#partition.turn.now.monoMs;
   }
 
   /** Offers entries again if the link has not acknowledged them in time. */
   tick(): void {
     const { now, options } = this.#partition.turn;
-    if (this.#offered <= this.#published || now.monoMs - this.#publishedMs <= 5 * options.timing.linkRetryMs) return;
-    this.#offered = this.#published;
-    this.#publishedMs = now.monoMs;
+    if (this.#lastOffered <= this.#lastAcknowledged || now.monoMs - this.#progressMs <= 5 * options.timing.linkRetryMs)
+      return;
+    this.#lastOffered = this.#lastAcknowledged;
+    this.#progressMs = now.monoMs;
   }
 
   flush(): void {
@@ -46,22 +47,22 @@ export class LogPublisher {
     if (own === undefined) return;
     if (this.#publishedLog !== header.origin) {
       this.#publishedLog = header.origin;
-      this.#offered = this.#published = this.#lowestAcknowledged();
+      this.#lastOffered = this.#lastAcknowledged = this.#lowestAcknowledged();
     }
-    if (this.#offered + 1 < own.first) this.#offered = this.#published = own.first - 1;
-    if (this.#offered === this.#published) this.#publishedMs = turn.now.monoMs;
-    while (this.#offered < own.applied && this.#offered - this.#published < publishAheadMax) {
-      const first = this.#offered + 1;
+    if (this.#lastOffered + 1 < own.first) this.#lastOffered = this.#lastAcknowledged = own.first - 1;
+    if (this.#lastOffered === this.#lastAcknowledged) this.#progressMs = turn.now.monoMs;
+    while (this.#lastOffered < own.applied && this.#lastOffered - this.#lastAcknowledged < publishAheadMax) {
+      const first = this.#lastOffered + 1;
       const entries = state.values.log.read(header.origin, first, publishBytes);
       if (entries.length === 0) return;
-      this.#offered += entries.length;
+      this.#lastOffered += entries.length;
       this.#onPublish();
       turn.link.publish({
         partition: linkNumberOf(this.#partition),
         region: turn.options.region,
         origin: header.origin,
         first,
-        last: this.#offered,
+        last: this.#lastOffered,
         bytes: encodeEntryList(entries),
       });
     }

@@ -1,7 +1,7 @@
 import { DecodeError, Slab, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { commandBytes } from '../state/command.ts';
-import { DecodeBudget, keysToDecodeOf } from '../state/decode-budget.ts';
+import { DecodeBudget, regionEntryKeysToDecode } from '../state/decode-budget.ts';
 import { decodeEntryList, decodeRegionEntry } from '../state/regions/region-entry.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
@@ -43,7 +43,7 @@ const slowLinkFactor = 4;
  */
 const acknowledgeEveryMs = 50;
 
-interface Waiting {
+interface QueuedEntry {
   readonly entry: Uint8Array;
   /** The keys whose values must be decoded to apply the entry; see {@link DecodeBudget}. */
   readonly keys: readonly string[];
@@ -62,7 +62,7 @@ interface Source {
   /** The last entry received. `proposed` is the last entry proposed. */
   received: number;
   proposed: number;
-  readonly waiting: Waiting[];
+  readonly waiting: QueuedEntry[];
   waitingBytes: number;
   /** The commands that are proposed but not applied, each with its last entry and its size. */
   readonly inFlight: { readonly last: number; readonly bytes: number }[];
@@ -73,7 +73,7 @@ interface Source {
   appliedMs: number;
   pulledMs: number;
   /** An acknowledgement is due. */
-  pullDue: boolean;
+  needsAck: boolean;
   /**
    * The last gap detected: after which entry, and when. All messages in flight behind a gap reveal the same gap, which
    * needs only one pull.
@@ -96,15 +96,19 @@ export class LogReceiver {
   readonly #slab: Slab = new Slab();
   readonly #batcher: Batcher = new Batcher(batchPolicies.fromRegion);
 
-  constructor(partition: PartitionCore, heard: RegionHeartbeats, send: (to: RegionId, message: LinkMessage) => void) {
+  constructor(
+    partition: PartitionCore,
+    heartbeats: RegionHeartbeats,
+    send: (to: RegionId, message: LinkMessage) => void,
+  ) {
     this.#partition = partition;
-    this.#heartbeats = heard;
+    this.#heartbeats = heartbeats;
     this.#send = send;
   }
 
   /** True while entries wait to be proposed or acknowledged. */
   get isWaiting(): boolean {
-    for (const { waiting, pullDue } of this.#sources.values()) if (waiting.length > 0 || pullDue) return true;
+    for (const { waiting, needsAck } of this.#sources.values()) if (waiting.length > 0 || needsAck) return true;
     return false;
   }
 
@@ -133,7 +137,7 @@ export class LogReceiver {
   }
 
   /** Queues received entries for proposal. `from` is null if they come from the link's durable log. */
-  entries(
+  onEntries(
     from: RegionId | null,
     {
       origin,
@@ -143,17 +147,17 @@ export class LogReceiver {
   ): void {
     const source = this.#sources.get(origin);
     if (source === undefined) return;
-    const known = source.received - first + 1;
-    if (known < 0) {
+    const duplicateCount = source.received - first + 1;
+    if (duplicateCount < 0) {
       this.#partition.linkCounters.gaps++;
       // Entries were lost in transit. The link's log may still deliver its missing entries; if not, they are pulled
       // after a timeout.
       if (from !== null && from === source.from) this.#repairGap(source);
       return;
     }
-    if (known >= entries.length) return;
+    if (duplicateCount >= entries.length) return;
     if (source.waitingBytes > waitingBytesMax) return;
-    const readable = this.#readable(entries.slice(known));
+    const readable = this.#decodeValidPrefix(entries.slice(duplicateCount));
     if (readable.length === 0) return;
     for (const one of readable) {
       source.waiting.push(one);
@@ -161,21 +165,21 @@ export class LogReceiver {
     }
     source.received += readable.length;
     source.progressMs = this.#partition.turn.now.monoMs;
-    source.pullDue = from !== null;
+    source.needsAck = from !== null;
   }
 
   /**
    * Returns the entries before the first malformed one. In the Raft log, such an entry would crash every node of this
    * region, again after each restart. It therefore counts as missing, and is requested from another source.
    */
-  #readable(entries: readonly Uint8Array[]): Waiting[] {
-    const readable: Waiting[] = [];
+  #decodeValidPrefix(entries: readonly Uint8Array[]): QueuedEntry[] {
+    const readable: QueuedEntry[] = [];
     try {
       for (const entry of entries) {
         // Copy the entry, because it is a view into a shared frame.
         const own = this.#slab.copy(entry);
         const decoded = decodeRegionEntry(own);
-        readable.push({ entry: own, keys: keysToDecodeOf(decoded), hasFields: decoded.fields !== undefined });
+        readable.push({ entry: own, keys: regionEntryKeysToDecode(decoded), hasFields: decoded.fields !== undefined });
       }
     } catch (error) {
       this.#countMalformed(error);
@@ -188,13 +192,13 @@ export class LogReceiver {
     this.#partition.linkCounters.malformed++;
   }
 
-  batch(batch: LogBatch): void {
+  onLogBatch(batch: LogBatch): void {
     const source = this.#sources.get(batch.origin);
     if (source === undefined || source.region !== batch.region || batch.last <= source.received) return;
     try {
       const entries = decodeEntryList(batch.bytes);
       if (entries.length !== batch.last - batch.first + 1) return;
-      this.entries(null, { origin: batch.origin, first: batch.first, entries });
+      this.onEntries(null, { origin: batch.origin, first: batch.first, entries });
     } catch (error) {
       this.#countMalformed(error);
     }
@@ -205,14 +209,15 @@ export class LogReceiver {
    * other region is known to have them, or `from` has just sent a heartbeat. A report from an earlier source counts
    * too, because over a slow link every response could arrive after the source has changed.
    */
-  trimmed(from: RegionId, origin: ReplicaId, first: number): boolean {
+  onTrimmed(from: RegionId, origin: ReplicaId, first: number): boolean {
     const source = this.#sources.get(origin);
     if (source === undefined || first <= this.#partition.state.regions.received(origin) + 1) return false;
     const other = this.#heartbeats.regionsWith(origin, source.received + 1).find((region) => region !== from);
     source.progressMs = this.#partition.turn.now.monoMs;
     return (
       other === undefined ||
-      this.#partition.turn.now.monoMs - this.#heartbeats.lastMs(from) < this.#partition.turn.options.timing.linkRetryMs
+      this.#partition.turn.now.monoMs - this.#heartbeats.lastReceivedMs(from) <
+        this.#partition.turn.options.timing.linkRetryMs
     );
   }
 
@@ -263,8 +268,8 @@ export class LogReceiver {
       const isSlow = source.from !== null && this.#heartbeats.isFresh(source.from);
       const isSilent = monoMs - source.progressMs > linkRetryMs * (isSlow ? slowLinkFactor : 1);
       // The link's durable log gets some time to deliver the entries before they are pulled.
-      const waits = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs;
-      if (waits && source.from === null) continue;
+      const awaitsLinkLog = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs;
+      if (awaitsLinkLog && source.from === null) continue;
       if (source.from === null || isSilent) this.#chooseRegion(source);
       else if (monoMs - source.pulledMs > keepAliveMs && !isFull(source)) this.#pull(source, false);
     }
@@ -276,13 +281,13 @@ export class LogReceiver {
    */
   bypassLateSources(): void {
     const { now, options } = this.#partition.turn;
-    const isHeard = (region: RegionId): boolean =>
-      now.monoMs - this.#heartbeats.lastMs(region) < 2.5 * options.timing.linkHeartbeatMs;
+    const isResponsive = (region: RegionId): boolean =>
+      now.monoMs - this.#heartbeats.lastReceivedMs(region) < 2.5 * options.timing.linkHeartbeatMs;
     for (const source of this.#sources.values()) {
       if (source.from === null && now.monoMs - source.progressMs > options.timing.linkHeartbeatMs / 2)
         this.#chooseRegion(source);
-      if (isHeard(source.from ?? source.region)) continue;
-      const other = this.#heartbeats.regionsWith(source.origin, source.received + 1).find(isHeard);
+      if (isResponsive(source.from ?? source.region)) continue;
+      const other = this.#heartbeats.regionsWith(source.origin, source.received + 1).find(isResponsive);
       if (other === undefined) continue;
       source.from = other;
       source.progressMs = now.monoMs;
@@ -301,11 +306,11 @@ export class LogReceiver {
     const count = sources.reduce((most, { waiting }) => Math.max(most, waiting.length), 0);
     if (!isAwaited && this.#batcher.shouldWait(monoMs, { count })) return;
     for (const source of sources) {
-      if (source.waiting.length > 0) this.#batcher.sent(monoMs);
+      if (source.waiting.length > 0) this.#batcher.recordSend(monoMs);
       this.#propose(source);
-      if (source.pullDue && (monoMs - source.pulledMs < acknowledgeEveryMs || isFull(source))) continue;
-      if (source.pullDue && source.from !== null) this.#pull(source, false);
-      source.pullDue = false;
+      if (source.needsAck && (monoMs - source.pulledMs < acknowledgeEveryMs || isFull(source))) continue;
+      if (source.needsAck && source.from !== null) this.#pull(source, false);
+      source.needsAck = false;
     }
   }
 
@@ -327,7 +332,7 @@ export class LogReceiver {
       progressMs: monoMs,
       appliedMs: monoMs,
       pulledMs: Number.NEGATIVE_INFINITY,
-      pullDue: false,
+      needsAck: false,
       gap: null,
     });
     this.#subscribe(origin);
@@ -349,13 +354,13 @@ export class LogReceiver {
 
   /** Chooses a region to pull from. The log's own region is preferred, unless it is silent or has made no progress. */
   #chooseRegion(source: Source): void {
-    const able = this.#heartbeats.regionsWith(source.origin, source.received + 1);
-    if (able.length === 0) return;
-    const at = source.from === null ? -1 : able.indexOf(source.from);
+    const candidates = this.#heartbeats.regionsWith(source.origin, source.received + 1);
+    if (candidates.length === 0) return;
+    const at = source.from === null ? -1 : candidates.indexOf(source.from);
     const next =
-      able.includes(source.region) && source.from !== source.region
+      candidates.includes(source.region) && source.from !== source.region
         ? source.region
-        : (able[(at + 1) % able.length] as RegionId);
+        : (candidates[(at + 1) % candidates.length] as RegionId);
     source.from = next;
     source.progressMs = this.#partition.turn.now.monoMs;
     this.#pull(source, true);
@@ -400,7 +405,7 @@ export class LogReceiver {
       const decoding = new DecodeBudget(state.values.records);
       let bytes = 0;
       while (at + entries.length < end && entries.length < commandCountMax) {
-        const { entry, keys } = source.waiting[at + entries.length] as Waiting;
+        const { entry, keys } = source.waiting[at + entries.length] as QueuedEntry;
         if (entries.length > 0 && bytes + entry.length > commandBytesMax) break;
         if (!decoding.tryCharge(keys)) break;
         entries.push(entry);
@@ -413,7 +418,7 @@ export class LogReceiver {
         first: source.proposed + 1,
         entries,
       });
-      if (!proposals.add(command, null, { operations: entries.length, decodes: decoding.bytes })) break;
+      if (!proposals.add(command, null, { operations: entries.length, decodeBytes: decoding.bytes })) break;
       at += entries.length;
       source.proposed += entries.length;
       source.waitingBytes -= bytes;
@@ -431,8 +436,8 @@ export class LogReceiver {
    */
   #trimIfReplicated({ origin, proposed }: Source): void {
     const { state, proposals } = this.#partition;
-    const having = this.#heartbeats.regionsWith(origin, proposed);
-    if ([...state.header.regions.keys()].every((region) => having.includes(region)))
+    const upToDate = this.#heartbeats.regionsWith(origin, proposed);
+    if ([...state.header.regions.keys()].every((region) => upToDate.includes(region)))
       proposals.proposeOwn({ kind: 'retain', reports: [], cuts: [{ origin, until: proposed + 1 }] });
   }
 }

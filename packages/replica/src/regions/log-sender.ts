@@ -5,7 +5,7 @@ import type { Flow } from '../turn/congestion-window.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
 /** A region that has not pulled for this long gets no more entries until it pulls again. */
-const lapseMs = 5_000;
+const streamIdleMsMax = 5_000;
 
 /** The progress of sending one log to one region. `next` is the next entry to send. */
 interface LogStream {
@@ -30,7 +30,7 @@ export class LogSender {
     this.#send = send;
   }
 
-  pulled(from: RegionId, { origin, from: next, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
+  onPull(from: RegionId, { origin, from: next, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
     const state = this.#partition.state.header.origins.get(origin);
     if (state === undefined) return;
     if (next < state.first) return this.#send(from, { kind: 'trimmed', origin, first: state.first });
@@ -38,10 +38,10 @@ export class LogSender {
     this.#byRegion.set(from, streams);
     const { monoMs } = this.#partition.turn.now;
     let stream = streams.get(origin);
-    stream?.flow.acknowledged(next - 1, monoMs);
+    stream?.flow.recordAck(next - 1, monoMs);
     if (stream === undefined || again || next > stream.next || stream.flow.isLost(monoMs)) {
       stream?.flow.end();
-      const flow = this.#partition.turn.link.windowOf(from).flow();
+      const flow = this.#partition.turn.link.windowOf(from).newFlow();
       stream = { next, batcher: new Batcher(batchPolicies.toRegion), pulledMs: monoMs, flow };
       streams.set(origin, stream);
     }
@@ -66,7 +66,7 @@ export class LogSender {
       const { pieceBytes } = turn.link.windowOf(region);
       for (const [origin, stream] of streams) {
         const log = state.header.origins.get(origin);
-        if (log === undefined || turn.now.monoMs - stream.pulledMs > lapseMs) {
+        if (log === undefined || turn.now.monoMs - stream.pulledMs > streamIdleMsMax) {
           stream.flow.end();
           streams.delete(origin);
           continue;
@@ -85,8 +85,8 @@ export class LogSender {
           this.#send(region, { kind: 'entries', origin, region: log.region, first: stream.next, entries });
           const bytes = entries.reduce((sum, entry) => sum + entry.length, 0);
           stream.next += entries.length;
-          stream.batcher.sent(turn.now.monoMs);
-          stream.flow.sent(stream.next - 1, bytes, turn.now.monoMs);
+          stream.batcher.recordSend(turn.now.monoMs);
+          stream.flow.recordSend(stream.next - 1, bytes, turn.now.monoMs);
         }
       }
     }

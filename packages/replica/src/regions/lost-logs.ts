@@ -1,7 +1,7 @@
 import { ByteReader, type RegionId, type ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { codeOf, decodeCommand } from '../state/command.ts';
-import { regions as regionCommands } from '../state/commands/regions.ts';
+import { crossRegionCommands as regionCommands } from '../state/commands/regions.ts';
 import { remoteTxnFeature, safeEvictionFeature } from '../state/features.ts';
 import { isGone, isReplaced } from '../state/regions/ended-logs.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
@@ -28,7 +28,7 @@ export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): 
   // The cases: an eviction, a region that reports a new log while entries are held back, and late entries of an ended
   // log.
   let isNeeded = false;
-  if (command.kind === 'regionSet') isNeeded = command.evicted && isAtStake(header.features);
+  if (command.kind === 'regionSet') isNeeded = command.evicted && usesEvictionSensitiveFeature(header.features);
   else if (command.kind === 'retain')
     isNeeded =
       !regions.arrivals.isEmpty &&
@@ -36,12 +36,15 @@ export function needsSafeEviction({ state }: PartitionCore, bytes: Uint8Array): 
   else if (command.kind === 'remote' && regions.isEnded(command.origin, command.region))
     isNeeded = command.entries
       .map((entry) => decodeRegionEntry(entry))
-      .some(({ whole, effects }) => whole !== undefined || effects.some(({ op }) => op.body.type === 'boundedCounter'));
+      .some(
+        ({ whole: writeSet, effects }) =>
+          writeSet !== undefined || effects.some(({ op }) => op.body.type === 'boundedCounter'),
+      );
   return isNeeded;
 }
 
 /** True if the partition has used cross-partition transactions between regions, or bounded counters. */
-function isAtStake(used: ReadonlySet<string>): boolean {
+function usesEvictionSensitiveFeature(used: ReadonlySet<string>): boolean {
   return used.has(remoteTxnFeature) || used.has('boundedCounter');
 }
 
@@ -57,9 +60,13 @@ export class LostLogs {
   readonly #stuck: Map<ReplicaId, { readonly position: string; readonly sinceMs: number }> = new Map();
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partition: PartitionCore, heard: RegionHeartbeats, send: (to: RegionId, message: LinkMessage) => void) {
+  constructor(
+    partition: PartitionCore,
+    heartbeats: RegionHeartbeats,
+    send: (to: RegionId, message: LinkMessage) => void,
+  ) {
     this.#partition = partition;
-    this.#heartbeats = heard;
+    this.#heartbeats = heartbeats;
     this.#send = send;
   }
 
@@ -73,19 +80,21 @@ export class LostLogs {
     this.#checkedMs = turn.now.monoMs;
     const { header, regions } = state;
     // A region can also have been evicted before the upgrade.
-    const isSwitchDue =
-      !header.features.has(safeEvictionFeature) && regions.evictedRegions().length > 0 && isAtStake(header.features);
-    if (isSwitchDue) proposals.proposeOwn({ kind: 'safeEviction' });
+    const shouldSwitch =
+      !header.features.has(safeEvictionFeature) &&
+      regions.evictedRegions().length > 0 &&
+      usesEvictionSensitiveFeature(header.features);
+    if (shouldSwitch) proposals.proposeOwn({ kind: 'safeEviction' });
     if (turn.slices.count === 1) return;
     const known = { header, region: regions.own };
     for (const [origin, { region }] of header.origins) {
-      if (isGone(origin, known)) this.#pullHeld(origin, region);
+      if (isGone(origin, known)) this.#pullHeldBackEntries(origin, region);
       if (isReplaced(origin, known)) this.#discardIfStuck(origin);
     }
   }
 
   /** Heartbeats do not report entries that a region holds back, and those may be the parts that this region lacks. */
-  #pullHeld(origin: ReplicaId, owner: RegionId): void {
+  #pullHeldBackEntries(origin: ReplicaId, owner: RegionId): void {
     const { regions } = this.#partition.state;
     for (const { region } of regions.activeRegions())
       if (region !== owner && this.#heartbeats.isFresh(region))

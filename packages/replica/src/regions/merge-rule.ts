@@ -10,7 +10,7 @@ import { usesCausalMerge, causalMergeFeature } from '../state/features.ts';
 
 /** True if the partition has applied no command yet, so that a new leader makes the switch its first entry. */
 export function startsOnCausalMerge(partition: PartitionCore): boolean {
-  return partition.state.header.origin === 0 && isSwitchDue(partition);
+  return partition.state.header.origin === 0 && needsCausalMergeSwitch(partition);
 }
 
 /**
@@ -18,7 +18,7 @@ export function startsOnCausalMerge(partition: PartitionCore): boolean {
  * can connect announces the feature; only the simulator withholds it, to test the rule by which the logs of 0.1 are
  * replayed.
  */
-export function isSwitchDue({ state, turn }: PartitionCore): boolean {
+export function needsCausalMergeSwitch({ state, turn }: PartitionCore): boolean {
   return (
     !usesCausalMerge(state.header) && [...turn.featuresOf.values()].every((known) => known.has(causalMergeFeature))
   );

@@ -8,7 +8,7 @@ import type { RegionHeartbeats } from './region-heartbeats.ts';
 import type { LinkMessage } from './link-message.ts';
 
 interface OutboundParts {
-  readonly heard: RegionHeartbeats;
+  readonly heartbeats: RegionHeartbeats;
   readonly send: (to: RegionId, message: LinkMessage) => void;
 }
 
@@ -23,7 +23,7 @@ export class Outbound {
   readonly #partition: PartitionCore;
   readonly #parts: OutboundParts;
   readonly #clocks: ClockOffsets = new ClockOffsets();
-  readonly #askedMs: Map<RegionId, number> = new Map();
+  readonly #clockRequestedMs: Map<RegionId, number> = new Map();
 
   constructor(partition: PartitionCore, parts: OutboundParts) {
     this.#partition = partition;
@@ -33,13 +33,15 @@ export class Outbound {
   tick(): void {
     const { id, isLeader, state, turn } = this.#partition;
     if (this.commitTimes.isFull)
-      this.commitTimes.thin(Array.from(state.header.regions.values(), (record) => this.confirmed(record) + 1));
+      this.commitTimes.downsample(
+        Array.from(state.header.regions.values(), (record) => this.confirmedPosition(record) + 1),
+      );
     if (id !== 0 || !isLeader) return;
     const { monoMs } = turn.now;
     for (const region of state.header.regions.keys()) {
-      const isDue = monoMs - (this.#askedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
-      if (!isDue) continue;
-      this.#askedMs.set(region, monoMs);
+      const shouldSample = monoMs - (this.#clockRequestedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
+      if (!shouldSample) continue;
+      this.#clockRequestedMs.set(region, monoMs);
       this.#parts.send(region, { kind: 'clockAsk', requester: turn.options.replica, sentMs: Math.floor(monoMs) });
     }
   }
@@ -48,14 +50,14 @@ export class Outbound {
     const { clocks, now, options } = this.#partition.turn;
     if (message.kind === 'clockAsk')
       this.#parts.send(from, { ...message, kind: 'clock', wallMs: Math.max(0, Math.floor(clocks.wallMs())) });
-    else if (message.requester === options.replica) this.#clocks.measured(from, message, now.monoMs);
+    else if (message.requester === options.replica) this.#clocks.recordSample(from, message, now.monoMs);
   }
 
   /** The last entry of this region's log that the other region has confirmed. */
-  confirmed({ region, report }: RegionRecord): number {
+  confirmedPosition({ region, report }: RegionRecord): number {
     const { origin } = this.#partition.state.header;
     const reported = report?.positions.get(origin) ?? 0;
-    const latest = this.#parts.heard.of(region);
+    const latest = this.#parts.heartbeats.of(region);
     if (latest === null) return reported;
     // A region that writes a new log was rebuilt or restored, and has lost what it had reported.
     return Math.max(latest.positions.get(origin) ?? 0, latest.heartbeat.origin === report?.origin ? reported : 0);
@@ -65,13 +67,13 @@ export class Outbound {
     const { state, turn, canPropose } = this.#partition;
     const { region } = record;
     const nowMs = turn.clocks.wallMs();
-    const theirMs = this.#clocks.wallMs(region, turn.now.monoMs);
-    const clockOffsetMs = theirMs === null ? null : Math.round(theirMs - nowMs) || 0;
+    const remoteWallMs = this.#clocks.estimateWallMs(region, turn.now.monoMs);
+    const clockOffsetMs = remoteWallMs === null ? null : Math.round(remoteWallMs - nowMs) || 0;
     // A node without a leader misses new writes, and eviction discards a region's positions.
     if (!canPropose || record.outSince !== null) return { region, writes: null, oldestMs: null, clockOffsetMs };
-    const confirmed = this.confirmed(record);
+    const confirmed = this.confirmedPosition(record);
     const writes = Math.max(0, state.regions.received(state.header.origin) - confirmed);
-    const sinceMs = writes === 0 ? nowMs : this.commitTimes.of(state, confirmed + 1);
+    const sinceMs = writes === 0 ? nowMs : this.commitTimes.commitTimeOf(state, confirmed + 1);
     const oldestMs = sinceMs === null ? null : Math.max(0, Math.round(nowMs - sinceMs));
     return { region, writes, oldestMs, clockOffsetMs };
   }

@@ -20,14 +20,14 @@ const freshMs = 3_000;
 export class RegionHeartbeats {
   readonly #byRegion: Map<RegionId, ReceivedHeartbeat> = new Map();
   /** By origin, the reported log lengths and when each was first reported. They measure the replication lag. */
-  readonly #behind: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
+  readonly #lagMarks: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
   readonly #turn: { readonly now: Now };
 
   constructor(turn: { readonly now: Now }) {
     this.#turn = turn;
   }
 
-  heartbeat(from: RegionId, heartbeat: Heartbeat): void {
+  record(from: RegionId, heartbeat: Heartbeat): void {
     const { now } = this.#turn;
     const known = this.#byRegion.get(from);
     const positions = new Map(heartbeat.positions.map(({ origin, applied }) => [origin, applied] as const));
@@ -38,8 +38,8 @@ export class RegionHeartbeats {
       firstPositions: known?.heartbeat.origin === heartbeat.origin ? known.firstPositions : positions,
     });
     for (const { origin, applied } of heartbeat.positions) {
-      const marks = this.#behind.get(origin) ?? [];
-      this.#behind.set(origin, marks);
+      const marks = this.#lagMarks.get(origin) ?? [];
+      this.#lagMarks.set(origin, marks);
       if (applied <= (marks.at(-1)?.head ?? 0)) continue;
       marks.push({ head: applied, sinceMs: now.monoMs });
       if (marks.length > 64) marks.splice(1, 1);
@@ -54,12 +54,12 @@ export class RegionHeartbeats {
     this.#byRegion.delete(region);
   }
 
-  lastMs(region: RegionId): number {
+  lastReceivedMs(region: RegionId): number {
     return this.#byRegion.get(region)?.atMs ?? Number.NEGATIVE_INFINITY;
   }
 
   isFresh(region: RegionId): boolean {
-    return this.#turn.now.monoMs - this.lastMs(region) <= freshMs;
+    return this.#turn.now.monoMs - this.lastReceivedMs(region) <= freshMs;
   }
 
   /** Every origin (region log) that any region has reported. */
@@ -79,17 +79,17 @@ export class RegionHeartbeats {
 
   /** The regions with a recent heartbeat that have applied entry `sequence`, most advanced first. */
   regionsWith(origin: ReplicaId, sequence: number): RegionId[] {
-    const able = [...this.#byRegion].filter(
+    const candidates = [...this.#byRegion].filter(
       ([region, { positions }]) => this.isFresh(region) && (positions.get(origin) ?? 0) >= sequence,
     );
-    return able
+    return candidates
       .sort(([, a], [, b]) => (b.positions.get(origin) ?? 0) - (a.positions.get(origin) ?? 0))
       .map(([region]) => region);
   }
 
   /** The time in milliseconds since this node learned of the oldest entry of the log after `applied`. */
   lagMs(origin: ReplicaId, applied: number): number {
-    const marks = this.#behind.get(origin);
+    const marks = this.#lagMarks.get(origin);
     if (marks === undefined) return 0;
     while (marks.length > 0 && (marks[0] as { head: number }).head <= applied) marks.shift();
     const oldest = marks[0];

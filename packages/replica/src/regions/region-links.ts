@@ -21,7 +21,7 @@ import {
   partitionOfFrame,
   type LinkMessage,
 } from './link-message.ts';
-import { isSwitchDue, startsOnCausalMerge } from './merge-rule.ts';
+import { needsCausalMergeSwitch, startsOnCausalMerge } from './merge-rule.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
 import { LogPublisher } from './log-publisher.ts';
@@ -29,7 +29,7 @@ import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
 import { currentRelease, previousRelease, type Release } from '../state/cluster-version.ts';
 
-const retainEveryMs = 500;
+const trimEveryMs = 500;
 const reconcileEveryMs = 200;
 /** How long `hurry` lasts. This is longer than the interval at which a waiting call repeats its request. */
 const hurryMs = 500;
@@ -43,14 +43,14 @@ const configuredAt: Stamp = { ...stampZero, counter: 1 };
 export class RegionLinks {
   readonly heartbeats: RegionHeartbeats;
   readonly logReceiver: LogReceiver;
-  readonly exchange: AntiEntropy;
+  readonly antiEntropy: AntiEntropy;
   readonly announcements: Announcements;
   readonly outbound: Outbound;
   readonly #partition: PartitionCore;
   readonly #responder: AntiEntropyResponder;
   readonly #comparisons: Comparisons;
   readonly #logSender: LogSender;
-  readonly #returns: ReturningRegions;
+  readonly #returning: ReturningRegions;
   readonly #earlierIncarnations: EarlierIncarnations;
   readonly #lostLogs: LostLogs;
   /**
@@ -59,11 +59,11 @@ export class RegionLinks {
    */
   readonly #reports: Map<RegionId, RegionReport[]> = new Map();
   /** How many times in a row a region's digest has differed at equal positions. */
-  readonly #differing: Map<RegionId, number> = new Map();
+  readonly #mismatchCounts: Map<RegionId, number> = new Map();
   readonly #publisher: LogPublisher;
   #heartbeatMs = Number.NEGATIVE_INFINITY;
   #hurryUntilMs = Number.NEGATIVE_INFINITY;
-  #retainedMs = 0;
+  #trimmedMs = 0;
   #reconciledMs = 0;
 
   constructor(partition: PartitionCore) {
@@ -71,43 +71,43 @@ export class RegionLinks {
     this.heartbeats = new RegionHeartbeats(partition.turn);
     const send = (to: RegionId, message: LinkMessage): void => this.#send(to, message);
     this.logReceiver = new LogReceiver(partition, this.heartbeats, send);
-    this.exchange = new AntiEntropy(partition, {
+    this.antiEntropy = new AntiEntropy(partition, {
       send,
       logReceiver: this.logReceiver,
-      onAdopted: () => this.#differing.clear(),
+      onAdopted: () => this.#mismatchCounts.clear(),
     });
-    this.#comparisons = new Comparisons(partition, this.exchange);
+    this.#comparisons = new Comparisons(partition, this.antiEntropy);
     this.#responder = new AntiEntropyResponder(partition, send);
     this.#logSender = new LogSender(partition, send);
     this.announcements = new Announcements(partition, send);
-    this.outbound = new Outbound(partition, { heard: this.heartbeats, send });
+    this.outbound = new Outbound(partition, { heartbeats: this.heartbeats, send });
     this.#lostLogs = new LostLogs(partition, this.heartbeats, send);
-    this.#returns = new ReturningRegions(partition, this.announcements, send);
-    this.#publisher = new LogPublisher(partition, () => this.#returns.markLogSent());
+    this.#returning = new ReturningRegions(partition, this.announcements, send);
+    this.#publisher = new LogPublisher(partition, () => this.#returning.markLogSent());
     this.#earlierIncarnations = new EarlierIncarnations(partition);
   }
 
-  elected(): void {
+  onElected(): void {
     if (startsOnCausalMerge(this.#partition)) this.#partition.proposals.proposeOwn({ kind: 'enableCausalMerge' });
     // A write made before its partition knows the other regions reaches them only by anti-entropy, without its author.
     // A guarded write would be accepted as in a cluster of one region.
     const { turn, state } = this.#partition;
-    if (turn.historyDefault.isWanted || state.header.history.isEnabled) this.#addConfigured();
-    this.#publisher.elected();
+    if (turn.historyDefault.wantsHistory || state.header.history.isEnabled) this.#addConfigured();
+    this.#publisher.onElected();
     this.#heartbeatMs = Number.NEGATIVE_INFINITY;
     this.logReceiver.openSources();
   }
 
-  resigned(): void {
+  onResigned(): void {
     this.logReceiver.clear();
-    this.exchange.clear();
+    this.antiEntropy.clear();
     this.#comparisons.clear();
     this.#responder.clear();
     this.#logSender.clear();
     this.#reports.clear();
-    this.#returns.clear();
+    this.#returning.clear();
     this.#lostLogs.clear();
-    this.#differing.clear();
+    this.#mismatchCounts.clear();
   }
 
   /** A snapshot or anti-entropy has changed the positions. */
@@ -121,14 +121,14 @@ export class RegionLinks {
     this.logReceiver.regionChanged(region);
     if (!this.#partition.isLeader || this.#partition.state.header.regions.get(region)?.outSince !== null) return;
     this.announcements.announce(region);
-    this.#heartbeat(region);
+    this.#sendHeartbeat(region);
   }
 
   regionDown(region: RegionId): void {
     this.logReceiver.regionChanged(region);
     this.#logSender.regionGone(region);
-    this.#partition.turn.link.regionGone(region);
-    this.exchange.regionGone(region);
+    this.#partition.turn.link.onRegionDown(region);
+    this.antiEntropy.regionGone(region);
     this.#responder.regionGone(region);
   }
 
@@ -158,25 +158,25 @@ export class RegionLinks {
     if (message.kind === 'heartbeat') return this.#onHeartbeat(from, message, frame);
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;
-    if (message.kind === 'back') return this.#returns.readmit(record, message.evictedAt);
+    if (message.kind === 'back') return this.#returning.readmit(record, message.evictedAt);
     // `outSince` is set while the region is evicted.
     if (record.outSince !== null) return;
     switch (message.kind) {
       case 'pull':
-        if (!this.#returns.detectRestore(message.origin, message.from - 1)) this.#logSender.pulled(from, message);
+        if (!this.#returning.detectRestore(message.origin, message.from - 1)) this.#logSender.onPull(from, message);
         return;
       case 'entries':
-        return this.logReceiver.entries(from, message);
+        return this.logReceiver.onEntries(from, message);
       case 'trimmed':
-        if (this.logReceiver.trimmed(from, message.origin, message.first)) this.#beginExchange(from);
+        if (this.logReceiver.onTrimmed(from, message.origin, message.first)) this.#beginExchange(from);
         return;
       case 'ended':
-        return this.#returns.endLog(message.origin);
+        return this.#returning.endLog(message.origin);
       case 'clockAsk':
       case 'clock':
         return this.outbound.receive(from, message);
       case 'digestsAsk':
-        if (!this.#returns.hasRegressed(from) && !this.#partition.proposals.isLogRestored)
+        if (!this.#returning.hasRegressed(from) && !this.#partition.proposals.isLogRestored)
           this.#responder.answer(from, message);
         return;
       case 'purgesAsk':
@@ -192,20 +192,21 @@ export class RegionLinks {
       case 'purges':
       case 'keys':
       case 'values':
-        return this.exchange.receive(from, message);
+        return this.antiEntropy.receive(from, message);
     }
   }
 
-  batch(batch: LogBatch): void {
+  onLogBatch(batch: LogBatch): void {
     this.#wake();
     if (!this.#partition.turn.regionVersions.isLinked(batch.region)) return;
-    if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition)) this.logReceiver.batch(batch);
+    if (this.#partition.isLeader && batch.partition === linkNumberOf(this.#partition))
+      this.logReceiver.onLogBatch(batch);
   }
 
-  published(origin: ReplicaId, last: number): void {
+  onPublished(origin: ReplicaId, last: number): void {
     if (origin !== this.#partition.state.header.origin) return;
     this.#wake();
-    this.#publisher.acknowledged(last);
+    this.#publisher.onAcknowledged(last);
   }
 
   tick(): void {
@@ -215,21 +216,21 @@ export class RegionLinks {
     const { monoMs } = turn.now;
     this.logReceiver.tick();
     if (this.#isAwaited) this.logReceiver.bypassLateSources();
-    this.exchange.tick();
+    this.antiEntropy.tick();
     this.announcements.tick();
     this.#lostLogs.tick();
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
       // Evicted regions get heartbeats too, so that they learn of the eviction and can reply `back`.
-      for (const region of this.#partition.state.header.regions.keys()) this.#heartbeat(region);
+      for (const region of this.#partition.state.header.regions.keys()) this.#sendHeartbeat(region);
     }
     if (monoMs - this.#reconciledMs >= reconcileEveryMs) {
       this.#reconciledMs = monoMs;
-      this.#reconcile();
+      this.#reconcileRegions();
     }
-    if (monoMs - this.#retainedMs >= retainEveryMs) {
-      this.#retainedMs = monoMs;
-      this.#retain();
+    if (monoMs - this.#trimmedMs >= trimEveryMs) {
+      this.#trimmedMs = monoMs;
+      this.#commitReportsAndTrim();
     }
     this.#publisher.tick();
   }
@@ -241,9 +242,9 @@ export class RegionLinks {
   }
 
   /** True while a later turn may have something to propose or send, even if nothing arrives. */
-  get isAtWork(): boolean {
+  get hasWork(): boolean {
     if (!this.#partition.isLeader) return false;
-    return this.#isAwaited || this.exchange.isRunning || this.logReceiver.isWaiting || this.#logSender.isWaiting;
+    return this.#isAwaited || this.antiEntropy.isRunning || this.logReceiver.isWaiting || this.#logSender.isWaiting;
   }
 
   /** Schedules the partition on the leader only, because followers just record what other regions report. */
@@ -259,7 +260,7 @@ export class RegionLinks {
   /** Proposes the entries received from other regions. */
   proposeReceived(): void {
     const { isLeader, proposals } = this.#partition;
-    if (isLeader) this.#earlierIncarnations.proposeIfDue();
+    if (isLeader) this.#earlierIncarnations.proposeSkipIfNeeded();
     // Applying a remote entry can make a value type write, which a restored log must not record.
     if (isLeader && !proposals.isLogRestored) this.logReceiver.flush(this.#isAwaited);
   }
@@ -267,7 +268,7 @@ export class RegionLinks {
   /** Sends newly applied entries to the other regions. */
   sendApplied(): void {
     if (!this.#partition.isLeader) return;
-    this.#returns.tick();
+    this.#returning.tick();
     // The last entries of a restored log may never have been committed.
     if (this.#partition.proposals.isLogRestored) return;
     this.#logSender.flush(this.#isAwaited);
@@ -297,17 +298,17 @@ export class RegionLinks {
       applied,
       head: Math.max(applied, origin === null ? 0 : this.heartbeats.head(origin)),
       lagMs: origin === null ? 0 : Math.round(this.heartbeats.lagMs(origin, applied)),
-      unacknowledged: Math.max(0, state.regions.applied(own) - this.outbound.confirmed(record)),
+      unacknowledged: Math.max(0, state.regions.applied(own) - this.outbound.confirmedPosition(record)),
     };
   }
 
   #send(to: RegionId, message: LinkMessage): void {
     if (!this.#partition.turn.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
-    if (message.kind === 'entries' || message.kind === 'digests') this.#returns.markLogSent();
+    if (message.kind === 'entries' || message.kind === 'digests') this.#returning.markLogSent();
     this.#partition.turn.link.send(to, encodeLinkFrame(linkNumberOf(this.#partition), message));
   }
 
-  #heartbeat(to: RegionId): void {
+  #sendHeartbeat(to: RegionId): void {
     const { state, id, turn } = this.#partition;
     const { header } = state;
     if (header.origin === 0) return;
@@ -333,24 +334,25 @@ export class RegionLinks {
   #onHeartbeat(from: RegionId, message: Extract<LinkMessage, { kind: 'heartbeat' }>, frame: Uint8Array): void {
     const { state, isLeader, id } = this.#partition;
     if (state.regions.isEvicted(from)) this.heartbeats.forget(from);
-    else this.heartbeats.heartbeat(from, message);
+    else this.heartbeats.record(from, message);
     this.#earlierIncarnations.onPositions(message.positions);
     if (!isLeader) return;
     this.#relayToFollowers(from, frame);
     const record = state.header.regions.get(from);
     if (record === undefined) return;
-    this.#returns.replyIfEvicted(from, message);
+    this.#returning.replyIfEvicted(from, message);
     if (record.outSince !== null) return;
     if (id === 0) this.#updateRegions(record, message);
     const { origin } = state.header;
-    if (this.#returns.detectRestore(origin, takenPositions(message.positions).get(origin) ?? 0)) return;
+    if (this.#returning.detectRestore(origin, takenPositions(message.positions).get(origin) ?? 0)) return;
     this.logReceiver.openSources();
-    if (this.#returns.isCurrent(record, message)) this.#report(from, message);
-    this.#compare(from, message);
+    if (this.#returning.checkCurrentLog(record, message)) this.#queueReport(from, message);
+    this.#compareDigests(from, message);
   }
 
   #beginExchange(region: RegionId): void {
-    if (this.#partition.state.header.reseeding === null && !isSwitchDue(this.#partition)) this.exchange.begin(region);
+    if (this.#partition.state.header.reseeding === null && !needsCausalMergeSwitch(this.#partition))
+      this.antiEntropy.begin(region);
   }
 
   /**
@@ -370,21 +372,21 @@ export class RegionLinks {
     const { region, urls, evicted, changedAt } = record;
     if (JSON.stringify(nodes) !== JSON.stringify(record.nodes))
       proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes, evicted, changedAt });
-    for (const news of regions) {
-      const known = state.header.regions.get(news.region);
+    for (const reported of regions) {
+      const known = state.header.regions.get(reported.region);
       if (
-        news.region === turn.options.region ||
-        (known !== undefined && compareStamps(news.changedAt, known.changedAt) <= 0)
+        reported.region === turn.options.region ||
+        (known !== undefined && compareStamps(reported.changedAt, known.changedAt) <= 0)
       )
         continue;
       // A stale eviction of a region that has returned would expire its leases here. If the eviction is current, the
       // region's heartbeats will stop.
-      if (news.evicted && this.heartbeats.isFresh(news.region)) continue;
-      proposals.proposeOwn({ kind: 'regionSet', ...news, nodes: null });
+      if (reported.evicted && this.heartbeats.isFresh(reported.region)) continue;
+      proposals.proposeOwn({ kind: 'regionSet', ...reported, nodes: null });
     }
   }
 
-  #report(from: RegionId, { origin, positions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
+  #queueReport(from: RegionId, { origin, positions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
     const report: RegionReport = {
       origin,
       head: positions.find((one) => one.origin === origin)?.applied ?? 0,
@@ -399,7 +401,7 @@ export class RegionLinks {
    * Starts anti-entropy if the digests differ at equal positions twice in a row. One mismatch is not enough, because
    * entries that are being applied change both the positions and the digest.
    */
-  #compare(from: RegionId, { positions, digest }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
+  #compareDigests(from: RegionId, { positions, digest }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
     const { state } = this.#partition;
     const own = state.regions.positions();
     const hasEqualPositions =
@@ -417,22 +419,22 @@ export class RegionLinks {
     else if (!isComparable && state.header.uncompared !== undefined)
       this.#comparisons.onPositions(from, takenPositions(positions));
     if (!isComparable || isEqual) {
-      this.#differing.delete(from);
+      this.#mismatchCounts.delete(from);
       return;
     }
-    const times = (this.#differing.get(from) ?? 0) + 1;
-    this.#differing.set(from, times);
-    if (times < 2) return;
+    const mismatchCount = (this.#mismatchCounts.get(from) ?? 0) + 1;
+    this.#mismatchCounts.set(from, mismatchCount);
+    if (mismatchCount < 2) return;
     this.#partition.linkCounters.mismatches++;
-    this.#differing.delete(from);
+    this.#mismatchCounts.delete(from);
     this.#beginExchange(from);
   }
 
   /** Updates this partition's list of regions from partition 0, and partition 0's list from the configuration. */
-  #reconcile(): void {
+  #reconcileRegions(): void {
     const { state, id, proposals, regionState } = this.#partition;
     const { regions } = state.header;
-    if (isSwitchDue(this.#partition)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
+    if (needsCausalMergeSwitch(this.#partition)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
     if (id === 0) return this.#addConfigured();
     for (const { region, urls, evicted, changedAt } of regionState.regions.values()) {
       const known = regions.get(region);
@@ -452,7 +454,7 @@ export class RegionLinks {
    * Commits the other regions' reports, and trims the region logs: the entries that all regions have, and the oldest
    * entries of a log above `regionLogBytesMax`.
    */
-  #retain(): void {
+  #commitReportsAndTrim(): void {
     const { state, proposals, turn } = this.#partition;
     const reports: Extract<Command, { kind: 'retain' }>['reports'][number][] = [];
     for (const [region, waiting] of this.#reports) {

@@ -7,7 +7,7 @@ import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Announcements } from './announcements.ts';
 import type { LinkMessage } from './link-message.ts';
-import { isSwitchDue } from './merge-rule.ts';
+import { needsCausalMergeSwitch } from './merge-rule.ts';
 
 type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
 
@@ -34,7 +34,7 @@ export class ReturningRegions {
   readonly #announcements: Announcements;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** When each evicted region first sent `back`. */
-  readonly #back: Map<RegionId, { readonly evictedAt: Stamp; readonly sinceMs: number }> = new Map();
+  readonly #readmitRequests: Map<RegionId, { readonly evictedAt: Stamp; readonly sinceMs: number }> = new Map();
   /** Since when each region has reported only a log other than the one on record. */
   readonly #newLogs: Map<RegionId, { readonly origin: ReplicaId; readonly sinceMs: number }> = new Map();
   /** Since when each region's positions have been below its recorded report. */
@@ -45,12 +45,12 @@ export class ReturningRegions {
    */
   #sentUpTo: number | null = null;
   /** The log that this leader has proposed to end. */
-  #ending: ReplicaId | null = null;
+  #endingLog: ReplicaId | null = null;
   /**
    * The time on the monotonic clock by which the holders of this region's leases have noticed the outage. Null until it
    * is needed.
    */
-  #leasesOverMs: number | null = null;
+  #leasesExpiredMs: number | null = null;
 
   constructor(
     partition: PartitionCore,
@@ -63,12 +63,12 @@ export class ReturningRegions {
   }
 
   clear(): void {
-    this.#back.clear();
+    this.#readmitRequests.clear();
     this.#newLogs.clear();
     this.#regressedSinceMs.clear();
     this.#sentUpTo = null;
-    this.#ending = null;
-    this.#leasesOverMs = null;
+    this.#endingLog = null;
+    this.#leasesExpiredMs = null;
   }
 
   /** Records that other regions may receive this region's log up to its current end. */
@@ -99,9 +99,10 @@ export class ReturningRegions {
     return now.monoMs - sinceMs < regressedRetriesMax * options.timing.linkRetryMs;
   }
 
-  #noteRegression(region: RegionId, { positions }: Heartbeat): void {
+  #trackRegression(region: RegionId, { positions }: Heartbeat): void {
     const { state, turn } = this.#partition;
-    if (state.regions.isCovered(region, takenPositions(positions))) return void this.#regressedSinceMs.delete(region);
+    if (state.regions.coversReportOf(region, takenPositions(positions)))
+      return void this.#regressedSinceMs.delete(region);
     if (!this.#regressedSinceMs.has(region)) this.#regressedSinceMs.set(region, turn.now.monoMs);
   }
 
@@ -121,9 +122,9 @@ export class ReturningRegions {
     const { state, proposals, turn } = this.#partition;
     if (!evicted || !equalStamps(evictedAt, changedAt) || !usesCausalMerge(state.header)) return;
     const { monoMs } = turn.now;
-    const before = this.#back.get(region);
+    const before = this.#readmitRequests.get(region);
     if (before === undefined || !equalStamps(before.evictedAt, evictedAt))
-      return void this.#back.set(region, { evictedAt, sinceMs: monoMs });
+      return void this.#readmitRequests.set(region, { evictedAt, sinceMs: monoMs });
     if (monoMs - before.sinceMs < evictedMsMin) return;
     // The timestamp directly follows the eviction's, so that a later eviction that this region has not seen yet still
     // wins.
@@ -136,10 +137,10 @@ export class ReturningRegions {
    * delayed, or its region was restored from an earlier backup. Only that region knows which, so it is sent `ended`. A
    * new log is trusted once the region has reported no other for `linkRetryMs`.
    */
-  isCurrent({ region, report }: RegionRecord, heartbeat: Heartbeat): boolean {
+  checkCurrentLog({ region, report }: RegionRecord, heartbeat: Heartbeat): boolean {
     const { state, turn } = this.#partition;
     const { origin } = heartbeat;
-    if (report?.origin === origin) this.#noteRegression(region, heartbeat);
+    if (report?.origin === origin) this.#trackRegression(region, heartbeat);
     const usesCausalContext = usesCausalMerge(state.header);
     const isEnded = state.header.origins.get(origin)?.ended === true;
     if (isEnded || report?.origin === origin || (report === null && !usesCausalContext)) {
@@ -168,20 +169,22 @@ export class ReturningRegions {
   /** Ends this region's log and starts a new one, because other regions accept no new entries of `origin`. */
   endLog(origin: ReplicaId): void {
     const { state, proposals, turn } = this.#partition;
-    if (origin !== state.header.origin || origin === this.#ending) return;
+    if (origin !== state.header.origin || origin === this.#endingLog) return;
     // Only 0.2 and later have --restored, and the operator passes it to every node, so the switch waits for no member.
-    const mayBegin = proposals.isLogRestored ? !usesCausalMerge(state.header) : isSwitchDue(this.#partition);
-    const commands = mayBegin ? [{ kind: 'enableCausalMerge' } as const] : [];
+    const shouldSwitch = proposals.isLogRestored
+      ? !usesCausalMerge(state.header)
+      : needsCausalMergeSwitch(this.#partition);
+    const commands = shouldSwitch ? [{ kind: 'enableCausalMerge' } as const] : [];
     if (commands.length === 0 && !usesCausalMerge(state.header)) return;
     const kind = this.#nextLogKind();
     if (kind === null) return;
-    this.#partition.linkCounters.setBacks++;
+    this.#partition.linkCounters.logRestarts++;
     const at = { ...stampZero, wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())), replica: turn.options.replica };
-    const keptDots = turn.restored.keptDots(this.#partition.id, origin);
+    const keptDots = turn.restored.lastSafeDot(this.#partition.id, origin);
     // If history was ever enabled, skip the revisions that the lost history may have used.
     const skip = state.header.history.generation > 0 ? [{ kind: 'historyRestored', origin } as const] : [];
     if (!proposals.proposeTogether([...commands, ...skip, { kind, ended: origin, at, keptDots }])) return;
-    this.#ending = origin;
+    this.#endingLog = origin;
     // Nodes that were restored without `--restored` have kept the epoch of the lost history.
     if (!proposals.isLogRestored) turn.epoch.begin();
   }
@@ -194,7 +197,7 @@ export class ReturningRegions {
     const { state, proposals, turn } = this.#partition;
     if (!proposals.isLogRestored || !turn.restored.isSurvivor) return 'nextLog';
     if (isFinalized(state.header.clusterVersion)) return 'nextLogKeepingLeases';
-    this.#leasesOverMs ??= turn.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
-    return turn.now.monoMs < this.#leasesOverMs ? null : 'nextLog';
+    this.#leasesExpiredMs ??= turn.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
+    return turn.now.monoMs < this.#leasesExpiredMs ? null : 'nextLog';
   }
 }

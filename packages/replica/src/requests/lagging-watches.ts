@@ -1,12 +1,12 @@
 import type { NodeAnswer, RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import type { OpenRequest } from './open-request.ts';
 
-interface Lagging {
+interface LaggingWatch {
   readonly open: OpenRequest;
   /** How much of a state the watch has sent while it was behind. */
   state: 'none' | 'partial' | 'complete';
   /** The last page that was marked `behind`, without the mark. */
-  last: WatchPage | null;
+  lastPage: WatchPage | null;
   isCaughtUp: boolean;
   /** Identifies the current wait. */
   round: number;
@@ -25,7 +25,7 @@ export interface LaggingWatchesParts {
  */
 export class LaggingWatches {
   readonly #parts: LaggingWatchesParts;
-  readonly #all: Map<RequestHandle, Lagging> = new Map();
+  readonly #all: Map<RequestHandle, LaggingWatch> = new Map();
 
   constructor(parts: LaggingWatchesParts) {
     this.#parts = parts;
@@ -34,7 +34,7 @@ export class LaggingWatches {
   add(open: OpenRequest): void {
     const { operation } = open.request;
     const state = operation.kind === 'watch' && operation.cursor === '' ? 'partial' : 'none';
-    const lagging: Lagging = { open, state, last: null, isCaughtUp: false, round: 0 };
+    const lagging: LaggingWatch = { open, state, lastPage: null, isCaughtUp: false, round: 0 };
     this.#all.set(open.handle, lagging);
     this.#wait(lagging);
   }
@@ -49,15 +49,15 @@ export class LaggingWatches {
   }
 
   flush(): void {
-    for (const [handle, { open, state, last, isCaughtUp }] of this.#all) {
+    for (const [handle, { open, state, lastPage, isCaughtUp }] of this.#all) {
       // A client could not distinguish a second state from the remaining pages of the first.
-      if (!isCaughtUp || state === 'partial' || (state === 'none' && last !== null)) continue;
+      if (!isCaughtUp || state === 'partial' || (state === 'none' && lastPage !== null)) continue;
       this.#all.delete(handle);
       if (state === 'complete') this.#parts.restart(open);
     }
   }
 
-  mark(answers: { readonly handle: RequestHandle; answer: NodeAnswer }[]): void {
+  markBehind(answers: { readonly handle: RequestHandle; answer: NodeAnswer }[]): void {
     if (this.#all.size === 0) return;
     for (const one of answers) {
       const { handle, answer } = one;
@@ -66,19 +66,19 @@ export class LaggingWatches {
       if (answer.kind !== 'watch') this.#all.delete(handle);
       else {
         if (answer.reset !== undefined) lagging.state = answer.reset === 'last' ? 'complete' : 'partial';
-        lagging.last = answer;
+        lagging.lastPage = answer;
         one.answer = { ...answer, behind: true };
       }
     }
-    for (const [handle, { state, last, isCaughtUp }] of this.#all) {
-      if (!isCaughtUp || state !== 'none' || last === null) continue;
+    for (const [handle, { state, lastPage, isCaughtUp }] of this.#all) {
+      if (!isCaughtUp || state !== 'none' || lastPage === null) continue;
       // An empty page clears the flag, because no further change may follow.
       this.#all.delete(handle);
-      answers.push({ handle, answer: { ...last, events: [] } });
+      answers.push({ handle, answer: { ...lastPage, events: [] } });
     }
   }
 
-  #wait(lagging: Lagging): void {
+  #wait(lagging: LaggingWatch): void {
     const round = ++lagging.round;
     const isOpen = (): boolean => lagging.round === round && this.#all.get(lagging.open.handle) === lagging;
     this.#parts.wait(lagging.open, isOpen, () => {

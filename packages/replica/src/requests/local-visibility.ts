@@ -35,15 +35,15 @@ export class LocalVisibility {
   }
 
   #answer(request: ClientRequest, answer: Answer, responder: Responder): void {
-    const shown = answer.kind === 'txn' && answer.outcome === 'applied' ? this.#partitionsOf(request, answer) : [];
-    const left = new Set(shown.filter((id) => !this.#places.isRemote(id)));
-    if (left.size === 0) return responder.answer(answer);
+    const touched = answer.kind === 'txn' && answer.outcome === 'applied' ? this.#partitionsOf(request, answer) : [];
+    const remaining = new Set(touched.filter((id) => !this.#places.isRemote(id)));
+    if (remaining.size === 0) return responder.answer(answer);
     this.#waiting = this.#waiting.filter(({ isOpen }) => isOpen());
-    for (const partition of [...left]) {
+    for (const partition of [...remaining]) {
       const done = (): void => {
-        if (left.delete(partition) && left.size === 0) responder.answer(answer);
+        if (remaining.delete(partition) && remaining.size === 0) responder.answer(answer);
       };
-      this.#waiting.push({ partition, isOpen: () => responder.isOpen() && left.has(partition), done });
+      this.#waiting.push({ partition, isOpen: () => responder.isOpen() && remaining.has(partition), done });
       this.#partitions[partition]?.linearize({ isOpen: responder.isOpen, serve: done });
     }
   }

@@ -8,7 +8,7 @@ import type { WriteWaiter, WriteOutcome } from '../writes/waiting-writes.ts';
 export interface RequestTable {
   readonly nowMs: () => number;
   readonly finish: (open: OpenRequest, answer: Answer) => void;
-  readonly writeAnswer: (open: OpenRequest, end: WriteOutcome) => Answer;
+  readonly writeAnswer: (open: OpenRequest, outcome: WriteOutcome) => Answer;
 }
 
 /** The part of a request that concerns other regions. */
@@ -51,8 +51,8 @@ export class OpenRequest implements WriteWaiter {
   }
 
   /** Responds with the outcome of a write. The write path clears `open` before it calls this. */
-  tell(end: WriteOutcome): void {
-    this.#table.finish(this, this.#table.writeAnswer(this, end));
+  tell(outcome: WriteOutcome): void {
+    this.#table.finish(this, this.#table.writeAnswer(this, outcome));
   }
 
   responder(): Responder {

@@ -4,8 +4,8 @@ import type { Partition } from '../partition.ts';
 import { consistentKeysOf } from '../placement/scope.ts';
 import { whenLinearized } from '../reads/lists.ts';
 import { commandIdOf } from '../state/command-id.ts';
-import { readProgram, severalPartitions, withoutHistory } from '../state/commands/program.ts';
-import { scans } from '../state/program/shape.ts';
+import { readProgram, severalPartitionsRejection, historyDisabledRejection } from '../state/commands/program.ts';
+import { needsScan } from '../state/program/shape.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import { writeAnswer } from '../writes/answers.ts';
@@ -15,7 +15,7 @@ import type { OpenRequest } from './open-request.ts';
 /** Why the region cannot run programs; null if it can. Only the log knows whether a retry took effect before a split. */
 function refusalOfRegion(turn: Turn, { id }: ClientRequest): Refusal | null {
   const isRetry = id?.retry === true;
-  return turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry) ? severalPartitions : null;
+  return turn.slices.roots > 1 || (turn.slices.isSplit && !isRetry) ? severalPartitionsRejection : null;
 }
 
 /**
@@ -67,12 +67,12 @@ export class Programs {
     // The command would prevent a region that never had history from downgrading to 0.2. In all other cases the log
     // decides, because this node may lag.
     const { history, wantsHistory } = partition.regionState;
-    if (history.generation === 0 && !wantsHistory && !id.retry) return withoutHistory;
+    if (history.generation === 0 && !wantsHistory && !id.retry) return historyDisabledRejection;
     if (this.#turn.storageFull && !id.retry) return { code: 'STORAGE_FULL', detail: 'the disk of this node is full' };
     const keys = consistentKeysOf(operation);
     partition.writes.submit({
       command: { kind: 'program', id: commandIdOf(withNote(id, request)), steps },
-      keys: typeof keys === 'string' ? partition.pending.keysWith(keys) : keys,
+      keys: typeof keys === 'string' ? partition.pending.keysWithPrefix(keys) : keys,
       retry: id.retry,
       timeoutMs,
       waiter: open,
@@ -86,7 +86,7 @@ export class Programs {
     const read = (): void => {
       if (isOpen()) answer(writeAnswer('program', '', readProgram(this.#partition.state, steps)));
     };
-    const run = scans(steps) ? (): void => this.#scans.push(read) : read;
+    const run = needsScan(steps) ? (): void => this.#scans.push(read) : read;
     if (operation.consistent) whenLinearized([this.#partition], consistentKeysOf(operation), { run, isOpen });
     else run();
     if (timeoutMs !== null && isOpen())

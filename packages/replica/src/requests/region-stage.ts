@@ -67,7 +67,7 @@ export class RegionStage {
   }
 
   refusalOf({ operation, regions }: RegionCall): Refusal | null {
-    if (!takesRegions(operation))
+    if (!acceptsRegionsOption(operation))
       return {
         code: 'BAD_REQUEST',
         detail: 'regions applies only to consistent reads and writes, and to receipt.wait',
@@ -82,17 +82,17 @@ export class RegionStage {
   }
 
   /** Returns true if the request now waits for other regions, and proceeds later. */
-  waitsBefore(open: OpenRequest, call: RegionCall): boolean {
+  parkIfReadsFirst(open: OpenRequest, call: RegionCall): boolean {
     if (call.regions === 1 || !readsFirst(call.operation)) return false;
     const parked = this.#parts.park(open);
     this.#wait(parked, call, { kind: 'read', onDone: () => this.#parts.proceed(parked) });
     this.#parked.push({ handle: open.handle, isServed: false });
-    this.#atDeadline(parked, () => this.#unserved(parked.request));
+    this.#atDeadline(parked, () => this.#unservedAnswer(parked.request));
     return true;
   }
 
   /** Takes the response of the serve stage. Returns the final response, or null if the request now waits for other regions. */
-  served(open: OpenRequest, call: RegionCall, given: Answer): Answer | null {
+  onServed(open: OpenRequest, call: RegionCall, given: Answer): Answer | null {
     if (call.firstStep !== undefined) return this.#secondStepServed(open, call, given);
     const isBarrier = call.operation.kind === 'replicated' && given.kind === 'list';
     if (isBarrier && (given.timeout || (given.behind === true && needsSession(open.request))))
@@ -104,7 +104,7 @@ export class RegionStage {
     const parked = this.#parts.park(open);
     this.#parked.push({ handle: open.handle, isServed: true });
     if (isRemoval(call.operation)) this.#awaitRemoteWrites(parked, call, answer);
-    else this.#replicate(parked, call, { kind, answer });
+    else this.#awaitReplication(parked, call, { kind, answer });
     return null;
   }
 
@@ -123,7 +123,7 @@ export class RegionStage {
     const confirmed = this.#followFirstStep(parked, call);
     parked.regionCall = { ...call, firstStep: answer };
     this.#wait(parked, call, { kind: 'read', onDone: () => this.#beginSecondStep(parked, call, answer) });
-    this.#atDeadline(parked, () => this.#timedOut(answer, confirmed()));
+    this.#atDeadline(parked, () => this.#timeoutAnswer(answer, confirmed()));
   }
 
   /** Collects the regions that have a removal's first step, for the response at the deadline. */
@@ -139,7 +139,7 @@ export class RegionStage {
       onDone: () => {},
     };
     rounds.begin(wait);
-    return () => rounds.confirmed(wait);
+    return () => rounds.confirmedRegions(wait);
   }
 
   #beginSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
@@ -147,7 +147,7 @@ export class RegionStage {
     const { after: _, ...request } = parked.request;
     if (isFinalized(this.#turn.versions.cluster)) this.#parts.proceed(parked, { ...request, isSecondStep: true });
     else if (this.#isAboutToFinalize) this.#repeatSecondStep(parked, call, answer);
-    else this.#replicate(parked, call, { kind: 'everything', answer });
+    else this.#awaitReplication(parked, call, { kind: 'everything', answer });
   }
 
   #repeatSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
@@ -159,25 +159,25 @@ export class RegionStage {
     const answer = assertPresent(call.firstStep, 'a second step follows a first');
     const parked = this.#parts.park(open);
     if (given.kind === 'key' && given.outcome === 'applied')
-      this.#replicate(parked, call, { kind: 'everything', answer });
+      this.#awaitReplication(parked, call, { kind: 'everything', answer });
     else {
       this.#repeatSecondStep(parked, call, answer);
-      this.#atDeadline(parked, () => this.#timedOut(answer, []));
+      this.#atDeadline(parked, () => this.#timeoutAnswer(answer, []));
     }
     return null;
   }
 
-  #replicate(
+  #awaitReplication(
     parked: OpenRequest,
     call: RegionCall,
     { kind, answer }: { readonly kind: RoundPurpose; readonly answer: Answer },
   ): void {
     const onDone: RegionWait['onDone'] = (regions) => parked.answer(withRegions(answer, regions, false));
     const wait = this.#wait(parked, call, { kind, onDone });
-    this.#atDeadline(parked, () => this.#timedOut(answer, this.#parts.rounds.confirmed(wait)));
+    this.#atDeadline(parked, () => this.#timeoutAnswer(answer, this.#parts.rounds.confirmedRegions(wait)));
   }
 
-  #timedOut(answer: Answer, confirmed: readonly RegionId[]): Answer {
+  #timeoutAnswer(answer: Answer, confirmed: readonly RegionId[]): Answer {
     return withRegions(answer, [...new Set([this.#turn.options.region, ...confirmed])].sort(), true);
   }
 
@@ -194,16 +194,16 @@ export class RegionStage {
     return wait;
   }
 
-  #atDeadline(open: OpenRequest, late: () => Answer): void {
+  #atDeadline(open: OpenRequest, timeoutAnswer: () => Answer): void {
     const { timeoutMs } = open.request;
     if (timeoutMs === null) return;
     this.#turn.at(open.sinceMs + timeoutMs, () => {
-      if (open.open) open.answer(late());
+      if (open.open) open.answer(timeoutAnswer());
     });
   }
 
   /** The response to a call whose deadline passed before it was served. Only an earlier attempt can have applied it. */
-  #unserved({ operation, id }: ClientRequest): Answer {
+  #unservedAnswer({ operation, id }: ClientRequest): Answer {
     if (operation.kind === 'list') return { kind: 'list', entries: [], next: null, timeout: true };
     if (isHistoryQuery(operation)) return timedOutQuery(operation);
     if (id === undefined || (operation.kind !== 'swap' && operation.kind !== 'txn' && operation.kind !== 'update'))
@@ -225,7 +225,7 @@ function quorumOf(regions: RegionCount, set: VoterSet): number {
   return regions === 'all' ? set.voters.length : regions;
 }
 
-function takesRegions(operation: Operation): boolean {
+function acceptsRegionsOption(operation: Operation): boolean {
   if ('consistent' in operation) return operation.consistent && operation.kind !== 'program';
   return operation.kind === 'receipt'
     ? operation.wait

@@ -5,7 +5,7 @@ import { DescendantRequests, isDescendantRequest } from '../placement/descendant
 import { JoinedWatch } from '../placement/joined-watch.ts';
 import type { Places } from '../placement/places.ts';
 import { RequestForwarder } from '../placement/request-forwarder.ts';
-import { afterOf, scopeOf, shortened } from '../placement/scope.ts';
+import { afterOf, scopeOf, withRemainingTime } from '../placement/scope.ts';
 import { SubRequests, type SubRequestServer, type SubRequest, type Assignment } from '../placement/sub-requests.ts';
 import { parseCursor } from '../reads/cursors.ts';
 import { refusalOfRevisions, whenHistoryBegun } from '../reads/revisions.ts';
@@ -25,7 +25,7 @@ import { LocalVisibility } from './local-visibility.ts';
 import { WaitStage } from './wait-stage.ts';
 
 /** The delay before an unlimited wait is retried, because a busy replica can reject it. */
-const waitAgainMs = 100;
+const waitRetryMs = 100;
 
 const tooManyWatches = 'too many watches; raise limits.watchersMax';
 
@@ -48,11 +48,11 @@ export class RequestRouter {
   readonly #waitStage: WaitStage;
   readonly #serveStage: ServeStage;
   readonly #forwarder: RequestForwarder;
-  readonly #families: DescendantRequests;
+  readonly #descendants: DescendantRequests;
   readonly #localVisibility: LocalVisibility;
   /** Watches whose events this node merges from sub-requests. */
-  readonly #joined: Map<RequestHandle, JoinedWatch> = new Map();
-  readonly #lagging: LaggingWatches;
+  readonly #joinedWatches: Map<RequestHandle, JoinedWatch> = new Map();
+  readonly #laggingWatches: LaggingWatches;
 
   constructor(turn: Turn, parts: RequestRouterParts) {
     const { partitions, places, keyReads, seen, onSeen } = parts;
@@ -64,7 +64,7 @@ export class RequestRouter {
       writeAnswer: (open, end) => this.#serveStage.writeAnswer(open, end),
     };
     this.subRequests = new SubRequests(turn, parts.peerRequests, {
-      serve: (handle, assignment) => this.#subRequest(handle, assignment),
+      serve: (handle, assignment) => this.#startSubRequest(handle, assignment),
       ready: (handle) => this.ready(handle),
       cancel: (handle) => this.cancel(handle),
       seen,
@@ -81,9 +81,9 @@ export class RequestRouter {
     });
     this.#waitStage = new WaitStage(turn, { partitions, places, forwarder, keyReads, proceed });
     this.#serveStage = new ServeStage(turn, parts, (responder) => this.#historyStatus(responder));
-    this.#families = new DescendantRequests(turn, forwarder);
+    this.#descendants = new DescendantRequests(turn, forwarder);
     this.#localVisibility = new LocalVisibility(turn, partitions, places);
-    this.#lagging = new LaggingWatches({
+    this.#laggingWatches = new LaggingWatches({
       wait: (open, isOpen, done) => this.#waitForWatch(open, isOpen, done),
       restart: ({ handle, request: { operation } }) => {
         this.cancel(handle);
@@ -112,10 +112,10 @@ export class RequestRouter {
   }
 
   /** `isAdmitted`: the request was accepted earlier, so no limit rejects it. */
-  request(handle: RequestHandle, given: ClientRequest, isAdmitted = false): void {
+  request(handle: RequestHandle, original: ClientRequest, isAdmitted = false): void {
     // The request may be forwarded to a node of the previous release.
-    const id = given.id && idAtVersion(given.id, this.#turn.versions.cluster);
-    const request = id === undefined || id === given.id ? given : { ...given, id };
+    const id = original.id && idAtVersion(original.id, this.#turn.versions.cluster);
+    const request = id === undefined || id === original.id ? original : { ...original, id };
     const split = regionCallOf(request);
     const open = new OpenRequest(this.#table, handle, split?.request ?? request, null);
     open.regionCall = split?.call ?? null;
@@ -123,7 +123,7 @@ export class RequestRouter {
   }
 
   /** Returns false if one of the partitions is not on this node. */
-  #subRequest(handle: RequestHandle, { request, partitions, isHinted }: Assignment): boolean {
+  #startSubRequest(handle: RequestHandle, { request, partitions, isHinted }: Assignment): boolean {
     if (isHinted !== true && partitions.some((id) => this.#parts.places.isRemote(id))) return false;
     // The receiving node has admitted the whole request, so the limits do not apply again to these parts of it.
     const isPart =
@@ -140,13 +140,13 @@ export class RequestRouter {
     const refusal =
       refusalOf(open.request.operation, this.#turn.options.limits) ??
       (call === null ? null : this.#regionStage.refusalOf(call)) ??
-      (isAdmitted ? null : this.#overload(open));
+      (isAdmitted ? null : this.#overloadRefusal(open));
     if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
-    if (call === null || !this.#regionStage.waitsBefore(open, call)) this.#route(open);
+    if (call === null || !this.#regionStage.parkIfReadsFirst(open, call)) this.#route(open);
   }
 
   /** Requests that wait for other regions count separately, so that an unreachable region does not block local calls. */
-  #overload({ regionCall }: OpenRequest): Refusal | null {
+  #overloadRefusal({ regionCall }: OpenRequest): Refusal | null {
     const { requestsOpenMax } = this.#turn.options.limits;
     if (this.#open.size - this.#parkedCount >= requestsOpenMax)
       return { code: 'OVERLOADED', detail: 'node busy; retry or raise limits.requestsOpenMax' };
@@ -158,15 +158,15 @@ export class RequestRouter {
   }
 
   #route(open: OpenRequest): void {
-    this.#waitStage.enter(open, routeOf(open, this.#first, this.#parts.places));
+    this.#waitStage.enter(open, routeOf(open, this.#firstPartition, this.#parts.places));
     // A request that completes immediately, such as a local get, never enters the table.
     if (open.open) this.#open.set(open.handle, open);
   }
 
   /** Closes the request, and returns a new record with its remaining time. Late callbacks of the earlier stages then have no effect. */
-  #successorOf(open: OpenRequest, given: SubRequest = open.request): OpenRequest {
+  #successorOf(open: OpenRequest, original: SubRequest = open.request): OpenRequest {
     this.#close(open);
-    const request = shortened(given, this.#turn.now.monoMs - open.sinceMs);
+    const request = withRemainingTime(original, this.#turn.now.monoMs - open.sinceMs);
     const next = new OpenRequest(this.#table, open.handle, request, null);
     next.regionCall = open.regionCall;
     return next;
@@ -181,7 +181,7 @@ export class RequestRouter {
     return parked;
   }
 
-  get #first(): Partition {
+  get #firstPartition(): Partition {
     return this.#parts.partitions[0] as Partition;
   }
 
@@ -189,41 +189,45 @@ export class RequestRouter {
     open.stage = route === 'serve' ? 'serve' : 'forward';
     const { operation } = request;
     if (request.waitOnly === true) return open.answer(readAnswer(null, null));
-    if (operation.kind === 'watch') return this.#watch(open, operation, route);
+    if (operation.kind === 'watch') return this.#startWatch(open, operation, route);
     if (operation.kind === 'changes')
-      return whenHistoryBegun(this.#first, open.responder().isOpen, () => this.#changes(open, operation));
+      return whenHistoryBegun(this.#firstPartition, open.responder().isOpen, () => this.#startChanges(open, operation));
     if (route === 'serve') return this.#serveStage.serve(open, request);
     const partitions = partitionsOf(open, this.#turn);
     const responder = this.#localVisibility.delayResponse(request, open.responder());
-    if (route === 'family') this.#families.ask(request, partitions, responder);
+    if (route === 'family') this.#descendants.ask(request, partitions, responder);
     else this.#forwarder.ask(request, partitions, responder);
   }
 
-  #watch(open: OpenRequest, operation: Extract<ClientRequest['operation'], { kind: 'watch' }>, route: Route): void {
+  #startWatch(
+    open: OpenRequest,
+    operation: Extract<ClientRequest['operation'], { kind: 'watch' }>,
+    route: Route,
+  ): void {
     const { handle, partitions: scope } = open;
     const { watches } = this.#parts;
     const { options, slices } = this.#turn;
     const { cursor } = operation;
-    if (scope === null && (route === 'serve' ? watches.count : this.#joined.size) >= options.limits.watchersMax)
+    if (scope === null && (route === 'serve' ? watches.count : this.#joinedWatches.size) >= options.limits.watchersMax)
       return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
     if (cursor !== null && cursor !== '' && parseCursor(cursor, options.region, slices) === null)
       return this.#serveStage.refuse(open, 'CURSOR_INVALID', 'the cursor is not valid for this cluster');
     this.#close(open);
-    if (open.behind) this.#lagging.add(open);
+    if (open.behind) this.#laggingWatches.add(open);
     if (route === 'serve') watches.start(handle, operation, scope && new Set(scope));
     else {
       const parts = { turn: this.#turn, forwarder: this.#forwarder, subRequests: this.subRequests };
       const partitions = partitionsOf(open, this.#turn);
-      this.#joined.set(
+      this.#joinedWatches.set(
         handle,
-        new JoinedWatch(parts, { handle, operation, partitions, onOver: () => this.#joined.delete(handle) }),
+        new JoinedWatch(parts, { handle, operation, partitions, onOver: () => this.#joinedWatches.delete(handle) }),
       );
     }
   }
 
-  #changes(open: OpenRequest, operation: ChangesOperation): void {
+  #startChanges(open: OpenRequest, operation: ChangesOperation): void {
     const { watches } = this.#parts;
-    const refusal = refusalOfRevisions(this.#first);
+    const refusal = refusalOfRevisions(this.#firstPartition);
     if (refusal !== null) return this.#serveStage.refuse(open, refusal.code, refusal.detail);
     if (watches.count >= this.#turn.options.limits.watchersMax)
       return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
@@ -239,7 +243,7 @@ export class RequestRouter {
     const condition = { request, after: { partitions, waitMs: null }, limitMs: null, isOpen };
     this.#waitStage.waitUntilApplied({ ...condition, partitions: partitionsOf(open, this.#turn) }, (isReached) => {
       if (isReached) done();
-      else this.#turn.at(this.#turn.now.monoMs + waitAgainMs, () => this.#waitForWatch(open, isOpen, done));
+      else this.#turn.at(this.#turn.now.monoMs + waitRetryMs, () => this.#waitForWatch(open, isOpen, done));
     });
   }
 
@@ -247,7 +251,7 @@ export class RequestRouter {
     this.#close(open);
     const { regionCall: call, stage } = open;
     const marked = open.behind ? markBehind(answer) : answer;
-    const final = call === null || stage === 'regions' ? marked : this.#regionStage.served(open, call, marked);
+    const final = call === null || stage === 'regions' ? marked : this.#regionStage.onServed(open, call, marked);
     if (final !== null) this.#turn.answer(open.handle, final);
   }
 
@@ -270,7 +274,7 @@ export class RequestRouter {
 
   /** The client has room for the next page of its watch. */
   ready(handle: RequestHandle): void {
-    const joined = this.#joined.get(handle);
+    const joined = this.#joinedWatches.get(handle);
     if (joined === undefined) this.#parts.watches.ready(handle);
     else joined.ready();
   }
@@ -280,13 +284,13 @@ export class RequestRouter {
     const open = this.#open.get(handle);
     if (open !== undefined) this.#close(open);
     this.#parts.watches.stop(handle);
-    this.#joined.get(handle)?.stop();
-    this.#joined.delete(handle);
-    this.#lagging.delete(handle);
+    this.#joinedWatches.get(handle)?.stop();
+    this.#joinedWatches.delete(handle);
+    this.#laggingWatches.delete(handle);
   }
 
   flush(): void {
-    this.#lagging.flush();
+    this.#laggingWatches.flush();
     this.#waitStage.flush();
     this.#serveStage.leaseReads.flush();
     this.#serveStage.programs.flush();
@@ -300,7 +304,7 @@ export class RequestRouter {
   /** Sends the responses to sub-requests, and returns those for this node's clients. */
   takeAnswers(): ReturnType<Turn['takeAnswers']> {
     const answers = this.subRequests.routeAnswers();
-    this.#lagging.mark(answers);
+    this.#laggingWatches.markBehind(answers);
     return answers;
   }
 
@@ -311,41 +315,41 @@ export class RequestRouter {
   }
 
   /** The partition has left this node, so the requests that wait for it here are routed again. */
-  partitionLeft(partition: PartitionId): void {
+  onPartitionRemoved(partition: PartitionId): void {
     this.updateWatches();
     this.subRequests.partitionGone(partition);
     this.#localVisibility.partitionGone(partition);
-    const isHeld = (open: OpenRequest): boolean =>
+    const isAffected = (open: OpenRequest): boolean =>
       open.stage === 'wait' || (open.stage === 'serve' && partitionsOf(open, this.#turn).includes(partition));
-    this.#routeAgain(this.#takeOpen(isHeld), this.#parts.watches.detachWatches(partition));
+    this.#reroute(this.#takeOpen(isAffected), this.#parts.watches.detachWatches(partition));
   }
 
   /** `child` has split off `parent`. Every open request is routed again, to the partitions that now have its keys. */
-  split(half: PartitionId, whole: PartitionId): void {
-    this.#forwarder.inherit(half, whole);
+  onSplit(child: PartitionId, parent: PartitionId): void {
+    this.#forwarder.inherit(child, parent);
     const calls = this.#takeOpen((open) => open.stage !== 'regions' && partitionsOf(open, this.#turn).length > 0);
-    const joined = Array.from(this.#joined, ([handle, watch]) => ({ handle, operation: watch.take() }));
-    this.#joined.clear();
+    const joined = Array.from(this.#joinedWatches, ([handle, watch]) => ({ handle, operation: watch.detach() }));
+    this.#joinedWatches.clear();
     this.subRequests.partitionGone(null);
     for (const { writes } of this.#parts.partitions) writes.dropUnwanted();
-    this.#routeAgain(calls, [...joined, ...this.#parts.watches.detachWatches(null)]);
+    this.#reroute(calls, [...joined, ...this.#parts.watches.detachWatches(null)]);
   }
 
   /** Removes requests of clients from the table. They are sorted by arrival, because a client may pipeline writes of one key. */
-  #takeOpen(isMeant: (open: OpenRequest) => boolean): OpenRequest[] {
+  #takeOpen(matches: (open: OpenRequest) => boolean): OpenRequest[] {
     const taken = this.#open
       .entries()
-      .flatMap(([, open]) => (open.open && open.partitions === null && isMeant(open) ? [open] : []));
+      .flatMap(([, open]) => (open.open && open.partitions === null && matches(open) ? [open] : []));
     for (const open of taken) this.#close(open);
     return taken.sort((a, b) => a.sinceMs - b.sinceMs || a.handle - b.handle);
   }
 
-  #routeAgain(
+  #reroute(
     calls: readonly OpenRequest[],
     watches: readonly { readonly handle: RequestHandle; readonly operation: ClientRequest['operation'] | null }[],
   ): void {
     for (const open of calls) {
-      const request = shortened(open.request, this.#turn.now.monoMs - open.sinceMs);
+      const request = withRemainingTime(open.request, this.#turn.now.monoMs - open.sinceMs);
       const retried = { ...request, ...(request.id && { id: { ...request.id, retry: true } }) };
       const again = new OpenRequest(this.#table, open.handle, retried, null);
       again.regionCall = open.regionCall;
@@ -353,6 +357,6 @@ export class RequestRouter {
     }
     for (const { handle, operation } of watches)
       if (operation !== null) this.request(handle, { operation, timeoutMs: null }, true);
-    this.#lagging.waitAgain();
+    this.#laggingWatches.waitAgain();
   }
 }

@@ -9,10 +9,10 @@ import { updateRequestOf } from '../state/values/write-request.ts';
 import { tell, type WriteWaiter } from '../writes/waiting-writes.ts';
 
 type Operation = ClientRequest['operation'];
-export type Removal = Extract<Operation, { kind: 'delete' | 'update' | 'purge' }>;
+export type RemovalOperation = Extract<Operation, { kind: 'delete' | 'update' | 'purge' }>;
 
-interface SecondStep {
-  readonly operation: Removal;
+interface RemoteRemovalStep {
+  readonly operation: RemovalOperation;
   /** The ID of the first step. */
   readonly id: WriteId & CommandId;
   readonly timeoutMs: number | null;
@@ -20,7 +20,7 @@ interface SecondStep {
 }
 
 /** True for the writes that remove only what their region has seen. */
-export function isRemoval(operation: Operation): operation is Removal {
+export function isRemoval(operation: Operation): operation is RemovalOperation {
   if (operation.kind !== 'update') return operation.kind === 'delete' || operation.kind === 'purge';
   return 'action' in operation.change && ['remove', 'disable', 'reset'].includes(operation.change.action);
 }
@@ -29,7 +29,7 @@ export function isRemoval(operation: Operation): operation is Removal {
  * True for a delete that runs only its second step. Until the cluster is finalized it is an ordinary delete, as in the
  * previous release.
  */
-export function isRemoteOnly({ state }: Partition, operation: Removal): boolean {
+export function isRemoteOnly({ state }: Partition, operation: RemovalOperation): boolean {
   return operation.kind === 'delete' && operation.remoteOnly === true && isFinalized(state.header.clusterVersion);
 }
 
@@ -37,7 +37,7 @@ export function isRemoteOnly({ state }: Partition, operation: Removal): boolean 
  * Repeats a removal for the writes that have arrived from other regions since its first step (I19). The command names these writes, so
  * it removes no later write even if it commits after the deadline. The caller repeats a step that is not applied.
  */
-export function submitSecondStep(partition: Partition, step: SecondStep): void {
+export function submitSecondStep(partition: Partition, step: RemoteRemovalStep): void {
   const { turn, writes } = partition;
   const { timeoutMs, waiter } = step;
   const untilMs = turn.now.monoMs + (timeoutMs ?? Infinity);
@@ -58,7 +58,7 @@ export function submitSecondStep(partition: Partition, step: SecondStep): void {
 }
 
 /** Null if there is nothing to remove or to record. */
-function commandOf({ state, writes }: Partition, { operation, id: first }: SecondStep): ClientCommand | null {
+function commandOf({ state, writes }: Partition, { operation, id: first }: RemoteRemovalStep): ClientCommand | null {
   const { key } = operation;
   // The step has a record of its own, so that a retry of a completed call does not remove what was written since.
   const idempotency = first.idempotency && { ...first.idempotency, name: `${first.idempotency.name}+` };

@@ -15,7 +15,7 @@ import type { RegionDirectory } from '../admin/region-directory.ts';
 import type { QuorumlessWrites } from '../offline/quorumless.ts';
 import type { Partition } from '../partition.ts';
 import { withOrder } from '../placement/descendant-requests.ts';
-import { isLocalWrite } from '../placement/scope.ts';
+import { isQuorumlessWrite } from '../placement/scope.ts';
 import { conflictsPage } from '../reads/conflicts.ts';
 import { historyDisabled } from '../reads/history-queries.ts';
 import type { HistoryReads } from '../reads/history-reads.ts';
@@ -27,13 +27,13 @@ import { refusalOfRevisions } from '../reads/revisions.ts';
 import { rereadIfResultDropped, refusalOfReads } from '../reads/txn-reads.ts';
 import type { Watches } from '../reads/watches.ts';
 import { parseLocalReceipt, parseLocalTicket } from '../state/public-ids.ts';
-import { subjectOf } from '../state/result.ts';
+import { resultKeyOf } from '../state/result.ts';
 import type { KeyRecord } from '../state/values/key-record.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
-import { errorAnswer, isResultOfOtherWrite, reusedId, withSubject, writeAnswer } from '../writes/answers.ts';
+import { errorAnswer, isResultOfOtherWrite, reusedIdError, withSubject, writeAnswer } from '../writes/answers.ts';
 import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import { afterGrantRecord, leaseViewerOf, serveLeaseQuery } from '../writes/lease-keys.ts';
 import { withLimitDetail } from '../writes/limit-detail.ts';
@@ -57,7 +57,7 @@ export interface ServeParts {
   readonly historyReads: HistoryReads;
   readonly admin: Admin;
   readonly regions: RegionDirectory;
-  readonly growth: SplitPolicy;
+  readonly splitPolicy: SplitPolicy;
   readonly upgrade: Upgrade;
   readonly voters: VotingRegions;
 }
@@ -72,7 +72,7 @@ export class ServeStage {
     this.#partition(this.#turn.slices.partitionOf(key)).state.read(key);
   readonly #readValue = (key: string): Value | null => this.#read(key)?.value ?? null;
   readonly #historyStatus: (responder: Responder) => void;
-  #count = 0;
+  #requestCount = 0;
   #errorCount = 0;
 
   constructor(turn: Turn, parts: ServeParts, historyStatus: (responder: Responder) => void) {
@@ -84,39 +84,40 @@ export class ServeStage {
   }
 
   metrics(): Readonly<Record<string, number>> {
-    return { requests_total: this.#count, request_errors_total: this.#errorCount };
+    return { requests_total: this.#requestCount, request_errors_total: this.#errorCount };
   }
 
   /** Rejects a request that has not reached this stage. */
   refuse(open: OpenRequest, code: ReplicaErrorCode, detail: string): void {
-    this.#count++;
+    this.#requestCount++;
     this.#errorCount++;
     open.answer(errorAnswer(code, detail));
   }
 
   serve(open: OpenRequest, request: ClientRequest): void {
     const refusal = this.#dispatch(open, request);
-    if (refusal === null) this.#count++;
+    if (refusal === null) this.#requestCount++;
     else this.refuse(open, refusal.code, refusal.detail);
   }
 
   /** The response to a consistent write, or to the resolution of its ticket. */
-  writeAnswer(open: OpenRequest, end: WriteOutcome): Answer {
+  writeAnswer(open: OpenRequest, outcome: WriteOutcome): Answer {
     const { operation } = open.request;
     const { options, slices } = this.#turn;
-    const ticket = end.kind === 'undecided' ? this.#ticketOf(open) : '';
+    const ticket = outcome.kind === 'undecided' ? this.#ticketOf(open) : '';
     let answer: Answer;
-    if (operation.kind === 'resolve') answer = withSubject(writeAnswer('resolve', ticket, end), subjectOf(end));
+    if (operation.kind === 'resolve')
+      answer = withSubject(writeAnswer('resolve', ticket, outcome), resultKeyOf(outcome));
     // The fingerprint of an idempotency key has already matched the result to the request.
-    else if (open.request.id?.idempotency === undefined && isResultOfOtherWrite(operation as WriteOperation, end))
-      answer = reusedId;
-    else answer = writeAnswer((operation as WriteOperation).kind, ticket, end);
+    else if (open.request.id?.idempotency === undefined && isResultOfOtherWrite(operation as WriteOperation, outcome))
+      answer = reusedIdError;
+    else answer = writeAnswer((operation as WriteOperation).kind, ticket, outcome);
     if (answer.kind === 'error' && operation.kind === 'update')
       return withLimitDetail(answer, operation, { ...options, read: this.#readValue });
     // After a split, include the lease order, which the forwarding node passes on to the other descendants.
     const at = open.partitions?.[0];
-    return end.kind === 'leaseOrder' && at !== undefined && slices.descendantsOf(at).length > 1
-      ? withOrder(answer, end)
+    return outcome.kind === 'leaseOrder' && at !== undefined && slices.descendantsOf(at).length > 1
+      ? withOrder(answer, outcome)
       : answer;
   }
 
@@ -142,18 +143,18 @@ export class ServeStage {
       case 'receipt': {
         const receipt = parseLocalReceipt(operation.receipt, region, partitionCount);
         if (receipt === null) return { code: 'RECEIPT_UNKNOWN', detail: 'the receipt was not issued by this region' };
-        readReceipt(this.#serving(open), receipt, { wait: operation.wait, timeoutMs, responder: open.responder() });
+        readReceipt(this.#partitionOf(open), receipt, { wait: operation.wait, timeoutMs, responder: open.responder() });
         return null;
       }
       case 'resolve': {
         const ticket = parseLocalTicket(operation.ticket, region, partitionCount);
         if (ticket === null) return { code: 'TICKET_UNKNOWN', detail: 'the ticket was not issued by this region' };
-        transactions.resolve(ticket.id, this.#serving(open).id, open, timeoutMs);
+        transactions.resolve(ticket.id, this.#partitionOf(open).id, open, timeoutMs);
         return null;
       }
       case 'get':
       case 'read': {
-        const partition = this.#servingKey(open, operation.key);
+        const partition = this.#partitionOfKey(open, operation.key);
         const answer = keyReads.readImmediately(partition, operation);
         if (answer === null) keyReads.read(partition, operation, { timeoutMs, responder: open.responder() });
         else open.answer(answer);
@@ -166,7 +167,7 @@ export class ServeStage {
 
   #administer(open: OpenRequest, request: ClientRequest): Refusal | null {
     const { operation, timeoutMs } = request;
-    const { regions, growth, admin, voters, upgrade } = this.#parts;
+    const { regions, splitPolicy, admin, voters, upgrade } = this.#parts;
     switch (operation.kind) {
       case 'regions':
       case 'addRegion':
@@ -181,7 +182,7 @@ export class ServeStage {
         upgrade.finalize(timeoutMs, open.responder());
         return null;
       case 'splitPartitions':
-        return growth.request(operation.count, timeoutMs, open.responder());
+        return splitPolicy.request(operation.count, timeoutMs, open.responder());
       case 'setHistory': {
         const parts = { first: this.#partition(0 as PartitionId), admin, status: this.#historyStatus };
         return switchHistory(parts, operation.enabled, { timeoutMs, responder: open.responder() });
@@ -201,7 +202,7 @@ export class ServeStage {
     switch (operation.kind) {
       case 'leases': {
         const query = {
-          partition: this.#serving(open),
+          partition: this.#partitionOf(open),
           operation,
           viewer: leaseViewerOf(request),
           responder: open.responder(),
@@ -221,7 +222,7 @@ export class ServeStage {
       case 'status':
         return open.answer({ kind: 'status', status: this.#parts.admin.status() });
       case 'renewLeases': {
-        const [partition, responder] = [this.#serving(open), open.responder()];
+        const [partition, responder] = [this.#partitionOf(open), open.responder()];
         if (!serveLeaseQuery(partition, request, responder))
           partition.writes.renewals.renew(operation.leases, request.timeoutMs, responder);
         return;
@@ -241,14 +242,14 @@ export class ServeStage {
     if (unavailable !== null) return unavailable;
     const id = first.regionState.wantsHistory ? withNote(request.id, request) : request.id;
     const keys = keysOf(operation);
-    const partition = this.#servingKey(open, assertPresent(keys[0], 'a write names a key'));
-    const full = id.idempotency === undefined || id.retry ? null : this.#refusalOfNewKey(partition, id.idempotency);
-    if (full !== null) return full;
+    const partition = this.#partitionOfKey(open, assertPresent(keys[0], 'a write names a key'));
+    const overload = id.idempotency === undefined || id.retry ? null : this.#refusalOfNewKey(partition, id.idempotency);
+    if (overload !== null) return overload;
     if (isRemoval(operation) && (open.request.isSecondStep === true || isRemoteOnly(partition, operation))) {
       submitSecondStep(partition, { operation, id, timeoutMs, waiter: open });
       return null;
     }
-    if (isLocalWrite(operation)) {
+    if (isQuorumlessWrite(operation)) {
       this.#parts.quorumless.accept(partition, { operation, id, timeoutMs, responder: open.responder() });
       return null;
     }
@@ -280,7 +281,7 @@ export class ServeStage {
     const { idempotencyBytesMax } = this.#turn.options.limits;
     const bytes = this.#parts.partitions.reduce((sum, one) => sum + one.state.idempotency.bytes, 0);
     if (bytes < idempotencyBytesMax || idempotency.mode === 'mark') return null;
-    if (state.idempotency.has(idempotency) || pending.findAttempt(idempotency) !== null) return null;
+    if (state.idempotency.has(idempotency) || pending.findByIdempotencyKey(idempotency) !== null) return null;
     const detail = `the stored results of writes with an Idempotency-Key take ${bytes} bytes; retry when some have expired, or raise limits.idempotencyBytesMax (${idempotencyBytesMax})`;
     return { code: 'OVERLOADED', detail };
   }
@@ -289,14 +290,14 @@ export class ServeStage {
     if (open.request.operation.kind === 'resolve') return open.request.operation.ticket;
     const { region, partitionCount } = this.#turn.options;
     const id = assertPresent(open.request.id, 'a write has an ID');
-    return ticketText({ region, partition: this.#serving(open).id % partitionCount, ...id });
+    return ticketText({ region, partition: this.#partitionOf(open).id % partitionCount, ...id });
   }
 
-  #servingKey({ partitions }: OpenRequest, key: string): Partition {
+  #partitionOfKey({ partitions }: OpenRequest, key: string): Partition {
     return this.#partition(partitions?.[0] ?? this.#turn.slices.partitionOf(key));
   }
 
-  #serving(open: OpenRequest): Partition {
+  #partitionOf(open: OpenRequest): Partition {
     return this.#partition(partitionsOf(open, this.#turn)[0] as PartitionId);
   }
 

@@ -2,8 +2,8 @@ import type { PartitionId } from '@skerry/base';
 import type { After, Answer, Causality } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import { orderMsMax, slackMs, type RequestForwarder } from '../placement/request-forwarder.ts';
-import { afterOf, isKeyRead, isLocalWrite, shortened, partitionsSeenBy } from '../placement/scope.ts';
+import { monotonicWaitMsMax, responseSlackMs, type RequestForwarder } from '../placement/request-forwarder.ts';
+import { afterOf, isKeyRead, isQuorumlessWrite, withRemainingTime, partitionsSeenBy } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { KeyReads } from '../reads/key-reads.ts';
 import { isSeenIn } from '../state/regions/session-slices.ts';
@@ -12,7 +12,7 @@ import type { OpenRequest } from './open-request.ts';
 import { partitionsOf, type Route } from './route.ts';
 
 /** A quorum-less write must not depend on other nodes, so it waits only briefly for the timestamps that its session has seen. */
-const localWriteMsMax = 250;
+const localWriteWaitMsMax = 250;
 
 export interface WaitParts {
   readonly partitions: readonly Partition[];
@@ -27,15 +27,15 @@ interface Waiter {
   readonly open: OpenRequest;
   readonly route: Route;
   /** What the replicas that serve a forwarded request still have to wait for. */
-  readonly delegated: After | Causality | undefined;
+  readonly delegatedAfter: After | Causality | undefined;
   /** The waiting writes of one client and partition, in order of arrival. Null if the request is not a write. */
   readonly queue: Waiter[] | null;
   isReady: boolean;
   /** The response of a key read whose wait has used up its deadline. */
-  late: (() => Answer) | null;
+  lateAnswer: (() => Answer) | null;
 }
 
-export interface Condition {
+export interface WaitCondition {
   readonly request: SubRequest;
   readonly after: After;
   readonly partitions: readonly PartitionId[];
@@ -97,51 +97,51 @@ export class WaitStage {
    * turns false first.
    */
   waitUntilApplied(
-    { request, after, partitions, limitMs, isOpen }: Condition,
+    { request, after, partitions, limitMs, isOpen }: WaitCondition,
     done: (isReached: boolean) => void,
   ): void {
     const { places, forwarder } = this.#parts;
     const { slices, now } = this.#turn;
     const missing = new Map<PartitionId, Causality>();
     let isStarted = false;
-    let isOver = false;
+    let isDone = false;
     let isReached = true;
-    const isWanted = (): boolean => !isOver && isOpen();
-    const settle = (id: PartitionId | null, hasIt: boolean): void => {
+    const isWanted = (): boolean => !isDone && isOpen();
+    const report = (id: PartitionId | null, isApplied: boolean): void => {
       if (id !== null) missing.delete(id);
-      isReached &&= hasIt;
+      isReached &&= isApplied;
       if (!isStarted || missing.size > 0 || !isWanted()) return;
-      isOver = true;
+      isDone = true;
       done(isReached);
     };
     for (const id of partitions) {
-      const marks = after.partitions.find(({ partition }) => partition === id % slices.roots);
-      if (marks === undefined || !isSeenIn(marks, slices.of(id), slices.roots)) continue;
-      missing.set(id, marks);
+      const positions = after.partitions.find(({ partition }) => partition === id % slices.roots);
+      if (positions === undefined || !isSeenIn(positions, slices.of(id), slices.roots)) continue;
+      missing.set(id, positions);
       const causality = places.isRemote(id) ? undefined : this.#parts.partitions[id]?.causality;
-      const wanted = { after: marks, operation: request.operation, isOpen: isWanted, run: () => settle(id, true) };
+      const wanted = { after: positions, operation: request.operation, isOpen: isWanted, run: () => report(id, true) };
       if (causality === undefined)
         forwarder.waitAt(
           id,
-          { operation: request.operation, after: { ...after, partitions: [marks], waitMs: limitMs } },
-          { isOpen: isWanted, done: (hasIt) => settle(id, hasIt) },
+          { operation: request.operation, after: { ...after, partitions: [positions], waitMs: limitMs } },
+          { isOpen: isWanted, done: (isApplied) => report(id, isApplied) },
         );
-      else if (causality.has(wanted)) missing.delete(id);
-      else if (limitMs === 0 || (after.once === true && causality.wasMissed(marks))) settle(id, false);
+      else if (causality.isSatisfied(wanted)) missing.delete(id);
+      else if (limitMs === 0 || (after.once === true && causality.hasTimedOutBefore(positions))) report(id, false);
       else causality.wait(wanted);
     }
     isStarted = true;
-    settle(null, true);
-    if (isOver || limitMs === null) return;
+    report(null, true);
+    if (isDone || limitMs === null) return;
     // A remote node enforces the limit itself, and its response needs time to arrive.
-    const graceMs = [...missing.keys()].some((id) => places.isRemote(id)) ? slackMs : 0;
+    const graceMs = [...missing.keys()].some((id) => places.isRemote(id)) ? responseSlackMs : 0;
     this.#turn.at(now.monoMs + limitMs + graceMs, () => {
       // With `once`, remember the positions that did not arrive, so that later requests do not wait for them again.
       if (after.once === true && isWanted())
-        for (const [id, marks] of missing)
-          if (!places.isRemote(id)) this.#parts.partitions[id]?.causality.missed(marks);
+        for (const [id, positions] of missing)
+          if (!places.isRemote(id)) this.#parts.partitions[id]?.causality.recordTimeout(positions);
       missing.clear();
-      settle(null, false);
+      report(null, false);
     });
   }
 
@@ -151,13 +151,20 @@ export class WaitStage {
     const after = afterOf(request, (own[0] ?? 0) % this.#turn.slices.roots);
     // A watch can move from one serving node to another, so the receiving node waits for it.
     const isDelegated = route !== 'serve' && request.after !== undefined && operation.kind !== 'watch';
-    const delegated = isDelegated ? request.after : undefined;
-    const waiter: Waiter = { open, route, delegated, queue: this.#queueOf(open, own), isReady: false, late: null };
+    const delegatedAfter = isDelegated ? request.after : undefined;
+    const waiter: Waiter = {
+      open,
+      route,
+      delegatedAfter,
+      queue: this.#queueOf(open, own),
+      isReady: false,
+      lateAnswer: null,
+    };
     const isFirst = (waiter.queue?.push(waiter) ?? 1) === 1;
     if (after === null) waiter.isReady = true;
     else {
-      const partitions = [...(isDelegated ? [] : own), ...this.#othersOf(open, own)];
-      const limitMs = this.#limitOf(open, after, route);
+      const partitions = [...(isDelegated ? [] : own), ...this.#otherPartitionsOf(open, own)];
+      const limitMs = this.#waitMsMaxOf(open, after, route);
       // A watch that starts from now would miss the changes made while it waits.
       const isFromNow = operation.kind === 'watch' && operation.cursor === null && request.waitOnly !== true;
       const condition = { request, after, partitions, limitMs: isFromNow ? 0 : limitMs, isOpen: () => open.open };
@@ -165,7 +172,7 @@ export class WaitStage {
       const partition = this.#parts.partitions[own[0] ?? -1];
       const usesDeadline = limitMs !== null && limitMs === request.timeoutMs && request.waitOnly !== true;
       if (!waiter.isReady && usesDeadline && route === 'serve' && isKeyRead(operation) && partition !== undefined)
-        waiter.late = this.#parts.keyReads.lateAnswer(partition, operation, () => open.open);
+        waiter.lateAnswer = this.#parts.keyReads.prepareFallback(partition, operation, () => open.open);
     }
     if (waiter.isReady && isFirst) {
       waiter.queue?.pop();
@@ -193,12 +200,12 @@ export class WaitStage {
       for (const waiter of queue.slice(0, queue.indexOf(last) + 1)) this.#end(waiter, false);
   }
 
-  #proceed({ open, route, delegated, late }: Waiter): void {
+  #proceed({ open, route, delegatedAfter, lateAnswer }: Waiter): void {
     if (!open.open) return;
-    if (open.behind && late !== null) return open.answer(late());
+    if (open.behind && lateAnswer !== null) return open.answer(lateAnswer());
     const { after: _, ...served } = open.request;
-    const request = delegated === undefined ? served : { ...served, after: delegated };
-    this.#parts.proceed(open, shortened(request, this.#turn.now.monoMs - open.sinceMs), route);
+    const request = delegatedAfter === undefined ? served : { ...served, after: delegatedAfter };
+    this.#parts.proceed(open, withRemainingTime(request, this.#turn.now.monoMs - open.sinceMs), route);
   }
 
   #queueOf({ request: { id, operation } }: OpenRequest, [partition]: readonly PartitionId[]): Waiter[] | null {
@@ -214,23 +221,25 @@ export class WaitStage {
    * The partitions that the response depends on besides those that serve it. Clients know only the initial partitions, and conclude
    * from a key read that the node has everything they named, so a key read depends on all descendants of its initial partition.
    */
-  #othersOf({ request, partitions }: OpenRequest, own: readonly PartitionId[]): readonly PartitionId[] {
+  #otherPartitionsOf({ request, partitions }: OpenRequest, own: readonly PartitionId[]): readonly PartitionId[] {
     const { slices } = this.#turn;
     const [first = 0] = own;
     const after = partitions === null ? afterOf(request, first % slices.roots) : null;
     const all = isKeyRead(request.operation) ? slices.descendantsOf(first) : partitionsSeenBy(request, own, this.#turn);
-    return after === null ? [] : all.filter((id) => !own.includes(id) && this.#parts.forwarder.mayLack(id, after));
+    return after === null
+      ? []
+      : all.filter((id) => !own.includes(id) && this.#parts.forwarder.mayBeMissingWrites(id, after));
   }
 
-  #limitOf({ request, partitions }: OpenRequest, { waitMs }: After, route: Route): number | null {
+  #waitMsMaxOf({ request, partitions }: OpenRequest, { waitMs }: After, route: Route): number | null {
     const { operation, timeoutMs, waitOnly, id } = request;
     const isRead = isKeyRead(operation);
     const limitMs = Math.min(
       waitMs ?? Infinity,
       // A key read has a response ready at its deadline. Any other request keeps half of its time for the later stages.
       (timeoutMs ?? Infinity) / (waitOnly === true || (isRead && route === 'serve') ? 1 : 2),
-      isLocalWrite(operation) ? localWriteMsMax : Infinity,
-      isRead && route !== 'serve' && waitMs === null ? orderMsMax : Infinity,
+      isQuorumlessWrite(operation) ? localWriteWaitMsMax : Infinity,
+      isRead && route !== 'serve' && waitMs === null ? monotonicWaitMsMax : Infinity,
       // The forwarding node retries a write that takes longer, and the retry would lose its place in the queue.
       id !== undefined && partitions !== null ? this.#turn.options.timing.forwardRetryMs / 2 : Infinity,
     );

@@ -18,7 +18,7 @@ function countVisits(world: World, run: () => void): number[] {
   const spies = world.names.map((name) =>
     world
       .replica(name)
-      .partitionsForTests.map(({ promotions }) => [vi.spyOn(promotions, 'pump'), vi.spyOn(promotions, 'tick')]),
+      .partitionsForTests.map(({ promotions }) => [vi.spyOn(promotions, 'sendToLeader'), vi.spyOn(promotions, 'tick')]),
   );
   run();
   return Array.from({ length: partitionCount }, (_, id) =>
@@ -98,7 +98,7 @@ test('a node rests while the timeout of a finished call is pending, and wakes fo
     world.run(1_500);
     const list = { kind: 'list', prefix: '', after: '', limit: 1, keysOnly: true, consistent: true } as const;
     world.settle(world.call(node, list, { timeoutMs }));
-    return Array.from({ length: 110 }, () => (world.run(10), world.replica(node).restTicks()));
+    return Array.from({ length: 110 }, () => (world.run(10), world.replica(node).idleTicks()));
   };
   const [without, pending] = [restsWith(null), restsWith(1_100)];
   expect(pending.slice(0, 90)).toEqual(without.slice(0, 90));

@@ -13,7 +13,7 @@ function specOf(name: string, replica: number): MemberSpec {
 it('a node accepts a replacement once it is admitted, and neither an empty disk nor the replaced one', () => {
   const world = new World({ nodeCount: 5, partitionCount: 2 });
   world.run(2_000);
-  const wordsOfN3 = (): Set<string> => new Set(world.replica('n3').admissionWords());
+  const wordsOfN3 = (): Set<string> => new Set(world.replica('n3').admissionTokens());
   const accepts = (replica: number, words: Set<string>): boolean =>
     world.replica('n2').acceptsReplacement({ node: nodeId('n3'), replica: replicaId(replica) }, words);
   const oldWords = wordsOfN3();

@@ -28,7 +28,7 @@ function led(): World {
 function held(world: World): Call {
   world.passes = (_, __, message) => !isForward(message, 1);
   const call = world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });
-  world.until(() => world.replica('n3').partitionsForTests[0]!.state.spanning.prepared.size === 1);
+  world.until(() => world.replica('n3').partitionsForTests[0]!.state.crossPartition.prepared.size === 1);
   return call;
 }
 
@@ -101,7 +101,7 @@ describe('while a transaction over several partitions holds a key', () => {
     const world = led();
     world.passes = (_, __, message) => !isForward(message, 1);
     world.call('n1', read(k0, k1), { client: 't' });
-    world.until(() => world.replica('n1').partitionsForTests[0]!.state.spanning.prepared.size === 1);
+    world.until(() => world.replica('n1').partitionsForTests[0]!.state.crossPartition.prepared.size === 1);
     expect(valueOf(world.settle(world.call('n1', get(k0))))).toBeNull();
     expect(valuesOf(world.settle(world.call('n1', read(k0, k2))))).toEqual([null, null]);
   });
@@ -113,10 +113,10 @@ describe('the ticket of a transaction over several partitions', () => {
     for (const key of [k0, k1]) world.settle(world.call('n1', set(key, 'old')));
     world.call('n1', txn([put(k0, 'new'), put(k1, 'new')]), { client: 't' });
     const partitionOf = (id: number): StateMachine => world.replica('n3').partitionsForTests[id]!.state;
-    world.until(() => partitionOf(1).spanning.prepared.size === 1);
+    world.until(() => partitionOf(1).crossPartition.prepared.size === 1);
     // The home partition decides, but partition 1 does not receive the decision.
     world.passes = (_, __, message) => !isForward(message, 1);
-    world.until(() => partitionOf(0).spanning.decisions.size === 1);
+    world.until(() => partitionOf(0).crossPartition.decisions.size === 1);
     const ticket = `r:0:${world.clientOf('t')}:1`;
     const calls = world.names.map((name) => world.call(name, { kind: 'resolve', ticket }, { client: name }));
     const short = world.call('n3', { kind: 'resolve', ticket }, { client: 'short', timeoutMs: 100 });

@@ -79,7 +79,7 @@ describe('a transaction over several partitions', () => {
     const call = world.call('n1', txn([put(k0, 'x'), put(k1, 'x'), put(k2, 'x')]), { timeoutMs: 20_000 });
     const isPrepared = (): boolean =>
       world.names.some(
-        (name) => world.isUp(name) && world.replica(name).partitionsForTests[0]!.state.spanning.prepared.size > 0,
+        (name) => world.isUp(name) && world.replica(name).partitionsForTests[0]!.state.crossPartition.prepared.size > 0,
       );
     world.until(isPrepared);
     const leader = world.leader(0)!;
@@ -93,8 +93,8 @@ describe('a transaction over several partitions', () => {
     world.run(5_000);
     for (const name of world.names)
       for (const { state } of world.replica(name).partitionsForTests) {
-        expect(state.spanning.isIdle).toBe(true);
-        expect(state.spanning.isSettled).toBe(true);
+        expect(state.crossPartition.isIdle).toBe(true);
+        expect(state.crossPartition.hasNoOpenTxns).toBe(true);
       }
   });
 

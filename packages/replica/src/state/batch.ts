@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, DecodeError, replicaId, Slab } from '@skerry/ba
 import { decodeCommand, type Command } from './command.ts';
 import type { BatchHeader } from './machine-parts.ts';
 import { clusterVersionLayout, type ClusterVersion } from './cluster-version.ts';
-import { finalization } from './commands/finalize.ts';
+import { finalizeCommands } from './commands/finalize.ts';
 
 export type { BatchHeader };
 
@@ -11,7 +11,7 @@ export interface Batch extends BatchHeader {
   readonly commands: readonly Command[];
 }
 
-const version = 2;
+const batchFormat = 2;
 const slab = new Slab();
 
 /** `commands` are already encoded, as forwarded commands arrive, so building a batch decodes nothing. */
@@ -19,7 +19,7 @@ export function encodeBatch(header: BatchHeader, commands: readonly Uint8Array[]
   let bytes = 40;
   for (const command of commands) bytes += command.length;
   const writer = new ByteWriter(bytes, slab);
-  writer.u8(version).u48(header.wallMs).u48(header.clampMs).u48(header.clusterMs).u48(header.replica);
+  writer.u8(batchFormat).u48(header.wallMs).u48(header.clampMs).u48(header.clusterMs).u48(header.replica);
   writer.varint(header.valueBytesMax);
   writer.varint(commands.length);
   for (const command of commands) writer.raw(command);
@@ -30,7 +30,7 @@ export function encodeBatch(header: BatchHeader, commands: readonly Uint8Array[]
 export function decodeBatch(bytes: Uint8Array): Batch {
   const reader = new ByteReader(bytes);
   const found = reader.u8();
-  if (found !== version) throw new DecodeError(`unsupported batch version ${found}`);
+  if (found !== batchFormat) throw new DecodeError(`unsupported batch version ${found}`);
   const header = {
     wallMs: reader.u48(),
     clampMs: reader.u48(),
@@ -50,5 +50,7 @@ const fixedBytes = 25;
 export function clusterVersionIn(bytes: Uint8Array): ClusterVersion | null {
   const reader = new ByteReader(bytes).skip(fixedBytes);
   reader.varint();
-  return reader.varint() === 1 && reader.skipU8(finalization.finalize.code) ? clusterVersionLayout.read(reader) : null;
+  return reader.varint() === 1 && reader.skipU8(finalizeCommands.finalize.code)
+    ? clusterVersionLayout.read(reader)
+    : null;
 }

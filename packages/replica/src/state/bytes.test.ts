@@ -24,7 +24,7 @@ const member = {
 const node = { node: nodeId('n2'), peerUrl: 'ws://p2', clientUrl: 'ws://c2', adminUrl: 'http://a2' };
 const [r2, r3] = [regionId('r2'), regionId('r3')];
 const takenAway = UnseenRemovals.empty();
-takenAway.note('k', { type: 'set', action: 'remove', observed: [dot(9)] }, CausalContext.empty());
+takenAway.record('k', { type: 'set', action: 'remove', observed: [dot(9)] }, CausalContext.empty());
 
 function written(request: WriteRequest): Operation {
   const op = prepareOperation(null, request, { dot: dot(3), stamp: stamp(1_000) });

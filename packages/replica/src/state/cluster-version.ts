@@ -27,7 +27,7 @@ export const initialVersion: ClusterVersion = { release: previousRelease, isOrde
 
 export const clusterVersionLayout: Field<ClusterVersion> = record<ClusterVersion>({ release: count, isOrdered: bool });
 
-export function isLater(a: ClusterVersion, b: ClusterVersion): boolean {
+export function isLaterVersion(a: ClusterVersion, b: ClusterVersion): boolean {
   return a.release > b.release || (a.release === b.release && a.isOrdered && !b.isOrdered);
 }
 

@@ -20,8 +20,8 @@ export interface CommandId {
  * Markers that precede the optional fields. They cannot be confused with the client ID, which begins with its larger
  * length.
  */
-const idempotencyMark = 0;
-const noteMark = 1;
+const idempotencyMarker = 0;
+const noteMarker = 1;
 
 const idempotencyFields = record<Omit<Idempotency, 'failure'>>({
   name: text,
@@ -52,20 +52,21 @@ const idempotencyLayout: Field<Idempotency> = {
  */
 export const commandId: Field<CommandId> = {
   write(w, id) {
-    if (id.idempotency !== undefined) idempotencyLayout.write(w.u8(idempotencyMark), id.idempotency);
-    if (id.note !== undefined) noteLayout.write(w.u8(noteMark), id.note);
+    if (id.idempotency !== undefined) idempotencyLayout.write(w.u8(idempotencyMarker), id.idempotency);
+    if (id.note !== undefined) noteLayout.write(w.u8(noteMarker), id.note);
     w.text(id.client).varint(id.sequence).varint(id.answeredBelow);
   },
-  read: (r) => (r.skipU8(idempotencyMark) ? { idempotency: idempotencyLayout.read(r), ...readNoted(r) } : readNoted(r)),
+  read: (r) =>
+    r.skipU8(idempotencyMarker) ? { idempotency: idempotencyLayout.read(r), ...readIdWithNote(r) } : readIdWithNote(r),
 };
 
-function readNoted(r: ByteReader): CommandId {
-  if (!r.skipU8(noteMark)) return readPlain(r);
+function readIdWithNote(r: ByteReader): CommandId {
+  if (!r.skipU8(noteMarker)) return readBareId(r);
   const note = noteLayout.read(r);
   return { client: readClient(r), sequence: r.varint(), answeredBelow: r.varint(), note };
 }
 
-function readPlain(r: ByteReader): CommandId {
+function readBareId(r: ByteReader): CommandId {
   return { client: readClient(r), sequence: r.varint(), answeredBelow: r.varint() };
 }
 

@@ -1,25 +1,25 @@
 import { ByteReader, ByteWriter, DecodeError, Slab, type ClientId } from '@skerry/base';
 import { decodeDot, isRegisterOperation, type Dot } from '@skerry/crdt';
 import { commandId } from './command-id.ts';
-import { exchange, type ExchangeCommand } from './commands/exchange.ts';
-import { expiry, type ExpireCommand } from './commands/expire.ts';
-import { finalization, type FinalizeCommand } from './commands/finalize.ts';
-import { history, purges, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
-import { leases, type LeaseCommand } from './commands/leases.ts';
-import { lockRegions, type LockRegionCommand } from './commands/lock-regions.ts';
-import { members, type MemberCommand } from './commands/members.ts';
-import { placement, type PlacementCommand } from './commands/placement.ts';
-import { programs, type ProgramCommand } from './commands/program.ts';
-import { promotions, type PromoteCommand } from './commands/promote.ts';
-import { regions, type RegionCommand } from './commands/regions.ts';
-import { remoteRemovals, type RemoveRemoteCommand } from './commands/remove-remote.ts';
-import { spanning, type CrossPartitionCommand } from './commands/cross-partition.ts';
-import { splits, type SplitCommand } from './commands/split.ts';
-import { transactions, type TxnCommand } from './commands/txn.ts';
-import { writes, type WriteCommand } from './commands/writes.ts';
+import { antiEntropyCommands, type AntiEntropyCommand } from './commands/exchange.ts';
+import { expireCommands, type ExpireCommand } from './commands/expire.ts';
+import { finalizeCommands, type FinalizeCommand } from './commands/finalize.ts';
+import { historyCommands, purgeCommands, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
+import { leaseCommands, type LeaseCommand } from './commands/leases.ts';
+import { lockRegionCommands, type LockRegionCommand } from './commands/lock-regions.ts';
+import { memberCommands, type MemberCommand } from './commands/members.ts';
+import { placementCommands, type PlacementCommand } from './commands/placement.ts';
+import { programCommands, type ProgramCommand } from './commands/program.ts';
+import { promoteCommands, type PromoteCommand } from './commands/promote.ts';
+import { crossRegionCommands, type RegionCommand } from './commands/regions.ts';
+import { removeRemoteCommands, type RemoveRemoteCommand } from './commands/remove-remote.ts';
+import { crossPartitionCommands, type CrossPartitionCommand } from './commands/cross-partition.ts';
+import { splitCommands, type SplitCommand } from './commands/split.ts';
+import { txnCommands, type TxnCommand } from './commands/txn.ts';
+import { writeCommands, type WriteCommand } from './commands/writes.ts';
 import { legacy, type LegacyCommand } from './legacy/commands.ts';
-import type { ChangeType, Changes, WriteType, Writes } from './machine.ts';
-import { planOf, readFields, writeFields, type Plan } from './record.ts';
+import type { ChangeDefinition, ChangeDefinitions, WriteDefinition, WriteDefinitions } from './machine.ts';
+import { fieldListOf, readFields, writeFields, type FieldList } from './record.ts';
 import { skipTagged } from './tagged.ts';
 
 export type { CommandId } from './command-id.ts';
@@ -34,12 +34,12 @@ export type ClientCommand =
   | LockRegionCommand
   | PurgeCommand;
 /** All other commands that change the state. */
-type ChangingCommand =
+type InternalCommand =
   | PromoteCommand
   | ExpireCommand
   | MemberCommand
   | RegionCommand
-  | ExchangeCommand
+  | AntiEntropyCommand
   | LegacyCommand
   | PlacementCommand
   | CrossPartitionCommand
@@ -51,36 +51,36 @@ type ChangingCommand =
  * A command in the Raft log: the deterministic input of the state machine. `commands/` defines each one's encoding and
  * effect.
  */
-export type Command = ClientCommand | ChangingCommand;
+export type Command = ClientCommand | InternalCommand;
 
-const types: Writes<ClientCommand> & Changes<ChangingCommand> = {
-  ...writes,
-  ...remoteRemovals,
-  ...transactions,
-  ...programs,
-  ...leases,
-  ...promotions,
-  ...expiry,
-  ...members,
-  ...regions,
-  ...exchange,
+const types: WriteDefinitions<ClientCommand> & ChangeDefinitions<InternalCommand> = {
+  ...writeCommands,
+  ...removeRemoteCommands,
+  ...txnCommands,
+  ...programCommands,
+  ...leaseCommands,
+  ...promoteCommands,
+  ...expireCommands,
+  ...memberCommands,
+  ...crossRegionCommands,
+  ...antiEntropyCommands,
   ...legacy,
-  ...placement,
-  ...spanning,
-  ...splits,
-  ...purges,
-  ...lockRegions,
-  ...history,
-  ...finalization,
+  ...placementCommands,
+  ...crossPartitionCommands,
+  ...splitCommands,
+  ...purgeCommands,
+  ...lockRegionCommands,
+  ...historyCommands,
+  ...finalizeCommands,
 };
 
 /** The registry entry of one kind of command. */
 interface CommandEntry {
   readonly kind: Command['kind'];
   readonly code: number;
-  readonly plan: Plan;
+  readonly plan: FieldList;
   /** The compiler does not check that a command passed to it has this kind, so callers must. */
-  readonly type: WriteType<ClientCommand> | ChangeType<ChangingCommand>;
+  readonly type: WriteDefinition<ClientCommand> | ChangeDefinition<InternalCommand>;
   readonly hasId: boolean;
 }
 
@@ -88,13 +88,13 @@ const byKind: Map<Command['kind'], CommandEntry> = new Map();
 const byCode: (CommandEntry | undefined)[] = [];
 for (const kind of Object.keys(types) as Command['kind'][]) {
   const type = types[kind] as CommandEntry['type'];
-  const known = { kind, code: type.code, plan: planOf(type.fields), type, hasId: 'id' in type.fields };
-  byKind.set(kind, known);
-  byCode[type.code] = known;
+  const entry = { kind, code: type.code, plan: fieldListOf(type.fields), type, hasId: 'id' in type.fields };
+  byKind.set(kind, entry);
+  byCode[type.code] = entry;
 }
 
 /** The implementation of a command's kind. */
-export function typeOf({ kind }: Command): CommandEntry['type'] {
+export function commandTypeOf({ kind }: Command): CommandEntry['type'] {
   return (byKind.get(kind) as CommandEntry).type;
 }
 
@@ -104,25 +104,25 @@ export function encodeCommand(writer: ByteWriter, command: Command): void {
 }
 
 /** A flag in a command's code byte: tagged fields follow the command. This release defines none, and skips them all. */
-const hasTaggedFields = 0x80;
+const taggedFieldsFlag = 0x80;
 
 export function codeOf(command: Uint8Array): number {
-  return (command[0] ?? 0) & ~hasTaggedFields;
+  return (command[0] ?? 0) & ~taggedFieldsFlag;
 }
 
 export function decodeCommand(reader: ByteReader): Command {
-  const first = reader.u8();
-  const { kind, plan, type } = entryByCode(first);
+  const codeByte = reader.u8();
+  const { kind, plan, type } = entryByCode(codeByte);
   const command = type.read?.(reader) ?? (readFields(plan, reader, { kind }) as Command);
-  if (first >= hasTaggedFields) skipTagged(reader);
+  if (codeByte >= taggedFieldsFlag) skipTagged(reader);
   return command;
 }
 
-function entryByCode(first: number): CommandEntry {
-  const code = first & ~hasTaggedFields;
-  const known = byCode[code];
-  if (known === undefined) throw new DecodeError(`unknown command ${code}`);
-  return known;
+function entryByCode(codeByte: number): CommandEntry {
+  const code = codeByte & ~taggedFieldsFlag;
+  const entry = byCode[code];
+  if (entry === undefined) throw new DecodeError(`unknown command ${code}`);
+  return entry;
 }
 
 /** The kind and ID of an encoded command, without decoding the rest; null if it has no ID. */
@@ -141,15 +141,15 @@ export function commandHead(
  * The rest is not decoded.
  */
 export function promotedDot(bytes: Uint8Array): Dot | null {
-  return codeOf(bytes) === promotions.promote.code ? decodeDot(atOperation(bytes)) : null;
+  return codeOf(bytes) === promoteCommands.promote.code ? decodeDot(readerAtOperation(bytes)) : null;
 }
 
 /** True if an encoded promotion sets a register. */
 export function promotesRegister(bytes: Uint8Array): boolean {
-  return isRegisterOperation(atOperation(bytes));
+  return isRegisterOperation(readerAtOperation(bytes));
 }
 
-function atOperation(promotion: Uint8Array): ByteReader {
+function readerAtOperation(promotion: Uint8Array): ByteReader {
   const reader = new ByteReader(promotion).skip(1);
   commandId.read(reader);
   return reader.skip(reader.varint());
@@ -175,8 +175,8 @@ export function commandBytes(command: Command): Uint8Array {
 function sizeHint(command: Command): number {
   if (command.kind === 'set') return 192 + command.key.length + command.value.length;
   if (command.kind === 'program') {
-    const [first] = command.steps;
-    return 192 + (first?.kind === 'put' ? first.key.length + (first.value?.length ?? 0) : 0);
+    const [codeByte] = command.steps;
+    return 192 + (codeByte?.kind === 'put' ? codeByte.key.length + (codeByte.value?.length ?? 0) : 0);
   }
   if (command.kind !== 'promote') return 192;
   const { body } = command.write.op;

@@ -1,7 +1,7 @@
 import type { ProgramStep, TxnOperation } from '@skerry/api';
 import { ByteReader } from '@skerry/base';
 import { decodeCommand, decodePromote, promotesRegister, type Command } from './command.ts';
-import { lonePutKeyOf, scans, singleKeysOf } from './program/shape.ts';
+import { singlePutKeyOf, needsScan, singleKeysOf } from './program/shape.ts';
 import type { KeyRecords } from './values/key-records.ts';
 import type { RegionEntry } from './regions/region-entry.ts';
 
@@ -11,7 +11,7 @@ const decodedBytesMax = 32 * 1_024;
 /** The cost of a byte that a transaction reads (copies, keeps for retries and returns), relative to decoding a byte. */
 const readCostFactor = 1 / 64;
 
-const nothing: readonly string[] = [];
+const noKeys: readonly string[] = [];
 
 /**
  * The decoding budget of one log entry. A value of any type except register must be decoded before it is changed, which
@@ -20,7 +20,7 @@ const nothing: readonly string[] = [];
  */
 export class DecodeBudget {
   readonly #records: KeyRecords;
-  readonly #keys: Set<string> = new Set();
+  readonly #chargedKeys: Set<string> = new Set();
   #bytes = 0;
 
   constructor(records: KeyRecords) {
@@ -36,11 +36,11 @@ export class DecodeBudget {
    * budget, charges nothing and returns false. The first charge always fits.
    */
   tryCharge(keys: readonly string[], bytes = 0): boolean {
-    let more = bytes;
-    for (const key of keys) if (!this.#keys.has(key)) more += this.#records.bytesToDecode(key);
-    if (more > 0 && this.#bytes > 0 && this.#bytes + more > decodedBytesMax) return false;
-    for (const key of keys) this.#keys.add(key);
-    this.#bytes += more;
+    let addedBytes = bytes;
+    for (const key of keys) if (!this.#chargedKeys.has(key)) addedBytes += this.#records.bytesToDecode(key);
+    if (addedBytes > 0 && this.#bytes > 0 && this.#bytes + addedBytes > decodedBytesMax) return false;
+    for (const key of keys) this.#chargedKeys.add(key);
+    this.#bytes += addedBytes;
     return true;
   }
 }
@@ -49,7 +49,7 @@ export class DecodeBudget {
  * The cost of a command's reads, in equivalent bytes to decode. Only native transactions (`txn`) and programs have one.
  * A program is a transaction with branches, which the etcd and Consul APIs use.
  */
-export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undefined, records: KeyRecords): number {
+export function readCost(command: Uint8Array, kind: Command['kind'] | undefined, records: KeyRecords): number {
   if (kind !== 'txn' && kind !== 'program') return 0;
   const txn = decodeCommand(new ByteReader(command));
   if (txn.kind === 'program') return programCost(txn.steps, records);
@@ -59,8 +59,8 @@ export function readsToDecode(command: Uint8Array, kind: Command['kind'] | undef
 
 /** The cost of a scan is not known in advance, so an entry has at most one program that scans. */
 function programCost(steps: readonly ProgramStep[], records: KeyRecords): number {
-  if (lonePutKeyOf(steps) !== null) return 0;
-  return scans(steps) ? decodedBytesMax : deletesToDecode([...new Set(singleKeysOf(steps))], records);
+  if (singlePutKeyOf(steps) !== null) return 0;
+  return needsScan(steps) ? decodedBytesMax : storedValuesCost([...new Set(singleKeysOf(steps))], records);
 }
 
 function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number {
@@ -70,7 +70,7 @@ function bytesRead(branch: readonly TxnOperation[], records: KeyRecords): number
 /**
  * The cost of copying the stored values of `keys`, into a result or into the history, in equivalent bytes to decode.
  */
-export function deletesToDecode(keys: readonly string[], records: KeyRecords): number {
+export function storedValuesCost(keys: readonly string[], records: KeyRecords): number {
   return Math.floor(keys.reduce((sum, key) => sum + records.storedBytes(key), 0) * readCostFactor);
 }
 
@@ -80,16 +80,16 @@ export function keysToDecode(command: Uint8Array, kind: Command['kind'] | undefi
     const decoded = decodeCommand(new ByteReader(command));
     if (decoded.kind === 'txn')
       return [...decoded.then, ...decoded.otherwise].flatMap((one) => (one.kind === 'delete' ? [one.key] : []));
-    return decoded.kind === 'update' || decoded.kind === 'delete' ? [decoded.key] : nothing;
+    return decoded.kind === 'update' || decoded.kind === 'delete' ? [decoded.key] : noKeys;
   }
   // A `promote` command commits a quorum-less write, which needs no decoding if it sets a register.
-  if (kind !== 'promote' || promotesRegister(command)) return nothing;
+  if (kind !== 'promote' || promotesRegister(command)) return noKeys;
   return [decodePromote(new ByteReader(command)).write.key];
 }
 
 /** Like {@link keysToDecode}, for an entry of another region's log. */
-export function keysToDecodeOf({ effects }: RegionEntry): readonly string[] {
+export function regionEntryKeysToDecode({ effects }: RegionEntry): readonly string[] {
   const keys: string[] = [];
   for (const { key, op } of effects) if (op.body.type !== 'register') keys.push(key);
-  return keys.length === 0 ? nothing : keys;
+  return keys.length === 0 ? noKeys : keys;
 }

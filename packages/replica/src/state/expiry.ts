@@ -19,19 +19,22 @@ export function expire(state: Machine, retention: Retention): void {
   const { header, store } = state;
   if (header.reseeding === null) {
     // A lease whose keys are locked by a transaction expires after that transaction ends.
-    const due = state.leases
-      .due(header.clusterMs, expireCountMax)
-      .filter((lease) => state.spanning.isIdle || !state.spanning.conflictsWith(locksToEndLease(state.leases, lease)));
+    const expired = state.leases
+      .listExpired(header.clusterMs, expireCountMax)
+      .filter(
+        (lease) =>
+          state.crossPartition.isIdle || !state.crossPartition.conflictsWith(locksToEndLease(state.leases, lease)),
+      );
     // Look up all keys before ending any lease, because a range scan takes longer with each staged change before it.
     const isKeyed = (lease: string): boolean => state.leases.find(lease)?.keyless === null;
-    const ended = due.map((lease) => ({ lease, keys: isKeyed(lease) ? state.leases.keysOf(lease) : undefined }));
+    const ended = expired.map((lease) => ({ lease, keys: isKeyed(lease) ? state.leases.keysOf(lease) : undefined }));
     for (const { lease, keys } of ended) endLease(state, lease, keys);
   }
   state.leases.lockDelays.collect(header.clusterMs, expireCountMax);
   expireSessions(state, retention);
   state.idempotency.expire(expireCountMax);
   expireReceipts(state, retention);
-  for (let left = expireCountMax; left > 0 && header.conflicts.next > header.conflicts.first; left--) {
+  for (let remaining = expireCountMax; remaining > 0 && header.conflicts.next > header.conflicts.first; remaining--) {
     const key = state.keys.conflict(header.conflicts.first);
     const record = store.get(key);
     const isOld = record === undefined || decodeConflict(record).clusterMs < header.clusterMs - retention.ledgerAgeMs;
@@ -48,7 +51,7 @@ export function expire(state: Machine, retention: Retention): void {
  * recorded only in coarse steps, and a session's creation time comes from the partition whose cluster time is furthest
  * ahead.
  */
-function creationMarginMs(idleMs: number): number {
+function sessionCreationMarginMs(idleMs: number): number {
   return Math.min(600_000, Math.floor(idleMs / 2));
 }
 
@@ -56,10 +59,13 @@ function expireSessions(state: Machine, retention: Retention): void {
   const { header, store } = state;
   const horizonMs = header.clusterMs - retention.sessionIdleMs;
   const quorumlessHorizonMs = header.clusterMs - retention.sessionIdleQuorumlessMs;
-  header.sessionHorizonMs = Math.max(header.sessionHorizonMs, horizonMs + creationMarginMs(retention.sessionIdleMs));
+  header.sessionHorizonMs = Math.max(
+    header.sessionHorizonMs,
+    horizonMs + sessionCreationMarginMs(retention.sessionIdleMs),
+  );
   header.sessionQuorumlessHorizonMs = Math.max(
     header.sessionQuorumlessHorizonMs,
-    quorumlessHorizonMs + creationMarginMs(retention.sessionIdleQuorumlessMs),
+    quorumlessHorizonMs + sessionCreationMarginMs(retention.sessionIdleQuorumlessMs),
   );
   for (const range of state.sessions.idleRanges(horizonMs, quorumlessHorizonMs)) {
     for (const { key } of [...store.scan({ ...range, limit: expireCountMax })]) {
@@ -76,7 +82,7 @@ function expireSessions(state: Machine, retention: Retention): void {
  */
 function expireReceipts(state: Machine, { receiptCountMax }: Retention): void {
   for (const { dot, receipt, write } of state.receipts.trim(receiptCountMax, expireReceiptsMax)) {
-    state.copies.forget(dot);
+    state.duplicates.forget(dot);
     const session = write === null ? null : state.sessions.find(write.client);
     if (write === null || session === null) continue;
     const result: CommandResult = { kind: 'promoted', stamp: receipt.stamp, dot };

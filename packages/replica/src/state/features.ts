@@ -75,19 +75,19 @@ interface FeaturesInUse {
  * Records that the state uses a feature. All members supported it at that point, and any later node must support it
  * too.
  */
-export function noteFeature(name: string, header: FeaturesInUse): void {
+export function recordFeature(name: string, header: FeaturesInUse): void {
   if (!header.features.has(name)) header.features = new Set([...header.features, name]);
 }
 
 /** Records the features that a value needs. */
-export function noteFeaturesOf({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
+export function recordFeaturesOf({ parts }: { readonly parts: readonly Part[] }, header: FeaturesInUse): void {
   for (const part of parts) {
     if (part.type !== 'register') {
-      if (features.includes(part.type)) noteFeature(part.type, header);
+      if (features.includes(part.type)) recordFeature(part.type, header);
     } else if (part.flags !== undefined) {
-      noteFeature(flagsFeature, header);
+      recordFeature(flagsFeature, header);
       // This changes the header's format, so 0.2 refuses the directory at its start instead of failing on the register later.
-      noteFeature(revisionsFeature, header);
+      recordFeature(revisionsFeature, header);
     }
   }
 }

@@ -15,10 +15,10 @@ const context = (...sequences: number[]): CausalContext =>
 function takenAway(dot: number, upTo: number): UnseenRemovals {
   const taken = UnseenRemovals.empty();
   const replica = replicaId(21);
-  taken.note('set', { type: 'set', action: 'remove', observed: [{ replica, sequence: dot }] }, CausalContext.empty());
+  taken.record('set', { type: 'set', action: 'remove', observed: [{ replica, sequence: dot }] }, CausalContext.empty());
   const sum = { prefix: { upTo, plus: 1n, minus: 0n }, beyond: new Map<number, bigint>() };
   const observed = new Map([[replica, new Map([[1, sum]])]]);
-  taken.note('counter', { type: 'counter', action: 'reset', observed }, CausalContext.empty());
+  taken.record('counter', { type: 'counter', action: 'reset', observed }, CausalContext.empty());
   return taken;
 }
 const [r1, r2] = [regionId('r1'), regionId('r2')];

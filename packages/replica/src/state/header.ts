@@ -36,7 +36,7 @@ import type { OriginState } from './regions/region-log.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
 import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
 import { revisionsFeature } from './features.ts';
-import { historyFactsLayout, laterFactsLayout, noHistory, type HistoryFacts } from './history/facts.ts';
+import { historyMetaLayout, extendedMetaLayout, emptyHistoryMeta, type HistoryMeta } from './history/facts.ts';
 import { hasKey } from './slice.ts';
 import {
   clusterVersionLayout,
@@ -102,8 +102,8 @@ export interface StateHeader {
   legacyTombstones: LegacyTombstoneFacts;
   /** The features that this state uses (see `features.ts`). */
   features: ReadonlySet<string>;
-  split: SplitFacts;
-  readonly history: HistoryFacts;
+  split: SplitState;
+  readonly history: HistoryMeta;
   clusterVersion: ClusterVersion;
   /** Only in partition 0 of a finalized cluster. */
   voters?: VoterRecord | undefined;
@@ -141,7 +141,7 @@ interface SplitPoint {
 }
 
 /** The partition's past splits, and the progress of the current one. */
-export interface SplitFacts {
+export interface SplitState {
   /** The modulus of the partition's hash range (see `slice.ts`); 0 if it has never begun to split. */
   readonly modulus: number;
   readonly stage: (typeof splitStages)[number];
@@ -153,8 +153,8 @@ export interface SplitFacts {
   readonly leaseOrder: number;
 }
 
-const neverSplit: SplitFacts = { modulus: 0, stage: 'none', wanted: 0, cuts: [], leaseOrder: 0 };
-const splitLayout = record<SplitFacts>({
+const neverSplit: SplitState = { modulus: 0, stage: 'none', wanted: 0, cuts: [], leaseOrder: 0 };
+const splitLayout = record<SplitState>({
   modulus: count,
   stage: oneOf('stage of a split', splitStages),
   wanted: count,
@@ -190,7 +190,7 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
     legacyTombstones: { count: 0, floor: stampZero },
     features: new Set(),
     split: neverSplit,
-    history: noHistory(),
+    history: emptyHistoryMeta(),
     clusterVersion: initialVersion,
   };
 }
@@ -257,31 +257,31 @@ const layout = record<Omit<StateHeader, 'features' | 'split' | 'history' | keyof
   legacyTombstones: legacyTombstoneFactsLayout,
 });
 
-const version = 5;
+const baseVersion = 5;
 /** The features in use follow the other fields. A header without features keeps the format of 0.1. */
 const versionWithFeatures = 6;
-/** Adds `laterFactsLayout`. Only a header with history has this version. */
+/** Adds `extendedMetaLayout`. Only a header with history has this version. */
 const versionWithLaterFacts = 7;
 /** Ends with tagged fields, so it needs no successor. Only a finalized partition has this version. */
 const versionWithTags = 8;
 const featureList = list(text);
 
-function versionOf({ features, clusterVersion }: StateHeader): number {
+function headerVersionOf({ features, clusterVersion }: StateHeader): number {
   if (isFinalized(clusterVersion)) return versionWithTags;
   if (features.has(revisionsFeature)) return versionWithLaterFacts;
-  return features.size === 0 ? version : versionWithFeatures;
+  return features.size === 0 ? baseVersion : versionWithFeatures;
 }
 
 export function encodeHeader(header: StateHeader): Uint8Array {
   const writer = new ByteWriter(256);
   const { features } = header;
-  const format = versionOf(header);
+  const format = headerVersionOf(header);
   layout.write(writer.u8(format), header);
   if (format >= versionWithFeatures) featureList.write(writer, [...features]);
   if (features.has('split')) splitLayout.write(writer, header.split);
   if (features.has(revisionsFeature)) {
-    historyFactsLayout.write(writer, header.history);
-    laterFactsLayout.write(writer, header.history);
+    historyMetaLayout.write(writer, header.history);
+    extendedMetaLayout.write(writer, header.history);
   }
   if (format === versionWithTags) taggedFields.write(writer, header);
   return writer.finish();
@@ -290,20 +290,28 @@ export function encodeHeader(header: StateHeader): Uint8Array {
 export function decodeHeader(bytes: Uint8Array): StateHeader {
   const reader = new ByteReader(bytes.slice());
   const found = reader.u8();
-  if (found < version || found > versionWithTags) throw new DecodeError(`unsupported state header version ${found}`);
+  if (found < baseVersion || found > versionWithTags)
+    throw new DecodeError(`unsupported state header version ${found}`);
   const header = layout.read(reader);
-  const features = new Set(found === version ? [] : featureList.read(reader));
+  const features = new Set(found === baseVersion ? [] : featureList.read(reader));
   const split = features.has('split') ? splitLayout.read(reader) : neverSplit;
   const hasHistory = features.has(revisionsFeature);
-  const history = hasHistory ? historyFactsLayout.read(reader) : {};
-  const later = hasHistory && found >= versionWithLaterFacts ? laterFactsLayout.read(reader) : {};
+  const history = hasHistory ? historyMetaLayout.read(reader) : {};
+  const later = hasHistory && found >= versionWithLaterFacts ? extendedMetaLayout.read(reader) : {};
   const { clusterVersion = initialVersion, ...fields } = found === versionWithTags ? taggedFields.read(reader) : {};
   reader.end();
   if (clusterVersion.release > currentRelease)
     throw new DecodeError(
       `the data has the cluster version ${releaseText(clusterVersion.release)}: start that release`,
     );
-  return { ...header, ...fields, clusterVersion, features, split, history: { ...noHistory(), ...history, ...later } };
+  return {
+    ...header,
+    ...fields,
+    clusterVersion,
+    features,
+    split,
+    history: { ...emptyHistoryMeta(), ...history, ...later },
+  };
 }
 
 /** Returns a predicate that tests whether a key belongs to the partition with this header. */

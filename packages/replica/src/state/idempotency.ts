@@ -72,7 +72,7 @@ export class IdempotencyRecords {
     this.#header = header;
     this.#byName = keys.range('I').from;
     this.#byExpiry = keys.range('J');
-    this.#values = new SharedValues(keys, store, (addedBytes) => this.#resize(addedBytes));
+    this.#values = new SharedValues(keys, store, (addedBytes) => this.#addBytes(addedBytes));
     this.#bytesKey = keys.range('Ib').from;
     this.#bytes = decoded(count, store.get(this.#bytesKey)) ?? 0;
   }
@@ -90,7 +90,9 @@ export class IdempotencyRecords {
     const stored = decoded(layout, this.#store.get(this.#byName + name));
     if (stored?.shared === undefined) return stored;
     const { shared, result, ...attempt } = stored;
-    const restored = withValues(result, (value, at) => (shared[at] == null ? value : this.#values.read(shared[at])));
+    const restored = mapResultValues(result, (value, at) =>
+      shared[at] == null ? value : this.#values.read(shared[at]),
+    );
     return { ...attempt, result: restored };
   }
 
@@ -103,7 +105,7 @@ export class IdempotencyRecords {
   }
 
   /** Runs a consistent write, or replays the result of an earlier attempt. */
-  once(idempotency: Idempotency, write: () => CommandResult): CommandResult {
+  runOnce(idempotency: Idempotency, write: () => CommandResult): CommandResult {
     const replayed = this.replay(idempotency);
     if (replayed !== null) return replayed;
     if (idempotency.mode === 'lookup') return noEarlierAttempt;
@@ -120,13 +122,17 @@ export class IdempotencyRecords {
   }
 
   /** Records a first attempt. A failed write is not recorded (I14), so its key can be used again. */
-  add({ name, fingerprint, keepMs }: Idempotency, result: CommandResult, last: Dot | null): void {
+  add({ name, fingerprint, keepMs }: Idempotency, result: CommandResult, lastWrite: Dot | null): void {
     // `isPassing` marks a result that is never stored (see `UnstoredResult`).
     if (result.kind === 'error' || result.kind === 'notApplied' || 'isPassing' in result) return;
     const expiresMs = this.#header.clusterMs + keepMs;
     const [key, expiryKey] = [this.#byName + name, `${this.#expiryKey(expiresMs)}/${name}`];
     const isCounted = isFinalized(this.#header.clusterVersion);
-    const attempt: StoredAttempt = { fingerprint, dot: last, ...(isCounted ? this.#share(result) : { result }) };
+    const attempt: StoredAttempt = {
+      fingerprint,
+      dot: lastWrite,
+      ...(isCounted ? this.#shareValues(result) : { result }),
+    };
     const stored = encoded(layout, attempt);
     const bytes = key.length + stored.length + expiryKey.length;
     this.#store.defer(key, stored);
@@ -134,12 +140,12 @@ export class IdempotencyRecords {
       expiryKey,
       isCounted ? encoded(usageLayout, { bytes, shared: attempt.shared }) : new Uint8Array(0),
     );
-    if (isCounted) this.#resize(bytes);
+    if (isCounted) this.#addBytes(bytes);
     if (this.#nextExpiryMs !== null) this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiresMs);
   }
 
   /** Cheap enough for every tick: it reads storage only after records have expired. */
-  isAnyDue(clusterMs: number): boolean {
+  hasExpired(clusterMs: number): boolean {
     if (this.#nextExpiryMs === null) {
       const [first] = this.#store.scan({ ...this.#byExpiry, limit: 1 });
       const time = first?.key.slice(this.#byExpiry.from.length).slice(0, timeDigits);
@@ -151,24 +157,27 @@ export class IdempotencyRecords {
   /** Deletes up to `limit` expired records. */
   expire(limit: number): void {
     const { clusterMs } = this.#header;
-    if (!this.isAnyDue(clusterMs)) return;
+    if (!this.hasExpired(clusterMs)) return;
     const { from } = this.#byExpiry;
-    const due = Array.from(this.#store.scan({ from, to: this.#expiryKey(clusterMs + 1), limit }), ({ key, value }) => ({
-      key,
-      usage: value.length === 0 ? {} : decoded(usageLayout, value),
-    }));
-    for (const { key, usage } of due) {
+    const expired = Array.from(
+      this.#store.scan({ from, to: this.#expiryKey(clusterMs + 1), limit }),
+      ({ key, value }) => ({
+        key,
+        usage: value.length === 0 ? {} : decoded(usageLayout, value),
+      }),
+    );
+    for (const { key, usage } of expired) {
       for (const name of usage.shared ?? []) if (name !== null) this.#values.release(name);
-      if (usage.bytes !== undefined) this.#resize(-usage.bytes);
+      if (usage.bytes !== undefined) this.#addBytes(-usage.bytes);
       this.#store.deferDelete(key);
       this.#store.deferDelete(this.#byName + key.slice(from.length + timeDigits + 1));
     }
     this.#nextExpiryMs = null;
   }
 
-  #share(result: CommandResult): Pick<StoredAttempt, 'result' | 'shared'> {
+  #shareValues(result: CommandResult): Pick<StoredAttempt, 'result' | 'shared'> {
     const shared: (string | null)[] = [];
-    const rest = withValues(result, (value) => {
+    const rest = mapResultValues(result, (value) => {
       const name = this.#values.retain(value);
       shared.push(name);
       return name === null ? value : null;
@@ -176,7 +185,7 @@ export class IdempotencyRecords {
     return shared.some((name) => name !== null) ? { result: rest, shared } : { result };
   }
 
-  #resize(addedBytes: number): void {
+  #addBytes(addedBytes: number): void {
     this.#bytes += addedBytes;
     if (this.#bytes === 0) this.#store.deferDelete(this.#bytesKey);
     else this.#store.defer(this.#bytesKey, encoded(count, this.#bytes));
@@ -188,7 +197,7 @@ export class IdempotencyRecords {
 }
 
 /** Replaces the values of registers that a result contains, in order. */
-function withValues(
+function mapResultValues(
   result: CommandResult,
   replace: (value: Uint8Array | null, at: number) => Uint8Array | null,
 ): CommandResult {

@@ -2,7 +2,7 @@ import { dotToText } from '@skerry/crdt';
 import type { Command } from './command.ts';
 import { lockOfLease, locksToEndLease, type LockSet } from './transactions/locks.ts';
 import type { Machine } from './machine.ts';
-import { partOf, textOfName, locksOfTxn } from './transactions/cross-partition-txn.ts';
+import { partOf, attemptKey, locksOfTxn } from './transactions/cross-partition-txn.ts';
 
 /**
  * The key locks that a command needs. The command waits while a cross-partition transaction holds a conflicting lock.
@@ -22,7 +22,7 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
   switch (command.kind) {
     case 'set':
     case 'swap':
-      return named(command, {
+      return clientLockRequest(command, {
         writes: [command.key],
         reads: command.lease === null ? [] : [lockOfLease(command.lease)],
       });
@@ -30,9 +30,9 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
     case 'update':
     case 'purge':
     case 'removeRemote':
-      return named(command, { writes: [command.key], reads: [] });
+      return clientLockRequest(command, { writes: [command.key], reads: [] });
     case 'txn':
-      return named(command, locksOfTxn(command));
+      return clientLockRequest(command, locksOfTxn(command));
     // A program (a transaction of the etcd or Consul API) needs no locks. Only a region with several partitions locks
     // keys, and such a region rejects programs.
     case 'program':
@@ -41,11 +41,11 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
       return { name: dotToText(command.write.op.dot), touch: { writes: [command.write.key], reads: [] } };
     case 'leaseRevoke':
     case 'leaseDrain':
-      return named(command, locksToEndLease(machine.leases, command.lease));
+      return clientLockRequest(command, locksToEndLease(machine.leases, command.lease));
     case 'txnPrepare': {
-      const name = textOfName(command.txn);
+      const name = attemptKey(command.txn);
       // This partition has already prepared the transaction and holds its locks.
-      if (machine.spanning.prepared.has(name)) return null;
+      if (machine.crossPartition.prepared.has(name)) return null;
       return { name, touch: locksOfTxn(partOf(command.txn, machine.partition)) };
     }
     default:
@@ -53,7 +53,7 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
   }
 }
 
-function named({ kind, id }: Extract<Command, { id: unknown }>, touch: LockSet): LockRequest {
+function clientLockRequest({ kind, id }: Extract<Command, { id: unknown }>, touch: LockSet): LockRequest {
   return { name: `${kind}/${id.client}/${id.sequence}`, touch };
 }
 

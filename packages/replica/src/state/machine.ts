@@ -21,7 +21,7 @@ import type { CrossPartitionState } from './transactions/cross-partition-state.t
 import type { Values } from './values/values.ts';
 
 /** The results of one log entry's commands, apart from the changes to values. */
-export interface Outcome {
+export interface EntryOutcome {
   readonly results: { readonly id: CommandId; readonly result: CommandResult }[];
   /** The pending (quorum-less) writes whose outcome is now final, so that the nodes that store them can drop them. */
   readonly settled: { readonly dot: Dot; readonly key: string }[];
@@ -44,14 +44,14 @@ export interface Machine {
   readonly leases: Leases;
   readonly members: Members;
   readonly placement: Placement;
-  readonly copies: DuplicateWrites;
+  readonly duplicates: DuplicateWrites;
   readonly receipts: Receipts;
   readonly values: Values;
   readonly regions: Regions;
-  readonly spanning: CrossPartitionState;
+  readonly crossPartition: CrossPartitionState;
   /** The recordings of backups in progress on this replica. They are not replicated state. */
   readonly recordings: ReadonlySet<BackupRecording>;
-  readonly outcome: Outcome;
+  readonly outcome: EntryOutcome;
   /** False for a key that a split has moved to another partition. */
   readonly owns: (key: string) => boolean;
   /**
@@ -81,21 +81,21 @@ interface CommandDefinition<C> {
 }
 
 /** A client's write. It takes effect once, and its result is kept until the client acknowledges it. */
-export interface WriteType<C> extends CommandDefinition<C> {
+export interface WriteDefinition<C> extends CommandDefinition<C> {
   /** Applies the write and returns its result. */
   answer(machine: Machine, command: C): CommandResult;
 }
 
 /** Any other command that changes the state. */
-export interface ChangeType<C> extends CommandDefinition<C> {
+export interface ChangeDefinition<C> extends CommandDefinition<C> {
   apply(machine: Machine, command: C): void;
 }
 
-export type Writes<C extends { readonly kind: string; readonly id: CommandId }> = {
-  readonly [Kind in C['kind']]: WriteType<Extract<C, { readonly kind: Kind }>>;
+export type WriteDefinitions<C extends { readonly kind: string; readonly id: CommandId }> = {
+  readonly [Kind in C['kind']]: WriteDefinition<Extract<C, { readonly kind: Kind }>>;
 };
-export type Changes<C extends { readonly kind: string }> = {
-  readonly [Kind in C['kind']]: ChangeType<Extract<C, { readonly kind: Kind }>>;
+export type ChangeDefinitions<C extends { readonly kind: string }> = {
+  readonly [Kind in C['kind']]: ChangeDefinition<Extract<C, { readonly kind: Kind }>>;
 };
 
 /** The committed value; null if the key never existed or its tombstone was collected. */

@@ -20,7 +20,7 @@ export class QuietSpans {
   #spans: readonly Span[] = [];
 
   add(after: number, until: number): void {
-    if (until - after < lengthMin || this.skip(after) >= until) return;
+    if (until - after < lengthMin || this.quietUntil(after) >= until) return;
     const touching = this.#spans.filter((span) => span.until >= after && span.after <= until);
     const merged = {
       after: Math.min(after, touching[0]?.after ?? after),
@@ -31,7 +31,7 @@ export class QuietSpans {
   }
 
   /** The highest position up to which no watched key is known to change after `position`. */
-  skip(position: number): number {
+  quietUntil(position: number): number {
     return this.#spans.find(({ after, until }) => after <= position && position < until)?.until ?? position;
   }
 }

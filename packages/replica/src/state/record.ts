@@ -78,7 +78,7 @@ export function optional<T>(field: Field<T>): Field<T | null> {
 }
 
 /** Like {@link optional}, for a property that is `undefined` rather than null when it is absent. */
-export function absentable<T>(field: Field<T>): Field<T> {
+export function undefinable<T>(field: Field<T>): Field<T> {
   return {
     write(w, value: T | undefined) {
       w.bool(value !== undefined);
@@ -96,7 +96,7 @@ export function list<T>(field: Field<T>): Field<readonly T[]> {
     },
     read(r) {
       const values: T[] = [];
-      for (let left = r.count(); left > 0; left--) values.push(field.read(r));
+      for (let remaining = r.count(); remaining > 0; remaining--) values.push(field.read(r));
       return values;
     },
   };
@@ -134,7 +134,7 @@ export function oneOf<T extends string>(what: string, texts: readonly T[]): Fiel
 }
 
 export function record<T extends object>(fields: Fields<T>): Field<T> {
-  const plan = planOf(fields);
+  const plan = fieldListOf(fields);
   return { write: (w, value) => writeFields(plan, w, value), read: (r) => readFields(plan, r, {}) as T };
 }
 
@@ -144,17 +144,17 @@ export const valuesLayout: Field<readonly { readonly key: string; readonly value
 );
 
 /** The fields of a record, as a list in encoding order. */
-export type Plan = readonly (readonly [name: string, field: Field<unknown>])[];
+export type FieldList = readonly (readonly [name: string, field: Field<unknown>])[];
 
-export function planOf(fields: object): Plan {
+export function fieldListOf(fields: object): FieldList {
   return Object.entries(fields) as [string, Field<unknown>][];
 }
 
-export function writeFields(plan: Plan, w: ByteWriter, value: object): void {
+export function writeFields(plan: FieldList, w: ByteWriter, value: object): void {
   for (const [name, field] of plan) field.write(w, (value as Record<string, unknown>)[name]);
 }
 
-export function readFields(plan: Plan, r: ByteReader, into: Record<string, unknown>): object {
+export function readFields(plan: FieldList, r: ByteReader, into: Record<string, unknown>): object {
   for (const [name, field] of plan) {
     const value = field.read(r);
     if (value !== undefined) into[name] = value;
@@ -172,7 +172,7 @@ export type Alternatives<T extends { readonly kind: string }> = {
 
 export function union<T extends { readonly kind: string }>(what: string, alternatives: Alternatives<T>): Field<T> {
   const all = Object.entries<readonly [number, object]>(alternatives).map(([kind, [tag, fields]]) => {
-    return { kind, tag, plan: planOf(fields) };
+    return { kind, tag, plan: fieldListOf(fields) };
   });
   const byKind = new Map(all.map((one) => [one.kind, one] as const));
   const byTag = new Map(all.map((one) => [one.tag, one] as const));

@@ -28,17 +28,17 @@ export class BackupRecording {
     return Array.from(this.#transactions.values(), ({ name, voted, committed }) => ({ name, voted, committed }));
   }
 
-  voted(name: string, index: number): void {
+  recordVote(name: string, index: number): void {
     if (!this.#transactions.has(name)) this.#transactions.set(name, { name, voted: index, committed: null, keys: [] });
   }
 
   /** Call it before the next command, which may write the same keys in the same log entry. */
-  committed(name: string, index: number, keys: readonly string[]): void {
+  recordCommit(name: string, index: number, keys: readonly string[]): void {
     const voted = this.#transactions.get(name)?.voted ?? null;
     this.#transactions.set(name, { name, voted, committed: index, keys: this.#read(keys) });
   }
 
-  changed(index: number, keys: readonly string[]): void {
+  recordChanges(index: number, keys: readonly string[]): void {
     this.#entries.push({ index, keys: this.#read(keys) });
   }
 

@@ -91,7 +91,7 @@ export type UnstoredResult = Extract<CommandResult, { readonly kind: 'txn' }> & 
 export type KeyedResult = CommandResult & { readonly subject: string };
 
 /** The key whose value a result contains; null if it is not known. */
-export function subjectOf(result: object): string | null {
+export function resultKeyOf(result: object): string | null {
   return (result as Partial<KeyedResult>).subject ?? null;
 }
 
@@ -156,15 +156,15 @@ export const resultLayout: Field<CommandResult> = union<CommandResult>('kind of 
 });
 
 export function encodeResult(result: CommandResult): Uint8Array {
-  const writer = new ByteWriter(32 + readBytes(result));
+  const writer = new ByteWriter(32 + readValueBytes(result));
   resultLayout.write(writer, result);
   // Version 0.2 ignores what follows the result.
-  const subject = subjectOf(result);
+  const subject = resultKeyOf(result);
   return (subject === null ? writer : writer.text(subject)).finish();
 }
 
 /** The size of the values that a transaction read. A program is a transaction of the etcd or Consul API. */
-export function readBytes(result: CommandResult): number {
+export function readValueBytes(result: CommandResult): number {
   if (result.kind === 'program') return programResultBytes(result);
   return result.kind === 'txn' ? result.results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) : 0;
 }

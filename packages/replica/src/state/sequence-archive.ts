@@ -21,16 +21,16 @@ export interface PromotedSequences {
  * set would be rewritten with every save. A page is read only if a duplicate of an old write arrives.
  */
 export class SequenceArchive {
-  readonly #from: string;
+  readonly #prefix: string;
   readonly #store: StagedStore;
 
   constructor(keys: StateKeys, store: StagedStore) {
-    this.#from = keys.range('r').from;
+    this.#prefix = keys.range('r').from;
     this.#store = store;
   }
 
   /** The page that contains `sequence`. */
-  read(client: ClientId, sequence: number): PromotedSequences {
+  readPage(client: ClientId, sequence: number): PromotedSequences {
     const record = this.#store.get(this.#keyOf(client, sequence));
     if (record === undefined) return { promoted: new IntervalSet(), superseded: new IntervalSet() };
     const reader = new ByteReader(record);
@@ -44,7 +44,7 @@ export class SequenceArchive {
       for (const [from, to] of all[kind].ranges())
         for (let at = from; at <= to && at < until; at += sequencesPerPage - (at % sequencesPerPage)) {
           const first = at - (at % sequencesPerPage);
-          const page = pages.get(first) ?? this.read(client, first);
+          const page = pages.get(first) ?? this.readPage(client, first);
           pages.set(first, page);
           page[kind].addRange(at, Math.min(to, until - 1, first + sequencesPerPage - 1));
         }
@@ -57,11 +57,11 @@ export class SequenceArchive {
   }
 
   remove(client: ClientId): void {
-    const range = { from: `${this.#from}${client}/`, to: `${this.#from}${client}0` };
+    const range = { from: `${this.#prefix}${client}/`, to: `${this.#prefix}${client}0` };
     for (const { key } of [...this.#store.scan(range)]) this.#store.deferDelete(key);
   }
 
   #keyOf(client: ClientId, sequence: number): string {
-    return `${this.#from}${client}/${hex(Math.floor(sequence / sequencesPerPage), 12)}`;
+    return `${this.#prefix}${client}/${hex(Math.floor(sequence / sequencesPerPage), 12)}`;
   }
 }

@@ -3,7 +3,14 @@ import { IntervalSet } from '@skerry/crdt';
 import type { StorageRange } from '../ports/storage.ts';
 import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
-import { decodeResult, encodeResult, isSmallResult, readBytes, resultLayout, type CommandResult } from './result.ts';
+import {
+  decodeResult,
+  encodeResult,
+  isSmallResult,
+  readValueBytes,
+  resultLayout,
+  type CommandResult,
+} from './result.ts';
 import type { CommandId } from './command-id.ts';
 import { SequenceArchive, sequencesPerPage } from './sequence-archive.ts';
 
@@ -36,7 +43,7 @@ export interface Session {
    * Below this sequence, promoted writes have moved to {@link SequenceArchive}, and other writes are forgotten. It is 0
    * until a split.
    */
-  pagedBelow: number;
+  archivedBelow: number;
   /**
    * The session had expired, and was recreated when a partitioned node submitted one of its quorum-less writes. Its
    * other writes are unknown, so its consistent writes are rejected.
@@ -56,7 +63,7 @@ export interface Session {
  * record.
  */
 export const activeStepMs = 60_000;
-const cachedMax = 4_096;
+const cachedSessionsMax = 4_096;
 /**
  * In a partition that has split, a session with more ranges in `done` moves its old sequences to {@link SequenceArchive}.
  */
@@ -65,20 +72,20 @@ const rangesMax = 512;
  * A larger result is saved immediately, because saving a hundred of them together with their sessions would stall the
  * node.
  */
-const largeBytes = 64 * 1_024;
+const largeResultBytes = 64 * 1_024;
 
 /** The client sessions of one partition. They are stored as records, and the active ones are cached in decoded form. */
 export class Sessions {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  readonly #old: SequenceArchive | null;
+  readonly #archive: SequenceArchive | null;
   readonly #cached: Map<ClientId, Session> = new Map();
   readonly #dirty: Map<ClientId, Session> = new Map();
 
   constructor(keys: StateKeys, store: StagedStore, isSplit: boolean) {
     this.#keys = keys;
     this.#store = store;
-    this.#old = isSplit ? new SequenceArchive(keys, store) : null;
+    this.#archive = isSplit ? new SequenceArchive(keys, store) : null;
   }
 
   /**
@@ -88,8 +95,8 @@ export class Sessions {
   outcomeOf({ client, sequence }: Pick<CommandId, 'client' | 'sequence'>): 'done' | 'promoted' | 'superseded' | null {
     const session = this.find(client);
     if (session === null) return null;
-    const isPaged = sequence < session.pagedBelow && !session.done.has(sequence);
-    const { promoted, superseded } = (isPaged ? this.#old?.read(client, sequence) : null) ?? session;
+    const isArchived = sequence < session.archivedBelow && !session.done.has(sequence);
+    const { promoted, superseded } = (isArchived ? this.#archive?.readPage(client, sequence) : null) ?? session;
     if (promoted.has(sequence)) return superseded.has(sequence) ? 'superseded' : 'promoted';
     return session.done.has(sequence) ? 'done' : null;
   }
@@ -115,7 +122,7 @@ export class Sessions {
     // before its own creation time, or it would be mistaken for a new one.
     const session = emptySession(Math.max(clusterMs, sessionCreatedMs(client)));
     session.revived = revived;
-    this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
+    this.#store.defer(this.#activityKey(client, session), new Uint8Array(0));
     this.#cached.set(client, session);
     this.#markDirty(client, session);
     return session;
@@ -130,13 +137,13 @@ export class Sessions {
     { clusterMs, answeredBelow }: { clusterMs: number; answeredBelow: number },
   ): void {
     if (clusterMs >= session.lastActiveMs + activeStepMs) {
-      this.#store.deferDelete(this.#activeKey(client, session));
+      this.#store.deferDelete(this.#activityKey(client, session));
       session.lastActiveMs = clusterMs;
-      this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
+      this.#store.defer(this.#activityKey(client, session), new Uint8Array(0));
     }
-    if (answeredBelow > session.answeredBelow) this.#forgetAnswered(client, session, answeredBelow);
-    if (this.#old !== null && session.done.rangeCount > rangesMax)
-      this.#archiveOldSequences(client, session, this.#old);
+    if (answeredBelow > session.answeredBelow) this.#dropAcknowledged(client, session, answeredBelow);
+    if (this.#archive !== null && session.done.rangeCount > rangesMax)
+      this.#archiveOldSequences(client, session, this.#archive);
     this.#markDirty(client, session);
   }
 
@@ -145,9 +152,9 @@ export class Sessions {
    */
   setQuorumless(client: ClientId, session: Session): void {
     if (session.quorumless) return;
-    this.#store.deferDelete(this.#activeKey(client, session));
+    this.#store.deferDelete(this.#activityKey(client, session));
     session.quorumless = true;
-    this.#store.defer(this.#activeKey(client, session), new Uint8Array(0));
+    this.#store.defer(this.#activityKey(client, session), new Uint8Array(0));
     this.#markDirty(client, session);
   }
 
@@ -160,7 +167,7 @@ export class Sessions {
   /**
    * Records that a quorum-less write was promoted. Its receipt serves as its result for as long as the receipt is kept.
    */
-  promoted(
+  recordPromotion(
     client: ClientId,
     session: Session,
     { sequence, superseded }: { sequence: number; superseded: boolean },
@@ -180,16 +187,16 @@ export class Sessions {
     // `isPassing` marks a result that is never stored (see `UnstoredResult`).
     if (sequence < session.answeredBelow || 'isPassing' in result) return;
     session.results.set(sequence, result);
-    if (readBytes(result) > largeBytes) this.#saveResult(client, session, sequence);
+    if (readValueBytes(result) > largeResultBytes) this.#saveResult(client, session, sequence);
     else if (session.saved.size > 0) session.saved.delete(sequence);
     this.#markDirty(client, session);
   }
 
   remove(client: ClientId, session: Session): void {
     for (const sequence of session.saved) this.#store.deferDelete(this.#keys.result(client, sequence));
-    if (session.pagedBelow > 0) this.#old?.remove(client);
+    if (session.archivedBelow > 0) this.#archive?.remove(client);
     this.#store.deferDelete(this.#keys.session(client));
-    this.#store.deferDelete(this.#activeKey(client, session));
+    this.#store.deferDelete(this.#activityKey(client, session));
     this.#cached.delete(client);
     this.#dirty.delete(client);
   }
@@ -219,10 +226,10 @@ export class Sessions {
       session.dirty = false;
     }
     this.#dirty.clear();
-    if (this.#cached.size <= cachedMax) return;
+    if (this.#cached.size <= cachedSessionsMax) return;
     for (const client of this.#cached.keys()) {
       this.#cached.delete(client);
-      if (this.#cached.size <= cachedMax / 2) break;
+      if (this.#cached.size <= cachedSessionsMax / 2) break;
     }
   }
 
@@ -230,12 +237,12 @@ export class Sessions {
    * Drops acknowledged results. It iterates over the acknowledged sequences or the stored results, whichever are fewer,
    * because a busy client acknowledges only a few at a time.
    */
-  #forgetAnswered(client: ClientId, session: Session, answeredBelow: number): void {
+  #dropAcknowledged(client: ClientId, session: Session, answeredBelow: number): void {
     const { results } = session;
     if (answeredBelow - session.answeredBelow <= results.size) {
-      for (let at = session.answeredBelow; at < answeredBelow; at++) this.#forget(client, session, at);
+      for (let at = session.answeredBelow; at < answeredBelow; at++) this.#dropResult(client, session, at);
     } else {
-      for (const [at] of results.entries()) if (at < answeredBelow) this.#forget(client, session, at);
+      for (const [at] of results.entries()) if (at < answeredBelow) this.#dropResult(client, session, at);
     }
     session.answeredBelow = answeredBelow;
   }
@@ -245,7 +252,7 @@ export class Sessions {
     saved.add(sequence);
   }
 
-  #forget(client: ClientId, { results, saved }: Session, sequence: number): void {
+  #dropResult(client: ClientId, { results, saved }: Session, sequence: number): void {
     if (saved.size > 0 && saved.delete(sequence)) this.#store.deferDelete(this.#keys.result(client, sequence));
     results.delete(sequence);
   }
@@ -254,22 +261,27 @@ export class Sessions {
    * Moves old sequences to {@link SequenceArchive}. Dropping them from `done` is safe, because a consistent write below
    * `answeredBelow` is refused anyway.
    */
-  #archiveOldSequences(client: ClientId, session: Session, old: SequenceArchive): void {
+  #archiveOldSequences(client: ClientId, session: Session, archive: SequenceArchive): void {
     const until = session.answeredBelow - (session.answeredBelow % sequencesPerPage) - sequencesPerPage;
-    if (until <= session.pagedBelow) return;
+    if (until <= session.archivedBelow) return;
     // Keep long contiguous ranges, from before the split, in the session. They are cheap there, and could fill any
     // number of pages.
-    const rows = new IntervalSet();
-    for (const [from, to] of session.promoted.ranges()) if (to - from >= sequencesPerPage) rows.addRange(from, to);
-    old.add(client, { promoted: session.promoted.minus(rows), superseded: session.superseded.minus(rows) }, until);
+    const longRanges = new IntervalSet();
+    for (const [from, to] of session.promoted.ranges())
+      if (to - from >= sequencesPerPage) longRanges.addRange(from, to);
+    archive.add(
+      client,
+      { promoted: session.promoted.minus(longRanges), superseded: session.superseded.minus(longRanges) },
+      until,
+    );
     const below = new IntervalSet();
     below.addRange(0, until - 1);
-    const gone = below.minus(rows);
-    for (const kind of ['done', 'promoted', 'superseded'] as const) session[kind] = session[kind].minus(gone);
-    session.pagedBelow = until;
+    const archived = below.minus(longRanges);
+    for (const kind of ['done', 'promoted', 'superseded'] as const) session[kind] = session[kind].minus(archived);
+    session.archivedBelow = until;
   }
 
-  #activeKey(client: ClientId, { quorumless, lastActiveMs }: Session): string {
+  #activityKey(client: ClientId, { quorumless, lastActiveMs }: Session): string {
     return quorumless
       ? this.#keys.sessionActiveQuorumless(lastActiveMs, client)
       : this.#keys.sessionActive(lastActiveMs, client);
@@ -298,7 +310,7 @@ function emptySession(lastActiveMs: number): Session {
     done: new IntervalSet(),
     promoted: new IntervalSet(),
     superseded: new IntervalSet(),
-    pagedBelow: 0,
+    archivedBelow: 0,
     revived: false,
     results: new NumberTable(),
     saved: new Set(),
@@ -318,7 +330,7 @@ function encodeSession(session: Session): Uint8Array {
     .sort(([a], [b]) => a - b);
   writer.varint(small.length);
   for (const [sequence, result] of small) resultLayout.write(writer.varint(sequence), result);
-  if (session.pagedBelow > 0) writer.varint(session.pagedBelow);
+  if (session.archivedBelow > 0) writer.varint(session.archivedBelow);
   return writer.finish();
 }
 
@@ -332,6 +344,6 @@ export function decodeSession(bytes: Uint8Array): Session {
   session.promoted = IntervalSet.decode(reader);
   session.superseded = IntervalSet.decode(reader);
   for (let left = reader.count(2); left > 0; left--) session.results.set(reader.varint(), resultLayout.read(reader));
-  if (reader.remaining > 0) session.pagedBelow = reader.varint();
+  if (reader.remaining > 0) session.archivedBelow = reader.varint();
   return session;
 }

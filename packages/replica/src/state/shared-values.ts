@@ -9,14 +9,14 @@ const sharedBytesMin = 256;
 /** The values that the results of idempotency keys contain, each stored once (`Iv/NAME`) with its number of references (`Ir/NAME`). */
 export class SharedValues {
   readonly #store: StagedStore;
-  readonly #values: string;
-  readonly #references: string;
+  readonly #valuePrefix: string;
+  readonly #countPrefix: string;
   readonly #onResized: (addedBytes: number) => void;
 
   constructor(keys: StateKeys, store: StagedStore, onResized: (addedBytes: number) => void) {
     this.#store = store;
-    this.#values = keys.range('Iv').from;
-    this.#references = keys.range('Ir').from;
+    this.#valuePrefix = keys.range('Iv').from;
+    this.#countPrefix = keys.range('Ir').from;
     this.#onResized = onResized;
   }
 
@@ -27,29 +27,29 @@ export class SharedValues {
   retain(value: Uint8Array | null): string | null {
     if (value === null || value.length < sharedBytesMin) return null;
     const name = `${value.length}-${crc32(value)}`;
-    const stored = this.#store.get(this.#values + name);
+    const stored = this.#store.get(this.#valuePrefix + name);
     if (stored === undefined) {
-      this.#store.defer(this.#values + name, value.slice());
+      this.#store.defer(this.#valuePrefix + name, value.slice());
       this.#onResized(value.length);
     } else if (!equalBytes(stored, value)) return null;
-    this.#store.defer(this.#references + name, encoded(count, this.#referenceCount(name) + 1));
+    this.#store.defer(this.#countPrefix + name, encoded(count, this.#referenceCount(name) + 1));
     return name;
   }
 
   read(name: string): Uint8Array {
-    return assertPresent(this.#store.get(this.#values + name), `the shared value ${name} is stored`).slice();
+    return assertPresent(this.#store.get(this.#valuePrefix + name), `the shared value ${name} is stored`).slice();
   }
 
   release(name: string): void {
-    const left = this.#referenceCount(name) - 1;
-    if (left > 0) return this.#store.defer(this.#references + name, encoded(count, left));
-    this.#store.deferDelete(this.#references + name);
-    this.#store.deferDelete(this.#values + name);
+    const remaining = this.#referenceCount(name) - 1;
+    if (remaining > 0) return this.#store.defer(this.#countPrefix + name, encoded(count, remaining));
+    this.#store.deferDelete(this.#countPrefix + name);
+    this.#store.deferDelete(this.#valuePrefix + name);
     // The name begins with the value's length.
     this.#onResized(-Number.parseInt(name, 10));
   }
 
   #referenceCount(name: string): number {
-    return decoded(count, this.#store.get(this.#references + name)) ?? 0;
+    return decoded(count, this.#store.get(this.#countPrefix + name)) ?? 0;
   }
 }

@@ -6,7 +6,7 @@ import {
   halvesOf,
   hasKey,
   fromClientForm,
-  numberOf,
+  sliceNumberOf,
   parentOf,
   partitionCountMax,
   rankOf,
@@ -39,7 +39,7 @@ it('a slice is found again by its number, and by what is shown of it', () => {
   const replica = fc.integer({ min: 0, max: 2 ** 48 - 1 }).map(replicaId);
   fc.assert(
     fc.property(slices, replica, fc.integer({ min: 0, max: 2 ** 40 - 1 }), ({ roots, slice }, name, sequence) => {
-      expect(sliceOf(numberOf(slice, roots), roots)).toEqual(slice);
+      expect(sliceOf(sliceNumberOf(slice, roots), roots)).toEqual(slice);
       const [dot, position] = [
         { replica: name, sequence },
         { origin: name, sequence },

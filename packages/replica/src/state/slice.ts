@@ -23,7 +23,7 @@ export const splitFactorMax = 32;
 const clientPositionsMax = 64;
 /** Sequence numbers stay below this, so the higher bits can carry a hash range's rank (see {@link rankOf}). */
 const rankUnit = 2 ** 40;
-const replicaEnd = 2 ** 48;
+const replicaIdLimit = 2 ** 48;
 
 export function hasKey({ id, modulus }: Slice, key: string): boolean {
   return hashText(key) % modulus === id;
@@ -50,11 +50,11 @@ export function overlaps(a: Slice, b: Slice): boolean {
  * The number that identifies a hash range in messages. It changes with each split, so a node never applies a message
  * that was meant for a larger or smaller range. For a partition that never split, it equals the ID.
  */
-export function numberOf({ id, modulus }: Slice, roots: number): PartitionId {
+export function sliceNumberOf({ id, modulus }: Slice, roots: number): PartitionId {
   return partitionId(id + modulus - roots);
 }
 
-/** Inverse of {@link numberOf}. */
+/** Inverse of {@link sliceNumberOf}. */
 export function sliceOf(number: number, roots: number): Slice {
   let modulus = roots;
   while (2 * modulus - roots <= number) modulus *= 2;
@@ -73,7 +73,7 @@ export function parentOf(id: number, roots: number): Slice {
  * quarters.
  */
 export function rankOf(slice: Slice, roots: number): number {
-  return Math.floor(numberOf(slice, roots) / roots);
+  return Math.floor(sliceNumberOf(slice, roots) / roots);
 }
 
 /**
@@ -93,7 +93,7 @@ export function partitionCountMax(roots: number, regionCount: number): number {
  * 1, because counters and sets stay compact only if the sequence has no gaps.
  */
 export function writerIdForRank(replica: ReplicaId, rank: number): ReplicaId {
-  return replicaId((replica + rank * rankUnit) % replicaEnd);
+  return replicaId((replica + rank * rankUnit) % replicaIdLimit);
 }
 
 /**
@@ -106,7 +106,10 @@ export const toClientForm: {
   position(position: Position, rank: number): Position;
 } = {
   dot({ replica, sequence }: Dot, rank: number): Dot {
-    return { replica: writerIdForRank(replica, replicaEnd / rankUnit - rank), sequence: rank * rankUnit + sequence };
+    return {
+      replica: writerIdForRank(replica, replicaIdLimit / rankUnit - rank),
+      sequence: rank * rankUnit + sequence,
+    };
   },
   position({ origin, sequence }: Position, rank: number): Position {
     return { origin: writerIdForRank(origin, rank), sequence: rank * rankUnit + sequence };
@@ -115,16 +118,16 @@ export const toClientForm: {
 
 /** The inverses of {@link toClientForm}, which convert the client's form back. */
 export const fromClientForm: {
-  rank(mark: { readonly sequence: number }): number;
-  slice(mark: { readonly sequence: number }, root: number, roots: number): Slice;
+  rank(dotOrPosition: { readonly sequence: number }): number;
+  slice(dotOrPosition: { readonly sequence: number }, root: number, roots: number): Slice;
   dot(dot: Dot): Dot;
   position(position: Position): Position;
 } = {
   rank: ({ sequence }: { readonly sequence: number }): number =>
     Math.min(Math.floor(sequence / rankUnit), 2 * splitFactorMax - 2),
   /** `root` is the initial partition under which the client saw the dot or position. */
-  slice(mark: { readonly sequence: number }, root: number, roots: number): Slice {
-    return sliceOf(fromClientForm.rank(mark) * roots + root, roots);
+  slice(dotOrPosition: { readonly sequence: number }, root: number, roots: number): Slice {
+    return sliceOf(fromClientForm.rank(dotOrPosition) * roots + root, roots);
   },
   dot(dot: Dot): Dot {
     const rank = fromClientForm.rank(dot);
@@ -133,7 +136,7 @@ export const fromClientForm: {
   position(position: Position): Position {
     const rank = fromClientForm.rank(position);
     return {
-      origin: writerIdForRank(position.origin, replicaEnd / rankUnit - rank),
+      origin: writerIdForRank(position.origin, replicaIdLimit / rankUnit - rank),
       sequence: position.sequence - rank * rankUnit,
     };
   },

@@ -8,15 +8,15 @@ import { halvesOf, hasKey, type Slice } from './slice.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** The limits of one step, which takes 1 to 2 ms. */
-const stepRecords = 256;
-const stepBytes = 256 * 1_024;
+const stepRecordsMax = 256;
+const stepBytesMax = 256 * 1_024;
 
 /**
  * The kinds of records that both halves keep (see `store/keys.ts`): sessions, idempotency keys, leases, lock delays,
  * receipts, region logs, the history and the records of deletes. The conflict ledger, feed, members and placement stay
  * with the half that keeps the partition ID.
  */
-const shared: ReadonlySet<string> = new Set('HIJKLMNPcrxzeytagvdw');
+const sharedRecordKinds: ReadonlySet<string> = new Set('HIJKLMNPcrxzeytagvdw');
 
 /**
  * The storage generation in which the new partition's state is built. Generation 0 has a partition's initial, empty
@@ -28,7 +28,7 @@ export const splitGeneration = 1;
  * The user key of a record that moves with its key, otherwise null. `name` is the storage key without partition and
  * generation.
  */
-function keyOf(name: string): string | null {
+function userKeyOf(name: string): string | null {
   if (name.startsWith('k/')) return name.slice(2);
   return name.startsWith('q/') ? name.slice(name.indexOf('/', 2) + 1) : null;
 }
@@ -37,10 +37,10 @@ function keyOf(name: string): string | null {
 function nextRecords({ store }: StateMachine, from: string, to: string): StorageRecord[] {
   const records: StorageRecord[] = [];
   let bytes = 0;
-  for (const { key, value } of store.scan({ from, to, limit: stepRecords })) {
+  for (const { key, value } of store.scan({ from, to, limit: stepRecordsMax })) {
     records.push({ key, value: value.slice() });
     bytes += value.length;
-    if (bytes >= stepBytes) break;
+    if (bytes >= stepBytesMax) break;
   }
   return records;
 }
@@ -52,9 +52,9 @@ function nextRecords({ store }: StateMachine, from: string, to: string): Storage
  */
 export class SplitCopy {
   readonly #state: StateMachine;
-  readonly #half: Slice;
-  readonly #keys: StateKeys;
-  readonly #isKept: boolean;
+  readonly #newSlice: Slice;
+  readonly #targetKeys: StateKeys;
+  readonly #storesCopy: boolean;
   /** The storage keys that may have been written since they were copied. */
   readonly #changed: Set<string> = new Set();
   /** Stops tracking changes to the original state. */
@@ -62,40 +62,40 @@ export class SplitCopy {
   /** The digests of the copied keys; null while the leftovers of an earlier attempt are being deleted. */
   #digests: Digests | null = null;
   /** The storage key at which the next step begins; null when the scan is complete. */
-  #next: string | null;
+  #cursor: string | null;
 
   /**
-   * If `isKept` is false, this node already has the new partition from another source, so only its digests are
+   * If `storesCopy` is false, this node already has the new partition from another source, so only its digests are
    * computed. The state must not change during the copy in that case.
    */
-  constructor(state: StateMachine, isKept: boolean) {
+  constructor(state: StateMachine, storesCopy: boolean) {
     this.#state = state;
-    this.#isKept = isKept;
-    this.#half = halvesOf({ id: state.partition, modulus: state.header.split.modulus })[1];
+    this.#storesCopy = storesCopy;
+    this.#newSlice = halvesOf({ id: state.partition, modulus: state.header.split.modulus })[1];
     // No partition uses generation 2, so that key range is empty.
-    this.#keys = stateKeys(this.#half.id, isKept ? splitGeneration : 2);
-    this.#next = this.#keys.from;
+    this.#targetKeys = stateKeys(this.#newSlice.id, storesCopy ? splitGeneration : 2);
+    this.#cursor = this.#targetKeys.from;
     this.stop = state.store.trackChanges({ prefix: state.keys.from, changed: this.#changed });
   }
 
   get isReady(): boolean {
-    return this.#next === null;
+    return this.#cursor === null;
   }
 
   step(): void {
     const { store, keys } = this.#state;
     this.#copyChanged();
-    if (this.#next === null) return;
-    const records = nextRecords(this.#state, this.#next, this.#digests === null ? this.#keys.to : keys.to);
+    if (this.#cursor === null) return;
+    const records = nextRecords(this.#state, this.#cursor, this.#digests === null ? this.#targetKeys.to : keys.to);
     for (const { key, value } of records)
       if (this.#digests === null) store.deferDelete(key);
       else this.#copy(key, value);
     const last = records.at(-1);
-    if (last !== undefined) this.#next = `${last.key}\0`;
-    else if (this.#digests !== null) this.#next = null;
+    if (last !== undefined) this.#cursor = `${last.key}\0`;
+    else if (this.#digests !== null) this.#cursor = null;
     else {
-      this.#digests = new Digests(this.#keys, store);
-      this.#next = keys.from;
+      this.#digests = new Digests(this.#targetKeys, store);
+      this.#cursor = keys.from;
     }
   }
 
@@ -113,20 +113,20 @@ export class SplitCopy {
     state.values.digests.subtract(digests);
     state.values.digests.save();
     const cuts = [...header.split.cuts, { modulus: header.split.modulus, index: header.applied, term: header.term }];
-    header.split = { ...header.split, modulus: this.#half.modulus, stage: 'none', cuts };
+    header.split = { ...header.split, modulus: this.#newSlice.modulus, stage: 'none', cuts };
     // Each half drops the other one's changes from its copy of the history.
     if (header.history.isEnabled) requestScrub(header.history);
     store.defer(keys.header, encodeHeader(header));
-    store.defer(keys.unswept, new Uint8Array(0));
-    if (!this.#isKept) return;
+    store.defer(keys.splitCleanup, new Uint8Array(0));
+    if (!this.#storesCopy) return;
     digests.save({ isNew: true });
-    const own = {
+    const overrides = {
       split: { ...header.split, wanted: 0 },
       conflicts: { first: 0, next: 0 },
       feedFirst: header.applied + 1,
       voters: undefined,
     };
-    store.defer(this.#keys.header, encodeHeader({ ...header, ...own }));
+    store.defer(this.#targetKeys.header, encodeHeader({ ...header, ...overrides }));
   }
 
   #copyChanged(): void {
@@ -138,17 +138,17 @@ export class SplitCopy {
   #copy(name: string, known: Uint8Array | null): void {
     const { store, keys } = this.#state;
     const rest = name.slice(keys.from.length);
-    const key = keyOf(rest);
-    if (key === null ? !shared.has(rest.charAt(0)) : !hasKey(this.#half, key)) return;
+    const key = userKeyOf(rest);
+    if (key === null ? !sharedRecordKinds.has(rest.charAt(0)) : !hasKey(this.#newSlice, key)) return;
     const value = known ?? store.get(name)?.slice();
-    const target = this.#keys.from + rest;
+    const target = this.#targetKeys.from + rest;
     if (key !== null && rest.startsWith('k/')) {
       const [before, after] = [store.get(target), value].map((one) =>
         one === undefined ? null : decodeKeyRecord(one).value,
       );
       this.#digests?.replace(key, before ?? null, after ?? null);
     }
-    if (!this.#isKept) return;
+    if (!this.#storesCopy) return;
     if (value === undefined) store.deferDelete(target);
     else store.defer(target, value);
   }
@@ -158,27 +158,27 @@ export class SplitCopy {
 export class MovedKeySweep {
   readonly #state: StateMachine;
   /** The storage key at which the next step begins; null if nothing is left to delete. */
-  #next: string | null;
+  #cursor: string | null;
 
   constructor(state: StateMachine) {
     this.#state = state;
-    this.#next = state.store.get(state.keys.unswept) === undefined ? null : state.keys.userFrom;
+    this.#cursor = state.store.get(state.keys.splitCleanup) === undefined ? null : state.keys.userFrom;
   }
 
   get isDone(): boolean {
-    return this.#next === null;
+    return this.#cursor === null;
   }
 
   step(): void {
-    if (this.#next === null) return;
+    if (this.#cursor === null) return;
     const { store, keys, owns } = this.#state;
-    const records = nextRecords(this.#state, this.#next, keys.range('q').to);
+    const records = nextRecords(this.#state, this.#cursor, keys.range('q').to);
     for (const { key: name } of records) {
-      const key = keyOf(name.slice(keys.from.length));
+      const key = userKeyOf(name.slice(keys.from.length));
       if (key !== null && !owns(key)) store.deferDelete(name);
     }
     const last = records.at(-1);
-    this.#next = last === undefined ? null : `${last.key}\0`;
-    if (last === undefined) store.deferDelete(keys.unswept);
+    this.#cursor = last === undefined ? null : `${last.key}\0`;
+    if (last === undefined) store.deferDelete(keys.splitCleanup);
   }
 }

@@ -3,7 +3,14 @@ import type { ConfigState } from '@skerry/raft';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
-import { commandBytes, decodeCommand, typeOf, type ClientCommand, type Command, type CommandId } from './command.ts';
+import {
+  commandBytes,
+  decodeCommand,
+  commandTypeOf,
+  type ClientCommand,
+  type Command,
+  type CommandId,
+} from './command.ts';
 import { DuplicateWrites } from './promotion/duplicate-writes.ts';
 import type { ScannedRecord } from './values/deleted-ranges.ts';
 import { encodeChanges, type AppliedChange } from './values/feed.ts';
@@ -12,10 +19,10 @@ import { IdempotencyRecords } from './idempotency.ts';
 import type { KeyRecord } from './values/key-record.ts';
 import { Leases } from './leases/leases.ts';
 import { decodeConflict } from './values/ledger.ts';
-import type { Machine, Outcome, WriteType } from './machine.ts';
+import type { Machine, EntryOutcome, WriteDefinition } from './machine.ts';
 import { Members } from './cluster/members.ts';
 import { Placement } from './cluster/placement.ts';
-import { Receipts, type WriteName } from './promotion/receipts.ts';
+import { Receipts, type ClientWriteId } from './promotion/receipts.ts';
 import type { BackupRecording } from './recording.ts';
 import { Regions } from './regions/regions.ts';
 import { isSmallResult, type CommandResult, type KeyedResult } from './result.ts';
@@ -27,7 +34,7 @@ import { hasMovedKey, lockRequestOf } from './lock-request.ts';
 import type { StorageRange, StorageRecord } from '../ports/storage.ts';
 
 /** The result of applying one log entry. */
-export interface AppliedBatch extends Readonly<Outcome> {
+export interface AppliedBatch extends Readonly<EntryOutcome> {
   readonly index: number;
   readonly changes: readonly AppliedChange[];
   readonly conflicts: readonly ConflictCount[];
@@ -57,16 +64,16 @@ export class StateMachine implements Machine {
   readonly leases: Leases;
   readonly members: Members;
   readonly placement: Placement;
-  readonly copies: DuplicateWrites;
+  readonly duplicates: DuplicateWrites;
   readonly receipts: Receipts;
   readonly values: Values;
   readonly regions: Regions;
-  readonly spanning: CrossPartitionState;
+  readonly crossPartition: CrossPartitionState;
   readonly recordings: Set<BackupRecording> = new Set();
   readonly store: StagedStore;
   readonly owns: (key: string) => boolean;
   /** The outcome of the log entry that is being applied. */
-  outcome: Outcome = noOutcome();
+  outcome: EntryOutcome = emptyOutcome();
   #headerDirty = false;
 
   /** Opens the state of `generation`, or starts an empty one from `initial`. */
@@ -88,16 +95,16 @@ export class StateMachine implements Machine {
     this.members = new Members(this.keys, store);
     this.placement = new Placement(this.keys, store);
     this.receipts = new Receipts(this.keys, store, this.header.receipts);
-    this.copies = new DuplicateWrites(this.keys, store, this);
+    this.duplicates = new DuplicateWrites(this.keys, store, this);
     const parts = { keys: this.keys, store, header: this.header, region, partition, owns };
     this.values = new Values({ ...parts, leases: this.leases });
     this.regions = new Regions({ ...parts, values: this.values });
-    this.spanning = new CrossPartitionState(this.keys, store);
+    this.crossPartition = new CrossPartitionState(this.keys, store);
   }
 
   /** True if no cross-partition transaction, local or from another region, is in progress in this partition. */
   get isSettled(): boolean {
-    return this.spanning.isSettled && this.regions.arrivals.isEmpty;
+    return this.crossPartition.hasNoOpenTxns && this.regions.arrivals.isEmpty;
   }
 
   get applied(): number {
@@ -111,21 +118,21 @@ export class StateMachine implements Machine {
 
   /** The stored key records in `range`, whose bounds are storage keys. */
   keyRecords(range: StorageRange): Iterable<StorageRecord> {
-    return this.header.split.modulus === 0 ? this.store.scan(range) : this.#ownRecords(range);
+    return this.header.split.modulus === 0 ? this.store.scan(range) : this.#ownedRecords(range);
   }
 
   /** Like {@link keyRecords}, for readers that have no use for tombstones: it may omit them. */
   visibleRecords(range: Pick<StorageRange, 'from' | 'to'>): Iterable<ScannedRecord> {
-    return this.values.records.deleted.scan(range, (part) => this.keyRecords(part));
+    return this.values.records.deletedRanges.scan(range, (part) => this.keyRecords(part));
   }
 
   /** Skips the keys that a split has moved away, because they are deleted only gradually. */
-  *#ownRecords({ limit = Number.POSITIVE_INFINITY, ...range }: StorageRange): Iterable<StorageRecord> {
-    let left = limit;
-    for (const record of left > 0 ? this.store.scan(range) : []) {
+  *#ownedRecords({ limit = Number.POSITIVE_INFINITY, ...range }: StorageRange): Iterable<StorageRecord> {
+    let remaining = limit;
+    for (const record of remaining > 0 ? this.store.scan(range) : []) {
       if (!this.owns(record.key.slice(this.keys.userFrom.length))) continue;
       yield record;
-      if (--left === 0) return;
+      if (--remaining === 0) return;
     }
   }
 
@@ -139,25 +146,29 @@ export class StateMachine implements Machine {
   apply(index: number, term: number, batch: Batch, entry: Uint8Array | null = null): AppliedBatch {
     this.#advance(index, term);
     this.header.clusterMs = Math.max(this.header.clusterMs, batch.clusterMs);
-    this.outcome = noOutcome();
+    this.outcome = emptyOutcome();
     this.values.begin(batch);
     this.regions.arrivals.releaseFreed();
     for (const command of batch.commands) {
       if (this.header.split.modulus > 0 && hasMovedKey(this, command)) continue;
-      if (!this.spanning.isIdle && this.#queueIfLocked(command, batch)) continue;
+      if (!this.crossPartition.isIdle && this.#queueIfLocked(command, batch)) continue;
       this.#execute(command);
       this.values.endCommand();
-      if (this.spanning.hasReleased) this.#executeUnblocked(batch);
+      if (this.crossPartition.hasReleased) this.#executeUnblocked(batch);
     }
     // A closing split takes effect once no key is locked and no joint Raft configuration is in effect.
-    if (this.header.split.stage === 'closes' && this.spanning.isIdle && this.header.config.votersOutgoing.length === 0)
+    if (
+      this.header.split.stage === 'closes' &&
+      this.crossPartition.isIdle &&
+      this.header.config.votersOutgoing.length === 0
+    )
       this.header.split = { ...this.header.split, stage: 'due' };
     this.outcome.settled.push(...this.regions.arrivals.takeSettled());
     const { changes, conflicts, stampsAhead } = this.values.end();
     if (changes.length > 0) this.store.defer(this.keys.feed(index), encodeChanges(changes, entry));
-    this.values.history.feedPurges.changed(changes);
+    this.values.history.feedPurges.onChanges(changes);
     for (const recording of this.recordings)
-      recording.changed(
+      recording.recordChanges(
         index,
         changes.map(({ key }) => key),
       );
@@ -212,14 +223,14 @@ export class StateMachine implements Machine {
    * waiting for them.
    */
   #queueIfLocked(command: Command, { replica }: Batch): boolean {
-    const wanted = lockRequestOf(this, command);
-    if (wanted === null || !this.spanning.conflictsWith(wanted.touch)) return false;
-    this.spanning.wait({ ...wanted, command: commandBytes(command), speaker: replica });
+    const request = lockRequestOf(this, command);
+    if (request === null || !this.crossPartition.conflictsWith(request.touch)) return false;
+    this.crossPartition.wait({ ...request, command: commandBytes(command), speaker: replica });
     return true;
   }
 
   #executeUnblocked({ replica }: Batch): void {
-    for (const { command, speaker } of this.spanning.ready()) {
+    for (const { command, speaker } of this.crossPartition.takeUnblocked()) {
       this.values.setWriter(speaker);
       this.#execute(decodeCommand(new ByteReader(command)));
       this.values.endCommand();
@@ -228,14 +239,14 @@ export class StateMachine implements Machine {
   }
 
   #execute(command: Command): void {
-    const type = typeOf(command);
+    const type = commandTypeOf(command);
     if ('id' in command) this.values.history.note = command.id.note ?? null;
     if ('apply' in type) type.apply(this, command as Parameters<typeof type.apply>[1]);
     else this.#executeClientWrite(command as ClientCommand, type);
   }
 
   /** Runs a client's write, unless it has already been applied, was fenced, or is too old. */
-  #executeClientWrite(command: ClientCommand, type: WriteType<ClientCommand>): void {
+  #executeClientWrite(command: ClientCommand, type: WriteDefinition<ClientCommand>): void {
     const { id } = command;
     const { results } = this.outcome;
     const session = this.sessionOf(id, this.header.sessionHorizonMs);
@@ -253,23 +264,24 @@ export class StateMachine implements Machine {
       return;
     }
     // A re-seeding replaces the state and would lose this write, so report it as not applied.
-    const result = this.header.reseeding === null ? withSubject(this.#resultOnce(command, type), command) : notApplied;
+    const result =
+      this.header.reseeding === null ? withResultKey(this.#runIdempotently(command, type), command) : notApplied;
     this.sessions.finish(id.client, session, { sequence: id.sequence, result });
     results.push({ id, result });
   }
 
-  #resultOnce(command: ClientCommand, type: WriteType<ClientCommand>): CommandResult {
+  #runIdempotently(command: ClientCommand, type: WriteDefinition<ClientCommand>): CommandResult {
     const { idempotency } = command.id;
     return idempotency === undefined
       ? type.answer(this, command)
-      : this.idempotency.once(idempotency, type.answer.bind(type, this, command));
+      : this.idempotency.runOnce(idempotency, type.answer.bind(type, this, command));
   }
 
   /** The result of a completed write; null if the client has acknowledged it and it was dropped. */
-  resultOf(session: Session, id: WriteName): CommandResult | null {
-    const owed = session.results.get(id.sequence);
-    if (owed !== undefined || !session.promoted.has(id.sequence)) return owed ?? null;
-    const first = this.receipts.firstOf(id);
+  resultOf(session: Session, id: ClientWriteId): CommandResult | null {
+    const keptResult = session.results.get(id.sequence);
+    if (keptResult !== undefined || !session.promoted.has(id.sequence)) return keptResult ?? null;
+    const first = this.receipts.findByWriteId(id);
     return first === null ? null : { kind: 'promoted', stamp: first.receipt.stamp, dot: first.dot };
   }
 
@@ -324,10 +336,10 @@ export class StateMachine implements Machine {
 
 const notApplied: CommandResult = { kind: 'notApplied' };
 
-function withSubject(result: CommandResult, command: ClientCommand): CommandResult | KeyedResult {
+function withResultKey(result: CommandResult, command: ClientCommand): CommandResult | KeyedResult {
   return isSmallResult(result) || !('key' in command) ? result : { ...result, subject: command.key };
 }
 
-function noOutcome(): Outcome {
+function emptyOutcome(): EntryOutcome {
   return { results: [], settled: [], ended: [], membersChanged: false, regionsChanged: false, conflictsDropped: 0 };
 }

@@ -22,7 +22,7 @@ export function tagged<T extends object>(tags: Tags<T>): Field<Partial<T>> {
     },
     read(r) {
       const value: Partial<Record<keyof T, unknown>> = {};
-      for (let left = r.count(); left > 0; left--) {
+      for (let remaining = r.count(); remaining > 0; remaining--) {
         const known = byTag.get(r.varint());
         const bytes = r.bytes();
         if (known !== undefined) value[known.name] = known.field.read(new ByteReader(bytes));
@@ -37,7 +37,7 @@ export const flag: Field<true> = { write: () => {}, read: () => true };
 
 /** Moves past tagged fields without decoding them. */
 export function skipTagged(reader: ByteReader): void {
-  for (let left = reader.count(); left > 0; left--) {
+  for (let remaining = reader.count(); remaining > 0; remaining--) {
     reader.varint();
     reader.skip(reader.varint());
   }

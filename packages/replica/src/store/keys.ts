@@ -81,10 +81,10 @@ export function mayHoldUserKeys({ from, to }: { readonly from: string; readonly 
 
 /** The storage keys of one partition's Raft state and log. */
 export interface RaftKeys {
-  readonly hard: string;
+  readonly hardState: string;
   readonly log: string;
   readonly generation: string;
-  readonly life: string;
+  readonly leaveCount: string;
   readonly resignation: string;
   readonly entry: (index: number) => string;
   readonly entriesFrom: string;
@@ -94,10 +94,10 @@ export interface RaftKeys {
 export function raftKeys(partition: PartitionId): RaftKeys {
   const p = hex(partition, 4);
   return {
-    hard: `r/${p}/hard`,
+    hardState: `r/${p}/hard`,
     log: `r/${p}/log`,
     generation: `r/${p}/gen`,
-    life: `r/${p}/life`,
+    leaveCount: `r/${p}/life`,
     resignation: `r/${p}/resigned`,
     entry: (index) => `l/${p}/${hex(index, 12)}`,
     entriesFrom: `l/${p}/`,
@@ -130,7 +130,7 @@ export interface StateKeys {
   readonly from: string;
   readonly to: string;
   readonly header: string;
-  readonly unswept: string;
+  readonly splitCleanup: string;
   readonly userFrom: string;
   readonly userTo: string;
   readonly user: (key: string) => string;
@@ -171,7 +171,7 @@ export function stateKeys(partition: PartitionId, generation: number): StateKeys
     from: base,
     to: `s/${hex(partition, 4)}/${generation}0`,
     header: `${base}h`,
-    unswept: `${base}m`,
+    splitCleanup: `${base}m`,
     userFrom: `${base}k/`,
     userTo: `${base}k0`,
     user: (key) => `${base}k/${key}`,

@@ -19,7 +19,7 @@ interface Index {
   /** The keys added since the last range scan, unsorted. */
   added: string[];
   /** The number of keys inserted individually into `ordered` since it was last rebuilt. */
-  inserted: number;
+  insertedCount: number;
 }
 
 /** An index is dropped when this many keys, plus a quarter of its size, are added without a range scan. */
@@ -63,7 +63,7 @@ export class OrderedMap<V> {
   set(key: string, value: V): void {
     const before = this.#values.size;
     this.#values.set(key, value);
-    if ((this.#indices.size > 0 || this.#kinds !== null) && this.#values.size > before) this.#added(key);
+    if ((this.#indices.size > 0 || this.#kinds !== null) && this.#values.size > before) this.#indexNewKey(key);
   }
 
   delete(key: string): void {
@@ -79,7 +79,7 @@ export class OrderedMap<V> {
     if (this.#values.size === 0) return;
     const kind = kindOf(from);
     for (const one of kind !== '' && kindOf(to) === kind ? [kind] : this.#kindsIn(from, to, reverse)) {
-      const ordered = this.#orderOf(one);
+      const ordered = this.#sortedKeysOf(one);
       const start = lowerBound(ordered, from);
       const end = lowerBound(ordered, to);
       for (let i = 0; i < end - start; i++) {
@@ -101,7 +101,7 @@ export class OrderedMap<V> {
     return reverse ? kinds.reverse() : kinds;
   }
 
-  #added(key: string): void {
+  #indexNewKey(key: string): void {
     if (this.#lastKind.length < stateKindLength || !key.startsWith(this.#lastKind)) this.#lastKind = kindOf(key);
     const kind = this.#lastKind;
     this.#kinds?.add(kind);
@@ -111,24 +111,24 @@ export class OrderedMap<V> {
     if (index.added.length > addedMax + index.ordered.length / 4) this.#indices.delete(kind);
   }
 
-  #orderOf(kind: string): readonly string[] {
+  #sortedKeysOf(kind: string): readonly string[] {
     const index = this.#indices.get(kind);
     if (index === undefined) {
       const ordered: string[] = [];
       for (const key of this.#values.keys(kind)) if (key.startsWith(kind) && kindOf(key) === kind) ordered.push(key);
       sort(ordered);
-      this.#indices.set(kind, { ordered, added: [], inserted: 0 });
+      this.#indices.set(kind, { ordered, added: [], insertedCount: 0 });
       return ordered;
     }
     if (index.added.length === 0) return index.ordered;
     const { ordered, added } = index;
-    if (added.length * insertRatio < ordered.length && index.inserted * 4 < ordered.length) {
+    if (added.length * insertRatio < ordered.length && index.insertedCount * 4 < ordered.length) {
       for (const key of added) insert(ordered, key);
-      index.inserted += added.length;
+      index.insertedCount += added.length;
       index.added = [];
       return ordered;
     }
-    index.inserted = 0;
+    index.insertedCount = 0;
     index.ordered = mergeSorted(index.ordered, sort(index.added), this.#values);
     index.added = [];
     return index.ordered;

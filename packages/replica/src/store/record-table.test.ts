@@ -41,7 +41,7 @@ describe('the record table', () => {
         saves.push({ batch: step, keys: [...dirty] });
         dirty.clear();
       } else if (dice < 52) {
-        if (table.durable(saves.shift()?.batch ?? 0)) listed.clear();
+        if (table.onDurable(saves.shift()?.batch ?? 0)) listed.clear();
       } else if (dice < 56) {
         for (const one of table.takeVolatileKeys()) listed.add(one);
         expect(keys.filter((one) => isVolatile(one) && !listed.has(one))).toEqual([]);
@@ -50,7 +50,7 @@ describe('the record table', () => {
         let found = table.get(key);
         if (found === undefined && wanted !== undefined && !isVolatile(key)) {
           evictions++;
-          found = table.keep(key, wanted);
+          found = table.cache(key, wanted);
         }
         expect(summary(found)).toBe(summary(wanted));
       }
@@ -62,7 +62,7 @@ describe('the record table', () => {
     const table = new RecordTable(budget, 0);
     const readAll = () => {
       const names = Array.from({ length: 5_000 }, (_, i) => `k${i}`);
-      for (const name of names) if (table.get(name) === undefined) table.keep(name, filled(1_000, 1));
+      for (const name of names) if (table.get(name) === undefined) table.cache(name, filled(1_000, 1));
       return names.filter((name) => table.get(name) !== undefined).length * 1_000;
     };
     expect(readAll()).toBeGreaterThan(budget / 2);
@@ -80,7 +80,7 @@ describe('the record table', () => {
     for (let i = 2; i < 10_000; i++) {
       table.write('a', source.fill(i));
       table.save(i);
-      table.durable(i);
+      table.onDurable(i);
     }
     expect(first).toEqual(filled(100, 1));
   });

@@ -6,7 +6,7 @@ const offsetBits = 16;
 const segmentBytes = 1 << offsetBits;
 const slotsMin = 64;
 /** An eviction rebuilds the index, so each one frees at least this fraction of the budget. */
-const evictedShare = 1 / 4;
+const evictedFractionMin = 1 / 4;
 
 /** A record is its state, the lengths of its key (2 bytes) and value (4 bytes), the key as UTF-8, and the value. */
 const headBytes = 7;
@@ -49,7 +49,7 @@ export class RecordTable {
   /** {@link takeVolatileKeys} has returned the keys before this position. */
   #listedTo: Position = 0;
   /** The key of the last lookup, because a command uses one key several times in a row. */
-  #key: string | null = null;
+  #lastKey: string | null = null;
   readonly #scratch: Uint8Array = new Uint8Array(storageKeyBytesMax);
   #keyBytes: Uint8Array = this.#scratch;
   #keyLength = 0;
@@ -80,7 +80,7 @@ export class RecordTable {
   }
 
   /** Returns a copy of the current value of a key that the table lacks, and keeps it if there is room. */
-  keep(key: string, value: Uint8Array): Uint8Array {
+  cache(key: string, value: Uint8Array): Uint8Array {
     if (this.#bytes > this.#bytesMax && !this.#evict()) return value.slice();
     this.#find(key);
     const position = this.#append(value, clean);
@@ -119,7 +119,7 @@ export class RecordTable {
   }
 
   /** Returns true if this completes a save. {@link takeVolatileKeys} then starts over. */
-  durable(batch: number): boolean {
+  onDurable(batch: number): boolean {
     if ((this.#saves[0]?.batch ?? Infinity) > batch) return false;
     this.#saves = this.#saves.filter((save) => save.batch > batch);
     this.#listedTo = 0;
@@ -161,7 +161,7 @@ export class RecordTable {
 
   /** Returns the position of the key's latest record, or -1. Leaves the key and its slot for {@link #append}. */
   #find(key: string): Position {
-    if (key !== this.#key) {
+    if (key !== this.#lastKey) {
       const isAscii = key.length <= storageKeyBytesMax && writeAscii(key, this.#scratch, 0);
       const bytes = isAscii ? this.#scratch : utf8Encode(key);
       const length = isAscii ? key.length : bytes.length;
@@ -170,7 +170,7 @@ export class RecordTable {
         hash = Math.imul(hash ^ (bytes[i] as number), 0x9e37_79b1);
         hash ^= hash >>> 15;
       }
-      this.#key = key;
+      this.#lastKey = key;
       this.#keyBytes = bytes;
       this.#keyLength = length;
       this.#hash = hash;
@@ -233,7 +233,7 @@ export class RecordTable {
   /** Returns false if too little is durable for an eviction. */
   #evict(): boolean {
     const durableCount = this.#volatileFrom >>> offsetBits;
-    const bytesMin = this.#bytesMax * evictedShare;
+    const bytesMin = this.#bytesMax * evictedFractionMin;
     const wantedBytes = this.#bytes - this.#bytesMax + bytesMin;
     let count = 0;
     let bytes = 0;

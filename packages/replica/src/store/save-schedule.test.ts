@@ -11,7 +11,7 @@ function writesUntilDue(keyOf: (count: number) => string, valueBytes: number): n
   const schedule = new SaveSchedule(options, 0);
   const value = new Uint8Array(valueBytes);
   let count = 0;
-  while (count < 100_000 && !schedule.isDue(0, store, [])) store.defer(keyOf(count++), value);
+  while (count < 100_000 && !schedule.shouldSave(0, store, [])) store.defer(keyOf(count++), value);
   return count;
 }
 
@@ -25,9 +25,9 @@ it('saves a quiet partition although another one is busy', () => {
   const schedule = new SaveSchedule(options, 0);
   const unsaved = { deferredCount: 1, deferredBytes: 1, changedBytes: 1 };
   const isDue = (nowMs: number): boolean =>
-    schedule.isDue(nowMs, unsaved, [
-      { state: { applied: nowMs }, appliedDurable: 0, log: { storedCommit: nowMs - 1, surplusEnd: () => 0 } },
-      { state: { applied: 5 }, appliedDurable: 0, log: { storedCommit: 4, surplusEnd: () => 0 } },
+    schedule.shouldSave(nowMs, unsaved, [
+      { state: { applied: nowMs }, appliedDurable: 0, log: { storedCommit: nowMs - 1, compactionTarget: () => 0 } },
+      { state: { applied: 5 }, appliedDurable: 0, log: { storedCommit: 4, compactionTarget: () => 0 } },
     ]);
   expect([isDue(100), isDue(200)]).toEqual([false, true]);
 });

@@ -4,16 +4,16 @@ interface LogLimits {
 }
 
 /** The progress of one partition. */
-export interface Progress {
+export interface PartitionProgress {
   readonly state: { readonly applied: number };
   /** The applied index of the saved state. The log cannot be compacted beyond it. */
   readonly appliedDurable: number;
-  /** A restart replays the log up to `storedCommit`. The entries up to `surplusEnd` exceed the log's limits. */
-  readonly log: { readonly storedCommit: number; surplusEnd(limits: LogLimits): number };
+  /** A restart replays the log up to `storedCommit`. The entries up to `compactionTarget` exceed the log's limits. */
+  readonly log: { readonly storedCommit: number; compactionTarget(limits: LogLimits): number };
 }
 
 /** The applied state that has not been saved. */
-export interface Unsaved {
+export interface UnsavedState {
   readonly deferredCount: number;
   /** The number of bytes that a save would write. */
   readonly deferredBytes: number;
@@ -45,7 +45,7 @@ export class SaveSchedule {
   #savedMs: number;
   #checkedMs: number;
   /** The applied index of each partition at the last check. */
-  #checked: readonly number[] = [];
+  #appliedAtCheck: readonly number[] = [];
 
   constructor({ replica, limits }: { readonly replica: number; readonly limits: LogLimits }, nowMs: number) {
     this.#limits = limits;
@@ -54,7 +54,7 @@ export class SaveSchedule {
     this.#checkedMs = nowMs;
   }
 
-  isDue(nowMs: number, unsaved: Unsaved, partitions: readonly Progress[]): boolean {
+  shouldSave(nowMs: number, unsaved: UnsavedState, partitions: readonly PartitionProgress[]): boolean {
     const { deferredCount, deferredBytes, changedBytes } = unsaved;
     if (deferredCount === 0) return false;
     const fill = Math.max(deferredCount / recordsMax, deferredBytes / bytesMax, changedBytes / changedBytesMax);
@@ -62,24 +62,28 @@ export class SaveSchedule {
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     const wasIdle = nowMs - this.#checkedMs >= 2 * checkEveryMs;
     const isOld = nowMs - this.#savedMs >= this.#scale * ageMsMax;
-    if (wasIdle || isOld || partitions.some(({ log, appliedDurable }) => log.surplusEnd(this.#limits) > appliedDurable))
+    if (
+      wasIdle ||
+      isOld ||
+      partitions.some(({ log, appliedDurable }) => log.compactionTarget(this.#limits) > appliedDurable)
+    )
       return true;
-    const checked = this.#checked;
+    const checked = this.#appliedAtCheck;
     const isBusy = partitions.some(({ state }, id) => state.applied !== checked[id]);
     const isReplayable = partitions.every(
       ({ log, appliedDurable }, id) => Math.max(log.storedCommit, appliedDurable) >= (checked[id] ?? 0),
     );
-    this.#check(nowMs, partitions);
+    this.#recordCheck(nowMs, partitions);
     return !isBusy || !isReplayable;
   }
 
-  saved(nowMs: number): void {
+  recordSave(nowMs: number): void {
     this.#savedMs = nowMs;
-    this.#check(nowMs, []);
+    this.#recordCheck(nowMs, []);
   }
 
-  #check(nowMs: number, partitions: readonly Progress[]): void {
+  #recordCheck(nowMs: number, partitions: readonly PartitionProgress[]): void {
     this.#checkedMs = nowMs;
-    this.#checked = partitions.map(({ state }) => state.applied);
+    this.#appliedAtCheck = partitions.map(({ state }) => state.applied);
   }
 }

@@ -7,23 +7,23 @@ import type { StorageRange, StorageReader, StorageRecord } from '../ports/storag
  * reaches the key.
  */
 export function* scanOver(
-  under: Pick<StorageReader, 'scan'>,
+  base: Pick<StorageReader, 'scan'>,
   range: StorageRange,
-  over: Iterator<string, void, undefined>,
+  overlayKeys: Iterator<string, void, undefined>,
   valueOf: (key: string) => Uint8Array | null,
 ): Iterable<StorageRecord> {
-  let next = over.next();
+  let next = overlayKeys.next();
   if (next.done === true) {
-    yield* under.scan(range);
+    yield* base.scan(range);
     return;
   }
   const { from, to, limit = Number.POSITIVE_INFINITY, reverse = false } = range;
   const sign = reverse ? -1 : 1;
   let count = 0;
-  for (const record of under.scan({ from, to, reverse })) {
+  for (const record of base.scan({ from, to, reverse })) {
     while (next.done !== true && sign * compareText(next.value, record.key) < 0) {
       const key = next.value;
-      next = over.next();
+      next = overlayKeys.next();
       const value = valueOf(key);
       if (value === null) continue;
       if (count++ >= limit) return;
@@ -34,7 +34,7 @@ export function* scanOver(
     count++;
     yield record;
   }
-  for (; next.done !== true && count < limit; next = over.next()) {
+  for (; next.done !== true && count < limit; next = overlayKeys.next()) {
     const value = valueOf(next.value);
     if (value === null) continue;
     count++;

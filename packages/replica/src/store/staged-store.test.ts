@@ -41,7 +41,7 @@ it.each([1, 2, 3])(
         else store.deferDelete(key);
         deferred.set(key, dice === 4 ? null : `${step}`);
       } else if (dice === 5) {
-        store.promoteDeferred();
+        store.saveDeferred();
         for (const [one, value] of deferred) batched.set(one, value);
         deferred.clear();
       } else if (dice < 8) {
@@ -53,7 +53,7 @@ it.each([1, 2, 3])(
         const oldest = underWay.shift();
         if (oldest === undefined) continue;
         memory.flushOne();
-        store.durable(oldest.id);
+        store.onDurable(oldest.id);
         expect(read(memory)).toEqual(oldest.content);
       }
       if (step % 3 === 0) expect(read(store)).toEqual(lines(new Map([...batched, ...deferred])));
@@ -66,9 +66,9 @@ it('holds no write in its overlay once all is durable', () => {
   const store = new StagedStore(memory);
   store.put('s/a', utf8Encode('1'));
   store.defer('s/a', utf8Encode('2'));
-  store.promoteDeferred();
+  store.saveDeferred();
   expect(store.get('s/a')).toEqual(utf8Encode('2'));
-  store.durable(store.takeBatch()?.id ?? 0);
+  store.onDurable(store.takeBatch()?.id ?? 0);
   expect(store.get('s/a')).toBeUndefined();
 });
 
@@ -79,8 +79,8 @@ it('forgets the keys of registers that were deleted before their save', () => {
     store.deferRegister(`s/0000/0/k/${round}`, utf8Encode('1'));
     expect(read(store)).toHaveLength(1);
     store.deferDelete(`s/0000/0/k/${round}`);
-    store.promoteDeferred();
-    store.durable(store.takeBatch()?.id ?? 0);
+    store.saveDeferred();
+    store.onDurable(store.takeBatch()?.id ?? 0);
   }
   const lookUps = vi.spyOn(memory, 'get');
   expect(read(store)).toEqual([]);
@@ -109,9 +109,9 @@ it('an early write causes no batch, and goes with the next one that holds no ear
   store.put('l/1', utf8Encode('x'));
   expect(nextBatch()).toEqual(['l/1', 's/first']);
   expect(store.deferredBytes).toBe('s/state'.length + 1);
-  store.promoteDeferred();
+  store.saveDeferred();
   store.deferEarly('s/second', utf8Encode('x'));
   expect(nextBatch()).toEqual(['s/state']);
-  store.promoteDeferred();
+  store.saveDeferred();
   expect(nextBatch()).toEqual(['s/second']);
 });

@@ -9,7 +9,7 @@ import { scanOver } from './scan-over.ts';
 type LazyValue = () => Uint8Array;
 
 /** A write in the overlay that is not yet durable. */
-interface Staged {
+interface StagedWrite {
   readonly key: string;
   /**
    * Null for a delete. A lazy value is encoded before it enters a batch, and then stays unchanged until the batch is
@@ -41,7 +41,7 @@ const registerBytesMax = 16 * 1_024 * 1_024;
  *
  * - `put` and `delete` enter the next batch. They are for data that must be durable before a message or acknowledgment
  *   is sent: the log, the hard state and pending writes.
- * - `defer` and `deferDelete` wait for {@link promoteDeferred}. They are for applied state, which the log can rebuild,
+ * - `defer` and `deferDelete` wait for {@link saveDeferred}. They are for applied state, which the log can rebuild,
  *   and which would otherwise cost each call a second sync. Repeated changes of a key cost one write. All deferred
  *   writes enter the same batch, so the applied index always matches the data (etcd #13766).
  *
@@ -54,19 +54,19 @@ export class StagedStore implements StorageReader {
   readonly #registers: RecordTable;
   /** The keys of the registers that storage may lack, as of the last scan. */
   #registerKeys: OrderedMap<true> = new OrderedMap();
-  readonly #overlay: OrderedMap<Staged> = new OrderedMap();
+  readonly #overlay: OrderedMap<StagedWrite> = new OrderedMap();
   /** The writes of the next batch, in order. */
-  #current: (Staged | StorageWrite)[] = [];
-  #deferred: Staged[] = [];
+  #nextWrites: (StagedWrite | StorageWrite)[] = [];
+  #deferred: StagedWrite[] = [];
   /** Deferred writes that may enter a batch before the others. */
-  #early: Staged[] = [];
+  #early: StagedWrite[] = [];
   /** True if the next batch includes the deferred writes. */
   #isSaving = false;
   #deferredBytes = 0;
   #changedBytes = 0;
   /** The batches that were taken and are not yet durable, oldest first. */
-  readonly #inFlight: { readonly id: number; readonly writes: readonly (Staged | StorageWrite)[] }[] = [];
-  #nextBatch = 1;
+  readonly #inFlight: { readonly id: number; readonly writes: readonly (StagedWrite | StorageWrite)[] }[] = [];
+  #nextBatchId = 1;
   #trackers: readonly ChangeTracker[] = [];
 
   constructor(storage: StorageSource) {
@@ -84,7 +84,7 @@ export class StagedStore implements StorageReader {
     if (cached !== undefined) return cached;
     const value = this.#getUncached(key);
     if (value === undefined) return undefined;
-    return isRegister(value) ? this.#registers.keep(key, value) : value.slice();
+    return isRegister(value) ? this.#registers.cache(key, value) : value.slice();
   }
 
   scan(range: StorageRange): Iterable<StorageRecord> {
@@ -108,15 +108,15 @@ export class StagedStore implements StorageReader {
 
   /** Like {@link defer}, for the record of a user's key that holds a register. `value` is copied. */
   deferRegister(key: string, value: Uint8Array): void {
-    this.#changed(key, key.length + value.length);
+    this.#recordChange(key, key.length + value.length);
     this.#registers.write(key, value);
   }
 
   /**
    * Like {@link defer}, for a value that changes more often than it is saved. `encode` runs when it is read or saved.
    */
-  deferLazy(key: string, make: () => Uint8Array): void {
-    this.#defer(key, make);
+  deferLazy(key: string, encode: () => Uint8Array): void {
+    this.#defer(key, encode);
   }
 
   /**
@@ -127,7 +127,7 @@ export class StagedStore implements StorageReader {
   deferEarly(key: string, value: Uint8Array): void {
     this.#defer(key, value);
     this.#changedBytes -= key.length + value.length;
-    this.#early.push(this.#overlay.get(key) as Staged);
+    this.#early.push(this.#overlay.get(key) as StagedWrite);
   }
 
   deferDelete(key: string): void {
@@ -135,10 +135,10 @@ export class StagedStore implements StorageReader {
   }
 
   /** Tracks deferred writes in `tracker` until the returned function is called. */
-  trackChanges(follower: ChangeTracker): () => void {
-    this.#trackers = [...this.#trackers, follower];
+  trackChanges(tracker: ChangeTracker): () => void {
+    this.#trackers = [...this.#trackers, tracker];
     return () => {
-      this.#trackers = this.#trackers.filter((one) => one !== follower);
+      this.#trackers = this.#trackers.filter((one) => one !== tracker);
     };
   }
 
@@ -156,15 +156,15 @@ export class StagedStore implements StorageReader {
   }
 
   /** Puts all deferred writes into the next batch. */
-  promoteDeferred(): void {
+  saveDeferred(): void {
     for (const staged of this.#deferred) {
       if (staged.isOvertaken || !staged.isDeferred) continue;
       valueOf(staged);
       staged.isDeferred = false;
-      this.#current.push(staged);
+      this.#nextWrites.push(staged);
     }
-    this.#current = this.#current.concat(this.#registers.save(this.#nextBatch));
-    this.#isSaving = this.#current.length > 0;
+    this.#nextWrites = this.#nextWrites.concat(this.#registers.save(this.#nextBatchId));
+    this.#isSaving = this.#nextWrites.length > 0;
     this.#early = [];
     this.#deferred = [];
     this.#deferredBytes = 0;
@@ -173,12 +173,12 @@ export class StagedStore implements StorageReader {
 
   /** True if {@link takeBatch} would return a batch. */
   get hasBatch(): boolean {
-    return this.#current.length > 0;
+    return this.#nextWrites.length > 0;
   }
 
   /** The id that the next batch will have. */
   get nextBatchId(): number {
-    return this.#nextBatch;
+    return this.#nextBatchId;
   }
 
   /** The number of batches that were taken and are not yet durable. */
@@ -193,19 +193,19 @@ export class StagedStore implements StorageReader {
     if (!this.hasBatch) return null;
     // A batch that contains a save must store exactly the state at its applied index, so it takes no later early
     // writes.
-    if (!this.#isSaving && this.#early.length > 0) this.#promoteEarly();
+    if (!this.#isSaving && this.#early.length > 0) this.#batchEarlyWrites();
     this.#isSaving = false;
-    const id = this.#nextBatch++;
-    const writes = this.#current;
+    const id = this.#nextBatchId++;
+    const writes = this.#nextWrites;
     this.#inFlight.push({ id, writes });
-    this.#current = [];
+    this.#nextWrites = [];
     return { id, writes: writes as readonly StorageWrite[] };
   }
 
   /** Records that all batches up to `id` are durable, and removes their writes from the overlay. */
-  durable(id: number): void {
-    assert(id < this.#nextBatch, 'a batch is durable that was never taken', { id, next: this.#nextBatch });
-    if (this.#registers.durable(id)) this.#registerKeys = new OrderedMap();
+  onDurable(id: number): void {
+    assert(id < this.#nextBatchId, 'a batch is durable that was never taken', { id, next: this.#nextBatchId });
+    if (this.#registers.onDurable(id)) this.#registerKeys = new OrderedMap();
     for (;;) {
       const oldest = this.#inFlight[0];
       if (oldest === undefined || oldest.id > id) return;
@@ -230,17 +230,17 @@ export class StagedStore implements StorageReader {
     return scanOver(this.durableSource, range, keys, (key) => this.get(key) ?? null);
   }
 
-  #changed(key: string, bytes: number): void {
+  #recordChange(key: string, bytes: number): void {
     this.#changedBytes += bytes;
     for (const { prefix, changed } of this.#trackers) if (key.startsWith(prefix)) changed.add(key);
   }
 
-  #promoteEarly(): void {
+  #batchEarlyWrites(): void {
     for (const staged of this.#early) {
       if (staged.isOvertaken || !staged.isDeferred) continue;
       staged.isDeferred = false;
       this.#deferredBytes -= staged.bytes;
-      this.#current.push(staged);
+      this.#nextWrites.push(staged);
     }
     this.#early = [];
   }
@@ -248,13 +248,13 @@ export class StagedStore implements StorageReader {
   #write(key: string, value: Uint8Array | null): void {
     this.#registers.remove(key);
     const staged = { key, value, bytes: 0, isDeferred: false, isOvertaken: false };
-    this.#current.push(this.#stage(staged, this.#overlay.get(key)));
+    this.#nextWrites.push(this.#stage(staged, this.#overlay.get(key)));
   }
 
-  #defer(key: string, value: Staged['value']): void {
+  #defer(key: string, value: StagedWrite['value']): void {
     const bytes = key.length + bytesOf(value);
     this.#deferredBytes += bytes;
-    this.#changed(key, bytes);
+    this.#recordChange(key, bytes);
     this.#registers.remove(key);
     const before = this.#overlay.get(key);
     if (before?.isDeferred !== true) {
@@ -266,18 +266,18 @@ export class StagedStore implements StorageReader {
     before.bytes = bytes;
   }
 
-  #stage(staged: Staged, before: Staged | undefined): Staged {
+  #stage(staged: StagedWrite, before: StagedWrite | undefined): StagedWrite {
     if (before !== undefined) before.isOvertaken = true;
     this.#overlay.set(staged.key, staged);
     return staged;
   }
 }
 
-function bytesOf(value: Staged['value']): number {
+function bytesOf(value: StagedWrite['value']): number {
   return typeof value === 'function' ? lazyValueBytes : (value?.length ?? 0);
 }
 
-function valueOf(staged: Staged): Uint8Array | null {
+function valueOf(staged: StagedWrite): Uint8Array | null {
   if (typeof staged.value === 'function') staged.value = staged.value();
   return staged.value;
 }

@@ -3,7 +3,7 @@ import type { LogBatch } from '../ports/link.ts';
 import type { LinkEffects, ReplicaLimits, ReplicaTiming } from '../turn/replica-api.ts';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
-import { handshakeWords } from '../turn/announcement.ts';
+import { handshakeFeatures } from '../turn/announcement.ts';
 import { World, type Call } from './world.ts';
 
 export interface RegionsOptions {
@@ -94,7 +94,7 @@ export class RegionsWorld {
           timing: options.timing ?? {},
           limits: options.limits ?? {},
           keepsPreviousVersion: options.upgraded?.includes(region) ?? false,
-          featuresOf: (node) => options.featuresOf?.(region, node) ?? handshakeWords,
+          featuresOf: (node) => options.featuresOf?.(region, node) ?? handshakeFeatures,
           onLink: (node, effects) => this.#carry(region, node, effects),
         }),
       );

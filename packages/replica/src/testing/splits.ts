@@ -29,9 +29,7 @@ export function isSplit(world: World, count: number): boolean {
   return world.names.every((name) => {
     if (!world.isUp(name)) return true;
     const partitions = world.replica(name).partitionsForTests;
-    return (
-      partitions.length === count && partitions.every((one) => one.slice.modulus === count && !one.division.hasWork)
-    );
+    return partitions.length === count && partitions.every((one) => one.slice.modulus === count && !one.split.hasWork);
   });
 }
 

@@ -41,7 +41,7 @@ export class StateBench {
   /** Saves the state and opens it again, with empty caches. Returns the number and size of the records that were written. */
   reopen(): { records: number; bytes: number } {
     this.state.save();
-    this.#store.promoteDeferred();
+    this.#store.saveDeferred();
     const writes = this.#store.takeBatch()?.writes ?? [];
     this.#storage.enqueue(writes.map(({ key, value }) => ({ key, value })));
     this.#storage.flushOne();

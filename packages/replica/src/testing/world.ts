@@ -10,7 +10,7 @@ import {
 } from '@skerry/base';
 import { decodePeerFrame, encodePeerFrame } from '../turn/peer-frame.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
-import { handshakeWords } from '../turn/announcement.ts';
+import { handshakeFeatures } from '../turn/announcement.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import type { RegionContacts } from '../ports/link.ts';
 import type { StorageRecord } from '../ports/storage.ts';
@@ -200,7 +200,11 @@ export class World {
 
   /** Notifies `one` that it is connected to `other`. */
   #connect(one: Machine, other: Machine): void {
-    one.replica?.peerUp(other.name, this.#now(one), new Set(this.#options.featuresOf?.(other.name) ?? handshakeWords));
+    one.replica?.peerUp(
+      other.name,
+      this.#now(one),
+      new Set(this.#options.featuresOf?.(other.name) ?? handshakeFeatures),
+    );
   }
 
   /** Kills the node's process, which loses all writes that are not durable. */
@@ -418,7 +422,7 @@ export class World {
     if (!machine.hangs && this.#nowMs % this.syncEveryMs === 0 && machine.batches.length > 0) {
       for (const id of machine.batches.splice(0)) {
         machine.storage.flushOne();
-        replica.durable(id, now);
+        replica.onDurable(id, now);
       }
     }
     if (this.#nowMs % defaultTiming.tickMs === 0) replica.tick(now);

@@ -7,7 +7,7 @@ import {
   idAt,
   participantsOf,
   partOf,
-  textOfName,
+  attemptKey,
   locksOfTxn,
   type CrossPartitionTxn,
 } from '../state/transactions/cross-partition-txn.ts';
@@ -26,31 +26,31 @@ interface Submission {
   readonly timeoutMs: number | null;
   readonly waiter: WriteWaiter;
   /** If true, the result is reported immediately, because `waiter` itself waits until the writes are visible. */
-  readonly tellsAtOnce: boolean;
+  readonly skipsVisibilityWait: boolean;
 }
 
 interface Call {
   readonly txn: CrossPartitionTxn;
   readonly waiter: WriteWaiter;
   /** Receives the result from the home partition's log. */
-  readonly ofHome: WriteWaiter;
+  readonly homeWaiter: WriteWaiter;
   readonly home: Participant;
   /** Null for a blocking call. */
   readonly deadlineMs: number | null;
   /** The partitions in which this node's pending writes to the transaction's keys must be promoted first. */
-  readonly gated: Set<PartitionId>;
+  readonly awaitingPromotion: Set<PartitionId>;
   /** True once the transaction may be in some partition's log. */
-  begun: boolean;
+  isStarted: boolean;
   /** When the transaction was last sent to the first participant. */
-  toldMs: number;
+  sentMs: number;
 }
 
 /** A result that is withheld until its writes are visible through this node. */
 interface WithheldResult {
   readonly call: Call;
-  readonly end: Extract<WriteOutcome, { kind: 'txn' }>;
+  readonly outcome: Extract<WriteOutcome, { kind: 'txn' }>;
   /** The state of the confirming read for each partition on other nodes: sent (`asked`) or completed (`heard`). */
-  readonly looked: Map<PartitionId, 'asked' | 'heard'>;
+  readonly remoteReads: Map<PartitionId, 'asked' | 'heard'>;
 }
 
 /**
@@ -59,9 +59,9 @@ interface WithheldResult {
  */
 export function needsAtomicReplication(txn: CrossPartitionTxn, partitions: readonly Participant[]): boolean {
   // Check the options too, because the configured regions may not be recorded in every partition yet.
-  const isAlone = ({ state, turn }: Participant): boolean =>
+  const isSingleRegion = ({ state, turn }: Participant): boolean =>
     state.header.regions.size === 0 && turn.options.regions.every(({ region }) => region === turn.options.region);
-  if (partitions.every(isAlone)) return false;
+  if (partitions.every(isSingleRegion)) return false;
   return participantsOf(txn).filter((id) => locksOfTxn(partOf(txn, id)).writes.length > 0).length > 1;
 }
 
@@ -73,70 +73,73 @@ export function needsAtomicReplication(txn: CrossPartitionTxn, partitions: reado
  */
 export class CrossPartitionCalls {
   readonly #partitions: readonly Participant[];
-  readonly #passing: TransactionRelay;
+  readonly #relay: TransactionRelay;
   readonly #places: PartitionLocator;
   #calls: Call[] = [];
   #withheld: WithheldResult[] = [];
   /** When the command that enables atomic replication (`txnAbroad`) was last sent to each home partition. */
   readonly #featureRequestedMs: Map<PartitionId, number> = new Map();
 
-  constructor(partitions: readonly Participant[], passing: TransactionRelay, places: PartitionLocator) {
+  constructor(partitions: readonly Participant[], relay: TransactionRelay, places: PartitionLocator) {
     this.#partitions = partitions;
-    this.#passing = passing;
+    this.#relay = relay;
     this.#places = places;
   }
 
-  submit(txn: CrossPartitionTxn, { retry, timeoutMs, waiter, tellsAtOnce }: Submission): void {
+  submit(txn: CrossPartitionTxn, { retry, timeoutMs, waiter, skipsVisibilityWait }: Submission): void {
     const home = this.#partitions[txn.home] as Participant;
     const { turn } = home;
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs;
     const call: Call = {
       txn,
       waiter,
-      ofHome: { open: true, tell: (end) => (tellsAtOnce ? tell(waiter, end) : this.#ended(call, end)) },
+      homeWaiter: {
+        open: true,
+        tell: (outcome) => (skipsVisibilityWait ? tell(waiter, outcome) : this.#onOutcome(call, outcome)),
+      },
       home,
       deadlineMs,
-      gated: new Set(participantsOf(txn)),
-      begun: false,
-      toldMs: Number.NEGATIVE_INFINITY,
+      awaitingPromotion: new Set(participantsOf(txn)),
+      isStarted: false,
+      sentMs: Number.NEGATIVE_INFINITY,
     };
     this.#calls.push(call);
     // Another node may already have put the transaction into a log.
     if (retry) this.#begin(call);
-    for (const id of [...call.gated]) {
-      const { pending, gates } = this.#partitions[id] as Participant;
+    for (const id of [...call.awaitingPromotion]) {
+      const { pending, pendingWriteBarriers } = this.#partitions[id] as Participant;
       const { writes, reads } = locksOfTxn(partOf(txn, id));
-      gates.wait(
+      pendingWriteBarriers.wait(
         [...writes, ...reads].flatMap((key) => pending.ofKey(key)),
-        () => call.gated.delete(id),
+        () => call.awaitingPromotion.delete(id),
         () => waiter.open,
       );
     }
     if (deadlineMs === null) return;
     turn.at(deadlineMs, () => {
-      if (!call.begun) tell(waiter, { kind: 'timedOut' });
+      if (!call.isStarted) tell(waiter, { kind: 'timedOut' });
     });
   }
 
   /** Starts the transactions that are ready, and retransmits those that may have been lost. */
   flush(): void {
     if (this.#calls.length === 0) return;
-    this.#calls = this.#calls.filter(({ waiter, ofHome }) => {
-      if (!waiter.open) ofHome.open = false;
-      return ofHome.open;
+    this.#calls = this.#calls.filter(({ waiter, homeWaiter }) => {
+      if (!waiter.open) homeWaiter.open = false;
+      return homeWaiter.open;
     });
     for (const call of this.#calls) {
       const { now, options } = call.home.turn;
-      if (now.monoMs - call.toldMs < options.timing.forwardRetryMs || this.#isGated(call)) continue;
-      if (!participantsOf(call.txn).every((id) => this.#passing.canReach(id)) || !this.#ensureReplicationFeature(call))
+      if (now.monoMs - call.sentMs < options.timing.forwardRetryMs || this.#awaitsPromotion(call)) continue;
+      if (!participantsOf(call.txn).every((id) => this.#relay.canReach(id)) || !this.#ensureReplicationFeature(call))
         continue;
-      if (!call.begun) this.#begin(call);
+      if (!call.isStarted) this.#begin(call);
       // The result was already known, and `#begin` has delivered it.
-      if (!call.ofHome.open) continue;
-      call.toldMs = now.monoMs;
+      if (!call.homeWaiter.open) continue;
+      call.sentMs = now.monoMs;
       const [first] = participantsOf(call.txn);
       if (first !== undefined)
-        this.#passing.send(first, { kind: 'txnPrepare', id: idAt(call.txn, first), txn: call.txn, votes: [] });
+        this.#relay.send(first, { kind: 'txnPrepare', id: idAt(call.txn, first), txn: call.txn, votes: [] });
     }
   }
 
@@ -147,10 +150,10 @@ export class CrossPartitionCalls {
   #ensureReplicationFeature({ txn, home }: Call): boolean {
     if (home.state.header.features.has(remoteTxnFeature) || !needsAtomicReplication(txn, this.#partitions)) return true;
     const { now, options } = home.turn;
-    const toldMs = this.#featureRequestedMs.get(txn.home) ?? Number.NEGATIVE_INFINITY;
-    if (now.monoMs - toldMs < options.timing.forwardRetryMs) return false;
+    const requestedMs = this.#featureRequestedMs.get(txn.home) ?? Number.NEGATIVE_INFINITY;
+    if (now.monoMs - requestedMs < options.timing.forwardRetryMs) return false;
     this.#featureRequestedMs.set(txn.home, now.monoMs);
-    for (const id of new Set([0 as PartitionId, txn.home])) this.#passing.send(id, { kind: 'txnAbroad' });
+    for (const id of new Set([0 as PartitionId, txn.home])) this.#relay.send(id, { kind: 'txnAbroad' });
     return false;
   }
 
@@ -159,19 +162,19 @@ export class CrossPartitionCalls {
    */
   reportVisible(): void {
     if (this.#withheld.length === 0) return;
-    this.#withheld = this.#withheld.filter((late) => {
-      const { waiter } = late.call;
-      if (waiter.open && this.#isVisible(late)) tell(waiter, late.end);
+    this.#withheld = this.#withheld.filter((withheld) => {
+      const { waiter } = withheld.call;
+      if (waiter.open && this.#isVisible(withheld)) tell(waiter, withheld.outcome);
       return waiter.open;
     });
   }
 
-  #ended(call: Call, end: WriteOutcome): void {
+  #onOutcome(call: Call, outcome: WriteOutcome): void {
     const { waiter, home, deadlineMs } = call;
-    if (end.kind !== 'txn') return tell(waiter, end);
-    const late: WithheldResult = { call, end, looked: new Map() };
-    if (this.#isVisible(late)) return tell(waiter, end);
-    this.#withheld.push(late);
+    if (outcome.kind !== 'txn') return tell(waiter, outcome);
+    const withheld: WithheldResult = { call, outcome, remoteReads: new Map() };
+    if (this.#isVisible(withheld)) return tell(waiter, outcome);
+    this.#withheld.push(withheld);
     const { turn } = home;
     if (deadlineMs !== null)
       turn.at(deadlineMs + turn.options.timing.fenceGraceMs, () => tell(waiter, { kind: 'undecided' }));
@@ -180,54 +183,56 @@ export class CrossPartitionCalls {
   /**
    * True if, for readers at this node, every participant has applied its part, or has prepared a part that only reads.
    */
-  #isVisible(late: WithheldResult): boolean {
-    const { txn } = late.call;
-    const branch = late.end.succeeded ? 'then' : 'otherwise';
+  #isVisible(withheld: WithheldResult): boolean {
+    const { txn } = withheld.call;
+    const branch = withheld.outcome.succeeded ? 'then' : 'otherwise';
     const others = participantsOf(txn).filter((id) => id !== txn.home);
     // `filter` does not stop early, so the reads of all partitions on other nodes start concurrently.
-    const isAllHeard =
-      others.filter((id) => this.#places.isAway(id) && !this.#isConfirmedRemotely(late, id)).length === 0;
+    const areAllConfirmed =
+      others.filter((id) => this.#places.isRemote(id) && !this.#isConfirmedRemotely(withheld, id)).length === 0;
     return others.every((id) => {
-      if (this.#places.isAway(id)) return isAllHeard;
-      const { sessions, spanning } = (this.#partitions[id] as Participant).state;
+      if (this.#places.isRemote(id)) return areAllConfirmed;
+      const { sessions, crossPartition } = (this.#partitions[id] as Participant).state;
       const { client, sequence } = idAt(txn, id);
       if (sessions.find(client)?.done.has(sequence) === true) return true;
-      return spanning.prepared.has(textOfName(txn)) && partOf(txn, id)[branch].every(({ kind }) => kind === 'get');
+      return (
+        crossPartition.prepared.has(attemptKey(txn)) && partOf(txn, id)[branch].every(({ kind }) => kind === 'get')
+      );
     });
   }
 
-  #isConfirmedRemotely({ call, end, looked }: WithheldResult, id: PartitionId): boolean {
-    if (!looked.has(id)) {
-      looked.set(id, 'asked');
+  #isConfirmedRemotely({ call, outcome, remoteReads }: WithheldResult, id: PartitionId): boolean {
+    if (!remoteReads.has(id)) {
+      remoteReads.set(id, 'asked');
       const { compares, then, otherwise } = partOf(call.txn, id);
-      const written = (end.succeeded ? then : otherwise).find(({ kind }) => kind !== 'get');
+      const written = (outcome.succeeded ? then : otherwise).find(({ kind }) => kind !== 'get');
       const { key } = written ?? ([...compares, ...then, ...otherwise][0] as { key: string });
-      this.#places.look(key, {
+      this.#places.readKey(key, {
         isOpen: () => call.waiter.open,
         answer: (answer) => {
-          if (answer.kind === 'error' && answer.code === 'OVERLOADED') looked.delete(id);
-          else looked.set(id, 'heard');
+          if (answer.kind === 'error' && answer.code === 'OVERLOADED') remoteReads.delete(id);
+          else remoteReads.set(id, 'heard');
         },
       });
     }
-    return looked.get(id) === 'heard';
+    return remoteReads.get(id) === 'heard';
   }
 
   /**
    * Ignores partitions that have moved off this node. Their pending writes were handed off, so this node does not see
    * the promotion.
    */
-  #isGated({ gated }: Call): boolean {
-    for (const id of gated) if (!this.#places.isAway(id)) return true;
+  #awaitsPromotion({ awaitingPromotion: gated }: Call): boolean {
+    for (const id of gated) if (!this.#places.isRemote(id)) return true;
     return false;
   }
 
   /** Starts waiting for the result. From here on, only the home partition's log can determine the outcome. */
   #begin(call: Call): void {
-    const { txn, ofHome, home, deadlineMs } = call;
-    call.begun = true;
+    const { txn, homeWaiter, home, deadlineMs } = call;
+    call.isStarted = true;
     if (this.#partitions[0]?.state.header.features.has(crossPartitionTxnFeature) === false)
-      this.#passing.send(0 as PartitionId, { kind: 'txnInUse' });
+      this.#relay.send(0 as PartitionId, { kind: 'txnInUse' });
     const { monoMs } = home.turn.now;
     const id: CommandId = txn.id;
     home.writes.submit({
@@ -235,7 +240,7 @@ export class CrossPartitionCalls {
       keys: [],
       retry: true,
       timeoutMs: deadlineMs === null ? null : Math.max(0, deadlineMs - monoMs),
-      waiter: ofHome,
+      waiter: homeWaiter,
     });
   }
 }

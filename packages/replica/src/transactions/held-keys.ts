@@ -3,7 +3,7 @@ import type { WaitingRead } from '../group/reads.ts';
 
 type Source = Pick<PartitionCore, 'state'> & { linearize(read: WaitingRead): void };
 
-interface Wait {
+interface BlockedRead {
   /** The names of the transactions that must still end, because they may write the keys being read. */
   left: readonly string[];
   readonly run: () => void;
@@ -15,9 +15,9 @@ interface Wait {
  * already be committed and acknowledged before this partition learns of the decision, so a read waits until the
  * transaction has ended in this partition.
  */
-export class HeldKeys {
+export class LockedKeyReads {
   readonly #partition: Source;
-  #waits: Wait[] = [];
+  #waits: BlockedRead[] = [];
 
   constructor(partition: Source) {
     this.#partition = partition;
@@ -27,23 +27,23 @@ export class HeldKeys {
    * Runs a consistent read of the keys that `matchesKey` selects, once this node has applied everything committed so far
    * and no transaction locks them.
    */
-  whenReadable(matchesKey: (key: string) => boolean, wait: Omit<Wait, 'left'>): void {
-    this.#partition.linearize({ isOpen: wait.isOpen, serve: () => this.#whenFree(matchesKey, wait) });
+  whenReadable(matchesKey: (key: string) => boolean, wait: Omit<BlockedRead, 'left'>): void {
+    this.#partition.linearize({ isOpen: wait.isOpen, serve: () => this.#whenUnlocked(matchesKey, wait) });
   }
 
   /** Later transactions do not matter, because the read can be ordered before them. */
-  #whenFree(matchesKey: (key: string) => boolean, { run, isOpen }: Omit<Wait, 'left'>): void {
-    const { spanning } = this.#partition.state;
-    const left = spanning.prepared.size === 0 ? [] : spanning.writersOf(matchesKey);
+  #whenUnlocked(matchesKey: (key: string) => boolean, { run, isOpen }: Omit<BlockedRead, 'left'>): void {
+    const { crossPartition } = this.#partition.state;
+    const left = crossPartition.prepared.size === 0 ? [] : crossPartition.writersOf(matchesKey);
     if (left.length === 0) run();
     else this.#waits.push({ left, run, isOpen });
   }
 
   /** Runs the reads whose transactions have all ended. Called after the partition has applied entries. */
-  applied(): void {
+  onApplied(): void {
     if (this.#waits.length === 0) return;
-    const { prepared } = this.#partition.state.spanning;
-    const done: Wait[] = [];
+    const { prepared } = this.#partition.state.crossPartition;
+    const done: BlockedRead[] = [];
     this.#waits = this.#waits.filter((wait) => {
       wait.left = wait.left.filter((name) => prepared.has(name));
       if (wait.left.length === 0) done.push(wait);

@@ -17,7 +17,7 @@ const checkEveryMs = 200;
 /**
  * The other participants wait this long for the first partition to apply the transaction, before they try themselves.
  */
-const othersAfterMs = 1_000;
+const fallbackAfterMs = 1_000;
 /**
  * After this long, a missing key counts as deleted, because the value that the transaction deleted would have arrived.
  */
@@ -32,13 +32,13 @@ const retryMsMax = 2_000;
 /** The latest attempt to apply a transaction. */
 interface Attempt {
   readonly sequence: number;
-  readonly waitMs: number;
-  readonly againMs: number;
+  readonly backoffMs: number;
+  readonly retryAtMs: number;
 }
 
 /** A remote transaction of which one partition holds back a part, and since when. */
 interface HeldTransaction {
-  readonly whole: TxnWriteSet;
+  readonly writeSet: TxnWriteSet;
   readonly sinceMs: number;
   attempt: Attempt | null;
 }
@@ -50,18 +50,18 @@ interface HeldTransaction {
  */
 export class RemoteTransactions {
   readonly #partitions: readonly Participant[];
-  readonly #passing: TransactionRelay;
+  readonly #relay: TransactionRelay;
   readonly #places: PartitionLocator;
   /** Keyed by a partition that this node leads, and then by the transaction's name. */
   readonly #waiting: Map<PartitionId, Map<string, HeldTransaction>> = new Map();
   /** Supplies the client ID. The sequence numbers continue when it changes. */
   readonly #ids: InternalCommandIds;
   #sequence = 0;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(partitions: readonly Participant[], passing: TransactionRelay, places: PartitionLocator) {
+  constructor(partitions: readonly Participant[], relay: TransactionRelay, places: PartitionLocator) {
     this.#partitions = partitions;
-    this.#passing = passing;
+    this.#relay = relay;
     this.#places = places;
     this.#ids = new InternalCommandIds(partitions[0] as Participant);
   }
@@ -72,23 +72,24 @@ export class RemoteTransactions {
     // A partition stays awake while it holds back a part.
     for (const id of schedule.active) {
       if (!schedule.isAwake(id)) continue;
-      for (const whole of (this.#partitions[id] as Participant).state.regions.arrivals.takeNewlyUnblocked())
-        this.#onPartReady(whole);
+      for (const writeSet of (this.#partitions[id] as Participant).state.regions.arrivals.takeNewlyUnblocked())
+        this.#onPartReady(writeSet);
     }
-    if (monoMs - this.#lookedMs < checkEveryMs && this.#waiting.size === 0) return;
-    const isDue = monoMs - this.#lookedMs >= checkEveryMs;
-    if (isDue) this.#lookedMs = monoMs;
-    for (const id of this.#waiting.keys()) if (!this.#leadsArrivals(id)) this.#waiting.delete(id);
+    if (monoMs - this.#checkedMs < checkEveryMs && this.#waiting.size === 0) return;
+    const isFullCheck = monoMs - this.#checkedMs >= checkEveryMs;
+    if (isFullCheck) this.#checkedMs = monoMs;
+    for (const id of this.#waiting.keys()) if (!this.#leadsWithHeldParts(id)) this.#waiting.delete(id);
     for (const id of schedule.active) {
-      if (!schedule.isAwake(id) || !this.#leadsArrivals(id)) continue;
+      if (!schedule.isAwake(id) || !this.#leadsWithHeldParts(id)) continue;
       const partition = this.#partitions[id] as Participant;
-      if (isDue)
-        for (const whole of partition.state.regions.arrivals.unblockedTransactions()) this.#try(partition, whole);
-      else this.#tryAgain(partition);
+      if (isFullCheck)
+        for (const writeSet of partition.state.regions.arrivals.unblockedTransactions())
+          this.#tryApply(partition, writeSet);
+      else this.#retryDue(partition);
     }
   }
 
-  #leadsArrivals(id: PartitionId): boolean {
+  #leadsWithHeldParts(id: PartitionId): boolean {
     const { isLeader, state } = this.#partitions[id] as Participant;
     return isLeader && !state.regions.arrivals.isEmpty;
   }
@@ -98,47 +99,51 @@ export class RemoteTransactions {
   }
 
   /** Called when a part has arrived, or is no longer blocked by earlier entries. */
-  #onPartReady(whole: TxnWriteSet): void {
-    const first = this.#partitions[this.#firstOf(whole) ?? -1];
-    if (first?.isLeader === true && first.state.regions.arrivals.isHeldBack(whole.name)) this.#try(first, whole);
+  #onPartReady(writeSet: TxnWriteSet): void {
+    const first = this.#partitions[this.#initiatorOf(writeSet) ?? -1];
+    if (first?.isLeader === true && first.state.regions.arrivals.isHeldBack(writeSet.name))
+      this.#tryApply(first, writeSet);
   }
 
-  #tryAgain(partition: Participant): void {
+  #retryDue(partition: Participant): void {
     const { monoMs } = partition.turn.now;
-    for (const [name, { whole, attempt }] of this.#waiting.get(partition.id) ?? []) {
+    for (const [name, { writeSet, attempt }] of this.#waiting.get(partition.id) ?? []) {
       if (!partition.state.regions.arrivals.isHeldBack(name)) this.#waiting.get(partition.id)?.delete(name);
-      else if (attempt !== null && attempt.againMs <= monoMs) this.#try(partition, whole);
+      else if (attempt !== null && attempt.retryAtMs <= monoMs) this.#tryApply(partition, writeSet);
     }
   }
 
-  #try(partition: Participant, given: TxnWriteSet): void {
-    const whole = mayLackParts(partition, given) ? withAllPartsRequired(given) : given;
+  #tryApply(partition: Participant, received: TxnWriteSet): void {
+    const writeSet = mayLackParts(partition, received) ? withAllPartsRequired(received) : received;
     const { monoMs } = partition.turn.now;
     const all = this.#waiting.get(partition.id) ?? new Map<string, HeldTransaction>();
     this.#waiting.set(partition.id, all);
-    const waiting = all.get(whole.name) ?? { whole: given, sinceMs: monoMs, attempt: null };
-    all.set(whole.name, waiting);
-    const places = this.#partitionsOf(whole);
+    const waiting = all.get(writeSet.name) ?? { writeSet: received, sinceMs: monoMs, attempt: null };
+    all.set(writeSet.name, waiting);
+    const places = this.#partitionsOf(writeSet);
     if (
-      (this.#firstOf(whole) !== partition.id && monoMs - waiting.sinceMs < othersAfterMs) ||
-      monoMs < (waiting.attempt?.againMs ?? 0)
+      (this.#initiatorOf(writeSet) !== partition.id && monoMs - waiting.sinceMs < fallbackAfterMs) ||
+      monoMs < (waiting.attempt?.retryAtMs ?? 0)
     )
       return;
-    const isKnown = places.every((id) => !this.#places.isAway(id));
+    const areAllLocal = places.every((id) => !this.#places.isRemote(id));
     const isLate = monoMs - waiting.sinceMs > lateAfterMs;
-    if (!whole.writes.every((written) => this.#mayHaveArrived(whole.name, written, isLate))) return;
+    if (!writeSet.writes.every((written) => this.#mayHaveArrived(writeSet.name, written, isLate))) return;
     const { forwardRetryMs } = partition.turn.options.timing;
     // A new attempt supersedes the previous one, so allow that one a commit and a network hop for each partition.
-    const waitMsMax = Math.max(retryMsMax, new Set(places).size * partition.turn.roundTrips.attemptTimeoutMs(0));
-    const waitMs = Math.min(waitMsMax, 2 * (waiting.attempt?.waitMs ?? (isKnown ? forwardRetryMs : retryMsMin)));
-    waiting.attempt = { sequence: ++this.#sequence, waitMs, againMs: monoMs + waitMs };
-    this.#begin(whole, places, isLate);
+    const backoffMsMax = Math.max(retryMsMax, new Set(places).size * partition.turn.roundTrips.attemptTimeoutMs(0));
+    const backoffMs = Math.min(
+      backoffMsMax,
+      2 * (waiting.attempt?.backoffMs ?? (areAllLocal ? forwardRetryMs : retryMsMin)),
+    );
+    waiting.attempt = { sequence: ++this.#sequence, backoffMs, retryAtMs: monoMs + backoffMs };
+    this.#begin(writeSet, places, isLate);
   }
 
   #mayHaveArrived(name: string, written: TxnWriteSet['writes'][number], isLate: boolean): boolean {
     const id = this.#slices.partitionOf(written.key);
     const { state } = this.#partitions[id] as Participant;
-    return this.#places.isAway(id) || state.regions.arrivals.has(name, written, isLate);
+    return this.#places.isRemote(id) || state.regions.arrivals.hasWrite(name, written, isLate);
   }
 
   #begin({ name, writes }: TxnWriteSet, places: readonly PartitionId[], isLate: boolean): void {
@@ -158,8 +163,8 @@ export class RemoteTransactions {
       readBytesMax: 0,
     };
     if (this.#partitions[0]?.state.header.features.has(remoteTxnFeature) === false)
-      this.#passing.send(0 as PartitionId, { kind: 'txnAbroad' });
-    this.#passing.send(home, { kind: 'txnPrepare', id: idAt(txn, home), txn, votes: [] });
+      this.#relay.send(0 as PartitionId, { kind: 'txnAbroad' });
+    this.#relay.send(home, { kind: 'txnPrepare', id: idAt(txn, home), txn, votes: [] });
   }
 
   /** The lowest sequence number still in use. The partitions may discard the results of earlier attempts. */
@@ -174,10 +179,10 @@ export class RemoteTransactions {
    * The partition that starts the local transaction: the lowest one that may be holding back a part, as far as this
    * node knows. A partition that received its values through anti-entropy holds back nothing.
    */
-  #firstOf(whole: TxnWriteSet): PartitionId | undefined {
+  #initiatorOf(writeSet: TxnWriteSet): PartitionId | undefined {
     const mayWait = (id: PartitionId): boolean =>
-      this.#places.isAway(id) || this.#partitions[id]?.state.regions.arrivals.isHeldBack(whole.name) === true;
-    return this.#partitionsOf(whole)
+      this.#places.isRemote(id) || this.#partitions[id]?.state.regions.arrivals.isHeldBack(writeSet.name) === true;
+    return this.#partitionsOf(writeSet)
       .filter(mayWait)
       .sort((a, b) => a - b)[0];
   }
@@ -192,7 +197,7 @@ function mayLackParts(
   { state: { header, regions }, links: { heartbeats } }: Participant,
   { name }: TxnWriteSet,
 ): boolean {
-  const place = regions.arrivals.placeOf(name);
+  const place = regions.arrivals.positionOf(name);
   const sender = place === null ? undefined : header.origins.get(place.origin)?.region;
   if (place === null || sender === undefined) return false;
   const { origin, sequence } = place;

@@ -2,7 +2,7 @@ import type { PartitionId } from '@skerry/base';
 import type { WaitingRead } from '../group/reads.ts';
 import type { CommandId } from '../state/command.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
-import type { HeldKeys } from './held-keys.ts';
+import type { LockedKeyReads } from './held-keys.ts';
 import type { PartitionLocator } from './transaction-relay.ts';
 import type { Participant } from './cross-partition-calls.ts';
 import { ProxyWaiter } from '../writes/proxy-waiter.ts';
@@ -11,7 +11,7 @@ const retryDelayMs = 50;
 
 /** The parts of a partition that a consistent read needs. */
 export interface ReadParticipant extends Participant {
-  readonly heldKeys: HeldKeys;
+  readonly lockedKeyReads: LockedKeyReads;
   linearize(read: WaitingRead): void;
 }
 
@@ -20,13 +20,13 @@ interface Part {
   readonly id: PartitionId;
   readonly keys: ReadonlySet<string>;
   /** Whether the keys are being read on this node or on another one. */
-  way: 'here' | 'elsewhere';
+  readFrom: 'here' | 'elsewhere';
 }
 
 /** A result that is withheld until all of `parts` have been read. */
 interface WithheldResult {
   readonly waiter: WriteWaiter;
-  readonly end: WriteOutcome;
+  readonly outcome: WriteOutcome;
   readonly parts: Set<Part>;
 }
 
@@ -63,7 +63,7 @@ export class TicketResolver {
     const deadlineMs = timeoutMs === null ? null : turn.now.monoMs + timeoutMs + turn.options.timing.fenceGraceMs;
     return new ProxyWaiter(
       () => waiter.open,
-      (end) => this.#ended(end, { home, waiter, deadlineMs }),
+      (outcome) => this.#onOutcome(outcome, { home, waiter, deadlineMs }),
     );
   }
 
@@ -71,57 +71,57 @@ export class TicketResolver {
   flush(): void {
     if (this.#withheld.length === 0) return;
     this.#withheld = this.#withheld.filter(({ waiter }) => waiter.open);
-    for (const late of this.#withheld)
-      for (const part of late.parts)
-        if (part.way === 'here' && this.#places.isAway(part.id)) this.#readElsewhere(late, part);
+    for (const withheld of this.#withheld)
+      for (const part of withheld.parts)
+        if (part.readFrom === 'here' && this.#places.isRemote(part.id)) this.#readRemotely(withheld, part);
   }
 
-  #ended(
-    end: WriteOutcome,
+  #onOutcome(
+    outcome: WriteOutcome,
     { home, waiter, deadlineMs }: { home: PartitionId; waiter: WriteWaiter; deadlineMs: number | null },
   ): void {
     const { turn } = this.#partitions[home] as ReadParticipant;
-    const keysOf: Map<PartitionId, Set<string>> = new Map();
-    for (const { key } of end.kind === 'txn' ? end.results : []) {
+    const keysByPartition: Map<PartitionId, Set<string>> = new Map();
+    for (const { key } of outcome.kind === 'txn' ? outcome.results : []) {
       const id = turn.slices.partitionOf(key);
-      if (id !== home) keysOf.set(id, (keysOf.get(id) ?? new Set()).add(key));
+      if (id !== home) keysByPartition.set(id, (keysByPartition.get(id) ?? new Set()).add(key));
     }
-    const parts = Array.from(keysOf, ([id, keys]): Part => ({ id, keys, way: 'here' }));
-    const late: WithheldResult = { waiter, end, parts: new Set(parts) };
-    if (parts.length === 0) return tell(waiter, end);
-    this.#withheld.push(late);
+    const parts = Array.from(keysByPartition, ([id, keys]): Part => ({ id, keys, readFrom: 'here' }));
+    const withheld: WithheldResult = { waiter, outcome, parts: new Set(parts) };
+    if (parts.length === 0) return tell(waiter, outcome);
+    this.#withheld.push(withheld);
     if (deadlineMs !== null) turn.at(deadlineMs, () => tell(waiter, { kind: 'undecided' }));
     for (const part of parts)
-      if (this.#places.isAway(part.id)) this.#readElsewhere(late, part);
-      else this.#readHere(late, part);
+      if (this.#places.isRemote(part.id)) this.#readRemotely(withheld, part);
+      else this.#readLocally(withheld, part);
   }
 
-  #readHere(late: WithheldResult, part: Part): void {
+  #readLocally(withheld: WithheldResult, part: Part): void {
     const partition = this.#partitions[part.id] as ReadParticipant;
-    const isOpen = (): boolean => late.waiter.open && part.way === 'here';
-    const run = (): void => this.#markVisible(late, part);
-    partition.heldKeys.whenReadable((key) => part.keys.has(key), { run, isOpen });
+    const isOpen = (): boolean => withheld.waiter.open && part.readFrom === 'here';
+    const run = (): void => this.#markVisible(withheld, part);
+    partition.lockedKeyReads.whenReadable((key) => part.keys.has(key), { run, isOpen });
   }
 
-  #readElsewhere(late: WithheldResult, part: Part): void {
+  #readRemotely(withheld: WithheldResult, part: Part): void {
     const { turn } = this.#partitions[part.id] as ReadParticipant;
-    part.way = 'elsewhere';
+    part.readFrom = 'elsewhere';
     const left = new Set(part.keys);
-    const look = (key: string): void =>
-      this.#places.look(key, {
-        isOpen: () => late.waiter.open && left.has(key),
+    const readKey = (key: string): void =>
+      this.#places.readKey(key, {
+        isOpen: () => withheld.waiter.open && left.has(key),
         answer: (answer) => {
           if (answer.kind === 'error' && answer.code === 'OVERLOADED')
-            return turn.at(turn.now.monoMs + retryDelayMs, () => look(key));
+            return turn.at(turn.now.monoMs + retryDelayMs, () => readKey(key));
           left.delete(key);
-          if (left.size === 0) this.#markVisible(late, part);
+          if (left.size === 0) this.#markVisible(withheld, part);
         },
       });
-    for (const key of part.keys) look(key);
+    for (const key of part.keys) readKey(key);
   }
 
-  #markVisible(late: WithheldResult, part: Part): void {
-    late.parts.delete(part);
-    if (late.parts.size === 0) tell(late.waiter, late.end);
+  #markVisible(withheld: WithheldResult, part: Part): void {
+    withheld.parts.delete(part);
+    if (withheld.parts.size === 0) tell(withheld.waiter, withheld.outcome);
   }
 }

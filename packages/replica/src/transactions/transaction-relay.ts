@@ -8,21 +8,21 @@ import type { AppliedBatch } from '../state/state-machine.ts';
 /** Locates and reads the partitions that this node does not host. */
 export interface PartitionLocator {
   /** True if other nodes serve the partition instead of this one. */
-  isAway(partition: PartitionId): boolean;
+  isRemote(partition: PartitionId): boolean;
   /** The partition's leader, as far as this node knows. */
   leaderOf(partition: PartitionId): NodeId | null;
   /** Reads a key of such a partition consistently. Later reads through this node see at least that state. */
-  look(key: string, responder: Responder): void;
+  readKey(key: string, responder: Responder): void;
 }
 
 /** The retransmission state of one partition's leader. */
 interface RetransmitState {
   /** When each message was last sent, by its topic. */
-  atMs: Map<string, number>;
-  /** The value of `CrossPartitionState.changes` at the last pass. */
+  sentMs: Map<string, number>;
+  /** The value of `CrossPartitionState.changeCount` at the last pass. */
   changes: number;
   /** When to check for retransmissions again. */
-  dueMs: number;
+  nextCheckMs: number;
 }
 
 /**
@@ -67,21 +67,21 @@ export class TransactionRelay {
   canReach(to: PartitionId): boolean {
     const partition = this.#partitions[to];
     if (partition === undefined) return false;
-    return this.#places.isAway(to) ? this.#connectedLeader(to) !== null : partition.canPropose;
+    return this.#places.isRemote(to) ? this.#connectedLeader(to) !== null : partition.canPropose;
   }
 
   /** The leader, if it is this node or connected to it. */
   #connectedLeader(id: PartitionId): NodeId | null {
     const partition = this.#partitions[id];
     if (partition === undefined) return null;
-    const leader = this.#places.isAway(id) ? this.#places.leaderOf(id) : partition.leader;
+    const leader = this.#places.isRemote(id) ? this.#places.leaderOf(id) : partition.leader;
     return partition.isLeader || (leader !== null && partition.turn.connected.has(leader)) ? leader : null;
   }
 
   /**
    * Confirms each transaction that has ended in this partition to its home partition, which may then drop the decision.
    */
-  applied({ id, isLeader }: PartitionCore, { ended }: AppliedBatch): void {
+  onApplied({ id, isLeader }: PartitionCore, { ended }: AppliedBatch): void {
     if (ended.length === 0 || !isLeader) return;
     for (const name of ended) this.send(name.home, { kind: 'txnEnded', id: idAt(name, id), name, partition: id });
   }
@@ -90,48 +90,48 @@ export class TransactionRelay {
   flush(): Iterable<PartitionCore> {
     const { schedule } = (this.#partitions[0] as PartitionCore).turn;
     for (const id of schedule.active) if (schedule.isAwake(id)) this.#sendDue(this.#partitions[id] as PartitionCore);
-    const told = this.#withNewCommands;
-    if (told.size > 0) this.#withNewCommands = new Set();
-    return told;
+    const toFlush = this.#withNewCommands;
+    if (toFlush.size > 0) this.#withNewCommands = new Set();
+    return toFlush;
   }
 
   #sendDue(partition: PartitionCore): void {
-    const said = (this.#retransmits[partition.id] ??= { atMs: new Map(), changes: -1, dueMs: 0 });
-    const { spanning } = partition.state;
-    if (!partition.isLeader || (spanning.prepared.size === 0 && spanning.decisions.size === 0)) {
-      said.changes = -1;
-      if (said.atMs.size > 0) said.atMs = new Map();
+    const retransmit = (this.#retransmits[partition.id] ??= { sentMs: new Map(), changes: -1, nextCheckMs: 0 });
+    const { crossPartition } = partition.state;
+    if (!partition.isLeader || (crossPartition.prepared.size === 0 && crossPartition.decisions.size === 0)) {
+      retransmit.changes = -1;
+      if (retransmit.sentMs.size > 0) retransmit.sentMs = new Map();
       return;
     }
     const { now, options } = partition.turn;
-    if (said.changes === spanning.changes && now.monoMs < said.dueMs) return;
-    const before = said.atMs;
-    const againMs = options.timing.forwardRetryMs;
-    const atMs: RetransmitState['atMs'] = new Map();
-    const sendIfDue = (topic: string, to: PartitionId, run: (isAgain: boolean) => boolean): void => {
+    if (retransmit.changes === crossPartition.changeCount && now.monoMs < retransmit.nextCheckMs) return;
+    const before = retransmit.sentMs;
+    const retryMs = options.timing.forwardRetryMs;
+    const sentMs: RetransmitState['sentMs'] = new Map();
+    const sendIfDue = (topic: string, to: PartitionId, run: (isRetry: boolean) => boolean): void => {
       // A message that was relayed during an election is lost, so a separate topic makes it due again as soon as there
       // is a leader.
-      const what = this.#connectedLeader(to) === null ? `${topic} relayed` : topic;
-      const last = before.get(what);
-      const isDue = last === undefined || now.monoMs - last >= againMs;
-      if (!isDue || run(last !== undefined)) atMs.set(what, isDue ? now.monoMs : last);
+      const sendKey = this.#connectedLeader(to) === null ? `${topic} relayed` : topic;
+      const last = before.get(sendKey);
+      const isDue = last === undefined || now.monoMs - last >= retryMs;
+      if (!isDue || run(last !== undefined)) sentMs.set(sendKey, isDue ? now.monoMs : last);
     };
-    for (const [text, { preparation }] of spanning.prepared) {
+    for (const [text, { preparation }] of crossPartition.prepared) {
       const { txn, votes } = preparation;
       const participants = participantsOf(txn);
       const next = participants.find((one) => votes.every((vote) => vote.partition !== one));
-      sendIfDue(`prepared ${text}`, next ?? txn.home, (isAgain) => {
+      sendIfDue(`prepared ${text}`, next ?? txn.home, (isRetry) => {
         // On a retransmission, also query the home partition. The transaction may have been aborted, so that some
         // participant ignores it.
-        if (isAgain && txn.plan === 0) this.send(txn.home, { kind: 'txnAsk', id: txn.id, holders: participants });
-        else if (isAgain) this.send(txn.home, { kind: 'txnAskOf', name: txn, holders: participants });
+        if (isRetry && txn.plan === 0) this.send(txn.home, { kind: 'txnAsk', id: txn.id, holders: participants });
+        else if (isRetry) this.send(txn.home, { kind: 'txnAskOf', name: txn, holders: participants });
         if (next === undefined) return this.send(txn.home, { kind: 'txnDecide', id: txn.id, txn, votes });
         return this.send(next, { kind: 'txnPrepare', id: idAt(txn, next), txn, votes });
       });
     }
     // Send each decision to the participants that have not confirmed it (`left`). `whole` is the write set for other
     // regions.
-    for (const [text, { name, end, left, whole }] of spanning.decisions)
+    for (const [text, { name, end, left, whole }] of crossPartition.decisions)
       for (const to of left)
         sendIfDue(`decided ${text} ${to}`, to, () => {
           const ended = { id: idAt(name, to), name, end };
@@ -140,8 +140,8 @@ export class TransactionRelay {
             whole === undefined ? { kind: 'txnEnd', ...ended } : { kind: 'txnEndWhole', ...ended, whole },
           );
         });
-    said.atMs = atMs;
-    said.changes = spanning.changes;
-    said.dueMs = now.monoMs + Math.min(againMs, 50);
+    retransmit.sentMs = sentMs;
+    retransmit.changes = crossPartition.changeCount;
+    retransmit.nextCheckMs = now.monoMs + Math.min(retryMs, 50);
   }
 }

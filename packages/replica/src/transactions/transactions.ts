@@ -52,14 +52,14 @@ export class Transactions {
     if (id.retry && this.#partitions[0]?.turn.slices.isSplit === true) {
       // The first attempt may have been decided before a split, with different participants. The current ones would
       // never learn of it.
-      const shown = this.#resolver.afterVisible(waiter, txn.home, timeoutMs);
-      this.#calls.submit(txn, { retry: true, timeoutMs, waiter: shown, tellsAtOnce: true });
-    } else this.#calls.submit(txn, { retry: id.retry, timeoutMs, waiter, tellsAtOnce: false });
+      const visibleWaiter = this.#resolver.afterVisible(waiter, txn.home, timeoutMs);
+      this.#calls.submit(txn, { retry: true, timeoutMs, waiter: visibleWaiter, skipsVisibilityWait: true });
+    } else this.#calls.submit(txn, { retry: id.retry, timeoutMs, waiter, skipsVisibilityWait: false });
     return true;
   }
 
-  applied(partition: PartitionCore, batch: AppliedBatch): void {
-    this.#relay.applied(partition, batch);
+  onApplied(partition: PartitionCore, batch: AppliedBatch): void {
+    this.#relay.onApplied(partition, batch);
   }
 
   /** Called in each turn before the partitions do their work. */

@@ -53,7 +53,7 @@ export const announcementLayout: Field<Announcement> = tagged<Announcement>({
 export const releaseField: string = `release=${releaseText(currentRelease)}`;
 
 /** The features and fields that every node of this release announces in a handshake. */
-export const handshakeWords: readonly string[] = [...features, releaseField];
+export const handshakeFeatures: readonly string[] = [...features, releaseField];
 
 /** Derives a peer's release from its handshake. */
 export function releaseOf(words: ReadonlySet<string>): Release {

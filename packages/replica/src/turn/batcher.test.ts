@@ -3,7 +3,7 @@ import { Batcher, type BatchPolicy } from './batcher.ts';
 
 function afterBatch(batching: BatchPolicy): Batcher {
   const batcher = new Batcher(batching);
-  batcher.sent(100);
+  batcher.recordSend(100);
   return batcher;
 }
 
@@ -22,9 +22,9 @@ test('a batch that is full by its number or by its bytes does not wait', () => {
 
 test('few callers never wait for each other, and many until three quarters are there', () => {
   const batcher = afterBatch({ waitMsMax: 5, openMin: 8 });
-  expect(batcher.shouldWait(100, { count: 1, open: 7 })).toBe(false);
-  expect(batcher.shouldWait(100, { count: 5, open: 8 })).toBe(true);
-  expect(batcher.shouldWait(100, { count: 6, open: 8 })).toBe(false);
+  expect(batcher.shouldWait(100, { count: 1, openCount: 7 })).toBe(false);
+  expect(batcher.shouldWait(100, { count: 5, openCount: 8 })).toBe(true);
+  expect(batcher.shouldWait(100, { count: 6, openCount: 8 })).toBe(false);
 });
 
 test('its owner may shorten the wait, and cannot make it longer', () => {

@@ -39,27 +39,28 @@ export interface ReadyWork {
   readonly count?: number;
   readonly bytes?: number;
   /** The number of open calls, whether ready or in flight. */
-  readonly open?: number;
+  readonly openCount?: number;
   /** Lowers `waitMsMax` for this decision. */
   readonly waitMs?: number;
 }
 
 /** Decides whether a batch should wait. It buffers nothing itself, so its owner must check again in a later turn. */
 export class Batcher {
-  readonly #batching: Required<BatchPolicy>;
+  readonly #policy: Required<BatchPolicy>;
   #sentMs = Number.NEGATIVE_INFINITY;
 
   constructor({ waitMsMax, countMax = Infinity, bytesMax = Infinity, openMin = 0 }: BatchPolicy) {
-    this.#batching = { waitMsMax, countMax, bytesMax, openMin };
+    this.#policy = { waitMsMax, countMax, bytesMax, openMin };
   }
 
-  shouldWait(nowMs: number, { count = 0, bytes = 0, open = Infinity, waitMs = Infinity }: ReadyWork): boolean {
-    const { waitMsMax, countMax, bytesMax, openMin } = this.#batching;
-    if (count >= countMax || bytes >= bytesMax || open < openMin || count >= open * openFractionEnough) return false;
+  shouldWait(nowMs: number, { count = 0, bytes = 0, openCount = Infinity, waitMs = Infinity }: ReadyWork): boolean {
+    const { waitMsMax, countMax, bytesMax, openMin } = this.#policy;
+    if (count >= countMax || bytes >= bytesMax || openCount < openMin || count >= openCount * openFractionEnough)
+      return false;
     return nowMs - this.#sentMs < Math.min(waitMs, waitMsMax);
   }
 
-  sent(nowMs: number): void {
+  recordSend(nowMs: number): void {
     this.#sentMs = nowMs;
   }
 }

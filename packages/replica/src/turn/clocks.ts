@@ -15,12 +15,12 @@ type ClockMessage =
 
 interface Sample {
   /** The peer's wall clock minus this node's monotonic clock. */
-  readonly wallLessMonoMs: number;
+  readonly wallOffsetMs: number;
   readonly roundTripMs: number;
   readonly atMs: number;
 }
 
-const askEveryMs = 1_000;
+const probeEveryMs = 1_000;
 /** A sample with a shorter round trip is preferred for `bestForMs`. Any sample expires after `forgetAfterMs`. */
 const bestForMs = 10_000;
 const forgetAfterMs = 3_600_000;
@@ -34,7 +34,7 @@ const forgetAfterMs = 3_600_000;
 export class Clocks {
   readonly #turn: ClockTurn;
   readonly #samples: Map<NodeId, Sample> = new Map();
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #probedMs = Number.NEGATIVE_INFINITY;
   /**
    * The cached median for one clock reading, as an offset from the monotonic clock. Null if the samples have changed.
    */
@@ -63,8 +63,8 @@ export class Clocks {
 
   tick(): void {
     const { now, connected } = this.#turn;
-    if (now.monoMs - this.#askedMs < askEveryMs) return;
-    this.#askedMs = now.monoMs;
+    if (now.monoMs - this.#probedMs < probeEveryMs) return;
+    this.#probedMs = now.monoMs;
     for (const peer of connected) this.#turn.send(peer, { kind: 'clockAsk', sentMs: Math.floor(now.monoMs) });
     for (const [peer, { atMs }] of this.#samples) if (now.monoMs - atMs > forgetAfterMs) this.#samples.delete(peer);
     this.#cachedMedian = null;
@@ -79,13 +79,16 @@ export class Clocks {
     const roundTripMs = monoMs - sentMs;
     // Ignore a response to a request from before this process restarted, or one with an invented `sentMs`.
     if (roundTripMs < 0 || roundTripMs > bestForMs) return;
-    const sample = { wallLessMonoMs: wallMs + roundTripMs / 2 - monoMs, roundTripMs, atMs: monoMs };
+    const sample = { wallOffsetMs: wallMs + roundTripMs / 2 - monoMs, roundTripMs, atMs: monoMs };
     const known = this.#samples.get(from);
-    const moved = known === undefined ? 0 : Math.abs(known.wallLessMonoMs - sample.wallLessMonoMs);
+    const driftMs = known === undefined ? 0 : Math.abs(known.wallOffsetMs - sample.wallOffsetMs);
     // A slow response is less precise than an earlier fast one, so use it only if that one is old or the clock has
     // clearly moved.
     const isBetter =
-      known === undefined || roundTripMs <= known.roundTripMs || monoMs - known.atMs > bestForMs || moved > roundTripMs;
+      known === undefined ||
+      roundTripMs <= known.roundTripMs ||
+      monoMs - known.atMs > bestForMs ||
+      driftMs > roundTripMs;
     if (isBetter) this.#samples.set(from, sample);
     this.#cachedMedian = null;
   }
@@ -99,9 +102,7 @@ export class Clocks {
 
   #medianAt(now: Now): number {
     const own = now.wallMs - now.monoMs;
-    const all = [own, ...Array.from(this.#samples.values(), ({ wallLessMonoMs }) => wallLessMonoMs)].sort(
-      (a, b) => a - b,
-    );
+    const all = [own, ...Array.from(this.#samples.values(), ({ wallOffsetMs }) => wallOffsetMs)].sort((a, b) => a - b);
     if (all.length < 3) return own;
     const low = all[Math.ceil(all.length / 2) - 1] as number;
     const high = all[Math.floor(all.length / 2)] as number;

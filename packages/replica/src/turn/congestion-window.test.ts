@@ -24,7 +24,7 @@ class SimulatedLink {
     // The link's buffer is effectively unlimited, so only the congestion window bounds the queue.
     this.lane = new Lane({ ...quality, bufferMs: 1e9 }, () => 1);
     this.senders = Array.from({ length: flowCount }, () => ({
-      flow: this.pace.flow(),
+      flow: this.pace.newFlow(),
       sent: 0,
       arrived: 0,
       acknowledged: 0,
@@ -41,7 +41,7 @@ class SimulatedLink {
           const atMs = this.lane.enter(bytes, this.nowMs);
           const { roundTripMs = 0 } = this.lane.quality;
           this.waitedMsMax = Math.max(this.waitedMsMax, atMs - this.nowMs - roundTripMs / 2);
-          sender.flow.sent(++sender.sent, bytes, this.nowMs);
+          sender.flow.recordSend(++sender.sent, bytes, this.nowMs);
           sender.bytes += bytes;
           this.#arrivals.push({ sender, atMs, number: sender.sent });
         }
@@ -64,7 +64,7 @@ class SimulatedLink {
     }
     while ((this.#answers[0]?.atMs ?? Infinity) <= this.nowMs) {
       const { sender, number } = this.#answers.shift()!;
-      sender.flow.acknowledged(number, this.nowMs);
+      sender.flow.recordAck(number, this.nowMs);
     }
   }
 
@@ -117,14 +117,14 @@ describe('the pace of what is sent to a region', () => {
 
   test('takes for lost what is away for much longer than it should', () => {
     const pace = new CongestionWindow();
-    const flow = pace.flow();
-    flow.sent(1, 1_000, 0);
+    const flow = pace.newFlow();
+    flow.recordSend(1, 1_000, 0);
     expect([flow.isLost(800), flow.isLost(1_000)]).toEqual([false, true]);
-    flow.acknowledged(1, 100);
-    flow.sent(2, 1_000, 200);
+    flow.recordAck(1, 100);
+    flow.recordSend(2, 1_000, 200);
     expect([flow.isLost(600), flow.isLost(800)]).toEqual([false, true]);
     // A large message may take longer.
-    flow.sent(3, 500_000, 200);
+    flow.recordSend(3, 500_000, 200);
     expect(flow.isLost(10_000)).toBe(false);
   });
 });

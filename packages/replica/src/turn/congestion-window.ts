@@ -22,13 +22,13 @@ const answerBytesMax = 1_024 * 1_024;
  * The base delay is measured again if no sample has matched it for this long, because the network path may have become
  * longer.
  */
-const baseKeptMs = 10_000;
+const baseDelayTtlMs = 10_000;
 /** How long the highest measured rate remains valid. */
-const rateKeptMs = 4_000;
+const rateTtlMs = 4_000;
 /** A message counts as lost after this multiple of its expected delivery time. */
 const lossTimeoutFactor = 2;
 /** The assumed base delay before the first measurement. */
-const baseMsStart = 300;
+const initialBaseDelayMs = 300;
 /**
  * The lowest assumed rate, in bytes per millisecond (0.5 Mbit/s). It applies when too little was sent to measure the
  * rate.
@@ -66,7 +66,7 @@ export class CongestionWindow {
     this.#queueMs = queueMs;
   }
 
-  flow(): Flow {
+  newFlow(): Flow {
     return new Flow(this, this.#flows);
   }
 
@@ -76,8 +76,8 @@ export class CongestionWindow {
 
   get windowBytes(): number {
     if (this.#base === null) return windowBytesStart;
-    const holdsMs = this.#base.delayMs + (this.#drainingSinceMs === null ? this.#queueMs : 0);
-    return clamp(this.#rate * holdsMs, windowBytesMin, windowBytesMax);
+    const windowMs = this.#base.delayMs + (this.#drainingSinceMs === null ? this.#queueMs : 0);
+    return clamp(this.#rate * windowMs, windowBytesMin, windowBytesMax);
   }
 
   /** The recommended size of one message. */
@@ -95,7 +95,8 @@ export class CongestionWindow {
     let bytes = 0;
     for (const flow of this.#flows) bytes += flow.bytes;
     return (
-      lossTimeoutFactor * ((this.#base?.delayMs ?? baseMsStart) + this.#queueMs + bytes / Math.max(rateMin, this.#rate))
+      lossTimeoutFactor *
+      ((this.#base?.delayMs ?? initialBaseDelayMs) + this.#queueMs + bytes / Math.max(rateMin, this.#rate))
     );
   }
 
@@ -109,13 +110,13 @@ export class CongestionWindow {
    * Records an acknowledgment. `isFull` means that the window limited the sender, so the sample measures the
    * connection's capacity instead of a low sending rate.
    */
-  acknowledged(shipment: SentMessage, isFull: boolean, nowMs: number): void {
-    const delayMs = Math.max(1, nowMs - shipment.sentMs);
-    this.#deliveredBytes += shipment.bytes;
+  recordAck(message: SentMessage, isFull: boolean, nowMs: number): void {
+    const delayMs = Math.max(1, nowMs - message.sentMs);
+    this.#deliveredBytes += message.bytes;
     this.#deliveredMs = nowMs;
-    this.#measureBase(shipment, delayMs, nowMs);
-    const rate = (this.#deliveredBytes - shipment.deliveredBytes) / Math.max(1, nowMs - shipment.deliveredMs);
-    if (isFull && nowMs - this.#rates.sinceMs > rateKeptMs)
+    this.#measureBase(message, delayMs, nowMs);
+    const rate = (this.#deliveredBytes - message.deliveredBytes) / Math.max(1, nowMs - message.deliveredMs);
+    if (isFull && nowMs - this.#rates.sinceMs > rateTtlMs)
       this.#rates = { now: 0, before: this.#rates.now, sinceMs: nowMs };
     this.#rates.now = Math.max(this.#rates.now, rate);
   }
@@ -126,7 +127,7 @@ export class CongestionWindow {
     if (base === null || delayMs <= base.delayMs || isDrained) {
       this.#base = { delayMs, atMs: nowMs };
       this.#drainingSinceMs = null;
-    } else if (this.#drainingSinceMs === null && nowMs - base.atMs > baseKeptMs) this.#drainingSinceMs = nowMs;
+    } else if (this.#drainingSinceMs === null && nowMs - base.atMs > baseDelayTtlMs) this.#drainingSinceMs = nowMs;
   }
 }
 
@@ -138,8 +139,8 @@ export class Flow {
   #bytes = 0;
   #wasFull = false;
 
-  constructor(pace: CongestionWindow, flows: Set<Flow>) {
-    this.#window = pace;
+  constructor(window: CongestionWindow, flows: Set<Flow>) {
+    this.#window = window;
     this.#flows = flows;
   }
 
@@ -149,25 +150,25 @@ export class Flow {
   }
 
   get hasRoom(): boolean {
-    const sharers = this.#flows.size + (this.#flows.has(this) ? 0 : 1);
-    const hasRoom = this.#bytes < this.#window.windowBytes / sharers;
+    const flowCount = this.#flows.size + (this.#flows.has(this) ? 0 : 1);
+    const hasRoom = this.#bytes < this.#window.windowBytes / flowCount;
     this.#wasFull ||= !hasRoom;
     return hasRoom;
   }
 
   /** Records a sent message. `sequence` is an increasing number that identifies it in {@link recordAck}. */
-  sent(last: number, bytes: number, nowMs: number): void {
-    this.#inFlight.push({ ...this.#window.recordSend(bytes, nowMs), last });
+  recordSend(sequence: number, bytes: number, nowMs: number): void {
+    this.#inFlight.push({ ...this.#window.recordSend(bytes, nowMs), last: sequence });
     this.#bytes += bytes;
     this.#flows.add(this);
   }
 
   /** Acknowledges all messages up to `sequence`. */
-  acknowledged(last: number, nowMs: number): void {
-    while (this.#inFlight.length > 0 && (this.#inFlight[0] as { last: number }).last <= last) {
-      const shipment = this.#inFlight.shift() as SentMessage;
-      this.#bytes -= shipment.bytes;
-      this.#window.acknowledged(shipment, this.#wasFull, nowMs);
+  recordAck(sequence: number, nowMs: number): void {
+    while (this.#inFlight.length > 0 && (this.#inFlight[0] as { last: number }).last <= sequence) {
+      const message = this.#inFlight.shift() as SentMessage;
+      this.#bytes -= message.bytes;
+      this.#window.recordAck(message, this.#wasFull, nowMs);
     }
     this.#wasFull = false;
     if (this.#inFlight.length === 0) this.#flows.delete(this);

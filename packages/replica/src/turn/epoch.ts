@@ -37,7 +37,7 @@ export class Epoch {
    * Called when this node applies the region's first entry, which sets the origin of its log. All founders derive the
    * same epoch from that origin.
    */
-  founded(origin: ReplicaId): void {
+  onRegionFounded(origin: ReplicaId): void {
     this.adopt(1 + (origin % firstEpochEnd));
   }
 

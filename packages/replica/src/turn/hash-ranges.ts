@@ -1,7 +1,7 @@
 import { assert, hashText, partitionId, type PartitionId } from '@skerry/base';
 import type { StorageReader } from '../ports/storage.ts';
 import { count, list, record, decoded, encoded } from '../state/record.ts';
-import { halvesOf, numberOf, sliceOf, type Slice } from '../state/slice.ts';
+import { halvesOf, sliceNumberOf, sliceOf, type Slice } from '../state/slice.ts';
 import { slicesKey } from '../store/keys.ts';
 
 interface Stored {
@@ -31,13 +31,13 @@ export class HashRanges {
    * The partitions whose creation by a split this node missed although it was a member. It has acknowledged nothing in
    * them, so it may vote even with an empty state.
    */
-  readonly #unharmed: Set<number>;
+  readonly #mayVoteWhileEmpty: Set<number>;
 
   constructor(roots: number, storage: StorageReader) {
     const stored = decoded(layout, storage.get(slicesKey));
     this.roots = roots;
     this.#moduli = stored === null ? Array.from({ length: roots }, () => roots) : [...stored.moduli];
-    this.#unharmed = new Set(stored?.unharmed);
+    this.#mayVoteWhileEmpty = new Set(stored?.unharmed);
   }
 
   /** An exclusive upper bound for partition IDs. Some IDs are unused while only some of the partitions have split. */
@@ -72,18 +72,18 @@ export class HashRanges {
 
   /** The initial partition from which `id` descends, and all of its descendants. */
   descendantsOf(id: number): PartitionId[] {
-    const family: PartitionId[] = [];
+    const descendants: PartitionId[] = [];
     for (let one = id % this.roots; one < this.count; one += this.roots)
-      if (this.has(one)) family.push(partitionId(one));
-    return family;
+      if (this.has(one)) descendants.push(partitionId(one));
+    return descendants;
   }
 
   /** The number that identifies the partition's current hash range in messages. */
   numberOf(id: PartitionId): PartitionId {
-    return this.isSplit ? numberOf(this.of(id), this.roots) : id;
+    return this.isSplit ? sliceNumberOf(this.of(id), this.roots) : id;
   }
 
-  /** The inverse of {@link numberOf}. Returns null if the sender knows of more or fewer splits than this node. */
+  /** The inverse of {@link sliceNumberOf}. Returns null if the sender knows of more or fewer splits than this node. */
   idOf(number: PartitionId): PartitionId | null {
     if (number < this.roots) return this.#moduli[number] === this.roots ? number : null;
     const { id, modulus } = sliceOf(number, this.roots);
@@ -91,7 +91,7 @@ export class HashRanges {
   }
 
   mayVoteWhileEmpty(id: PartitionId): boolean {
-    return this.#unharmed.has(id);
+    return this.#mayVoteWhileEmpty.has(id);
   }
 
   /**
@@ -102,11 +102,11 @@ export class HashRanges {
     const halves = halvesOf(this.of(id));
     while (this.#moduli.length < halves[0].modulus) this.#moduli.push(0);
     for (const half of halves) this.#moduli[half.id] = half.modulus;
-    if (isUnharmed) this.#unharmed.add(halves[1].id);
+    if (isUnharmed) this.#mayVoteWhileEmpty.add(halves[1].id);
     return halves[1].id;
   }
 
   encode(): Uint8Array {
-    return encoded(layout, { roots: this.roots, moduli: this.#moduli, unharmed: [...this.#unharmed] });
+    return encoded(layout, { roots: this.roots, moduli: this.#moduli, unharmed: [...this.#mayVoteWhileEmpty] });
   }
 }

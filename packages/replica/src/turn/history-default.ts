@@ -5,11 +5,12 @@ import type { ReplicaOptions } from './replica-api.ts';
 
 /** Remembers that this node founded its region with history, until the region has enabled it. An upgraded region has no such node. */
 export class HistoryDefault {
-  readonly isWanted: boolean;
+  readonly wantsHistory: boolean;
 
   constructor({ history, bootstrap }: ReplicaOptions, store: StagedStore) {
-    const isFounding = history === true && bootstrap !== null && store.get(raftKeys(partitionId(0)).hard) === undefined;
+    const isFounding =
+      history === true && bootstrap !== null && store.get(raftKeys(partitionId(0)).hardState) === undefined;
     if (isFounding) store.put(historyDefaultKey, Uint8Array.of(1));
-    this.isWanted = store.get(historyDefaultKey) !== undefined;
+    this.wantsHistory = store.get(historyDefaultKey) !== undefined;
   }
 }

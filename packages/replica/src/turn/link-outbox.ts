@@ -14,13 +14,13 @@ export class LinkOutbox {
   windowOf(region: RegionId): CongestionWindow {
     const known = this.#windows.get(region);
     if (known !== undefined) return known;
-    const pace = new CongestionWindow();
-    this.#windows.set(region, pace);
-    return pace;
+    const window = new CongestionWindow();
+    this.#windows.set(region, window);
+    return window;
   }
 
   /** Discards the measurements for a region, because the next connection may take a different network path. */
-  regionGone(region: RegionId): void {
+  onRegionDown(region: RegionId): void {
     this.#windows.delete(region);
   }
 

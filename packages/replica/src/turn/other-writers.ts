@@ -19,7 +19,7 @@ export class OtherWriters {
     this.#context = context;
   }
 
-  applied(partition: PartitionId): void {
+  recordWrite(partition: PartitionId): void {
     const { now, slices } = this.#context;
     this.#appliedMs[partition % slices.roots] = this.#latestMs = now.monoMs;
   }

@@ -40,7 +40,7 @@ const value: Field<Value> = {
   read: (r) => decoded(keyValue, r.bytes()),
 };
 
-const copy = record<ReplicaValue>({ value: optional(value), applied: count, positions: positionsLayout });
+const replicaValue = record<ReplicaValue>({ value: optional(value), applied: count, positions: positionsLayout });
 
 const layout: Field<readonly PeerMessage[]> = list(
   union<PeerMessage>('kind of peer message', {
@@ -69,8 +69,8 @@ const layout: Field<readonly PeerMessage[]> = list(
     relay: [11, { partition, region, frame: bytes, note: bool }],
     clockAsk: [12, { sentMs: count }],
     clock: [13, { sentMs: count, wallMs: count }],
-    replicaView: [60, { partition, ask: count, writes, copy }],
-    repair: [61, { partition, ask: count, key: text, copy }],
+    replicaView: [60, { partition, ask: count, writes, copy: replicaValue }],
+    repair: [61, { partition, ask: count, key: text, copy: replicaValue }],
     repaired: [62, { partition, ask: count }],
     readAsk: [14, { partition, ask: count, key: text }],
     read: [15, { partition, ask: count, applied: count, value: optional(value) }],

@@ -3,7 +3,7 @@ import { encodePlain, decodePlain } from './plain.ts';
 import { bool, count, list, node, record, type Alternatives, type Field } from '../state/record.ts';
 
 /** The membership of a partition's Raft group, as its leader reports it. */
-export interface GroupFacts {
+export interface GroupMembership {
   readonly partition: PartitionId;
   readonly term: number;
   /**
@@ -18,7 +18,7 @@ export interface GroupFacts {
 /** The peer messages that are needed when nodes host only some of the partitions. */
 export type PlacementMessage =
   /** The groups that the sender leads. */
-  | { readonly kind: 'groups'; readonly groups: readonly GroupFacts[] }
+  | { readonly kind: 'groups'; readonly groups: readonly GroupMembership[] }
   /**
    * A sub-request: the receiver serves the part of a client's request that concerns `partitions`. `ask` is its number.
    */
@@ -39,8 +39,8 @@ export type PlacementMessage =
 export const partition: Field<PartitionId> = { write: (w, id) => w.u16(id), read: (r) => partitionId(r.u16()) };
 const plain: Field<unknown> = { write: (w, value) => w.bytes(encodePlain(value)), read: (r) => decodePlain(r.bytes()) };
 
-export const groupsLayout: Field<readonly GroupFacts[]> = list(
-  record<GroupFacts>({ partition, term: count, isChanging: bool, voters: list(node), learners: list(node) }),
+export const groupsLayout: Field<readonly GroupMembership[]> = list(
+  record<GroupMembership>({ partition, term: count, isChanging: bool, voters: list(node), learners: list(node) }),
 );
 
 /** These tags share one number space with all other peer messages (`peer-frame.ts`). */

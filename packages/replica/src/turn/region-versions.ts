@@ -30,7 +30,7 @@ export interface RegionVersion {
 }
 
 /** Regions announce themselves every second. */
-export const rosterMsMax = 3_000;
+export const rosterAgeMsMax = 3_000;
 
 const [previous, current] = [releaseText(previousRelease), releaseText(currentRelease)];
 
@@ -40,7 +40,7 @@ export const rejections: Readonly<Record<'oldRegion' | 'olderCluster', string>> 
   olderCluster: `a new region cannot join an older cluster: finalize that, or recreate the region with clusterVersion=${previous}`,
 };
 
-const silent: RegionVersion = {
+const unannounced: RegionVersion = {
   readsAnnouncements: false,
   clusterVersion: initialVersion,
   lineage: undefined,
@@ -64,9 +64,9 @@ export class RegionVersions {
     return this.#byRegion.get(region) ?? null;
   }
 
-  announced(region: RegionId, announcement: Announcement, atMs: number): void {
+  recordAnnouncement(region: RegionId, announcement: Announcement, atMs: number): void {
     const { clusterVersion = initialVersion, lineage, members, regions = [] } = announcement;
-    const known = this.of(region) ?? silent;
+    const known = this.of(region) ?? unannounced;
     // The leaders of other partitions may lag, so they count only until partition 0 has sent a roster.
     if (members === undefined && known.roster !== null) return;
     const roster = members === undefined ? null : { members, regions, atMs };
@@ -77,13 +77,13 @@ export class RegionVersions {
    * Records that a leader in `region` has announced its features in the format of 0.3. `isCurrent` means that it also
    * reads announcements.
    */
-  announcedFeatures(region: RegionId, { isCurrent, atMs }: { isCurrent: boolean; atMs: number }): void {
-    const known = this.of(region) ?? silent;
+  recordFeatures(region: RegionId, { isCurrent, atMs }: { isCurrent: boolean; atMs: number }): void {
+    const known = this.of(region) ?? unannounced;
     if (isCurrent) return void this.#byRegion.set(region, { ...known, readsAnnouncements: true, atMs });
     // A recent roster that names an old node already accounts for this leader.
     const { roster } = known;
-    if (roster === null || atMs - roster.atMs > rosterMsMax || !hasOldMember(roster))
-      this.#byRegion.set(region, { ...silent, lineage: 'upgraded', atMs });
+    if (roster === null || atMs - roster.atMs > rosterAgeMsMax || !hasOldMember(roster))
+      this.#byRegion.set(region, { ...unannounced, lineage: 'upgraded', atMs });
   }
 
   /** The reason why the region is rejected, or null if it is not. */

@@ -30,7 +30,7 @@ export type NodeAnswer = Exclude<Answer, WatchAnswer> | WatchPage;
 /**
  * The output of a turn. The event loop submits the batch to storage, sends the messages (one frame per peer and turn),
  * and delivers the responses. The node itself holds back every effect that depends on durability, and returns it in a
- * turn after {@link Replica.durable}. The event loop therefore only has to submit batches in order, report each one
+ * turn after {@link Replica.onDurable}. The event loop therefore only has to submit batches in order, report each one
  * when it is durable, and preserve the order of messages per peer.
  */
 export interface Effects {

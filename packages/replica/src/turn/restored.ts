@@ -30,7 +30,7 @@ export class RecoveryRecord {
   /** The writer ID in the dots of this node's quorum-less writes. */
   writer: ReplicaId;
   readonly #store: StagedStore;
-  /** The backup's logs, indexed by partition, followed by the logs that {@link applied} has found. */
+  /** The backup's logs, indexed by partition, followed by the logs that {@link onApplied} has found. */
   #logs: readonly LogOnDisk[];
   /** The backup's Raft term for each partition. Later leaders have higher terms. */
   #terms: readonly number[] = [];
@@ -60,8 +60,8 @@ export class RecoveryRecord {
   }
 
   /** The backup's Raft log can be ahead of its saved state. A region log that those entries begin belongs to the backup too. */
-  applied(partition: PartitionId, { term, origin }: { readonly term: number; readonly origin: ReplicaId }): void {
-    if (term > (this.#terms[partition] ?? 0) || origin === 0 || this.has(origin)) return;
+  onApplied(partition: PartitionId, { term, origin }: { readonly term: number; readonly origin: ReplicaId }): void {
+    if (term > (this.#terms[partition] ?? 0) || origin === 0 || this.isRestoredLog(origin)) return;
     this.#save([...this.#logs, { origin, lastDot: 0 }]);
   }
 
@@ -74,13 +74,13 @@ export class RecoveryRecord {
    * True if the log belongs to the backup. This checks all partitions, because both halves of a split continue their
    * parent's log.
    */
-  has(origin: ReplicaId): boolean {
+  isRestoredLog(origin: ReplicaId): boolean {
     for (const log of this.#logs) if (log.origin === origin) return origin !== 0;
     return false;
   }
 
   /** The last dot of the partition's log that certainly identifies the same write in all regions, or 0. */
-  keptDots(partition: PartitionId, origin: ReplicaId): number {
+  lastSafeDot(partition: PartitionId, origin: ReplicaId): number {
     const log = this.#logs[partition];
     return log?.origin === origin ? log.lastDot : 0;
   }

@@ -8,7 +8,7 @@ interface RoundTripTurn {
   readonly now: Now;
 }
 
-interface Measured {
+interface PeerRoundTrip {
   readonly lastMs: number;
   /** The shorter of the last two samples, because a single long sample indicates a paused process, not a slow link. */
   readonly ms: number;
@@ -26,7 +26,7 @@ const roundTripsPerAttempt = 6;
  */
 export class RoundTrips {
   readonly #turn: RoundTripTurn;
-  readonly #peers: Map<NodeId, Measured> = new Map();
+  readonly #peers: Map<NodeId, PeerRoundTrip> = new Map();
   #slowestMs = 0;
 
   constructor(turn: RoundTripTurn) {
@@ -34,19 +34,19 @@ export class RoundTrips {
   }
 
   /** `peer` has responded to a message that this node sent at `sentMs`. */
-  measured(peer: NodeId, sentMs: number): void {
+  recordSample(peer: NodeId, sentMs: number): void {
     const { monoMs } = this.#turn.now;
     const known = this.#peers.get(peer);
     // Messages that waited together for the end of one pause are one sample.
     if (sentMs > monoMs || (known !== undefined && sentMs < known.atMs)) return;
     const lastMs = monoMs - sentMs;
     this.#peers.set(peer, { lastMs, ms: Math.min(lastMs, known?.lastMs ?? 0), atMs: monoMs });
-    this.#findSlowest();
+    this.#updateSlowest();
   }
 
   peerDown(peer: NodeId): void {
     this.#peers.delete(peer);
-    this.#findSlowest();
+    this.#updateSlowest();
   }
 
   get slowestMs(): number {
@@ -54,8 +54,8 @@ export class RoundTrips {
   }
 
   /** The timeout for one attempt: `minMs`, or longer on slow links. */
-  attemptTimeoutMs(leastMs: number): number {
-    return Math.max(leastMs, roundTripsPerAttempt * this.#slowestMs);
+  attemptTimeoutMs(minMs: number): number {
+    return Math.max(minMs, roundTripsPerAttempt * this.#slowestMs);
   }
 
   /** The round trip to the nearest majority of the voters, or to as many of them as respond. */
@@ -75,7 +75,7 @@ export class RoundTrips {
     return times[voters.length >> 1] ?? times.at(-1) ?? 0;
   }
 
-  #findSlowest(): void {
+  #updateSlowest(): void {
     this.#slowestMs = Math.max(0, ...Array.from(this.#peers.values(), ({ ms }) => ms));
   }
 }

@@ -4,7 +4,7 @@ import type { PartitionId } from '@skerry/base';
 const upkeepEveryMs = 250;
 
 /** `touched`: only its Raft group was used, as by a heartbeat. `awake`: any of its parts may have work. */
-type Level = 'idle' | 'touched' | 'awake';
+type Activity = 'idle' | 'touched' | 'awake';
 
 /**
  * Tracks which partitions a turn has to visit, so that idle partitions cost nothing.
@@ -21,12 +21,12 @@ export class Schedule {
   ticks = 0;
   /** The partitions that are not idle, in the order of the next flush. */
   readonly #active: PartitionId[] = [];
-  readonly #levels: Level[] = [];
+  readonly #activity: Activity[] = [];
   /** The first tick at which the partition's Raft group can act on its own. */
-  readonly #raftTicks: number[] = [];
-  readonly #upkeepTicks: number[] = [];
+  readonly #raftDueTicks: number[] = [];
+  readonly #upkeepDueTicks: number[] = [];
   /** Until this tick, the partition's upkeep runs in every tick. */
-  readonly #alertTicks: number[] = [];
+  readonly #awakeUntilTicks: number[] = [];
   readonly #heartbeatTicks: number;
   /** A multiple of the heartbeat interval, so that upkeep needs no wake-up of its own. */
   readonly #upkeepEveryTicks: number;
@@ -48,63 +48,63 @@ export class Schedule {
 
   /** Registers a partition that was just opened, possibly in place of another one. */
   add(id: PartitionId): void {
-    this.#levels[id] ??= 'idle';
-    this.#raftTicks[id] = 0;
-    this.alert(id);
+    this.#activity[id] ??= 'idle';
+    this.#raftDueTicks[id] = 0;
+    this.keepAwake(id);
   }
 
   touch(id: PartitionId): void {
-    if (this.#levels[id] !== 'idle') return;
-    this.#levels[id] = 'touched';
+    if (this.#activity[id] !== 'idle') return;
+    this.#activity[id] = 'touched';
     this.#active.push(id);
   }
 
   /** The partition takes part in the next flush and the next tick. */
   wake(id: PartitionId): void {
-    if (this.#levels[id] === 'idle') this.#active.push(id);
-    this.#levels[id] = 'awake';
-    this.#upkeepTicks[id] = 0;
+    if (this.#activity[id] === 'idle') this.#active.push(id);
+    this.#activity[id] = 'awake';
+    this.#upkeepDueTicks[id] = 0;
   }
 
   /** Wakes the partition for all ticks of one upkeep interval, because a change is often followed by steps on short timers. */
-  alert(id: PartitionId): void {
+  keepAwake(id: PartitionId): void {
     this.wake(id);
-    this.#alertTicks[id] = this.ticks + this.#upkeepEveryTicks;
+    this.#awakeUntilTicks[id] = this.ticks + this.#upkeepEveryTicks;
   }
 
-  alertAll(): void {
-    for (let id = 0; id < this.#levels.length; id++) this.alert(id as PartitionId);
+  keepAllAwake(): void {
+    for (let id = 0; id < this.#activity.length; id++) this.keepAwake(id as PartitionId);
   }
 
   isAwake(id: PartitionId): boolean {
-    return this.#levels[id] === 'awake';
+    return this.#activity[id] === 'awake';
   }
 
   isTickDue(id: PartitionId): boolean {
-    return this.#levels[id] !== 'idle' || (this.#raftTicks[id] as number) <= this.ticks || this.isUpkeepDue(id);
+    return this.#activity[id] !== 'idle' || (this.#raftDueTicks[id] as number) <= this.ticks || this.isUpkeepDue(id);
   }
 
   isUpkeepDue(id: PartitionId): boolean {
-    return (this.#upkeepTicks[id] as number) <= this.ticks;
+    return (this.#upkeepDueTicks[id] as number) <= this.ticks;
   }
 
   /** The partition has run its upkeep, and needs the next one after `ticksMax` at the latest. A flush follows. */
-  upkeepDone(id: PartitionId, ticksMax: number): void {
+  recordUpkeep(id: PartitionId, ticksMax: number): void {
     this.wake(id);
-    if (this.ticks < (this.#alertTicks[id] as number)) return;
-    this.#upkeepTicks[id] = this.ticks + Math.min(ticksMax, this.#ticksToNext(this.#upkeepEveryTicks));
+    if (this.ticks < (this.#awakeUntilTicks[id] as number)) return;
+    this.#upkeepDueTicks[id] = this.ticks + Math.min(ticksMax, this.#ticksToNext(this.#upkeepEveryTicks));
   }
 
   /** Ends a turn. A partition for which `idleTicksOf` returns 0 stays awake, and the others become idle. */
-  settle(restTicksOf: (id: PartitionId) => number): void {
+  endTurn(idleTicksOf: (id: PartitionId) => number): void {
     const active = this.#active;
     let kept = 0;
     for (const id of active) {
-      const ticks = restTicksOf(id);
-      this.#raftTicks[id] = this.ticks + ticks;
-      this.#levels[id] = ticks === 0 ? 'awake' : 'idle';
+      const ticks = idleTicksOf(id);
+      this.#raftDueTicks[id] = this.ticks + ticks;
+      this.#activity[id] = ticks === 0 ? 'awake' : 'idle';
       if (ticks > 0) continue;
-      this.#upkeepTicks[id] = 0;
+      this.#upkeepDueTicks[id] = 0;
       active[kept++] = id;
     }
     while (active.length > kept) active.pop();
@@ -112,10 +112,10 @@ export class Schedule {
     if (kept > 1) active.push(active.shift() as PartitionId);
   }
 
-  /** The ticks until the first partition needs one, as of the last {@link settle}. Upkeep waits for that tick. */
-  restTicks(): number {
+  /** The ticks until the first partition needs one, as of the last {@link endTurn}. Upkeep waits for that tick. */
+  idleTicks(): number {
     let first = Number.POSITIVE_INFINITY;
-    for (const tick of this.#raftTicks) if (tick < first) first = tick;
+    for (const tick of this.#raftDueTicks) if (tick < first) first = tick;
     return Math.max(0, first - this.ticks);
   }
 

@@ -25,10 +25,10 @@ const responseOverheadBytes = 8 * 1_024;
 
 /** Performs effects once the data that they depend on is durable. `after-disk.ts` lists these effects. */
 export interface DiskWaiter<Effect> {
-  durable(effect: Effect): void;
+  onDurable(effect: Effect): void;
 }
 
-interface Waiting {
+interface DeferredEffect {
   readonly batch: number;
   readonly waiter: DiskWaiter<unknown>;
   readonly effect: unknown;
@@ -84,8 +84,8 @@ export class Turn {
   #messages: Map<NodeId, PeerMessage[]> = new Map();
   #answers: { handle: RequestHandle; answer: Answer }[] = [];
   /** The effects that wait for durability, in batch order. */
-  #waiting: Waiting[] = [];
-  #durable = 0;
+  #waiting: DeferredEffect[] = [];
+  #durableBatch = 0;
   readonly #deadlines: Map<number, (() => void)[]> = new Map();
   #deadlineSlot: number;
 
@@ -121,9 +121,9 @@ export class Turn {
     return this.#responseBytes < responseBytesMax;
   }
 
-  send(to: NodeId, said: PeerMessage): void {
-    const isOfSlice = this.slices.isSplit && 'partition' in said && !isRaftGroupMessage(said);
-    const message = isOfSlice ? { ...said, partition: this.slices.numberOf(said.partition) } : said;
+  send(to: NodeId, original: PeerMessage): void {
+    const addressesSlice = this.slices.isSplit && 'partition' in original && !isRaftGroupMessage(original);
+    const message = addressesSlice ? { ...original, partition: this.slices.numberOf(original.partition) } : original;
     const messages = this.#messages.get(to);
     if (messages === undefined) this.#messages.set(to, [message]);
     else messages.push(message);
@@ -144,17 +144,17 @@ export class Turn {
    */
   whenDurable<Effect>(waiter: DiskWaiter<Effect>, effect: Effect): void {
     const batch = this.store.hasBatch ? this.store.nextBatchId : this.store.nextBatchId - 1;
-    if (batch <= this.#durable) waiter.durable(effect);
+    if (batch <= this.#durableBatch) waiter.onDurable(effect);
     else this.#waiting.push({ batch, waiter, effect });
   }
 
-  durable(batch: number): void {
-    assert(batch > this.#durable, 'batches become durable in order', { batch, durable: this.#durable });
-    this.#durable = batch;
-    this.store.durable(batch);
+  onDurable(batch: number): void {
+    assert(batch > this.#durableBatch, 'batches become durable in order', { batch, durable: this.#durableBatch });
+    this.#durableBatch = batch;
+    this.store.onDurable(batch);
     let done = 0;
-    while (done < this.#waiting.length && (this.#waiting[done] as Waiting).batch <= batch) done++;
-    for (const { waiter, effect } of this.#waiting.splice(0, done)) waiter.durable(effect);
+    while (done < this.#waiting.length && (this.#waiting[done] as DeferredEffect).batch <= batch) done++;
+    for (const { waiter, effect } of this.#waiting.splice(0, done)) waiter.onDurable(effect);
   }
 
   /**

@@ -33,6 +33,6 @@ export function leasesProblem(
   return isBetween(waitAbove, 0, Number.MAX_SAFE_INTEGER) ? null : 'waitAbove must be a non-negative integer';
 }
 
-function isBetween(value: number, least: number, most: number): boolean {
-  return Number.isSafeInteger(value) && value >= least && value <= most;
+function isBetween(value: number, min: number, max: number): boolean {
+  return Number.isSafeInteger(value) && value >= min && value <= max;
 }

@@ -25,7 +25,7 @@ const { stepsMax, depthMax, requestBytesMax } = programLimits;
  * Consul APIs use. Every replica must be able to encode and apply a program that passes (I18).
  */
 export function refusalOfProgram({ steps, consistent }: ProgramOperation, limits: ReplicaLimits): Refusal | null {
-  const refusal = new ProgramCheck(limits).steps(steps, 0);
+  const refusal = new ProgramCheck(limits).checkSteps(steps, 0);
   if (refusal !== null || consistent || !programWrites(steps)) return refusal;
   return badRequest('a program that can write must be consistent');
 }
@@ -39,15 +39,15 @@ class ProgramCheck {
     this.#limits = limits;
   }
 
-  steps(steps: readonly ProgramStep[], depth: number): Refusal | null {
+  checkSteps(steps: readonly ProgramStep[], depth: number): Refusal | null {
     if (depth > depthMax) return tooLarge(`branches are nested more than ${depthMax} deep`);
     for (const step of steps) {
       const conditions = conditionsOf(step);
       this.#count += 1 + conditions.length;
       if (this.#count > stepsMax) return tooLarge(`the transaction has more than ${stepsMax} steps and conditions`);
       let refusal: Refusal | null = null;
-      for (const condition of conditions) refusal ??= this.#condition(condition);
-      refusal ??= this.#step(step, depth);
+      for (const condition of conditions) refusal ??= this.#checkCondition(condition);
+      refusal ??= this.#checkStep(step, depth);
       if (refusal !== null) return refusal;
       if (this.#bytes > requestBytesMax)
         return tooLarge(`the keys and values of the transaction have more than ${requestBytesMax} bytes`);
@@ -55,33 +55,33 @@ class ProgramCheck {
     return null;
   }
 
-  #step(step: ProgramStep, depth: number): Refusal | null {
+  #checkStep(step: ProgramStep, depth: number): Refusal | null {
     switch (step.kind) {
       case 'read':
-        return this.#interval(step.read) ?? refusalOfRead(step.read);
+        return this.#checkInterval(step.read) ?? refusalOfRead(step.read);
       case 'put':
         if (step.keepLease === true && step.lease !== undefined)
           return badRequest('a put cannot both keep its lease and name another one');
-        return this.#write(step) ?? refusalOfLease(step.lease);
+        return this.#checkWrite(step) ?? refusalOfLease(step.lease);
       case 'lock':
-        return this.#write(step) ?? this.#session(step.session);
+        return this.#checkWrite(step) ?? this.#checkSession(step.session);
       case 'delete':
-        return this.#interval(step.interval);
+        return this.#checkInterval(step.interval);
       case 'branch':
-        return this.steps(step.then, depth + 1) ?? this.steps(step.otherwise, depth + 1);
+        return this.checkSteps(step.then, depth + 1) ?? this.checkSteps(step.otherwise, depth + 1);
       case 'assert':
         return null;
     }
   }
 
-  #write({ key, value, flags }: PutStep | LockStep): Refusal | null {
+  #checkWrite({ key, value, flags }: PutStep | LockStep): Refusal | null {
     if (flags !== undefined && !isFlags(flags)) return badRequest('flags must be an unsigned 64-bit integer');
     this.#bytes += value?.length ?? 0;
-    return this.#key(key) ?? refusalOfValue(value, this.#limits);
+    return this.#checkKey(key) ?? refusalOfValue(value, this.#limits);
   }
 
-  #condition({ interval, operand }: Condition): Refusal | null {
-    const refusal = this.#interval(interval);
+  #checkCondition({ interval, operand }: Condition): Refusal | null {
+    const refusal = this.#checkInterval(interval);
     if (refusal !== null) return refusal;
     switch (operand.kind) {
       case 'value':
@@ -90,24 +90,24 @@ class ProgramCheck {
       case 'leaseNumber':
         return badRequest(/^-?\d{1,19}$/.test(operand.decimal) ? null : 'a lease ID must be a signed 64-bit integer');
       case 'session':
-        return this.#session(operand.session);
+        return this.#checkSession(operand.session);
       default:
         return badRequest(Number.isSafeInteger(operand.number) ? null : `${operand.kind} must be a safe integer`);
     }
   }
 
   /** Any text is allowed, since a name that no session has only makes the step fail. */
-  #session(name: string): Refusal | null {
+  #checkSession(name: string): Refusal | null {
     return badRequest(isShortText(name) ? null : `a session's name must be text of at most ${boundBytesMax} bytes`);
   }
 
-  #interval({ key, end }: KeyInterval): Refusal | null {
-    if (end === undefined) return this.#key(key);
+  #checkInterval({ key, end }: KeyInterval): Refusal | null {
+    if (end === undefined) return this.#checkKey(key);
     this.#bytes += key.length + end.length;
     return refusalOfBound(key) ?? refusalOfBound(end);
   }
 
-  #key(key: string): Refusal | null {
+  #checkKey(key: string): Refusal | null {
     this.#bytes += key.length;
     return refusalOfKey(key, this.#limits) ?? badRequest(hasHistory(key) ? null : 'the key contains U+0000');
   }

@@ -226,15 +226,15 @@ function refusalOfTxn(operation: Extract<Operation, { kind: 'txn' }>, limits: Re
 function refusalOfChange(change: ValueChange, limits: ReplicaLimits): Refusal | null {
   for (const [name, kind] of fieldsOf(change)) {
     const value: unknown = (change as unknown as Readonly<Record<string, unknown>>)[name];
-    const least = leastOf[kind];
-    if (least !== undefined && (!Number.isSafeInteger(value) || (value as number) < least))
-      return { code: 'BAD_REQUEST', detail: `${name} must be an integer${least < 0 ? '' : ` of at least ${least}`}` };
+    const min = minimums[kind];
+    if (min !== undefined && (!Number.isSafeInteger(value) || (value as number) < min))
+      return { code: 'BAD_REQUEST', detail: `${name} must be an integer${min < 0 ? '' : ` of at least ${min}`}` };
   }
   return bytesIn(change).reduce<Refusal | null>((found, bytes) => found ?? refusalOfValue(bytes, limits), null);
 }
 
 /** The minimum value for each numeric kind of field. */
-const leastOf: Partial<Record<keyof FieldKinds, number>> = { integer: Number.NEGATIVE_INFINITY, count: 0, amount: 1 };
+const minimums: Partial<Record<keyof FieldKinds, number>> = { integer: Number.NEGATIVE_INFINITY, count: 0, amount: 1 };
 
 function fieldsOf(change: ValueChange): readonly (readonly [string, keyof FieldKinds])[] {
   const wanted = 'action' in change ? `${change.type}.${change.action}` : change.type;

@@ -2,7 +2,7 @@ import { partitionId, type NodeId } from '@skerry/base';
 import {
   currentRelease,
   initialVersion,
-  isLater,
+  isLaterVersion,
   type ClusterVersion,
   type Release,
 } from '../state/cluster-version.ts';
@@ -27,18 +27,18 @@ export class Versions {
   /** Counts the changes of the two fields above. */
   changeCount = 0;
   readonly #store: StagedStore;
-  readonly #own: NodeId;
+  readonly #ownNode: NodeId;
   readonly #releases: Map<NodeId, Release> = new Map();
   /** The connected peers that have reported the region as new. */
   readonly #newPeers: Set<NodeId> = new Set();
 
   constructor({ node, bootstrap, keepsPreviousVersion }: ReplicaOptions, store: StagedStore) {
     this.#store = store;
-    this.#own = node;
+    this.#ownNode = node;
     const stored = decoded(announcementLayout, store.get(versionKey));
     this.cluster = stored?.clusterVersion ?? initialVersion;
     // Data without the record was written by an earlier release.
-    const hasData = store.get(raftKeys(partitionId(0)).hard) !== undefined;
+    const hasData = store.get(raftKeys(partitionId(0)).hardState) !== undefined;
     if (keepsPreviousVersion === true || (stored === null && hasData)) this.lineage = 'upgraded';
     else if (stored === null) this.lineage = bootstrap === null ? undefined : 'new';
     else this.lineage = stored.lineage;
@@ -46,7 +46,7 @@ export class Versions {
   }
 
   raise(version: ClusterVersion): void {
-    if (!isLater(version, this.cluster) || version.release > currentRelease) return;
+    if (!isLaterVersion(version, this.cluster) || version.release > currentRelease) return;
     this.cluster = version;
     this.#save();
   }
@@ -69,7 +69,7 @@ export class Versions {
     this.#newPeers.delete(node);
   }
 
-  peerReported(node: NodeId, lineage: Lineage | undefined): void {
+  recordPeerLineage(node: NodeId, lineage: Lineage | undefined): void {
     if (lineage === 'upgraded') this.markUpgraded();
     if (lineage !== 'new') return;
     this.#newPeers.add(node);
@@ -78,7 +78,7 @@ export class Versions {
 
   /** Null if the node is not connected. */
   releaseOf(node: NodeId): Release | null {
-    return node === this.#own ? currentRelease : (this.#releases.get(node) ?? null);
+    return node === this.#ownNode ? currentRelease : (this.#releases.get(node) ?? null);
   }
 
   /** True for a peer that could not read this node's logs. Nothing is exchanged with it, and the server closes its connection. */
@@ -89,7 +89,7 @@ export class Versions {
   /** A replaced node considers itself a founder, so the region is new only if a majority of the voters reports that. */
   lineageOfRegion(voters: readonly NodeId[]): Lineage | undefined {
     if (this.lineage !== 'new') return this.lineage;
-    const agreeing = voters.filter((node) => node === this.#own || this.#newPeers.has(node));
+    const agreeing = voters.filter((node) => node === this.#ownNode || this.#newPeers.has(node));
     return 2 * agreeing.length > voters.length ? 'new' : undefined;
   }
 

@@ -41,7 +41,7 @@ export function compareSets(a: VoterSet, b: VoterSet): number {
  * True if the record comes from the incarnation (the identity of a region's disks) that `set` names, and that
  * incarnation has caught up.
  */
-export function isCounting(region: RegionId, record: VoterRecord, set: VoterSet = record.set): boolean {
+export function countsAsVoter(region: RegionId, record: VoterRecord, set: VoterSet = record.set): boolean {
   const voter = voterIn(set, region);
   return voter?.incarnation === record.incarnation && record.caughtUp >= voter.since;
 }
@@ -52,7 +52,7 @@ export function isCounting(region: RegionId, record: VoterRecord, set: VoterSet 
  */
 export function mayVote(region: RegionId, record: VoterRecord): boolean {
   const voter = voterIn(record.set, region);
-  return voter !== undefined && isCounting(region, record) && (!voter.isRebuilt || record.aged >= voter.since);
+  return voter !== undefined && countsAsVoter(region, record) && (!voter.isRebuilt || record.aged >= voter.since);
 }
 
 /**
@@ -62,7 +62,7 @@ export function mayVote(region: RegionId, record: VoterRecord): boolean {
  */
 export function catchUpQuorum(region: RegionId, record: VoterRecord): number {
   const { length } = record.set.voters;
-  return isCounting(region, record) ? majorityOf(record.set) : Math.min(length - 1, Math.ceil(length / 2));
+  return countsAsVoter(region, record) ? majorityOf(record.set) : Math.min(length - 1, Math.ceil(length / 2));
 }
 
 export function adopt(own: VoterRecord, set: VoterSet): VoterRecord {
@@ -95,7 +95,7 @@ export function nextRecord(own: VoterRecord, view: AgreementView): VoterRecord {
  * that a majority holds every older write (I19), and that no lock is still held under an older set (I20).
  */
 function isAcceptor(region: RegionId, record: VoterRecord, set: VoterSet): boolean {
-  return compareSets(record.set, set) === 0 && isCounting(region, record) && record.aged >= set.version;
+  return compareSets(record.set, set) === 0 && countsAsVoter(region, record) && record.aged >= set.version;
 }
 
 /** Of two voters, each is in every majority. One of them therefore decides alone once the other has provably lost its disks. */

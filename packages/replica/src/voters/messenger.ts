@@ -18,7 +18,7 @@ export class VoterMessenger {
   readonly #turn: Turn;
   readonly #places: Places;
   readonly #deliver: (delivery: Delivery) => void;
-  #malformed = 0;
+  #malformedCount = 0;
 
   constructor(turn: Turn, places: Places, deliver: (delivery: Delivery) => void) {
     this.#turn = turn;
@@ -27,7 +27,7 @@ export class VoterMessenger {
   }
 
   get malformedCount(): number {
-    return this.#malformed;
+    return this.#malformedCount;
   }
 
   send(to: RegionId, slice: PartitionId, message: VoterMessage): void {
@@ -46,7 +46,7 @@ export class VoterMessenger {
       message = decodeLinkFrame(frame) as VoterMessage;
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.#malformed++;
+      this.#malformedCount++;
       return;
     }
     const delivery = { from, slice: partitionOfFrame(frame) as PartitionId, message };

@@ -2,21 +2,21 @@ import type { Partition } from '../partition.ts';
 import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
 import type { Turn } from '../turn/turn.ts';
-import { isCounting } from './agreement.ts';
+import { countsAsVoter } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import type { VoterView } from './voter-view.ts';
 
-type Ask = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
+type PositionsRequest = Delivery<Extract<VoterMessage, { kind: 'positionsAsk' }>>;
 
 /**
  * The maximum number of requests that wait for their positions. Further requests are dropped, and their senders retry.
  */
-const heldMax = 1_024;
+const waitingMax = 1_024;
 /**
  * After this time, a waiting request receives the current positions. Its sender learns of the progress and sends a new
  * request.
  */
-const holdMsMax = 1_000;
+const waitMsMax = 1_000;
 /** A report that the quorum has not confirmed within this time is abandoned. */
 const confirmMsMax = 10_000;
 
@@ -50,7 +50,7 @@ export function covers(positions: readonly LogPosition[], wanted: readonly LogPo
 export class PositionReports {
   readonly #turn: Turn;
   readonly #parts: PositionReportsParts;
-  #held: { readonly ask: Ask; readonly untilMs: number }[] = [];
+  #waiting: { readonly ask: PositionsRequest; readonly untilMs: number }[] = [];
   /** True if a read was queued, so that a partition must be flushed to start it. */
   isBehind = false;
 
@@ -59,30 +59,31 @@ export class PositionReports {
     this.#parts = parts;
   }
 
-  get heldCount(): number {
-    return this.#held.length;
+  get waitingCount(): number {
+    return this.#waiting.length;
   }
 
-  receive(ask: Ask): void {
+  receive(ask: PositionsRequest): void {
     const partition = this.#partitionOf(ask);
     if (partition === null) return;
     partition.links.hurry();
-    if (this.#isDue(partition, ask)) this.#report(partition, ask);
-    else if (this.#held.length < heldMax) this.#held.push({ ask, untilMs: this.#turn.now.monoMs + holdMsMax });
+    if (this.#hasReached(partition, ask)) this.#report(partition, ask);
+    else if (this.#waiting.length < waitingMax) this.#waiting.push({ ask, untilMs: this.#turn.now.monoMs + waitMsMax });
   }
 
   /** Runs after the partitions have applied the turn's entries. */
   flush(): void {
-    if (this.#held.length === 0) return;
-    for (const held of this.#held.splice(0)) {
-      const partition = this.#partitionOf(held.ask);
+    if (this.#waiting.length === 0) return;
+    for (const waiting of this.#waiting.splice(0)) {
+      const partition = this.#partitionOf(waiting.ask);
       if (partition === null) continue;
-      if (this.#isDue(partition, held.ask) || this.#turn.now.monoMs >= held.untilMs) this.#report(partition, held.ask);
-      else this.#held.push(held);
+      if (this.#hasReached(partition, waiting.ask) || this.#turn.now.monoMs >= waiting.untilMs)
+        this.#report(partition, waiting.ask);
+      else this.#waiting.push(waiting);
     }
   }
 
-  #isDue(partition: Partition, { message }: Ask): boolean {
+  #hasReached(partition: Partition, { message }: PositionsRequest): boolean {
     return this.#parts.view.set.version >= message.version && covers(positionsOf(partition), message.after);
   }
 
@@ -91,12 +92,13 @@ export class PositionReports {
    * positions, or a new voter could report positions from before it caught up. The region confirms its set version
    * afterwards, so a write that it acknowledges under one version is in every report that it makes under the next.
    */
-  #report(partition: Partition, ask: Ask): void {
+  #report(partition: Partition, ask: PositionsRequest): void {
     const { view, messenger } = this.#parts;
     const { from, slice, message } = ask;
     const { region } = this.#turn.options;
     const { own } = view;
-    const counts = own.set.version === message.version && isCounting(region, own) && !partition.proposals.isLogRestored;
+    const counts =
+      own.set.version === message.version && countsAsVoter(region, own) && !partition.proposals.isLogRestored;
     const untilMs = this.#turn.now.monoMs + confirmMsMax;
     const isOpen = (): boolean => this.#turn.now.monoMs < untilMs && linkNumberOf(partition) === slice;
     const run = (): void => {
@@ -112,11 +114,11 @@ export class PositionReports {
     // The caller of a transaction receives its response before all partitions have logged their parts, so wait for
     // those parts.
     const awaitsTransactions = message.purpose === 'transaction' || message.purpose === 'everything';
-    partition.heldKeys.whenReadable(() => awaitsTransactions, { run, isOpen });
+    partition.lockedKeyReads.whenReadable(() => awaitsTransactions, { run, isOpen });
     this.isBehind = true;
   }
 
-  #partitionOf({ slice }: Ask): Partition | null {
+  #partitionOf({ slice }: PositionsRequest): Partition | null {
     const partition = this.#parts.partitions[this.#turn.slices.idOf(slice) ?? -1];
     return partition?.isLeader === true && linkNumberOf(partition) === slice ? partition : null;
   }

@@ -46,9 +46,9 @@ interface RoundGroup {
   readonly firstNumber: number;
   rounds: Round[];
   /** True if a request must be sent to this region. */
-  isOwnDue: boolean;
+  mustAskOwn: boolean;
   /** True if requests must be sent to the other regions. */
-  areOthersDue: boolean;
+  mustAskOthers: boolean;
   retriedMs: number;
 }
 
@@ -74,7 +74,7 @@ export class PositionRounds {
   /** Waits that are complete. Their callers continue at the start of a turn, not inside a partition's flush. */
   readonly #done: { readonly wait: RegionWait; readonly regions: readonly RegionId[] }[] = [];
   #nextNumber = 0;
-  #requests = 0;
+  #requestCount = 0;
   /** True if `flush` has work to do. */
   isBehind = false;
 
@@ -89,7 +89,7 @@ export class PositionRounds {
 
   /** The number of requests sent to other regions since the node started. */
   get requestCount(): number {
-    return this.#requests;
+    return this.#requestCount;
   }
 
   /** Starts a wait. `onDone` is called at most once, and never synchronously. */
@@ -104,7 +104,7 @@ export class PositionRounds {
   }
 
   /** The regions that have confirmed all partitions of an open wait. */
-  confirmed(wait: RegionWait): RegionId[] {
+  confirmedRegions(wait: RegionWait): RegionId[] {
     const rounds = this.#waits.get(wait);
     const voters = this.#parts.view.set.voters.map(({ region }) => region);
     return voters.filter((region) => rounds?.every(({ confirmed }) => confirmed.has(region)));
@@ -112,34 +112,34 @@ export class PositionRounds {
 
   receive({ from, slice, message }: Delivery<Extract<VoterMessage, { kind: 'positions' }>>): void {
     this.#restartIfChanged();
-    const lane = this.#groups.get(`${slice} ${message.purpose}`);
-    if (lane === undefined || message.round < lane.firstNumber || message.round >= this.#nextNumber) return;
+    const group = this.#groups.get(`${slice} ${message.purpose}`);
+    if (group === undefined || message.round < group.firstNumber || message.round >= this.#nextNumber) return;
     // A region with a newer voter set also sends its voter record, which restarts the waits.
     if (message.version !== this.#parts.view.set.version) return;
     const isOwn = from === this.#turn.options.region;
     // `counts` means that the sender is a voter that has caught up. It confirms a write by reaching `target`, and a
     // read by reporting positions that this region then applies.
-    for (const round of lane.rounds) {
+    for (const round of group.rounds) {
       const isFresh = message.round >= round.number;
       if (isOwn) {
-        if (isFresh) this.#takeOwnReport(lane, round, message);
+        if (isFresh) this.#onOwnReport(group, round, message);
       } else if (!message.counts || round.confirmed.has(from)) continue;
-      else if (lane.purpose !== 'read') {
+      else if (group.purpose !== 'read') {
         if (round.target !== null && covers(message.positions, round.target)) this.#confirm(round, from);
       } else if (isFresh && !round.reported.has(from)) {
         round.reported.set(from, message.positions);
-        if (this.#parts.places.isRemote(lane.partition)) lane.isOwnDue = this.isBehind = true;
+        if (this.#parts.places.isRemote(group.partition)) group.mustAskOwn = this.isBehind = true;
       }
     }
-    if (isOwn) this.#confirmApplied(lane, message.positions);
-    else this.#confirmAppliedHere(lane);
+    if (isOwn) this.#confirmApplied(group, message.positions);
+    else this.#confirmAppliedHere(group);
   }
 
   /** Completes the reads whose positions this node has applied. */
-  applied(): void {
+  onApplied(): void {
     if (this.#groups.size === 0) return;
     this.#restartIfChanged();
-    for (const lane of this.#groups.values()) this.#confirmAppliedHere(lane);
+    for (const group of this.#groups.values()) this.#confirmAppliedHere(group);
   }
 
   flush(): void {
@@ -147,41 +147,41 @@ export class PositionRounds {
     for (const { wait, regions } of this.#done.splice(0)) if (wait.isOpen()) wait.onDone(regions);
     this.#restartIfChanged();
     this.isBehind = false;
-    for (const lane of this.#groups.values()) if (lane.isOwnDue || lane.areOthersDue) this.#ask(lane);
+    for (const group of this.#groups.values()) if (group.mustAskOwn || group.mustAskOthers) this.#ask(group);
   }
 
   tick(): void {
     if (this.#groups.size === 0) return;
     this.#restartIfChanged();
     const { now, options } = this.#turn;
-    for (const [name, lane] of this.#groups) {
-      if (now.monoMs - lane.retriedMs >= options.timing.linkHeartbeatMs) {
-        lane.retriedMs = now.monoMs;
-        for (const { waits } of lane.rounds) for (const wait of waits) if (!wait.isOpen()) this.#end(wait);
-        lane.isOwnDue = lane.areOthersDue = this.isBehind = true;
+    for (const [name, group] of this.#groups) {
+      if (now.monoMs - group.retriedMs >= options.timing.linkHeartbeatMs) {
+        group.retriedMs = now.monoMs;
+        for (const { waits } of group.rounds) for (const wait of waits) if (!wait.isOpen()) this.#removeWait(wait);
+        group.mustAskOwn = group.mustAskOthers = this.isBehind = true;
       }
-      lane.rounds = lane.rounds.filter(({ waits }) => waits.size > 0);
-      if (lane.rounds.length === 0) this.#groups.delete(name);
+      group.rounds = group.rounds.filter(({ waits }) => waits.size > 0);
+      if (group.rounds.length === 0) this.#groups.delete(name);
     }
   }
 
   #nextRound(partition: PartitionId, purpose: RoundPurpose): Round {
     const slice = this.#turn.slices.numberOf(partition);
     const name = `${slice} ${purpose}`;
-    const lane = this.#groups.get(name) ?? {
+    const group = this.#groups.get(name) ?? {
       partition,
       slice,
       purpose,
       firstNumber: this.#nextNumber,
       rounds: [],
-      isOwnDue: true,
-      areOthersDue: false,
+      mustAskOwn: true,
+      mustAskOthers: false,
       retriedMs: this.#turn.now.monoMs,
     };
-    this.#groups.set(name, lane);
-    lane.isOwnDue = true;
-    lane.areOthersDue ||= purpose === 'read';
-    const last = lane.rounds.at(-1);
+    this.#groups.set(name, group);
+    group.mustAskOwn = true;
+    group.mustAskOthers ||= purpose === 'read';
+    const last = group.rounds.at(-1);
     if (last?.number === Infinity) return last;
     const round: Round = {
       number: Infinity,
@@ -191,7 +191,7 @@ export class PositionRounds {
       confirmed: new Set(),
       hasOwnReport: false,
     };
-    lane.rounds.push(round);
+    group.rounds.push(round);
     return round;
   }
 
@@ -209,55 +209,55 @@ export class PositionRounds {
     for (const wait of waits) this.begin(wait);
   }
 
-  #ask(lane: RoundGroup): void {
+  #ask(group: RoundGroup): void {
     const { view, messenger } = this.#parts;
     const { region: own, node } = this.#turn.options;
-    const { slice, purpose, isOwnDue, areOthersDue } = lane;
-    lane.isOwnDue = lane.areOthersDue = false;
+    const { slice, purpose, mustAskOwn, mustAskOthers } = group;
+    group.mustAskOwn = group.mustAskOthers = false;
     const { version, voters } = view.set;
     if (version === 0) return;
     const ask = { kind: 'positionsAsk', node, round: this.#nextNumber++, purpose, version } as const;
-    const rounds = lane.rounds.filter(({ waits }) => waits.size > 0);
+    const rounds = group.rounds.filter(({ waits }) => waits.size > 0);
     for (const round of rounds) round.number = Math.min(round.number, ask.round);
-    if (isOwnDue) {
+    if (mustAskOwn) {
       if (rounds.some(({ hasOwnReport }) => !hasOwnReport)) messenger.send(own, slice, { ...ask, after: [] });
       const reported = rounds.findLast((round) => round.reported.size > 0)?.reported.values() ?? [];
       for (const after of reported) messenger.send(own, slice, { ...ask, after });
     }
-    for (const { region } of areOthersDue ? voters : []) {
+    for (const { region } of mustAskOthers ? voters : []) {
       const round = rounds.findLast(
         ({ confirmed, reported, target }) =>
           !confirmed.has(region) && (purpose === 'read' ? !reported.has(region) : target !== null),
       );
       if (region === own || round === undefined) continue;
-      this.#requests++;
+      this.#requestCount++;
       messenger.send(region, slice, { ...ask, after: round.target ?? [] });
     }
   }
 
-  #takeOwnReport(lane: RoundGroup, round: Round, report: Extract<VoterMessage, { kind: 'positions' }>): void {
+  #onOwnReport(group: RoundGroup, round: Round, report: Extract<VoterMessage, { kind: 'positions' }>): void {
     const { region } = this.#turn.options;
-    if (lane.purpose !== 'read' && round.target === null) {
-      round.target = report.positions.filter((one) => lane.purpose === 'everything' || one.region === region);
-      lane.areOthersDue = this.isBehind = true;
+    if (group.purpose !== 'read' && round.target === null) {
+      round.target = report.positions.filter((one) => group.purpose === 'everything' || one.region === region);
+      group.mustAskOthers = this.isBehind = true;
     }
     round.hasOwnReport ||= report.counts;
     if (report.counts) round.confirmed.add(region);
-    this.#finish(round);
+    this.#completeWaits(round);
   }
 
-  #confirmAppliedHere(lane: RoundGroup): void {
-    const partition = this.#parts.partitions[lane.partition];
-    if (partition === undefined || this.#parts.places.isRemote(lane.partition)) return;
-    if (lane.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(lane, positionsOf(partition));
+  #confirmAppliedHere(group: RoundGroup): void {
+    const partition = this.#parts.partitions[group.partition];
+    if (partition === undefined || this.#parts.places.isRemote(group.partition)) return;
+    if (group.rounds.some(({ reported }) => reported.size > 0)) this.#confirmApplied(group, positionsOf(partition));
   }
 
   /**
    * Checks each region's report separately, because a region may be permanently lost together with entries that it has
    * just reported.
    */
-  #confirmApplied(lane: RoundGroup, applied: readonly LogPosition[]): void {
-    for (const round of lane.rounds) {
+  #confirmApplied(group: RoundGroup, applied: readonly LogPosition[]): void {
+    for (const round of group.rounds) {
       for (const [region, positions] of round.reported) {
         // A read needs only applied entries: a transaction that the other region still holds back has not been
         // acknowledged.
@@ -271,20 +271,20 @@ export class PositionRounds {
 
   #confirm(round: Round, region: RegionId): void {
     round.confirmed.add(region);
-    this.#finish(round);
+    this.#completeWaits(round);
   }
 
-  #finish({ waits }: Round): void {
+  #completeWaits({ waits }: Round): void {
     for (const wait of waits) {
-      const regions = this.confirmed(wait);
+      const regions = this.confirmedRegions(wait);
       if (regions.length < wait.quorum(this.#parts.view.set)) continue;
-      this.#end(wait);
+      this.#removeWait(wait);
       this.#done.push({ wait, regions });
       this.isBehind = true;
     }
   }
 
-  #end(wait: RegionWait): void {
+  #removeWait(wait: RegionWait): void {
     for (const round of this.#waits.get(wait) ?? []) round.waits.delete(wait);
     this.#waits.delete(wait);
   }

@@ -27,7 +27,7 @@ interface LeaderState {
   /** The record that was proposed and is not applied yet, encoded. */
   proposed: Uint8Array | null;
   /** The record that was last sent to the other regions, and when. */
-  sent: string;
+  sentRecord: string;
   sentMs: number;
   /** When this region last took a step in a ballot. */
   ballotMs: number;
@@ -46,7 +46,7 @@ interface LeaderState {
 export class VoterChanges {
   readonly #turn: Turn;
   readonly #parts: VoterChangesParts;
-  #leading: LeaderState | null = null;
+  #leader: LeaderState | null = null;
   #steppedMs = Number.NEGATIVE_INFINITY;
 
   constructor(turn: Turn, parts: VoterChangesParts) {
@@ -55,11 +55,11 @@ export class VoterChanges {
   }
 
   impose(set: VoterSet): void {
-    if (this.#leading !== null) this.#leading.imposed = set;
+    if (this.#leader !== null) this.#leader.imposed = set;
   }
 
   rejoin(region: RegionId): void {
-    if (this.#leading !== null) this.#leading.rememberedBy = region;
+    if (this.#leader !== null) this.#leader.rememberedBy = region;
   }
 
   tick(): void {
@@ -67,75 +67,75 @@ export class VoterChanges {
     if (monoMs - this.#steppedMs < stepEveryMs) return;
     this.#steppedMs = monoMs;
     const { view } = this.#parts;
-    const leading = this.#leaderState();
-    if (leading === null || view.own.origin === 0) return;
-    if (leading.proposed !== null && !equalBytes(leading.proposed, encoded(voterRecordLayout, view.stored))) return;
-    leading.proposed = null;
-    if (this.#rejoins(leading)) return;
-    const next = this.#next(view.own, leading);
+    const leader = this.#leaderState();
+    if (leader === null || view.own.origin === 0) return;
+    if (leader.proposed !== null && !equalBytes(leader.proposed, encoded(voterRecordLayout, view.stored))) return;
+    leader.proposed = null;
+    if (this.#proposeRejoin(leader)) return;
+    const next = this.#nextRecord(view.own, leader);
     // An incarnation must be durable before other regions learn of it. Until the first proposal, the log's origin
     // records it.
     const isBlank = next.set.version === 0 && next.accepted === null;
-    if (next === view.stored || isBlank) return this.#broadcast(next, leading);
-    this.#propose(next, leading);
+    if (next === view.stored || isBlank) return this.#broadcast(next, leader);
+    this.#propose(next, leader);
   }
 
   /**
    * Adds the region that remembers this one to the region list. If this region considered itself the only voter, the
    * same entry withdraws that set. The region then abstains, and adopts the cluster's set whatever its version.
    */
-  #rejoins(leading: LeaderState): boolean {
+  #proposeRejoin(leader: LeaderState): boolean {
     const { view } = this.#parts;
-    const { rememberedBy: region } = leading;
-    leading.rememberedBy = null;
+    const { rememberedBy: region } = leader;
+    leader.rememberedBy = null;
     const { own, otherRegions } = view;
     if (region === null || region === this.#turn.options.region || otherRegions.includes(region)) return false;
     // With the zero timestamp, any entry for that region that arrives from another region wins over this one.
     const added = { kind: 'regionSet', region, urls: [], nodes: null, evicted: false, changedAt: stampZero } as const;
     const withdrawn = { ...noVoterRecord, origin: own.origin, incarnation: own.incarnation };
-    this.#propose(otherRegions.length === 0 ? withdrawn : own, leading, [added]);
+    this.#propose(otherRegions.length === 0 ? withdrawn : own, leader, [added]);
     return true;
   }
 
-  #propose(next: VoterRecord, leading: LeaderState, others: readonly Command[] = []): void {
+  #propose(next: VoterRecord, leader: LeaderState, others: readonly Command[] = []): void {
     const { view } = this.#parts;
     const command: Command = isFinalized(view.firstPartition.state.header.clusterVersion)
       ? { kind: 'voterRecord', record: next }
       : { kind: 'memberTraits', traits: voterRecordTraits(next) };
     if (view.firstPartition.proposals.proposeTogether([command, ...others]))
-      leading.proposed = encoded(voterRecordLayout, next);
+      leader.proposed = encoded(voterRecordLayout, next);
   }
 
   /** Returns null unless this node is the leader and has applied everything that earlier leaders committed. */
   #leaderState(): LeaderState | null {
     const { isLeader, currentTerm: term, state } = this.#parts.view.firstPartition;
-    if (!isLeader || state.header.term !== term) this.#leading = null;
-    else if (this.#leading?.term !== term)
-      this.#leading = {
+    if (!isLeader || state.header.term !== term) this.#leader = null;
+    else if (this.#leader?.term !== term)
+      this.#leader = {
         term,
         proposed: null,
-        sent: '',
+        sentRecord: '',
         sentMs: 0,
         ballotMs: -Infinity,
         catchUp: null,
         imposed: null,
         rememberedBy: null,
       };
-    return this.#leading;
+    return this.#leader;
   }
 
-  #next(own: VoterRecord, leading: LeaderState): VoterRecord {
+  #nextRecord(own: VoterRecord, leader: LeaderState): VoterRecord {
     const { view } = this.#parts;
     const { now, options } = this.#turn;
     const { region } = options;
-    const decreed = this.#withoutBallot(own, leading);
-    if (decreed !== null) return adopt(own, decreed);
+    const imposedSet = this.#setWithoutBallot(own, leader);
+    if (imposedSet !== null) return adopt(own, imposedSet);
     // Voters wait for different times, so that two proposers do not outbid each other forever.
-    const patienceMs = options.timing.linkRetryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
-    const mayBeginBallot = now.monoMs - leading.ballotMs >= patienceMs;
-    const next = nextRecord(own, { region, others: view.others(), wanted: view.wanted(), mayBeginBallot });
-    if (next === own) return own.set.version === 0 ? this.#acceptFounders(own) : this.#catchUp(own, leading);
-    leading.ballotMs = next.set === own.set ? now.monoMs : -Infinity;
+    const ballotTimeoutMs = options.timing.linkRetryMs * (2 + own.set.voters.findIndex((one) => one.region === region));
+    const mayBeginBallot = now.monoMs - leader.ballotMs >= ballotTimeoutMs;
+    const next = nextRecord(own, { region, others: view.recentRecords(), wanted: view.wantedVoters(), mayBeginBallot });
+    if (next === own) return own.set.version === 0 ? this.#acceptFounders(own) : this.#catchUp(own, leader);
+    leader.ballotMs = next.set === own.set ? now.monoMs : -Infinity;
     return next;
   }
 
@@ -143,12 +143,12 @@ export class VoterChanges {
    * Returns a set that needs no ballot, if one is due: the first set, a forced set, or the next set of a sole region
    * that has lost its data.
    */
-  #withoutBallot(own: VoterRecord, leading: LeaderState): VoterSet | null {
+  #setWithoutBallot(own: VoterRecord, leader: LeaderState): VoterSet | null {
     const { view } = this.#parts;
-    const { imposed } = leading;
-    leading.imposed = null;
-    const isAlone = view.otherRegions.length === 0;
-    if (imposed !== null && imposed.version > own.set.version && (imposed.version > 1 || isAlone)) return imposed;
+    const { imposed } = leader;
+    leader.imposed = null;
+    const isSoleRegion = view.otherRegions.length === 0;
+    if (imposed !== null && imposed.version > own.set.version && (imposed.version > 1 || isSoleRegion)) return imposed;
     const { version, voters } = own.set;
     if (version === 0) {
       // The other regions may have chosen these founders and then lost all record of it. Choosing new founders would
@@ -158,11 +158,11 @@ export class VoterChanges {
         (one) => (view.incarnationOf(one.region) ?? one.incarnation) !== one.incarnation,
       );
       if (replaced.length >= majorityOf(agreed)) return agreed;
-      const founders = isAlone ? null : view.founders();
+      const founders = isSoleRegion ? null : view.founders();
       return founders !== null && view.dissenters(founders).length === 0 ? { version: 1, voters: founders } : null;
     }
     const self = voterIn(own.set, this.#turn.options.region);
-    if (!isAlone || voters.length > 1 || self === undefined || self.incarnation === own.incarnation) return null;
+    if (!isSoleRegion || voters.length > 1 || self === undefined || self.incarnation === own.incarnation) return null;
     const successor = { ...self, incarnation: own.incarnation, since: version + 1, isRebuilt: true };
     return { version: version + 1, voters: [successor] };
   }
@@ -182,16 +182,16 @@ export class VoterChanges {
   /**
    * Under each new set, a voter first reads all partitions from a majority, and then waits for the longest lock TTL.
    */
-  #catchUp(own: VoterRecord, leading: LeaderState): VoterRecord {
+  #catchUp(own: VoterRecord, leader: LeaderState): VoterRecord {
     const { now, options } = this.#turn;
     const { set } = own;
     if (voterIn(set, options.region)?.incarnation !== own.incarnation || own.aged >= set.version) return own;
-    if (leading.catchUp === null || compareSets(leading.catchUp.set, set) !== 0) {
+    if (leader.catchUp === null || compareSets(leader.catchUp.set, set) !== 0) {
       const catchUp = { set, doneMs: own.caughtUp >= set.version ? now.monoMs : null };
-      leading.catchUp = catchUp;
+      leader.catchUp = catchUp;
       const quorum = catchUpQuorum(options.region, own);
       const isCurrent = (): boolean =>
-        this.#leading?.catchUp === catchUp && compareSets(this.#parts.view.set, set) === 0;
+        this.#leader?.catchUp === catchUp && compareSets(this.#parts.view.set, set) === 0;
       this.#parts.rounds.begin({
         kind: 'read',
         keys: null,
@@ -200,22 +200,22 @@ export class VoterChanges {
         onDone: () => (catchUp.doneMs = this.#turn.now.monoMs),
       });
     }
-    const { doneMs } = leading.catchUp;
+    const { doneMs } = leader.catchUp;
     if (doneMs === null) return own;
     if (own.caughtUp < set.version) return { ...own, caughtUp: set.version };
     return now.monoMs - doneMs < driftFactor * options.timing.globalLockTtlMsMax ? own : { ...own, aged: set.version };
   }
 
-  #broadcast(own: VoterRecord, leading: LeaderState): void {
+  #broadcast(own: VoterRecord, leader: LeaderState): void {
     const { view, messenger } = this.#parts;
     const { now, options } = this.#turn;
     const recipients = view.otherRegions;
     if (recipients.length === 0) return;
     const record = own.set.version > 0 ? own : { ...own, set: { version: 0, voters: own.accepted?.voters ?? [] } };
     const text = JSON.stringify([record, recipients]);
-    if (text === leading.sent && now.monoMs - leading.sentMs < options.timing.linkRetryMs) return;
-    leading.sent = text;
-    leading.sentMs = now.monoMs;
+    if (text === leader.sentRecord && now.monoMs - leader.sentMs < options.timing.linkRetryMs) return;
+    leader.sentRecord = text;
+    leader.sentMs = now.monoMs;
     for (const region of recipients) messenger.send(region, partitionId(0), { kind: 'voters', record });
   }
 }

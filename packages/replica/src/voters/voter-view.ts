@@ -3,12 +3,12 @@ import type { VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Turn } from '../turn/turn.ts';
-import { compareSets, isCounting, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
+import { compareSets, countsAsVoter, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
 import { voterRecordInSlot } from '../state/legacy/voter-slot.ts';
 
 /** A region sends its record every `linkRetryMs`. After this many intervals without one, it counts as unreachable. */
 const missedRecordsMax = 3;
-const unknown = replicaId(0);
+const unknownIncarnation = replicaId(0);
 
 /**
  * The voting regions as one node sees them: the record that its region has committed, and what the other regions have
@@ -46,7 +46,7 @@ export class VoterView {
   get own(): VoterRecord {
     const { stored } = this;
     const current = this.firstPartition.state.header.origin;
-    const origin = this.#turn.restored.has(current) ? unknown : current;
+    const origin = this.#turn.restored.isRestoredLog(current) ? unknownIncarnation : current;
     return stored.origin === origin ? stored : { ...noVoterRecord, origin, incarnation: origin, set: stored.set };
   }
 
@@ -65,8 +65,8 @@ export class VoterView {
    */
   get announced(): { readonly version: number; readonly regions: readonly RegionId[] } {
     const { version, voters } = this.set;
-    const isAlone = version === 0 && this.otherRegions.length === 0;
-    const regions = isAlone ? [this.#turn.options.region] : voters.map(({ region }) => region);
+    const isSoleRegion = version === 0 && this.otherRegions.length === 0;
+    const regions = isSoleRegion ? [this.#turn.options.region] : voters.map(({ region }) => region);
     const known = this.#announced;
     if (known?.version === version && known.regions.join() === regions.join()) return known;
     return (this.#announced = { version, regions });
@@ -78,7 +78,7 @@ export class VoterView {
   }
 
   /** The records that other regions have sent recently. */
-  others(): Map<RegionId, VoterRecord> {
+  recentRecords(): Map<RegionId, VoterRecord> {
     const { now, options } = this.#turn;
     const sinceMs = now.monoMs - missedRecordsMax * options.timing.linkRetryMs;
     const recent = [...this.#received].filter(([, { atMs }]) => atMs >= sinceMs);
@@ -87,9 +87,9 @@ export class VoterView {
 
   /** The incarnation of a reachable region, or null if it is unknown. */
   incarnationOf(region: RegionId): ReplicaId | null {
-    const record = region === this.#turn.options.region ? this.own : this.others().get(region);
-    const incarnation = record?.incarnation ?? unknown;
-    return incarnation === unknown ? null : incarnation;
+    const record = region === this.#turn.options.region ? this.own : this.recentRecords().get(region);
+    const incarnation = record?.incarnation ?? unknownIncarnation;
+    return incarnation === unknownIncarnation ? null : incarnation;
   }
 
   /** All regions as founders (voters of the first set), or null while any of them is unreachable. */
@@ -101,7 +101,7 @@ export class VoterView {
 
   /** The regions that have not agreed to these founders. */
   dissenters(founders: readonly Voter[] | null): RegionId[] {
-    const others = this.others();
+    const others = this.recentRecords();
     return this.otherRegions.filter((region) => {
       if (founders === null) return this.incarnationOf(region) === null;
       const proposed = others.get(region)?.set;
@@ -112,10 +112,10 @@ export class VoterView {
   /**
    * The voters after the next change that brings them closer to the region list, or null if no change is possible now.
    */
-  wanted(): Voter[] | null {
+  wantedVoters(): Voter[] | null {
     const { set } = this;
     const evicted = set.voters.find(({ region }) => this.#isEvicted(region));
-    const current = [...this.others()].filter(
+    const current = [...this.recentRecords()].filter(
       ([region, record]) => compareSets(record.set, set) === 0 && !this.#isEvicted(region),
     );
     const admit = (region: RegionId, { incarnation }: VoterRecord, isRebuilt: boolean): Voter[] =>
@@ -137,13 +137,17 @@ export class VoterView {
    * The set that an operator forces. Every voter counts in its current incarnation, without a ballot and without
    * catching up.
    */
-  forced(region: RegionId, isVoting: boolean): VoterSet {
+  forcedSet(region: RegionId, isVoting: boolean): VoterSet {
     const { set } = this;
     const before =
       set.version > 0 ? set.voters.map((one) => one.region) : this.otherRegions.filter((one) => !this.#isEvicted(one));
     const regions = new Set([...before, this.#turn.options.region, region]);
     if (!isVoting) regions.delete(region);
-    const newest = Math.max(1, set.version, ...Array.from(this.others().values(), (record) => record.set.version));
+    const newest = Math.max(
+      1,
+      set.version,
+      ...Array.from(this.recentRecords().values(), (record) => record.set.version),
+    );
     return { version: newest + 1, voters: this.#asFounders([...regions], set.voters) };
   }
 
@@ -152,22 +156,22 @@ export class VoterView {
     const { region: self, timing } = this.#turn.options;
     const counts = ({ region, since }: Voter): boolean => {
       const record = region === self ? own : this.#received.get(region)?.record;
-      return record === undefined ? since === 0 : isCounting(region, record, set);
+      return record === undefined ? since === 0 : countsAsVoter(region, record, set);
     };
     const voters = set.voters.map((voter) => ({ region: voter.region, counts: counts(voter) }));
-    const isAlone = set.version === 0 && this.otherRegions.length === 0;
+    const isSoleRegion = set.version === 0 && this.otherRegions.length === 0;
     return {
       kind: 'voters',
       version: set.version,
-      voters: isAlone ? [{ region: self, counts: true }] : voters,
+      voters: isSoleRegion ? [{ region: self, counts: true }] : voters,
       mayVote: mayVote(self, own),
       incarnation: own.incarnation,
       lockTtlMsMax: timing.globalLockTtlMsMax,
-      pending: isAlone ? null : this.#pending(voters),
+      pending: isSoleRegion ? null : this.#pendingReason(voters),
     };
   }
 
-  #pending(voters: VotersAnswer['voters']): string | null {
+  #pendingReason(voters: VotersAnswer['voters']): string | null {
     const { set } = this;
     if (set.version === 0)
       return `all regions must agree on the first voters; waiting for ${this.dissenters(this.founders()).join(', ') || 'a commit'}`;
@@ -175,7 +179,7 @@ export class VoterView {
     const evicted = voters.find(({ region }) => this.#isEvicted(region))?.region;
     const added = [self, ...this.otherRegions].find((one) => !this.#isEvicted(one) && voterIn(set, one) === undefined);
     const lagging = voters.find(({ counts }) => !counts)?.region;
-    const others = this.others();
+    const others = this.recentRecords();
     const reachable = this.#workingCount(set.voters);
     const obstacle =
       reachable < majorityOf(set)
@@ -190,8 +194,8 @@ export class VoterView {
 
   /** How many of these voters are reachable and count. */
   #workingCount(voters: readonly Voter[]): number {
-    const records = this.others().set(this.#turn.options.region, this.own);
-    return [...records].filter(([region, record]) => isCounting(region, record, { ...this.set, voters })).length;
+    const records = this.recentRecords().set(this.#turn.options.region, this.own);
+    return [...records].filter(([region, record]) => countsAsVoter(region, record, { ...this.set, voters })).length;
   }
 
   /** Omits a region whose incarnation is neither reported nor in `known`. */

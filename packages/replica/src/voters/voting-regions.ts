@@ -47,7 +47,7 @@ export class VotingRegions {
   }
 
   get openCount(): number {
-    return this.rounds.openCount + this.#reports.heldCount;
+    return this.rounds.openCount + this.#reports.waitingCount;
   }
 
   get isBehind(): boolean {
@@ -104,15 +104,15 @@ export class VotingRegions {
   }
 
   /** Runs before the partitions are flushed. */
-  begin(): void {
+  beginTurn(): void {
     this.rounds.flush();
     this.#reports.isBehind = false;
   }
 
   /** Runs after the partitions have applied the turn's entries. */
-  applied(): void {
+  onApplied(): void {
     this.#reports.flush();
-    this.rounds.applied();
+    this.rounds.onApplied();
   }
 
   #deliver({ from, slice, message }: Delivery): void {
@@ -145,7 +145,7 @@ export class VotingRegions {
     const step = (): void => {
       if (!responder.isOpen()) return;
       if (set !== null && compareSets(view.set, set) === 0) return responder.answer({ kind: 'done' });
-      if (set === null || view.set.version >= set.version) set = view.forced(region, voting);
+      if (set === null || view.set.version >= set.version) set = view.forcedSet(region, voting);
       this.#impose(set);
       this.#turn.at(this.#turn.now.monoMs + imposeEveryMs, step);
     };

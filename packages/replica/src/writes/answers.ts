@@ -9,7 +9,7 @@ import type {
   ValueView,
   WriteOperation,
 } from '@skerry/api';
-import { subjectOf } from '../state/result.ts';
+import { resultKeyOf } from '../state/result.ts';
 import type { KeyedAnswer } from '../turn/replica-api.ts';
 import { viewOf } from '../state/values/view.ts';
 import type { WriteOutcome } from './waiting-writes.ts';
@@ -76,33 +76,33 @@ export function withSubject(answer: Answer, subject: string | null): Answer | Ke
 }
 
 /** A ticket reveals a write ID, so a write that reuses the ID must not receive the values of the first one. */
-export const reusedId: Answer = errorAnswer(
+export const reusedIdError: Answer = errorAnswer(
   'SEQUENCE_ANSWERED',
   'the write ID belongs to a different write; use a new sequence number for each write',
 );
 
-export const keyReused: Answer = errorAnswer(
+export const keyReusedError: Answer = errorAnswer(
   'IDEMPOTENCY_KEY_REUSED',
   'this Idempotency-Key was already used with a different request for the same key; use a new one for each write',
 );
 
 /** True if `result` contains values that `operation` did not request. */
-export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperation, end: WriteOutcome): boolean {
-  switch (end.kind) {
+export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperation, result: WriteOutcome): boolean {
+  switch (result.kind) {
     case 'txn': {
       if (operation.kind !== 'txn') return true;
-      const branch = end.succeeded ? operation.then : operation.otherwise;
+      const branch = result.succeeded ? operation.then : operation.otherwise;
       const read = new Set(branch.filter(({ kind }) => kind === 'get').map(({ key }) => key));
-      return end.results.some(({ key, value }) => value !== null && !read.has(key));
+      return result.results.some(({ key, value }) => value !== null && !read.has(key));
     }
     // The server removes the entries that the caller may not see.
     case 'program':
       return operation.kind !== 'program';
     case 'refused':
-      return operation.kind !== 'swap' || (subjectOf(end) ?? operation.key) !== operation.key;
+      return operation.kind !== 'swap' || (resultKeyOf(result) ?? operation.key) !== operation.key;
     case 'updated':
     case 'declined':
-      return operation.kind !== 'update' || (subjectOf(end) ?? operation.key) !== operation.key;
+      return operation.kind !== 'update' || (resultKeyOf(result) ?? operation.key) !== operation.key;
     default:
       return false;
   }
@@ -112,8 +112,8 @@ export function isResultOfOtherWrite(operation: WriteOperation | ProgramOperatio
  * Builds the response to a consistent write from its outcome. If the outcome is undecided, the response carries
  * `ticket` for `resolve`.
  */
-export function writeAnswer(operation: WriteKind, ticket: string, end: WriteOutcome): Answer {
-  switch (end.kind) {
+export function writeAnswer(operation: WriteKind, ticket: string, result: WriteOutcome): Answer {
+  switch (result.kind) {
     case 'timedOut':
     case 'notApplied':
       return withoutEffect(operation, 'notApplied', operation !== 'resolve');
@@ -123,51 +123,51 @@ export function writeAnswer(operation: WriteKind, ticket: string, end: WriteOutc
         'too many writes are queued at the leader; retry later, or raise limits.queuedBytesMax on the nodes',
       );
     case 'compact':
-      return compactAnswer(end);
+      return compactAnswer(result);
     case 'rejected':
-      return errorAnswer(end.code, end.detail);
+      return errorAnswer(result.code, result.detail);
     case 'conditionFailed':
-      return { kind: 'error', ...end.failure };
+      return { kind: 'error', ...result.failure };
     case 'program':
-      return programAnswer(end);
+      return programAnswer(result);
     case 'keyReused':
-      return keyReused;
+      return keyReusedError;
     case 'undecided':
       return { ...withoutEffect(operation, 'undecided', true), ticket } as Answer;
     case 'applied':
-      return keyAnswer(end.stamp, 'applied');
+      return keyAnswer(result.stamp, 'applied');
     case 'updated':
-      return Object.assign(keyAnswer(end.stamp, 'applied'), viewField(end.value));
+      return Object.assign(keyAnswer(result.stamp, 'applied'), viewField(result.value));
     case 'declined':
-      return Object.assign(keyAnswer(end.stamp, 'refused'), viewField(end.value));
+      return Object.assign(keyAnswer(result.stamp, 'refused'), viewField(result.value));
     case 'promoted':
-      return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(end.stamp) };
+      return { kind: 'key', valid: true, timeout: false, value: null, version: versionOf(result.stamp) };
     case 'refused':
-      return keyAnswer(end.stamp, 'refused', end.value);
+      return keyAnswer(result.stamp, 'refused', result.value);
     case 'txn':
       return {
         kind: 'txn',
         timeout: false,
         outcome: 'applied',
-        succeeded: end.succeeded,
-        results: end.results.map(({ key, value, stamp }) => ({ key, value, version: versionOf(stamp) })),
+        succeeded: result.succeeded,
+        results: result.results.map(({ key, value, stamp }) => ({ key, value, version: versionOf(stamp) })),
       };
     case 'lease':
-      return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: end.ttlMs };
+      return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: result.ttlMs };
     case 'leaseAt':
-      return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: end.ttlMs, revision: end.revision };
+      return { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: result.ttlMs, revision: result.revision };
     case 'leaseOrder':
       return writeAnswer(
         operation,
         ticket,
-        end.isFound ? { kind: 'lease', ttlMs: end.ttlMs } : { kind: 'error', code: 'LEASE_NOT_FOUND' },
+        result.isFound ? { kind: 'lease', ttlMs: result.ttlMs } : { kind: 'error', code: 'LEASE_NOT_FOUND' },
       );
     case 'error':
-      if (operation === 'resolve' && end.code === 'SEQUENCE_ANSWERED')
+      if (operation === 'resolve' && result.code === 'SEQUENCE_ANSWERED')
         return errorAnswer('TICKET_UNKNOWN', 'the outcome was already reported and is no longer stored');
-      if (operation === 'resolve' && end.code === 'SESSION_EXPIRED')
+      if (operation === 'resolve' && result.code === 'SESSION_EXPIRED')
         return errorAnswer('TICKET_UNKNOWN', 'the session has expired');
-      return errorAnswer(end.code, errorDetails[end.code]);
+      return errorAnswer(result.code, errorDetails[result.code]);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { PartitionCore } from '../group/core.ts';
 import type { Command } from '../state/command.ts';
-import { isUpkeepDue } from '../state/history/trimming.ts';
+import { needsUpkeep } from '../state/history/trimming.ts';
 
 const retryMs = 1_000;
 const backlogPauseMs = 10;
@@ -21,7 +21,7 @@ export class HistoryUpkeep {
   /** Runs before the leader proposes a turn's writes, so that a new region records the history of its first writes. */
   proposeIfDue(): void {
     const { monoMs } = this.#partition.turn.now;
-    const command = this.#due();
+    const command = this.#nextCommand();
     if (command === null) return;
     const generation = command.kind === 'historySwitch' ? command.generation : this.#generation;
     if ((monoMs < this.#nextMs && generation === this.#generation) || !this.#propose(command)) return;
@@ -33,23 +33,23 @@ export class HistoryUpkeep {
    * Called after a history command was applied. A backlog continues after a short pause, which leaves time for clients.
    * Chunks that expire in the meantime wait for the normal interval.
    */
-  applied(): void {
+  onApplied(): void {
     const { state, turn } = this.#partition;
     const horizonMs = state.header.clusterMs - turn.options.limits.historyAgeMs;
-    if (isUpkeepDue(state.header.history, horizonMs)) this.#nextMs = turn.now.monoMs + backlogPauseMs;
+    if (needsUpkeep(state.header.history, horizonMs)) this.#nextMs = turn.now.monoMs + backlogPauseMs;
   }
 
-  #due(): Command | null {
+  #nextCommand(): Command | null {
     const { state, turn, clusterTime, regionState } = this.#partition;
-    const facts = state.header.history;
+    const current = state.header.history;
     const wanted = regionState.history;
-    if (facts.generation === 0 && wanted.generation === 0 && !regionState.wantsHistory) return null;
+    if (current.generation === 0 && wanted.generation === 0 && !regionState.wantsHistory) return null;
     const { historyAgeMs: ageMs, historyBytesMax } = turn.options.limits;
     const bytesMax = Math.floor(historyBytesMax / (state.header.split.modulus || turn.slices.roots));
-    if (wanted.generation > facts.generation)
+    if (wanted.generation > current.generation)
       return { kind: 'historySwitch', generation: wanted.generation, isEnabled: wanted.isEnabled, bytesMax };
-    if (facts.generation === 0) return { kind: 'historySwitch', generation: 1, isEnabled: true, bytesMax };
-    const isDue = facts.bytesMax !== bytesMax || isUpkeepDue(facts, clusterTime.at(turn.now.monoMs) - ageMs);
+    if (current.generation === 0) return { kind: 'historySwitch', generation: 1, isEnabled: true, bytesMax };
+    const isDue = current.bytesMax !== bytesMax || needsUpkeep(current, clusterTime.at(turn.now.monoMs) - ageMs);
     return isDue ? { kind: 'historyUpkeep', ageMs, bytesMax } : null;
   }
 }

@@ -11,7 +11,7 @@ export function newInternalClientId({ turn, regionState }: IdSource): ClientId {
 }
 
 /** A client ID is replaced at this age, before the region could expire its session. */
-const ageMsMax = 3_600_000;
+const clientAgeMsMax = 3_600_000;
 
 /** Generates IDs for the internal commands that this node adds to one partition while it serves a client's request. */
 export class InternalCommandIds {
@@ -25,7 +25,7 @@ export class InternalCommandIds {
   /** No result is kept, so a command that reaches the log after a later one fails with `SEQUENCE_ANSWERED`. */
   next(): CommandId {
     const { turn } = this.#partition;
-    if (this.#client === null || turn.now.monoMs - this.#client.bornMs > ageMsMax)
+    if (this.#client === null || turn.now.monoMs - this.#client.bornMs > clientAgeMsMax)
       this.#client = { id: newInternalClientId(this.#partition), bornMs: turn.now.monoMs, last: 0 };
     const sequence = ++this.#client.last;
     return { client: this.#client.id, sequence, answeredBelow: sequence };

@@ -21,7 +21,7 @@ function all(world: World, operations: readonly Operation[]): void {
 /** The number of leases on a node, plus the keys attached to the first of them. */
 function left(world: World, name = 'n1'): number {
   const { leases } = world.replica(name).partitionsForTests[0]!.state;
-  const found = leases.due(2 ** 47, 10_000);
+  const found = leases.listExpired(2 ** 47, 10_000);
   return found.length + (found[0] === undefined ? 0 : leases.keysOf(found[0]).length);
 }
 

@@ -6,22 +6,22 @@ import type { PartitionCore } from '../group/core.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
 import { lockOfLease, locksToEndLease } from '../state/transactions/locks.ts';
-import { endsPerStepMax as stepMax } from '../state/leases/ending.ts';
-import { orderIn } from '../state/leases/lease-order.ts';
-import { noteMark } from '../state/leases/leases.ts';
+import { leaseStepItemsMax as stepMax } from '../state/leases/ending.ts';
+import { orderNumberOf } from '../state/leases/lease-order.ts';
+import { internalLeasePrefix } from '../state/leases/leases.ts';
 
 /**
  * The TTL of a marker (see {@link LeaseExpiry}). After this time a leftover marker is useless, because the client's
  * session has expired.
  */
-const noteTtlMs = 48 * 3_600_000;
+const markerTtlMs = 48 * 3_600_000;
 
 /** A revocation of a lease that has too many keys for one turn. */
 interface Revocation {
   readonly id: CommandId;
   /** The name of the marker lease that records this revocation. */
-  readonly note: string;
-  isNoted: boolean;
+  readonly marker: string;
+  hasMarker: boolean;
 }
 
 /**
@@ -54,22 +54,22 @@ export class LeaseExpiry {
    * Revocations of leases that have too many keys for one turn, by lease. Most keys are deleted before the revocation
    * enters the log.
    */
-  readonly #revoked: Map<string, Revocation> = new Map();
-  /** The markers to remove once their revocation is applied, keyed by {@link nameOf}. */
-  readonly #notes: Map<string, string> = new Map();
+  readonly #revocations: Map<string, Revocation> = new Map();
+  /** The markers to remove once their revocation is applied, keyed by {@link idText}. */
+  readonly #markers: Map<string, string> = new Map();
   #isRecovering = false;
   #client: ClientId | null = null;
   #sequence = 0;
   #deletes: ExactDeletes | null = null;
   /** The number of commands of the last step that are not applied yet. */
-  #open = 0;
+  #inFlightCount = 0;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
   }
 
   get isRunning(): boolean {
-    return this.#untilMs !== null || this.#revoked.size > 0;
+    return this.#untilMs !== null || this.#revocations.size > 0;
   }
 
   /** True from the election until this leader knows which revocations earlier leaders had begun. */
@@ -77,7 +77,7 @@ export class LeaseExpiry {
     return this.#isRecovering;
   }
 
-  elected(): void {
+  onElected(): void {
     this.#isRecovering = true;
   }
 
@@ -88,10 +88,10 @@ export class LeaseExpiry {
   resumeRevocations(): boolean {
     const { currentTerm, proposals, state } = this.#partition;
     if (state.header.term !== currentTerm) return false;
-    for (const note of state.leases.namesFrom(noteMark)) {
-      const [, client = '', sequence, lease = ''] = note.split(noteMark);
+    for (const marker of state.leases.namesFrom(internalLeasePrefix)) {
+      const [, client = '', sequence, lease = ''] = marker.split(internalLeasePrefix);
       const id = { client: clientId(client), sequence: Number(sequence), answeredBelow: 0 };
-      this.#notes.set(nameOf(id), note);
+      this.#markers.set(idText(id), marker);
       // While the state is being replaced, no write takes effect.
       if (!proposals.add(commandBytes({ kind: 'leaseRevoke', id, lease }), null) && state.header.reseeding === null)
         return false;
@@ -103,11 +103,11 @@ export class LeaseExpiry {
   stop(): void {
     this.#isRecovering = false;
     this.#untilMs = null;
-    this.#revoked.clear();
-    this.#notes.clear();
+    this.#revocations.clear();
+    this.#markers.clear();
     this.#client = null;
     this.#deletes = null;
-    this.#open = 0;
+    this.#inFlightCount = 0;
   }
 
   /**
@@ -116,10 +116,10 @@ export class LeaseExpiry {
    */
   begin(clusterMs: number): boolean {
     const { leases } = this.#partition.state;
-    const due = leases.due(clusterMs, stepMax + 1);
-    let work = due.length;
-    for (const lease of due) if (work <= stepMax) work += leases.keysOf(lease, stepMax).length;
-    if (work <= stepMax && !this.#isReplicated) return false;
+    const removable = leases.listExpired(clusterMs, stepMax + 1);
+    let work = removable.length;
+    for (const lease of removable) if (work <= stepMax) work += leases.keysOf(lease, stepMax).length;
+    if (work <= stepMax && !this.#hasOtherRegions) return false;
     // If the log has no room for the fence, a renewal may be waiting for room too. The next tick retries.
     if (!this.#propose((id) => ({ kind: 'fence', id }))) return true;
     this.#untilMs = clusterMs;
@@ -129,30 +129,30 @@ export class LeaseExpiry {
 
   /** Proposes the next step once the previous one is applied. Returns false when no work is left. */
   step(): boolean {
-    if (this.#open > 0) return this.isRunning;
+    if (this.#inFlightCount > 0) return this.isRunning;
     const { state } = this.#partition;
-    for (const [lease, revocation] of this.#revoked) {
-      const { id: revocationId, note } = revocation;
+    for (const [lease, revocation] of this.#revocations) {
+      const { id: revocationId, marker } = revocation;
       if (!this.#mayApply(revocationId)) {
-        this.#revoked.delete(lease);
+        this.#revocations.delete(lease);
         continue;
       }
-      if (!revocation.isNoted) {
-        revocation.isNoted = this.#propose((id) => ({ kind: 'leaseGrant', id, lease: note, ttlMs: noteTtlMs }));
+      if (!revocation.hasMarker) {
+        revocation.hasMarker = this.#propose((id) => ({ kind: 'leaseGrant', id, lease: marker, ttlMs: markerTtlMs }));
         return true;
       }
       const keys = state.leases.keysOf(lease, 2 * stepMax).slice(stepMax);
       if (!this.#isKeyless(lease)) this.#deleteAll(keys);
       else if (keys.length > 0) this.#propose((id) => ({ kind: 'leaseDrain', id, lease }));
       if (keys.length > 0) return true;
-      this.#revoked.delete(lease);
+      this.#revocations.delete(lease);
     }
-    const over = this.#untilMs === null ? [] : state.leases.due(this.#untilMs, stepMax, this.#sinceMs);
-    this.#sinceMs = state.leases.find(over[0] ?? '')?.expiresMs ?? 0;
-    const due = over.filter((lease) => !this.#isLocked(lease));
-    if (due.length === 0) this.#untilMs = null;
+    const expired = this.#untilMs === null ? [] : state.leases.listExpired(this.#untilMs, stepMax, this.#sinceMs);
+    this.#sinceMs = state.leases.find(expired[0] ?? '')?.expiresMs ?? 0;
+    const removable = expired.filter((lease) => !this.#isLocked(lease));
+    if (removable.length === 0) this.#untilMs = null;
     let left = stepMax;
-    for (const lease of due) {
+    for (const lease of removable) {
       if (left <= 0) break;
       const keys = state.leases.keysOf(lease, left);
       if (keys.length < left || this.#isKeyless(lease)) {
@@ -166,11 +166,11 @@ export class LeaseExpiry {
     return this.isRunning;
   }
 
-  applied(id: CommandId): void {
-    if (id.client === this.#client) this.#open--;
-    const note = this.#notes.size === 0 ? undefined : this.#notes.get(nameOf(id));
-    if (note === undefined || !this.#propose((own) => ({ kind: 'leaseRevoke', id: own, lease: note }))) return;
-    this.#notes.delete(nameOf(id));
+  onApplied(id: CommandId): void {
+    if (id.client === this.#client) this.#inFlightCount--;
+    const marker = this.#markers.size === 0 ? undefined : this.#markers.get(idText(id));
+    if (marker === undefined || !this.#propose((own) => ({ kind: 'leaseRevoke', id: own, lease: marker }))) return;
+    this.#markers.delete(idText(id));
   }
 
   /**
@@ -180,22 +180,22 @@ export class LeaseExpiry {
    */
   holdsBack(command: Uint8Array, kind: Command['kind'] | undefined): boolean {
     if (kind === 'fence') return this.#isRecovering;
-    const isRevoked = kind === 'leaseRevoke';
-    const isExtended = kind === 'leaseGrant' || kind === 'leaseOpen' || kind === 'leaseKeepAlive';
-    if (!isRevoked && (this.#untilMs === null || !isExtended)) return false;
+    const isRevocation = kind === 'leaseRevoke';
+    const isExtension = kind === 'leaseGrant' || kind === 'leaseOpen' || kind === 'leaseKeepAlive';
+    if (!isRevocation && (this.#untilMs === null || !isExtension)) return false;
     const decoded = decodeCommand(new ByteReader(command));
     if (!('lease' in decoded) || decoded.lease === null || decoded.id.client === this.#client) return false;
     const { leases } = this.#partition.state;
     const lease = leases.find(decoded.lease);
     if (lease === null) return false;
     if (this.#untilMs !== null && lease.expiresMs <= this.#untilMs) return true;
-    const isOutdated = orderIn(decoded.id) > 0 && orderIn(decoded.id) < lease.order;
-    if (!isRevoked || isOutdated || !this.#mayApply(decoded.id)) return false;
+    const isOutdated = orderNumberOf(decoded.id) > 0 && orderNumberOf(decoded.id) < lease.order;
+    if (!isRevocation || isOutdated || !this.#mayApply(decoded.id)) return false;
     if (leases.keysOf(decoded.lease, stepMax + 1).length <= stepMax) return false;
-    if (!this.#revoked.has(decoded.lease)) {
-      const note = `${noteMark}${nameOf(decoded.id)}${noteMark}${decoded.lease}`;
-      this.#notes.set(nameOf(decoded.id), note);
-      this.#revoked.set(decoded.lease, { id: decoded.id, note, isNoted: leases.find(note) !== null });
+    if (!this.#revocations.has(decoded.lease)) {
+      const marker = `${internalLeasePrefix}${idText(decoded.id)}${internalLeasePrefix}${decoded.lease}`;
+      this.#markers.set(idText(decoded.id), marker);
+      this.#revocations.set(decoded.lease, { id: decoded.id, marker, hasMarker: leases.find(marker) !== null });
     }
     return true;
   }
@@ -206,11 +206,12 @@ export class LeaseExpiry {
    * in flight and may be applied first.
    */
   deletesBefore(revocation: Uint8Array, isFenced: boolean): Uint8Array[] {
-    if (!this.#isReplicated || isFenced) return [];
+    if (!this.#hasOtherRegions || isFenced) return [];
     const { leases } = this.#partition.state;
     const { id, lease } = decodeCommand(new ByteReader(revocation)) as Extract<Command, { kind: 'leaseRevoke' }>;
     const found = leases.find(lease);
-    if (found?.keyless !== null || !this.#mayApply(id) || (orderIn(id) > 0 && orderIn(id) <= found.order)) return [];
+    if (found?.keyless !== null || !this.#mayApply(id) || (orderNumberOf(id) > 0 && orderNumberOf(id) <= found.order))
+      return [];
     // A client's revocation that waits for a transaction can still be fenced.
     if (id.client !== this.#client && this.#isLocked(lease)) return [];
     return leases.keysOf(lease, stepMax).flatMap((key) => this.#exactDelete(key) ?? []);
@@ -223,19 +224,19 @@ export class LeaseExpiry {
 
   /** True if a transaction has locked one of the lease's keys. The lease is removed after that transaction. */
   #isLocked(lease: string): boolean {
-    const { leases, spanning } = this.#partition.state;
-    if (spanning.isIdle) return false;
+    const { leases, crossPartition } = this.#partition.state;
+    if (crossPartition.isIdle) return false;
     if (leases.keysOf(lease, stepMax + 1).length <= stepMax)
-      return spanning.conflictsWith(locksToEndLease(leases, lease));
+      return crossPartition.conflictsWith(locksToEndLease(leases, lease));
     // This runs in every step, so avoid listing the keys of a large lease.
-    return spanning.lockedKeys().some((key) => key === lockOfLease(lease) || leases.hasKey(lease, key));
+    return crossPartition.lockedKeys().some((key) => key === lockOfLease(lease) || leases.hasKey(lease, key));
   }
 
   #isKeyless(lease: string): boolean {
     return (this.#partition.state.leases.find(lease)?.keyless ?? null) !== null;
   }
 
-  get #isReplicated(): boolean {
+  get #hasOtherRegions(): boolean {
     return this.#partition.state.header.regions.size > 0;
   }
 
@@ -246,7 +247,7 @@ export class LeaseExpiry {
   }
 
   #deleteAll(keys: readonly string[]): void {
-    if (!this.#isReplicated) return keys.forEach((key) => this.#delete(key));
+    if (!this.#hasOtherRegions) return keys.forEach((key) => this.#delete(key));
     for (const key of keys) {
       const command = this.#exactDelete(key);
       if (command !== null && !this.#partition.proposals.add(command, null)) this.undoDeletes(1);
@@ -290,11 +291,11 @@ export class LeaseExpiry {
     const id = { client: this.#client, sequence, answeredBelow: sequence };
     if (!this.#partition.proposals.add(commandBytes(commandOf(id)), null)) return false;
     this.#sequence = sequence;
-    this.#open++;
+    this.#inFlightCount++;
     return true;
   }
 }
 
-function nameOf({ client, sequence }: CommandId): string {
-  return `${client}${noteMark}${sequence}`;
+function idText({ client, sequence }: CommandId): string {
+  return `${client}${internalLeasePrefix}${sequence}`;
 }

@@ -137,17 +137,17 @@ export function afterGrantRecord(partition: Partition, request: LeaseRequest, wa
       keys: [],
       retry: true,
       timeoutMs: timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - turn.now.monoMs),
-      waiter: new ProxyWaiter(isWanted, (end) => (isOvertaken(end) ? record(granted) : tell(waiter, granted))),
+      waiter: new ProxyWaiter(isWanted, (outcome) => (isOvertaken(outcome) ? record(granted) : tell(waiter, granted))),
     });
   };
-  return new ProxyWaiter(isWanted, (end) =>
-    end.kind === 'lease' || end.kind === 'leaseOrder' ? record(end) : tell(waiter, end),
+  return new ProxyWaiter(isWanted, (outcome) =>
+    outcome.kind === 'lease' || outcome.kind === 'leaseOrder' ? record(outcome) : tell(waiter, outcome),
   );
 }
 
 /** True if a later command of the same internal client reached the log first (see `InternalCommandIds`). */
-function isOvertaken(end: WriteOutcome): boolean {
-  return end.kind === 'error' && end.code === 'SEQUENCE_ANSWERED';
+function isOvertaken(outcome: WriteOutcome): boolean {
+  return outcome.kind === 'error' && outcome.code === 'SEQUENCE_ANSWERED';
 }
 
 export function leaseKeysOf(state: StateMachine, lease: string, prefixes: readonly string[]): LeaseKeys {

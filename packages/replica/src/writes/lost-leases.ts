@@ -3,7 +3,7 @@ import type { Value } from '@skerry/crdt';
 import { ExactDeletes } from './exact-deletes.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
-import { leasedBy } from '../state/leases/lease-owner.ts';
+import { leaseOriginOf } from '../state/leases/lease-owner.ts';
 import { isFinalized } from '../state/cluster-version.ts';
 
 /**
@@ -31,20 +31,20 @@ export class LostLeases {
   /** The result of `#lostLogs`, as text, for the current or last scan. A different result restarts the scan. */
   #scannedLogs = '';
   /** The storage key at which the scan continues, or null if no scan is running. */
-  #from: string | null = null;
+  #cursor: string | null = null;
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
   }
 
   get isScanning(): boolean {
-    return this.#from !== null;
+    return this.#cursor !== null;
   }
 
   /** Restarts the scan, because the progress of the previous leader is unknown. */
-  elected(): void {
+  onElected(): void {
     this.#scannedLogs = '';
-    this.#from = null;
+    this.#cursor = null;
     this.#deletes = null;
   }
 
@@ -54,34 +54,34 @@ export class LostLeases {
     // Nothing takes effect while the state is being replaced.
     if (header.reseeding !== null) return;
     const lost = this.#lostLogs();
-    const looked = Array.from(lost, ([origin, progress]) => `${origin} ${progress}`).join();
-    if (looked !== this.#scannedLogs) {
-      this.#scannedLogs = looked;
-      this.#from = lost.size === 0 ? null : keys.userFrom;
+    const logsText = Array.from(lost, ([origin, progress]) => `${origin} ${progress}`).join();
+    if (logsText !== this.#scannedLogs) {
+      this.#scannedLogs = logsText;
+      this.#cursor = lost.size === 0 ? null : keys.userFrom;
     }
-    if (this.#from === null) return;
-    let ends = 0;
-    let looks = 0;
-    for (const { key: place, value: record } of state.keyRecords({
-      from: this.#from,
+    if (this.#cursor === null) return;
+    let deleteCount = 0;
+    let scannedCount = 0;
+    for (const { key: storageKey, value: record } of state.keyRecords({
+      from: this.#cursor,
       to: keys.userTo,
       limit: scannedPerTickMax,
     })) {
       if (mayBeLeased(record)) {
         const stored = viewKeyRecord(record);
-        const key = place.slice(keys.userFrom.length);
-        const origin = stored.lease !== null || globalVoteKey.test(key) ? null : leasedBy(key, stored);
+        const key = storageKey.slice(keys.userFrom.length);
+        const origin = stored.lease !== null || globalVoteKey.test(key) ? null : leaseOriginOf(key, stored);
         if (
           origin !== null &&
           lost.has(origin) &&
-          (ends++ === deletesPerTickMax || !this.#proposeDelete(key, stored.value))
+          (deleteCount++ === deletesPerTickMax || !this.#proposeDelete(key, stored.value))
         )
           return;
       }
-      this.#from = `${place}\0`;
-      looks++;
+      this.#cursor = `${storageKey}\0`;
+      scannedCount++;
     }
-    if (looks < scannedPerTickMax) this.#from = null;
+    if (scannedCount < scannedPerTickMax) this.#cursor = null;
   }
 
   /**
@@ -92,13 +92,13 @@ export class LostLeases {
     const { state, turn } = this.#partition;
     const { header, regions } = state;
     // A sole survivor keeps its leases across a new log, so only the log's own region knows which of them are lost.
-    const endsForOthers = !isFinalized(turn.versions.cluster);
+    const includesEndedLogs = !isFinalized(turn.versions.cluster);
     const lost: Map<ReplicaId, string> = new Map();
     for (const [origin, { region, applied, ended, endedAt }] of header.origins) {
       if (origin === header.origin) continue;
       if (regions.isEvicted(region)) lost.set(origin, 'evicted');
       else if (region === turn.options.region) lost.set(origin, String(applied));
-      else if (endsForOthers && (ended || endedAt !== null)) lost.set(origin, 'ended');
+      else if (includesEndedLogs && (ended || endedAt !== null)) lost.set(origin, 'ended');
     }
     return lost;
   }

@@ -27,13 +27,13 @@ class Leader {
     this.#nowMs++;
     let applied = 0;
     for (const { index, operations } of this.#underWay.filter(({ atMs }) => atMs <= this.#nowMs)) {
-      this.#gathering.applied(index, this.#nowMs);
+      this.#gathering.recordApplied(index, this.#nowMs);
       applied += operations;
     }
     this.#underWay = this.#underWay.filter(({ atMs }) => atMs > this.#nowMs);
     this.#waiting += coming;
     if (this.#waiting > 0 && !this.#gathering.isWorthWaiting(this.#waiting, this.#nowMs)) {
-      this.#gathering.proposed(++this.#index, this.#waiting, this.#nowMs);
+      this.#gathering.recordProposal(++this.#index, this.#waiting, this.#nowMs);
       this.#underWay.push({ index: this.#index, operations: this.#waiting, atMs: this.#nowMs + this.#roundMs });
       this.entries.push(this.#waiting);
       this.#waiting = 0;
@@ -87,10 +87,10 @@ describe('the leader', () => {
 
   test('does not wait for what an earlier term had under way', () => {
     const gathering = new ProposalBatching();
-    gathering.proposed(1, 200, 0);
+    gathering.recordProposal(1, 200, 0);
     expect(gathering.isWorthWaiting(50, 0)).toBe(false); // No commit latency has been measured yet.
-    gathering.applied(1, 10);
-    gathering.proposed(2, 200, 10);
+    gathering.recordApplied(1, 10);
+    gathering.recordProposal(2, 200, 10);
     expect(gathering.isWorthWaiting(50, 11)).toBe(true);
     gathering.reset();
     expect(gathering.isWorthWaiting(50, 11)).toBe(false);

@@ -8,7 +8,7 @@ const commitMsWeight = 1 / 8;
 /** The fraction by which the peak number of open operations decays with each entry. */
 const peakDecay = 1 / 16;
 
-interface Proposed {
+interface ProposedEntry {
   readonly index: number;
   readonly operations: number;
   readonly sinceMs: number;
@@ -22,27 +22,27 @@ interface Proposed {
  * latency w, r(3w + w) operations are open, and three quarters of them arrive in 3w.
  */
 export class ProposalBatching {
-  readonly #proposed: Fifo<Proposed> = new Fifo();
+  readonly #proposed: Fifo<ProposedEntry> = new Fifo();
   /** The number of operations that this node has proposed but not yet applied. */
-  #inFlight = 0;
+  #inFlightCount = 0;
   /** The peak number of open operations, whether queued or proposed. It decays slowly. */
   #openPeak = 0;
   /** The moving average of the time from proposing an entry to applying it. */
   #commitMs = 0;
   readonly #batcher: Batcher = new Batcher(batchPolicies.entry);
 
-  proposed(index: number, operations: number, nowMs: number): void {
+  recordProposal(index: number, operations: number, nowMs: number): void {
     this.#proposed.push({ index, operations, sinceMs: nowMs });
-    this.#inFlight += operations;
+    this.#inFlightCount += operations;
     this.#openPeak -= this.#openPeak * peakDecay;
-    this.#batcher.sent(nowMs);
+    this.#batcher.recordSend(nowMs);
   }
 
   /**
    * Records that this node applied the entry at `index`. Returns its commit latency, or null if this node did not
    * propose it.
    */
-  applied(index: number, nowMs: number): number | null {
+  recordApplied(index: number, nowMs: number): number | null {
     let tookMs: number | null = null;
     for (
       let first = this.#proposed.peek();
@@ -53,7 +53,7 @@ export class ProposalBatching {
         tookMs = nowMs - first.sinceMs;
         this.#commitMs += (tookMs - this.#commitMs) * commitMsWeight;
       }
-      this.#inFlight -= first.operations;
+      this.#inFlightCount -= first.operations;
       this.#proposed.shift();
     }
     return tookMs;
@@ -62,14 +62,14 @@ export class ProposalBatching {
   /** Called when leadership begins or ends, because the outcome of entries proposed earlier will not be reported. */
   reset(): void {
     this.#proposed.clear();
-    this.#inFlight = 0;
+    this.#inFlightCount = 0;
     this.#openPeak = 0;
   }
 
   /** True if the queued operations, of which there are `operations`, should wait for more. */
   isWorthWaiting(operations: number, nowMs: number): boolean {
-    this.#openPeak = Math.max(this.#openPeak, operations + this.#inFlight);
+    this.#openPeak = Math.max(this.#openPeak, operations + this.#inFlightCount);
     const waitMs = commitLatenciesMax * this.#commitMs;
-    return this.#batcher.shouldWait(nowMs, { count: operations, open: this.#openPeak, waitMs });
+    return this.#batcher.shouldWait(nowMs, { count: operations, openCount: this.#openPeak, waitMs });
   }
 }

@@ -7,23 +7,23 @@ import { LostLeases } from './lost-leases.ts';
 import type { PartitionCore, ProposalQueue } from '../group/core.ts';
 import { needsSafeEviction } from '../regions/lost-logs.ts';
 import { encodeBatch, type BatchHeader } from '../state/batch.ts';
-import { DecodeBudget, deletesToDecode, keysToDecode, readsToDecode } from '../state/decode-budget.ts';
+import { DecodeBudget, storedValuesCost, keysToDecode, readCost } from '../state/decode-budget.ts';
 import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
 import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
 import { originOf } from '../state/regions/region-log.ts';
 import { commandBytes, commandHead, decodeCommand, promotedDot, type Command } from '../state/command.ts';
-import { initialVersion, isFinalized, isLater, type ClusterVersion } from '../state/cluster-version.ts';
+import { initialVersion, isFinalized, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
 
-type Head = NonNullable<ReturnType<typeof commandHead>>;
+type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
 
-interface Item {
+interface QueuedCommand {
   readonly command: Uint8Array;
   /** The command's kind and ID, or null if it has no ID. */
-  readonly head: Head | null;
+  readonly head: CommandHead | null;
   /** The lease mark that the command's batch needs until the cluster is finalized; see {@link Leased}. */
   readonly leased: Leased;
   /** The number of the `forward` message that carried the command, or 0. */
-  readonly forward: number;
+  readonly forwardNumber: number;
   /** The peer that forwarded the command, or null if it originated on this node. */
   readonly from: NodeId | null;
   /** The waiting write on this node that the command belongs to, if any. */
@@ -34,7 +34,7 @@ interface Item {
    * The cost of applying the command: the bytes that nodes must decode, apart from the values of `keys` (see
    * {@link DecodeBudget}).
    */
-  readonly decodes: number;
+  readonly decodeBytes: number;
   readonly keys: readonly string[];
 }
 
@@ -51,7 +51,7 @@ const expireLookAheadMs = 60_000;
 /** The leader's side of the write path: packs the commands of a turn into as few log entries as the limits allow. */
 export class Proposals implements ProposalQueue {
   readonly #partition: PartitionCore;
-  #outbox: Item[] = [];
+  #outbox: QueuedCommand[] = [];
   #outboxBytes = 0;
   /**
    * The IDs of commands that are in the outbox or the log and not yet applied, by command kind. Used to drop
@@ -62,7 +62,7 @@ export class Proposals implements ProposalQueue {
   /** When to continue with the records that the last `expire` command left, or null if it left none. */
   #backlogAtMs: number | null = null;
   /** The time since which an `expire` command has been waiting for a moment at which no lease is due. */
-  #postponedMs: number | null = null;
+  #postponedSinceMs: number | null = null;
   /** In the state at index `applied`, nothing expires up to the cluster time `untilMs`. */
   #unexpired = { applied: -1, untilMs: 0 };
   #outboxOperations = 0;
@@ -71,7 +71,7 @@ export class Proposals implements ProposalQueue {
   readonly #leaseExpiry: LeaseExpiry;
   readonly #history: HistoryUpkeep;
   /** Commands that `LeaseExpiry` holds back until their leases are gone. They count toward `#outboxBytes`. */
-  #heldBack: Item[] = [];
+  #heldBack: QueuedCommand[] = [];
   /** The latest cluster version that this leader has put into the log. */
   #proposedVersion: ClusterVersion = initialVersion;
 
@@ -83,7 +83,7 @@ export class Proposals implements ProposalQueue {
   }
 
   /** True while commands wait to be proposed, or lease or expiry work is in progress. */
-  get isWaiting(): boolean {
+  get hasWork(): boolean {
     const { isRecovering: isNew, isRunning } = this.#leaseExpiry;
     return this.#outbox.length > 0 || this.#lostLeases.isScanning || this.#backlogAtMs !== null || isRunning || isNew;
   }
@@ -94,7 +94,7 @@ export class Proposals implements ProposalQueue {
    */
   get isLogRestored(): boolean {
     const { turn, state } = this.#partition;
-    return turn.restored.has(state.header.origin);
+    return turn.restored.isRestoredLog(state.header.origin);
   }
 
   /**
@@ -104,9 +104,9 @@ export class Proposals implements ProposalQueue {
   add(
     command: Uint8Array,
     write: { sends: number } | null,
-    { operations = 1, decodes = 0 }: Partial<Pick<Item, 'operations' | 'decodes'>> = {},
+    { operations = 1, decodeBytes = 0 }: Partial<Pick<QueuedCommand, 'operations' | 'decodeBytes'>> = {},
   ): boolean {
-    return this.#enqueue({ command, forward: 0, from: null, write, operations, decodes });
+    return this.#enqueue({ command, forwardNumber: 0, from: null, write, operations, decodeBytes });
   }
 
   /** Queues commands that a peer forwarded, and reports the rejected ones to it. */
@@ -116,12 +116,14 @@ export class Proposals implements ProposalQueue {
   ): void {
     const partition = this.#partition;
     if (number === 0 && !partition.isLeader) return this.#relay(from, commands);
-    const takes = partition.isLeader && partition.raft.quorumActive();
+    const isAccepting = partition.isLeader && partition.raft.quorumActive();
     // A node that lags or has left the group keeps resending writes that are already promoted. Keep them out of the
     // log.
-    const news = commands.filter((command) => !this.#isSettled(command));
-    const refused = news.filter(
-      (command) => !takes || !this.#enqueue({ command, forward: number, from, write: null, operations: 1, decodes: 0 }),
+    const unpromoted = commands.filter((command) => !this.#isPromoted(command));
+    const refused = unpromoted.filter(
+      (command) =>
+        !isAccepting ||
+        !this.#enqueue({ command, forwardNumber: number, from, write: null, operations: 1, decodeBytes: 0 }),
     );
     if (refused.length > 0) this.#refuse(from, number, refused);
   }
@@ -138,43 +140,43 @@ export class Proposals implements ProposalQueue {
   }
 
   /** Called when the entry at `index` was applied. Commands with the same IDs may then be proposed again. */
-  applied(index: number, commands: readonly Command[]): void {
+  onApplied(index: number, commands: readonly Command[]): void {
     const { turn, state } = this.#partition;
-    const tookMs = this.#batching.applied(index, turn.now.monoMs);
+    const tookMs = this.#batching.recordApplied(index, turn.now.monoMs);
     if (tookMs !== null) turn.commitLatency.observe(tookMs);
     for (const command of commands) {
       if (command.kind === 'expire' && this.#isAnythingExpired(state.header.clusterMs))
         this.#backlogAtMs = turn.now.monoMs + expireBacklogPauseMs;
-      if (command.kind === 'historySwitch' || command.kind === 'historyUpkeep') this.#history.applied();
+      if (command.kind === 'historySwitch' || command.kind === 'historyUpkeep') this.#history.onApplied();
       if (!('id' in command)) continue;
       this.#pendingIds.get(command.kind)?.delete(command.id);
-      this.#leaseExpiry.applied(command.id);
+      this.#leaseExpiry.onApplied(command.id);
     }
   }
 
-  elected(): void {
+  onElected(): void {
     this.#partition.turn.electionsWon++;
     this.#proposedVersion = initialVersion;
-    this.#lostLeases.elected();
-    this.#leaseExpiry.elected();
+    this.#lostLeases.onElected();
+    this.#leaseExpiry.onElected();
     this.#pendingIds.clear();
     this.#batching.reset();
   }
 
   /** Called when this node loses leadership. Returns the commands that were not proposed to their senders. */
-  resigned(): void {
-    for (const { command, head, from, forward, write } of [...this.#outbox, ...this.#heldBack]) {
+  onResigned(): void {
+    for (const { command, head, from, forwardNumber, write } of [...this.#outbox, ...this.#heldBack]) {
       // A revocation may have begun to take effect (see `LeaseExpiry`), so it must not be reported as never applied.
       if (head?.kind === 'leaseRevoke') continue;
       if (write !== null) write.sends--;
-      if (from !== null) this.#refuse(from, forward, [command]);
+      if (from !== null) this.#refuse(from, forwardNumber, [command]);
     }
     this.#outbox = [];
     this.#heldBack = [];
     this.#outboxBytes = 0;
     this.#outboxOperations = 0;
     this.#backlogAtMs = null;
-    this.#postponedMs = null;
+    this.#postponedSinceMs = null;
     this.#leaseExpiry.stop();
     this.#pendingIds.clear();
     this.#batching.reset();
@@ -187,9 +189,9 @@ export class Proposals implements ProposalQueue {
       this.#finalizeIfDue();
       this.#history.proposeIfDue();
     }
-    const ends = this.#leaseExpiry;
-    if (ends.isRecovering && ends.resumeRevocations()) this.#releaseFences();
-    if (ends.isRunning && !ends.isRecovering && !ends.step()) this.#releaseHeldBack();
+    const expiry = this.#leaseExpiry;
+    if (expiry.isRecovering && expiry.resumeRevocations()) this.#releaseFences();
+    if (expiry.isRunning && !expiry.isRecovering && !expiry.step()) this.#releaseHeldBack();
     // Until this term has committed an entry, a later leader may commit entries of earlier terms under the dots that this term skips.
     if (state.header.dotTerm !== undefined && state.header.term < this.#partition.currentTerm) return;
     if (this.#outbox.length === 0 || this.#batching.isWorthWaiting(this.#outboxOperations, turn.now.monoMs)) return;
@@ -201,12 +203,12 @@ export class Proposals implements ProposalQueue {
       let operations = 0;
       let count = 0;
       let deleteBytes = 0;
-      const { leased } = this.#outbox[at] as Item;
+      const { leased } = this.#outbox[at] as QueuedCommand;
       const decoding = new DecodeBudget(state.values.records);
       while (at + count < this.#outbox.length && commands.length < batchCommandsMax) {
-        const item = this.#outbox[at + count] as Item;
+        const item = this.#outbox[at + count] as QueuedCommand;
         if (count > 0 && bytes + deleteBytes + item.command.length > batchBytesMax) break;
-        if (!isSameLeased(item.leased, leased) || !decoding.tryCharge(item.keys, item.decodes)) break;
+        if (!isSameLeased(item.leased, leased) || !decoding.tryCharge(item.keys, item.decodeBytes)) break;
         if (item.head?.kind === 'leaseRevoke') deleteBytes += this.#addDeletes(commands, item.command, item.head);
         commands.push(item.command);
         count++;
@@ -215,13 +217,13 @@ export class Proposals implements ProposalQueue {
       }
       const proposed = raft.propose(encodeBatch(this.#header(leased), commands));
       if (!proposed.ok) {
-        ends.undoDeletes(commands.length - count);
+        expiry.undoDeletes(commands.length - count);
         break;
       }
       at += count;
       this.#outboxBytes -= bytes;
       this.#outboxOperations -= operations;
-      this.#batching.proposed(proposed.index, operations, turn.now.monoMs);
+      this.#batching.recordProposal(proposed.index, operations, turn.now.monoMs);
     }
     if (at > 0) this.#outbox = this.#outbox.slice(at);
   }
@@ -230,12 +232,13 @@ export class Proposals implements ProposalQueue {
   #finalizeIfDue(): void {
     const { id, state, turn, regionState } = this.#partition;
     const version = id === 0 ? turn.versions.cluster : regionState.header.clusterVersion;
-    const isDue = isLater(version, state.header.clusterVersion) && isLater(version, this.#proposedVersion);
-    if (isDue && this.proposeTogether([{ kind: 'finalize', version }])) this.#proposedVersion = version;
+    const isNeeded =
+      isLaterVersion(version, state.header.clusterVersion) && isLaterVersion(version, this.#proposedVersion);
+    if (isNeeded && this.proposeTogether([{ kind: 'finalize', version }])) this.#proposedVersion = version;
   }
 
   /** Appends the exact deletes that precede a revocation to `commands`, and returns their size in bytes. */
-  #addDeletes(commands: Uint8Array[], revocation: Uint8Array, head: Head): number {
+  #addDeletes(commands: Uint8Array[], revocation: Uint8Array, head: CommandHead): number {
     const deletes = this.#leaseExpiry.deletesBefore(revocation, this.#pendingIds.get('fence')?.get(head) === true);
     commands.push(...deletes);
     return deletes.reduce((sum, { length }) => sum + length, 0);
@@ -253,7 +256,7 @@ export class Proposals implements ProposalQueue {
     const fences = this.#heldBack.filter(({ head }) => head?.kind === 'fence');
     this.#heldBack = this.#heldBack.filter(({ head }) => head?.kind !== 'fence');
     for (const item of fences) {
-      this.#releaseRevocation(item.head as Head);
+      this.#releaseRevocation(item.head as CommandHead);
       this.#outbox.push(item);
       this.#outboxOperations += item.operations;
     }
@@ -263,12 +266,12 @@ export class Proposals implements ProposalQueue {
    * Releases the held-back revocation with this ID. It may have begun to take effect, so it must enter the log before
    * its fence.
    */
-  #releaseRevocation({ client, sequence }: Head): void {
+  #releaseRevocation({ client, sequence }: CommandHead): void {
     const at = this.#heldBack.findIndex(
       ({ head }) => head?.kind === 'leaseRevoke' && head.client === client && head.sequence === sequence,
     );
     if (at < 0) return;
-    const [item] = this.#heldBack.splice(at, 1) as [Item];
+    const [item] = this.#heldBack.splice(at, 1) as [QueuedCommand];
     this.#outbox.push(item);
     this.#outboxOperations += item.operations;
   }
@@ -319,7 +322,7 @@ export class Proposals implements ProposalQueue {
     if (this.#leaseExpiry.isRunning || this.#leaseExpiry.isRecovering) return;
     const { turn, state } = this.#partition;
     const sinceMs = turn.now.monoMs - this.#lastExpireMs;
-    const leaseDue = sinceMs >= 50 && state.leases.isAnyDue(this.clusterMs());
+    const leaseDue = sinceMs >= 50 && state.leases.hasExpired(this.clusterMs());
     const backlogDue = this.#backlogAtMs !== null && turn.now.monoMs >= this.#backlogAtMs;
     if (!leaseDue && !backlogDue && sinceMs < expireEveryMs) return;
     this.#lastExpireMs = turn.now.monoMs;
@@ -338,13 +341,13 @@ export class Proposals implements ProposalQueue {
   #expireReplicated(expire: Command): void {
     const { state, turn } = this.#partition;
     const clusterMs = this.clusterMs();
-    const isStarved = turn.now.monoMs - (this.#postponedMs ?? turn.now.monoMs) > expirePostponedMsMax;
-    if (state.leases.isAnyDue(clusterMs) && !isStarved) {
-      if (this.#isAnythingExpired(clusterMs)) this.#postponedMs ??= turn.now.monoMs;
+    const isStarved = turn.now.monoMs - (this.#postponedSinceMs ?? turn.now.monoMs) > expirePostponedMsMax;
+    if (state.leases.hasExpired(clusterMs) && !isStarved) {
+      if (this.#isAnythingExpired(clusterMs)) this.#postponedSinceMs ??= turn.now.monoMs;
       this.#leaseExpiry.begin(clusterMs);
-      this.#backlogAtMs = this.#postponedMs;
+      this.#backlogAtMs = this.#postponedSinceMs;
     } else {
-      this.#postponedMs = null;
+      this.#postponedSinceMs = null;
       this.proposeTogether([expire]);
     }
   }
@@ -378,8 +381,8 @@ export class Proposals implements ProposalQueue {
     const { limits, timing } = turn.options;
     const { conflicts } = state.header;
     return (
-      state.idempotency.isAnyDue(clusterMs) ||
-      state.leases.lockDelays.isAnyOver(clusterMs) ||
+      state.idempotency.hasExpired(clusterMs) ||
+      state.leases.lockDelays.hasExpired(clusterMs) ||
       state.receipts.canTrim(limits.receiptCountMax) ||
       conflicts.next - conflicts.first > limits.ledgerCountMax ||
       state.regions.canCollect(clusterMs - timing.tombstoneKeepMs) ||
@@ -392,36 +395,36 @@ export class Proposals implements ProposalQueue {
    * Queues a command, and returns false if it is rejected. A duplicate of a command in the outbox or the log counts as
    * accepted, and is dropped.
    */
-  #enqueue(given: Omit<Item, 'head' | 'leased' | 'keys'>): boolean {
-    const head = commandHead(given.command);
+  #enqueue(input: Omit<QueuedCommand, 'head' | 'leased' | 'keys'>): boolean {
+    const head = commandHead(input.command);
     if (head !== null && this.#pendingIds.get(head.kind)?.get(head) === true) return true;
-    if (head === null && needsSafeEviction(this.#partition, given.command)) this.proposeOwn({ kind: 'safeEviction' });
+    if (head === null && needsSafeEviction(this.#partition, input.command)) this.proposeOwn({ kind: 'safeEviction' });
     const { reseeding, split, clusterVersion } = this.#partition.state.header;
     if (head !== null && this.isLogRestored) return false;
     // Reseeding blocks writes, except for transaction steps while a split closes: reseeding waits for the split, and
     // the split for them.
     if (head !== null && reseeding !== null && !(split.stage === 'closes' && head.kind.startsWith('txn'))) return false;
-    if (this.#outboxBytes + given.command.length > this.#partition.turn.options.limits.queuedBytesMax) return false;
+    if (this.#outboxBytes + input.command.length > this.#partition.turn.options.limits.queuedBytesMax) return false;
     if (head !== null) this.#pendingIdsOf(head.kind).set(head, true);
     if (head?.kind === 'fence') this.#releaseRevocation(head);
-    const keys = keysToDecode(given.command, head?.kind);
+    const keys = keysToDecode(input.command, head?.kind);
     const { records, history } = this.#partition.state.values;
-    const kept =
-      history.facts.isEnabled && keys.length > 0 && head?.kind !== 'update' && head?.kind !== 'promote'
-        ? deletesToDecode(keys, records)
+    const historyBytes =
+      history.meta.isEnabled && keys.length > 0 && head?.kind !== 'update' && head?.kind !== 'promote'
+        ? storedValuesCost(keys, records)
         : 0;
-    const decodes = given.decodes + readsToDecode(given.command, head?.kind, records) + kept;
-    const { command, forward, from, write, operations } = given;
+    const decodeBytes = input.decodeBytes + readCost(input.command, head?.kind, records) + historyBytes;
+    const { command, forwardNumber, from, write, operations } = input;
     const item = {
       command,
-      forward,
+      forwardNumber,
       from,
       write,
       operations,
       head,
       leased: isFinalized(clusterVersion) ? null : leasedIn(command, head?.kind),
       keys,
-      decodes,
+      decodeBytes,
     };
     this.#outboxBytes += item.command.length;
     this.#partition.turn.schedule.wake(this.#partition.id);
@@ -435,12 +438,12 @@ export class Proposals implements ProposalQueue {
   }
 
   #pendingIdsOf(kind: Command['kind']): ClientSequenceMap<true> {
-    let named = this.#pendingIds.get(kind);
-    if (named === undefined) this.#pendingIds.set(kind, (named = new ClientSequenceMap()));
-    return named;
+    let idsOfKind = this.#pendingIds.get(kind);
+    if (idsOfKind === undefined) this.#pendingIds.set(kind, (idsOfKind = new ClientSequenceMap()));
+    return idsOfKind;
   }
 
-  #isSettled(command: Uint8Array): boolean {
+  #isPromoted(command: Uint8Array): boolean {
     const dot = promotedDot(command);
     return dot !== null && this.#partition.state.header.context.has(dot);
   }

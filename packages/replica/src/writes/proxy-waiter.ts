@@ -3,10 +3,10 @@ import type { WriteWaiter, WriteOutcome } from './waiting-writes.ts';
 /** Waits for an internal write on behalf of another caller, and stops waiting when that caller does. */
 export class ProxyWaiter implements WriteWaiter {
   readonly #isWanted: () => boolean;
-  readonly tell: (end: WriteOutcome) => void;
+  readonly tell: (outcome: WriteOutcome) => void;
   #open = true;
 
-  constructor(isWanted: () => boolean, tell: (end: WriteOutcome) => void) {
+  constructor(isWanted: () => boolean, tell: (outcome: WriteOutcome) => void) {
     this.#isWanted = isWanted;
     this.tell = tell;
   }

@@ -18,17 +18,17 @@ export class Renewals {
 
   renew(leases: readonly string[], timeoutMs: number | null, responder: Responder): void {
     const ended: string[] = [];
-    let left = leases.length;
+    let remainingCount = leases.length;
     let timeout = false;
     const answerIfDone = (): void => {
-      if (left === 0) responder.answer({ kind: 'renewed', ended, timeout });
+      if (remainingCount === 0) responder.answer({ kind: 'renewed', ended, timeout });
     };
     answerIfDone();
     for (const lease of leases) {
-      const tell = (end: WriteOutcome): void => {
-        if (end.kind === 'error' && end.code === 'LEASE_NOT_FOUND') ended.push(lease);
-        else if (end.kind !== 'lease' && end.kind !== 'leaseAt') timeout = true;
-        left--;
+      const tell = (outcome: WriteOutcome): void => {
+        if (outcome.kind === 'error' && outcome.code === 'LEASE_NOT_FOUND') ended.push(lease);
+        else if (outcome.kind !== 'lease' && outcome.kind !== 'leaseAt') timeout = true;
+        remainingCount--;
         answerIfDone();
       };
       this.#submit({

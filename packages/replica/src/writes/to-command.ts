@@ -12,11 +12,11 @@ export function keysOf(operation: WriteOperation): string[] {
 /** Adds the request's author and message, if it has either and can change a register. */
 export function withNote(id: WriteId, { operation, author }: ClientRequest): WriteId & CommandId {
   const message = 'message' in operation ? operation.message : undefined;
-  if ((author === undefined && message === undefined) || !changingRegisters.has(operation.kind)) return id;
+  if ((author === undefined && message === undefined) || !registerWriteKinds.has(operation.kind)) return id;
   return { ...id, note: { author: author ?? null, message: message ?? null } };
 }
 
-const changingRegisters: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn', 'program']);
+const registerWriteKinds: ReadonlySet<string> = new Set(['set', 'delete', 'swap', 'txn', 'program']);
 
 /** Converts a write operation to its log command. Returns null if an update carries an invalid causal context. */
 export function toCommand(

@@ -9,7 +9,7 @@ export interface WaitingWrite {
   readonly command: Uint8Array;
   readonly waiters: WriteWaiter[];
   /** True while the write waits for the pending writes of its keys to be promoted. */
-  gated: boolean;
+  awaitsPromotion: boolean;
   /**
    * How many times the write was proposed or sent to a leader without being rejected. If 0, it has reached no log
    * through this node.
@@ -26,7 +26,7 @@ export interface WaitingWrite {
    * True once a fence for the write has been requested. A fence is a command that makes the write fail unless the write
    * was applied first.
    */
-  fencing: boolean;
+  isFencing: boolean;
 }
 
 export interface WriteRequest {
@@ -41,15 +41,15 @@ export interface WriteRequest {
 /** A caller that waits for the outcome of a write. */
 export interface WriteWaiter {
   /** Receives the outcome of the write. It is called at most once, and only while `open` is true. */
-  tell: (end: WriteOutcome) => void;
+  tell: (outcome: WriteOutcome) => void;
   open: boolean;
 }
 
 /** Delivers the outcome to a caller. Only the first outcome is delivered. */
-export function tell(waiter: WriteWaiter, end: WriteOutcome): void {
+export function tell(waiter: WriteWaiter, outcome: WriteOutcome): void {
   if (!waiter.open) return;
   waiter.open = false;
-  waiter.tell(end);
+  waiter.tell(outcome);
 }
 
 /** The outcome of a write, as reported to its callers. */

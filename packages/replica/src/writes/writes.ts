@@ -17,7 +17,7 @@ import { Batcher, batchPolicies } from '../turn/batcher.ts';
  * Orders consistent writes after this node's pending quorum-less writes. A consistent write waits until those for its
  * keys are promoted, which means committed to the Raft log.
  */
-export interface HeldWrites {
+export interface WriteBarriers {
   readonly isEmpty: () => boolean;
   /**
    * Calls `run` once the pending writes of `keys` are promoted. `isOpen` returns whether the caller is still waiting.
@@ -44,16 +44,16 @@ export class Writes {
   readonly ownIds: InternalCommandIds;
   readonly renewals: Renewals;
   readonly #partition: PartitionCore;
-  readonly #held: HeldWrites;
+  readonly #barriers: WriteBarriers;
   readonly #waiting: WaitingWrites = new WaitingWrites();
   #fences: WaitingWrite[] = [];
   #lastCheckMs = 0;
-  #forwards = 0;
+  #lastForwardNumber = 0;
   readonly #batcher: Batcher = new Batcher(batchPolicies.forward);
 
-  constructor(partition: PartitionCore, held: HeldWrites) {
+  constructor(partition: PartitionCore, barriers: WriteBarriers) {
     this.#partition = partition;
-    this.#held = held;
+    this.#barriers = barriers;
     this.ownIds = new InternalCommandIds(partition);
     this.renewals = new Renewals(this.ownIds, (write) => this.submit(write));
   }
@@ -71,8 +71,8 @@ export class Writes {
     }
     let write = this.#waiting.find(id);
     const isRetry = retry || write?.retry === true;
-    if (write !== null && write.gated && write.waiters.every(isClosed)) {
-      // All earlier callers stopped waiting, so `HeldWrites` may have dropped the callback that releases this write.
+    if (write !== null && write.awaitsPromotion && write.waiters.every(isClosed)) {
+      // All earlier callers stopped waiting, so `WriteBarriers` may have dropped the callback that releases this write.
       this.#waiting.remove(write);
       write = null;
     }
@@ -81,18 +81,18 @@ export class Writes {
         id,
         command: commandBytes(command),
         waiters: [waiter],
-        gated: true,
+        awaitsPromotion: true,
         sends: 0,
         retry: isRetry,
         lastSentMs: 0,
         lastForward: 0,
         inFlight: false,
-        fencing: false,
+        isFencing: false,
       };
       this.#waiting.add(write);
       this.#partition.turn.schedule.wake(this.#partition.id);
-      if (this.#held.isEmpty()) this.#release(write);
-      else this.#gate(write, keys);
+      if (this.#barriers.isEmpty()) this.#release(write);
+      else this.#awaitPromotion(write, keys);
     } else {
       write.waiters.push(waiter);
       write.retry = isRetry;
@@ -100,8 +100,8 @@ export class Writes {
     if (timeoutMs !== null) this.#giveUpAfter(write, waiter, timeoutMs);
   }
 
-  #gate(write: WaitingWrite, keys: readonly string[]): void {
-    this.#held.wait(
+  #awaitPromotion(write: WaitingWrite, keys: readonly string[]): void {
+    this.#barriers.wait(
       keys,
       () => this.#release(write),
       () => !write.waiters.every(isClosed),
@@ -109,7 +109,7 @@ export class Writes {
   }
 
   #release(write: WaitingWrite): void {
-    write.gated = false;
+    write.awaitsPromotion = false;
     this.#waiting.enqueue(write);
   }
 
@@ -119,17 +119,17 @@ export class Writes {
   }
 
   /** Called when this node has applied a command. */
-  applied(id: CommandId, result: CommandResult): void {
+  onApplied(id: CommandId, result: CommandResult): void {
     const write = this.#waiting.size === 0 ? null : this.#waiting.find(id);
     if (write !== null) this.#answer(this.#waiting.end(write), result);
-    else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.applied(this.#partition.id);
+    else if (result.kind !== 'promoted') this.#partition.turn.otherWriters.recordWrite(this.#partition.id);
   }
 
   /**
    * Called when a snapshot has replaced the state. The snapshot may contain the results of entries that this node never
    * applied.
    */
-  installed(): void {
+  onSnapshotInstalled(): void {
     for (const write of [...this.#waiting.all()]) {
       const known = this.#knownResult(write.id);
       if (known !== null) this.#answer(this.#waiting.end(write), known);
@@ -144,7 +144,7 @@ export class Writes {
   }
 
   /** Requeues the writes that the receiver of a `forward` message rejected. */
-  refused({
+  onRefused({
     number,
     ids,
   }: {
@@ -158,17 +158,17 @@ export class Writes {
       write.lastForward = 0;
       write.sends--;
       this.#waiting.clearInFlight(write);
-      if (!write.gated) this.#waiting.enqueue(write);
+      if (!write.awaitsPromotion) this.#waiting.enqueue(write);
     }
   }
 
-  leaderChanged(): void {
+  onLeaderChanged(): void {
     this.#waiting.takeQueue();
     this.#fences = [];
     for (const write of this.#waiting.all()) {
       this.#waiting.clearInFlight(write);
-      if (!write.gated) this.#waiting.enqueue(write);
-      if (write.fencing) this.#fences.push(write);
+      if (!write.awaitsPromotion) this.#waiting.enqueue(write);
+      if (write.isFencing) this.#fences.push(write);
     }
   }
 
@@ -180,9 +180,9 @@ export class Writes {
     if (this.#waitsForBatch() || (this.#partition.isLeader && this.#partition.proposals.isLogRestored)) return;
     const commands: Uint8Array[] = [];
     const { turn, proposals, isLeader } = this.#partition;
-    const number = ++this.#forwards;
+    const number = ++this.#lastForwardNumber;
     for (const write of this.#waiting.takeQueue()) {
-      if (write.fencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
+      if (write.isFencing && write.sends === 0 && write.waiters.every(isClosed)) continue;
       if (!this.#waiting.tryMarkInFlight(write, bytesInFlightMax)) {
         this.#waiting.enqueue(write);
         continue;
@@ -192,7 +192,7 @@ export class Writes {
         commands.push(write.command);
         write.lastForward = number;
       } else if (!proposals.add(write.command, write)) {
-        this.#overloaded(write);
+        this.#onQueueFull(write);
         continue;
       }
       write.sends++;
@@ -218,23 +218,26 @@ export class Writes {
         this.#waiting.remove(write);
         continue;
       }
-      if (write.gated || write.sends === 0 || write.lastSentMs > before) continue;
+      if (write.awaitsPromotion || write.sends === 0 || write.lastSentMs > before) continue;
       write.lastSentMs = turn.now.monoMs;
       this.#waiting.enqueue(write);
-      if (write.fencing) this.#fences.push(write);
+      if (write.isFencing) this.#fences.push(write);
     }
   }
 
   #waitsForBatch(): boolean {
     const { isLeader, turn } = this.#partition;
     if (isLeader || !this.#waiting.isAnyInFlight) return false;
-    return this.#batcher.shouldWait(turn.now.monoMs, { count: this.#waiting.queuedCount, open: this.#waiting.size });
+    return this.#batcher.shouldWait(turn.now.monoMs, {
+      count: this.#waiting.queuedCount,
+      openCount: this.#waiting.size,
+    });
   }
 
   #forward(number: number, commands: readonly Uint8Array[]): void {
     const { leader, turn, id } = this.#partition;
     if (commands.length === 0 || leader === null) return;
-    this.#batcher.sent(turn.now.monoMs);
+    this.#batcher.recordSend(turn.now.monoMs);
     turn.send(leader, { kind: 'forward', partition: id, number, commands });
   }
 
@@ -242,7 +245,7 @@ export class Writes {
    * Handles a write that the leader's queue rejected. It fails as overloaded only if no earlier attempt may have
    * reached a log.
    */
-  #overloaded(write: WaitingWrite): void {
+  #onQueueFull(write: WaitingWrite): void {
     this.#waiting.clearInFlight(write);
     if (write.sends > 0 || write.retry) {
       this.#waiting.enqueue(write);
@@ -256,15 +259,15 @@ export class Writes {
     const { fenceGraceMs } = turn.options.timing;
     turn.at(turn.now.monoMs + timeoutMs, () => {
       if (!waiter.open) return;
-      const isAlone = write.waiters.every((other) => other === waiter || !other.open);
+      const isLastWaiter = write.waiters.every((other) => other === waiter || !other.open);
       // A write that has reached no log definitely fails. Any other write needs a fence to decide its outcome.
-      if (write.sends === 0 && !write.retry && isAlone) {
+      if (write.sends === 0 && !write.retry && isLastWaiter) {
         this.#waiting.remove(write);
         tell(waiter, { kind: 'timedOut' });
         return;
       }
-      if (!write.fencing) {
-        write.fencing = true;
+      if (!write.isFencing) {
+        write.isFencing = true;
         this.#fences.push(write);
       }
       turn.at(turn.now.monoMs + fenceGraceMs, () => {
@@ -282,7 +285,7 @@ export class Writes {
     return state.resultOf(session, id) ?? { kind: 'error', code: 'SEQUENCE_ANSWERED' };
   }
 
-  #answer(waiters: readonly WriteWaiter[], end: WriteOutcome): void {
-    for (const waiter of waiters) tell(waiter, end);
+  #answer(waiters: readonly WriteWaiter[], outcome: WriteOutcome): void {
+    for (const waiter of waiters) tell(waiter, outcome);
   }
 }

@@ -47,7 +47,7 @@ export class Audit {
     // A purge destroys evidence, so it is recorded for every key.
     if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
     if ('skipSchema' in operation)
-      return this.#noteKeys(who, `${operation.kind} without schemas`, { keys: keysNamedBy(operation), refused });
+      return this.#recordKeys(who, `${operation.kind} without schemas`, { keys: keysNamedBy(operation), refused });
     if (this.#prefixes.length === 0) return;
     // A revocation deletes the lease's keys without naming them. The entries for the writes that attached them name the
     // lease.
@@ -59,13 +59,17 @@ export class Audit {
       if (this.overlaps(operation)) this.write(who, operation.kind, { keys: [key], end, refused });
       return;
     }
-    if (operation.kind === 'program') return this.#noteProgram(who, operation, refused);
+    if (operation.kind === 'program') return this.#recordProgram(who, operation, refused);
     const isRange = 'prefix' in operation && operation.prefix !== false;
     const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
-    this.#noteKeys(who, operation.kind, { keys, ...lease, refused });
+    this.#recordKeys(who, operation.kind, { keys, ...lease, refused });
   }
 
-  #noteKeys(who: string, what: string, details: { readonly keys: readonly string[] } & Record<string, unknown>): void {
+  #recordKeys(
+    who: string,
+    what: string,
+    details: { readonly keys: readonly string[] } & Record<string, unknown>,
+  ): void {
     const { keys } = details;
     for (let at = 0; at < keys.length; at += keysPerLine)
       this.write(who, what, { ...details, keys: keys.slice(at, at + keysPerLine) });
@@ -75,12 +79,12 @@ export class Audit {
    * Records the keys that any branch of a program (a multi-step etcd or Consul transaction) may write or read, because
    * the branch that runs is not known yet.
    */
-  #noteProgram(who: string, { kind, steps }: ProgramOperation, refused: string | null): void {
+  #recordProgram(who: string, { kind, steps }: ProgramOperation, refused: string | null): void {
     const audited = programAccesses(steps).filter(({ interval }) => this.overlaps(interval));
     for (const action of ['write', 'read']) {
       const intervals = audited.filter((access) => access.action === action).map(({ interval }) => interval);
       const keys = [...new Set(intervals.filter(({ end }) => end === undefined).map(({ key }) => key))];
-      this.#noteKeys(who, kind, { action, keys, refused });
+      this.#recordKeys(who, kind, { action, keys, refused });
       for (const { key, end } of intervals)
         if (end !== undefined) this.write(who, kind, { action, keys: [key], end, refused });
     }

@@ -1,6 +1,6 @@
 import type { OverLimit } from '@skerry/protocol';
 import type { Login } from './jwt/issuers.ts';
-import type { Meter } from './rate-limit.ts';
+import type { RateLimiter } from './rate-limit.ts';
 import type { Rights } from './rights.ts';
 import type { Caller } from './table.ts';
 
@@ -38,8 +38,8 @@ export class CallerView implements Caller {
     return this.target.problem();
   }
 
-  meter(): Meter | null {
-    return this.target.meter();
+  limiter(): RateLimiter | null {
+    return this.target.limiter();
   }
 }
 
@@ -48,10 +48,10 @@ export class RenewableCaller extends CallerView {
   #isRenewing = false;
 
   /**
-   * Switches to `next` if it is valid and has the same identity, and calls `onOtherRights` if its roles differ. A connection that has
+   * Switches to `next` if it is valid and has the same identity, and calls `onRightsChanged` if its roles differ. A connection that has
    * already lost its rights does not regain them, because its watches may have ended.
    */
-  async renew(next: Caller, onOtherRights: () => void): Promise<void> {
+  async renew(next: Caller, onRightsChanged: () => void): Promise<void> {
     if (this.#isRenewing) return;
     this.#isRenewing = true;
     await next.authenticate?.();
@@ -59,6 +59,6 @@ export class RenewableCaller extends CallerView {
     const [before, after] = [this.rights(), next.rights()];
     if (before === null || after === null || next.login?.identity !== this.login?.identity) return;
     this.target = next;
-    if (after !== before) onOtherRights();
+    if (after !== before) onRightsChanged();
   }
 }

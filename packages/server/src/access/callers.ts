@@ -40,7 +40,7 @@ export function callerOf(request: IncomingMessage): Caller | null {
 /** The `Retry-After` header for a response with this error code, if it needs one. */
 export function retryAfter(request: IncomingMessage, code: ErrorCode): { readonly 'retry-after'?: string } {
   if (code !== 'RATE_LIMITED') return {};
-  const waitMs = callerOf(request)?.meter()?.waitMs(Date.now()) ?? 0;
+  const waitMs = callerOf(request)?.limiter()?.waitMs(Date.now()) ?? 0;
   return { 'retry-after': String(Math.max(1, Math.ceil(waitMs / 1_000))) };
 }
 

@@ -112,7 +112,7 @@ function pageOf(
 
 function shownBy(decision: Decision, answer: NodeAnswer, rights: Rights): NodeAnswer | null {
   if (decision.kind !== 'pass') throw new Error(`not passed on: ${decision.kind}`);
-  return decision.show === null ? answer : decision.show(answer, rights);
+  return decision.responseFilter === null ? answer : decision.responseFilter(answer, rights);
 }
 
 const stored = [
@@ -177,7 +177,7 @@ test('a caller sees the lock-region rules that concern its keys, and an operator
   const rules = ['', 'app/db/', 'secret/'].map((prefix) => ({ prefix, region: null, acceptedIn: [], pending: null }));
   const shown = (rights: Rights): unknown => {
     const decision = ask({ kind: 'lockRegions' }, rights);
-    return decision.kind === 'pass' && decision.show?.({ kind: 'lockRegions', rules }, rights);
+    return decision.kind === 'pass' && decision.responseFilter?.({ kind: 'lockRegions', rules }, rights);
   };
   expect(shown(writer)).toMatchObject({ rules: rules.slice(0, 2) });
   expect(shown(operator)).toMatchObject({ rules });

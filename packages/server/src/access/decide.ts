@@ -18,8 +18,8 @@ const needsWrite = 'a lease requires a role that allows "write" on some prefix';
 export type ResponseFilter = (answer: NodeAnswer, rights: Rights) => NodeAnswer | null;
 
 export type Decision =
-  /** Pass `request` to the replica. If `show` is null, the response is returned unfiltered. */
-  | { readonly kind: 'pass'; readonly request: ClientRequest; readonly show: ResponseFilter | null }
+  /** Pass `request` to the replica. If `responseFilter` is null, the response is returned unfiltered. */
+  | { readonly kind: 'pass'; readonly request: ClientRequest; readonly responseFilter: ResponseFilter | null }
   /** Respond directly, without the replica. */
   | { readonly kind: 'answer'; readonly answer: Answer }
   /** Reject the request. `why` is shown to the caller. */
@@ -41,9 +41,9 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   // Delivery records are the only system keys that clients may use. A call that names one has extended rights.
   if (!namesRecord(operation)) return decideByRules(request, rights);
   const decision = decideByRules(request, rights.withRecords);
-  const show = decision.kind === 'pass' ? decision.show : null;
-  if (decision.kind !== 'pass' || show === null) return decision;
-  return { ...decision, show: (answer, current) => show(answer, current.withRecords) };
+  const responseFilter = decision.kind === 'pass' ? decision.responseFilter : null;
+  if (decision.kind !== 'pass' || responseFilter === null) return decision;
+  return { ...decision, responseFilter: (answer, current) => responseFilter(answer, current.withRecords) };
 }
 
 function decideByRules(request: ClientRequest, rights: Rights): Decision {
@@ -87,14 +87,20 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
         return requireKeys(request, rights, [['watch', operation.key]]);
       // Rights can change while the watch is open, so filter its events unless no rules apply.
       return pass(
-        narrowed(request, operation.key, allowedUnder(rights, 'watch', operation.key)),
+        narrowToPrefixes(request, operation.key, allowedUnder(rights, 'watch', operation.key)),
         rights === allRights && excludesSystemKeys(operation.key) ? null : filterWatch,
       );
     case 'conflicts':
-      return pass(narrowed(request, operation.prefix, allowedUnder(rights, 'read', operation.prefix)), filterReadable);
+      return pass(
+        narrowToPrefixes(request, operation.prefix, allowedUnder(rights, 'read', operation.prefix)),
+        filterReadable,
+      );
     case 'history':
       if (!operation.prefix) return requireKeys(request, rights, [['read', operation.key]]);
-      return pass(narrowed(request, operation.key, allowedUnder(rights, 'read', operation.key)), filterReadable);
+      return pass(
+        narrowToPrefixes(request, operation.key, allowedUnder(rights, 'read', operation.key)),
+        filterReadable,
+      );
     // Rules for a prefix cover all keys under it. A diff or rollback that silently left out some keys would mislead.
     case 'range':
       if (operation.select !== undefined) return decideInterval(request, operation, rights);
@@ -114,13 +120,13 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
       return pass(request, filterLockRegions);
     case 'receipt':
     case 'resolve':
-      return { kind: 'pass', request, show: filterOutcome };
+      return { kind: 'pass', request, responseFilter: filterOutcome };
     case 'status':
     case 'regions':
     case 'voters':
     case 'replicated':
     case 'historyStatus':
-      return { kind: 'pass', request, show: null };
+      return { kind: 'pass', request, responseFilter: null };
     case 'transferLeadership':
     case 'changeMembers':
     case 'addRegion':
@@ -130,7 +136,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'splitPartitions':
     case 'setHistory':
     case 'setLockRegion':
-      if (rights.mayOperate) return { kind: 'pass', request, show: null };
+      if (rights.mayOperate) return { kind: 'pass', request, responseFilter: null };
       return { kind: 'refuse', why: needsOperate };
   }
 }
@@ -138,9 +144,9 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
 function requireKeys(
   request: ClientRequest,
   rights: Rights,
-  wanted: readonly (readonly [KeyAction, string])[],
+  required: readonly (readonly [KeyAction, string])[],
 ): Decision {
-  const missing = wanted.find(([action, key]) => !rights.may(action, key));
+  const missing = required.find(([action, key]) => !rights.may(action, key));
   return missing === undefined ? pass(request) : refuse(...missing);
 }
 
@@ -154,7 +160,7 @@ function decideInterval(request: ClientRequest, operation: IntervalOperation, ri
  * Narrows a query of `prefix` to the parts `within` it. The responses are filtered as well, because the rules can change meanwhile, a prefix
  * can include system keys, and a node of 0.3 that serves a partition ignores the narrowing.
  */
-function narrowed(request: ClientRequest, prefix: string, within: readonly string[]): ClientRequest {
+function narrowToPrefixes(request: ClientRequest, prefix: string, within: readonly string[]): ClientRequest {
   // A watch that is restarted was narrowed by the earlier rules.
   const { within: _, ...operation } = request.operation as Operation & Narrowed;
   return { ...request, operation: (within[0] === prefix ? operation : { ...operation, within }) as Operation };
@@ -164,8 +170,8 @@ function allowedUnder(rights: Rights, action: KeyAction, prefix: string): readon
   return rights.hides(prefix) ? [] : rights.allowedPrefixes(action, prefix);
 }
 
-function pass(request: ClientRequest, show: ResponseFilter | null = null): Decision {
-  return { kind: 'pass', request, show };
+function pass(request: ClientRequest, responseFilter: ResponseFilter | null = null): Decision {
+  return { kind: 'pass', request, responseFilter };
 }
 
 function refuse(action: KeyAction, key: string): Decision {
@@ -187,7 +193,7 @@ function withoutValue(answer: NodeAnswer): NodeAnswer {
   return { ...rest, value: null };
 }
 
-const administration: ReadonlySet<Operation['kind']> = new Set([
+const adminKinds: ReadonlySet<Operation['kind']> = new Set([
   'transferLeadership',
   'changeMembers',
   'addRegion',
@@ -200,7 +206,7 @@ const administration: ReadonlySet<Operation['kind']> = new Set([
 ]);
 
 export function isAdministration({ kind }: Operation): boolean {
-  return administration.has(kind);
+  return adminKinds.has(kind);
 }
 
 /** The keys that an operation names, or its prefix. */
@@ -245,9 +251,9 @@ const filterReadable: ResponseFilter = (answer, rights) => {
 /** A prefix is part of key names, so a caller sees only the rules that concern keys which it may use. */
 const filterLockRegions: ResponseFilter = (answer, rights) => {
   if (answer.kind !== 'lockRegions' || rights.mayOperate) return answer;
-  const concerns = (prefix: string): boolean =>
+  const isVisible = (prefix: string): boolean =>
     [...rights.allowedPrefixes('read', prefix), ...rights.allowedPrefixes('write', prefix)].length > 0;
-  return { ...answer, rules: answer.rules.filter(({ prefix }) => concerns(prefix)) };
+  return { ...answer, rules: answer.rules.filter(({ prefix }) => isVisible(prefix)) };
 };
 
 /**
@@ -263,33 +269,37 @@ const jumpMarker = `${systemPrefix}~`;
 function decideList(request: ClientRequest, operation: ListOperation, rights: Rights): Decision {
   const { prefix, after } = operation;
   const parts = allowedUnder(rights, 'read', prefix);
-  const at = parts.findIndex((part) => !isDone(part, after));
+  const at = parts.findIndex((part) => !isBeforeCursor(part, after));
   const part = parts[at];
   if (part === undefined) return { kind: 'answer', answer: { kind: 'list', entries: [], next: null, timeout: false } };
-  const following = parts[at + 1] ?? null;
-  if (part === prefix && excludesSystemKeys(prefix)) return { kind: 'pass', request, show: null };
+  const nextPart = parts[at + 1] ?? null;
+  if (part === prefix && excludesSystemKeys(prefix)) return { kind: 'pass', request, responseFilter: null };
   // A `jumpMarker` to this part starts at the part's beginning, unless the part contains the system keys, which the marker
   // then skips.
   const isWithin = after.startsWith(part) && (systemPrefix.startsWith(part) || !after.startsWith(jumpMarker));
   // A page that began among the system's keys would reveal whether one follows.
-  const asked = { ...operation, prefix: part, after: !isWithin ? '' : rights.hides(after) ? jumpMarker : after };
+  const partOperation = {
+    ...operation,
+    prefix: part,
+    after: !isWithin ? '' : rights.hides(after) ? jumpMarker : after,
+  };
   return {
     kind: 'pass',
-    request: { ...request, operation: asked },
-    show: (answer) => filterListPage(answer, following, rights),
+    request: { ...request, operation: partOperation },
+    responseFilter: (answer) => filterListPage(answer, nextPart, rights),
   };
 }
 
 /** True if all keys under `part` sort before `after`. */
-function isDone(part: string, after: string): boolean {
-  const place = after.startsWith(jumpMarker) ? after.slice(jumpMarker.length) : after;
-  return !place.startsWith(part) && compareText(part, place) < 0;
+function isBeforeCursor(part: string, after: string): boolean {
+  const cursor = after.startsWith(jumpMarker) ? after.slice(jumpMarker.length) : after;
+  return !cursor.startsWith(part) && compareText(part, cursor) < 0;
 }
 
-function filterListPage(answer: NodeAnswer, following: string | null, rights: Rights): NodeAnswer {
+function filterListPage(answer: NodeAnswer, nextPart: string | null, rights: Rights): NodeAnswer {
   if (answer.kind !== 'list' || answer.timeout) return answer;
   const entries = filterList(answer.entries, ({ key }) => !rights.hides(key));
   const next =
-    answer.next === null ? following && jumpMarker + following : rights.hides(answer.next) ? jumpMarker : answer.next;
+    answer.next === null ? nextPart && jumpMarker + nextPart : rights.hides(answer.next) ? jumpMarker : answer.next;
   return { ...answer, entries, next };
 }

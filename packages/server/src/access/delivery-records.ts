@@ -60,21 +60,22 @@ export interface RecordCheck {
 /** Rejects malformed keys, large reports and nested prefixes. Returns null if the request needs no check. */
 export function recordCheck({ operation, timeoutMs }: ClientRequest): RecordCheck | null {
   const steps = operation.kind === 'txn' ? [...operation.then, ...operation.otherwise] : [operation];
-  const claimed = new Set<string>();
+  const appliedPrefixes = new Set<string>();
   for (const step of steps) {
     if (step.kind !== 'set' || !isRecord(step)) continue;
     const record = parseRecordKey(step.key);
-    if (record === null) return refusing('the key of a record must name its kind and a prefix that ends with "/"');
+    if (record === null)
+      return rejectingCheck('the key of a record must name its kind and a prefix that ends with "/"');
     if (record.kind === 'report' && step.value.length > reportBytesMax)
-      return refusing(`the report has ${step.value.length} bytes, the limit is ${reportBytesMax}`);
-    if (record.kind === 'apply' || step.key === rolloutKeys(record.prefix).current) claimed.add(record.prefix);
+      return rejectingCheck(`the report has ${step.value.length} bytes, the limit is ${reportBytesMax}`);
+    if (record.kind === 'apply' || step.key === rolloutKeys(record.prefix).current) appliedPrefixes.add(record.prefix);
   }
-  const [prefix] = claimed;
-  if (claimed.size > 1) return refusing('a request can apply to one prefix only');
+  const [prefix] = appliedPrefixes;
+  if (appliedPrefixes.size > 1) return rejectingCheck('a request can apply to one prefix only');
   return prefix === undefined ? null : nestingCheck(prefix, timeoutMs);
 }
 
-function refusing(detail: string): RecordCheck {
+function rejectingCheck(detail: string): RecordCheck {
   return { queries: [], refusal: () => badRequest(detail) };
 }
 

@@ -12,34 +12,34 @@ const retryDelayMs = 200;
  */
 export class RulesFeed implements RequestOwner {
   /** True if an earlier start cached the rules on disk. */
-  readonly hasKeptRules: boolean;
+  readonly hasCachedRules: boolean;
   readonly #requests: OpenRequests;
   readonly #apply: (changes: readonly RuleChange[]) => void;
-  readonly #kept: RulesCache;
+  readonly #cache: RulesCache;
   readonly #records: Map<string, Uint8Array>;
   /** The keys that changed since the records were last saved. */
   readonly #unsaved = new Set<string>();
   #isLoaded = false;
   #handle: RequestHandle | null = null;
   /** The keys of the state that is being received. */
-  #keys = new Set<string>();
+  #receivedKeys = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
   #onLoaded: (() => void)[] = [];
 
-  constructor(requests: OpenRequests, kept: RulesCache, apply: (changes: readonly RuleChange[]) => void) {
+  constructor(requests: OpenRequests, cache: RulesCache, apply: (changes: readonly RuleChange[]) => void) {
     this.#requests = requests;
     this.#apply = apply;
-    this.#kept = kept;
-    const last = kept.read();
-    this.hasKeptRules = last !== null;
-    this.#records = new Map(last);
+    this.#cache = cache;
+    const cached = cache.read();
+    this.hasCachedRules = cached !== null;
+    this.#records = new Map(cached);
     apply(Array.from(this.#records, ([key, value]) => ({ key, value })));
   }
 
   /** Reads all records again, and resolves when they are in force. Later changes follow automatically. */
   load(): Promise<void> {
     const loaded = new Promise<void>((resolve) => this.#onLoaded.push(resolve));
-    this.#begin();
+    this.#startWatch();
     return loaded;
   }
 
@@ -52,17 +52,17 @@ export class RulesFeed implements RequestOwner {
   onAnswer(_tag: number, answer: NodeAnswer): void {
     if (answer.kind !== 'watch') {
       this.#handle = null;
-      this.#timer = setTimeout(() => this.#begin(), retryDelayMs);
+      this.#timer = setTimeout(() => this.#startWatch(), retryDelayMs);
       return;
     }
-    this.#apply(this.#record([...answer.events, ...this.#missingFrom(answer)]));
+    this.#apply(this.#updateRecords([...answer.events, ...this.#missingFrom(answer)]));
     if (answer.reset === 'last') {
       this.#isLoaded = true;
       for (const resolve of this.#onLoaded.splice(0)) resolve();
     }
-    this.#requests.rulesChanged();
+    this.#requests.onRulesChanged();
     if (this.#isLoaded && (this.#unsaved.size > 0 || answer.reset === 'last')) {
-      this.#kept.save(this.#records, this.#unsaved);
+      this.#cache.save(this.#records, this.#unsaved);
       this.#unsaved.clear();
     }
     const isPage = answer.reset === 'more' || answer.more === true;
@@ -71,15 +71,15 @@ export class RulesFeed implements RequestOwner {
 
   /** On the last page of a full state, returns deletions for the known records that the state did not contain. */
   #missingFrom({ events, reset }: WatchPage): RuleChange[] {
-    if (reset !== undefined) for (const { key } of events) this.#keys.add(key);
+    if (reset !== undefined) for (const { key } of events) this.#receivedKeys.add(key);
     if (reset !== 'last') return [];
-    const missing = [...this.#records.keys()].filter((key) => !this.#keys.has(key));
-    this.#keys = new Set();
+    const missing = [...this.#records.keys()].filter((key) => !this.#receivedKeys.has(key));
+    this.#receivedKeys = new Set();
     return missing.map((key) => ({ key, value: null }));
   }
 
   /** Applies the changes to `#records`, and returns those that changed something. */
-  #record(changes: readonly RuleChange[]): RuleChange[] {
+  #updateRecords(changes: readonly RuleChange[]): RuleChange[] {
     return changes.filter(({ key, value }) => {
       const known = this.#records.get(key);
       if (value === null ? known === undefined : known !== undefined && equalBytes(known, value)) return false;
@@ -90,9 +90,9 @@ export class RulesFeed implements RequestOwner {
     });
   }
 
-  #begin(): void {
+  #startWatch(): void {
     this.stop();
-    this.#keys = new Set();
+    this.#receivedKeys = new Set();
     const operation = { kind: 'watch', key: accessPrefix, prefix: true, cursor: '' } as const;
     this.#handle = this.#requests.open(this, { operation, timeoutMs: null }, null);
   }

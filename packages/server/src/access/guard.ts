@@ -3,14 +3,14 @@ import type { Audit } from './audit.ts';
 import { decide, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
-import { bytesIn, overLimitOf } from './rate-limit.ts';
+import { operationBytes, overLimitOf } from './rate-limit.ts';
 import { leaseOwner, type Caller } from './table.ts';
 
 /** The access-control state that is needed to authorize a client's request. */
 export interface RequestAccess {
   readonly audit: Audit | null;
   /** False until the node has loaded the access rules. */
-  readonly isKnown: boolean;
+  readonly hasLoadedRules: boolean;
   /** True if access control is on. Default: false. */
   readonly isOn?: boolean;
   /** True if the cluster writes the formats of this release. Default: true. */
@@ -21,7 +21,7 @@ export interface RequestAccess {
 
 /** The result of authorization: either a request to pass to the replica, or an immediate response. */
 export type AccessResult =
-  | { readonly request: ClientRequest; readonly show: ResponseFilter | null }
+  | { readonly request: ClientRequest; readonly responseFilter: ResponseFilter | null }
   | { readonly answer: Answer };
 
 /**
@@ -50,31 +50,31 @@ export function checkAccess(
   { caller, isNative }: Sender,
   access: RequestAccess,
 ): AccessResult | PendingAccessCheck {
-  const { audit, isKnown, nowMs } = access;
+  const { audit, hasLoadedRules: isKnown, nowMs } = access;
   if (!isKnown) return { answer: { kind: 'error', code: 'NO_LEADER', detail: 'the node is not ready yet' } };
   const rights = caller.rights();
   if (rights === null) return refuseToken({ request, caller, audit });
   // Count the request before authorizing it, so that forbidden requests also count against the rate limit.
-  const tooMuch = count(request, caller, nowMs);
-  if (tooMuch !== null) {
-    audit?.recordDecision(caller.name, request, tooMuch);
-    return { answer: { kind: 'error', code: 'RATE_LIMITED', detail: `${caller.name}: ${tooMuch}` } };
+  const limitRefusal = chargeRateLimit(request, caller, nowMs);
+  if (limitRefusal !== null) {
+    audit?.recordDecision(caller.name, request, limitRefusal);
+    return { answer: { kind: 'error', code: 'RATE_LIMITED', detail: `${caller.name}: ${limitRefusal}` } };
   }
-  const isRecorded = request.operation.kind === 'leaseGrant' && access.isOn === true;
-  const signed =
+  const recordsGrantKey = request.operation.kind === 'leaseGrant' && access.isOn === true;
+  const attributed =
     request.id === undefined ? withViewer(request, leaseOwner(caller), rights) : withAuthor(request, caller);
-  const decision = decide(isRecorded ? withGrantRecord(signed) : signed, rights);
-  const asked = { request, caller, audit };
-  const isOfRecords = namesRecord(request.operation);
+  const decision = decide(recordsGrantKey ? withGrantRecord(attributed) : attributed, rights);
+  const audited = { request, caller, audit };
+  const usesRecords = namesRecord(request.operation);
   // Only the native protocol may use delivery records, the system keys of `skerry apply` and rollouts.
-  if (isOfRecords && !isNative)
-    return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, asked);
-  if (decision.kind !== 'pass') return auditDecision(decision, asked);
-  if (isOfRecords && access.isFinalized?.() === false)
+  if (usesRecords && !isNative)
+    return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, audited);
+  if (decision.kind !== 'pass') return auditDecision(decision, audited);
+  if (usesRecords && access.isFinalized?.() === false)
     return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization('plan, apply and rollouts') } };
   const queries = leaseQueries(request, rights);
-  const judged = queries === null ? auditDecision(decision, asked) : checkLeases(decision, queries, asked);
-  return isOfRecords ? after(recordCheck(request), judged) : judged;
+  const verdict = queries === null ? auditDecision(decision, audited) : checkLeases(decision, queries, audited);
+  return usesRecords ? withRecordCheck(recordCheck(request), verdict) : verdict;
 }
 
 function withAuthor(request: ClientRequest, { author = null, login = null }: Caller): ClientRequest {
@@ -95,12 +95,12 @@ function refuseToken({ request, caller, audit }: AuditedRequest): AccessResult {
 }
 
 /** Adds the queries of a delivery-record check to an authorization. A refusal by that check takes precedence. */
-function after(
+function withRecordCheck(
   check: RecordCheck | null,
-  judged: AccessResult | PendingAccessCheck,
+  verdict: AccessResult | PendingAccessCheck,
 ): AccessResult | PendingAccessCheck {
-  if (check === null) return judged;
-  const { queries, conclude } = asPendingCheck(judged);
+  if (check === null) return verdict;
+  const { queries, conclude } = asPendingCheck(verdict);
   return {
     queries: [...queries, ...check.queries],
     conclude: (answers) => {
@@ -110,22 +110,23 @@ function after(
   };
 }
 
-export function asPendingCheck(judged: AccessResult | PendingAccessCheck): PendingAccessCheck {
-  return 'queries' in judged ? judged : { queries: [], conclude: () => judged };
+export function asPendingCheck(verdict: AccessResult | PendingAccessCheck): PendingAccessCheck {
+  return 'queries' in verdict ? verdict : { queries: [], conclude: () => verdict };
 }
 
 function checkLeases(
   decision: Extract<Decision, { kind: 'pass' }>,
   queries: readonly ClientRequest[],
-  asked: AuditedRequest,
+  audited: AuditedRequest,
 ): PendingAccessCheck {
-  const { caller } = asked;
+  const { caller } = audited;
   const conclude = (answers: readonly Answer[]): AccessResult => {
     const rights = caller.rights();
-    if (rights === null) return refuseToken(asked);
+    if (rights === null) return refuseToken(audited);
     const final = decideLeases(decision.request, answers, { name: leaseOwner(caller), rights });
-    const shown = final.kind === 'pass' ? { ...final, show: final.show ?? decision.show } : final;
-    return auditDecision(shown, asked);
+    const filtered =
+      final.kind === 'pass' ? { ...final, responseFilter: final.responseFilter ?? decision.responseFilter } : final;
+    return auditDecision(filtered, audited);
   };
   return { queries, conclude };
 }
@@ -136,8 +137,8 @@ function checkLeases(
  */
 export function reauthorizeWatch(request: ClientRequest, caller: Caller, { audit }: RequestAccess): AccessResult {
   const rights = caller.rights();
-  const asked = { request, caller, audit };
-  return rights === null ? refuseToken(asked) : auditDecision(decide(request, rights), asked);
+  const audited = { request, caller, audit };
+  return rights === null ? refuseToken(audited) : auditDecision(decide(request, rights), audited);
 }
 
 interface AuditedRequest {
@@ -153,15 +154,15 @@ function auditDecision(decision: Decision, { request, caller, audit }: AuditedRe
 }
 
 /** Counts the request against its caller's rate limit. Returns the reason for a refusal, or null. */
-function count({ operation }: ClientRequest, caller: Caller, nowMs: () => number): string | null {
-  const meter = caller.meter();
-  if (meter === null) return null;
+function chargeRateLimit({ operation }: ClientRequest, caller: Caller, nowMs: () => number): string | null {
+  const limiter = caller.limiter();
+  if (limiter === null) return null;
   const overLimit = caller.overLimit ?? overLimitOf(operation);
   // A delayed request was already counted when `RateLimitDelays` released it.
   if (overLimit === 'delay') return null;
-  const bytes = meter.countsBytes ? bytesIn(operation) : 0;
-  if (overLimit === 'refuse') return meter.takeOrReject(bytes, nowMs());
+  const bytes = limiter.countsBytes ? operationBytes(operation) : 0;
+  if (overLimit === 'refuse') return limiter.takeOrReject(bytes, nowMs());
   // Renewals leave no debt, which could grow without bound and lock their caller out.
-  if (!meter.hasDelayed) meter.take(bytes, nowMs());
+  if (!limiter.hasDelayed) limiter.take(bytes, nowMs());
   return null;
 }

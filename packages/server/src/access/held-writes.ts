@@ -43,22 +43,22 @@ export class HeldWrites {
     const write = this.#writes.get(handle);
     if (write === undefined) return;
     write.send = send;
-    this.#sendFree([write]);
+    this.#sendUnblocked([write]);
   }
 
   /** The write stays held, but neither waits for other writes nor delays them. */
-  leaveOrder(handle: RequestHandle): void {
+  removeFromOrder(handle: RequestHandle): void {
     if (this.drop(handle)) this.#writes.set(handle, { handle, keys: [], send: null });
   }
 
   /** Returns false if the write is not held. */
   drop(handle: RequestHandle): boolean {
     const write = this.#writes.get(handle);
-    if (write !== undefined) this.#sendFree(this.#remove(write));
+    if (write !== undefined) this.#sendUnblocked(this.#remove(write));
     return write !== undefined;
   }
 
-  #sendFree(candidates: HeldWrite[]): void {
+  #sendUnblocked(candidates: HeldWrite[]): void {
     for (const write of candidates) {
       const { handle, keys, send } = write;
       if (send === null || !this.#writes.has(handle) || keys.some((key) => this.#first(key) !== write)) continue;

@@ -70,7 +70,7 @@ function watching(operation: ChangesOperation) {
   const handle = requests.open(owner, { operation, timeoutMs: null }, { ...anyone, rights: () => token.rights });
   const allow = (...prefixes: string[]): void => {
     token.rights = rightsOf(['read', 'watch'], ...prefixes);
-    requests.rulesChanged();
+    requests.onRulesChanged();
   };
   const send = (): void =>
     requests.deliver([{ handle, answer: { kind: 'changes', events: [], revision: 1, latestRevision: 1, term: 1 } }]);

@@ -15,7 +15,7 @@ import { withoutNested, type Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
 
-interface User {
+interface LeaseCaller {
   /** The owner of the leases that the caller grants. */
   readonly name: string | null;
   readonly rights: Rights;
@@ -37,7 +37,7 @@ export function withViewer(request: ClientRequest, name: string | null, rights: 
  */
 export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Rights): readonly ClientRequest[] | null {
   if (rights.may('write', '')) return null;
-  const uses = usesOf(operation);
+  const uses = leaseUsesOf(operation);
   if (uses.length === 0) return null;
   const reports = rights.withRecords.allowedPrefixes('write', recordsUnder('report', ''));
   const prefixes = withoutNested([...rights.allowedPrefixes('write', ''), ...reports]);
@@ -49,12 +49,12 @@ export function leaseQueries({ operation, timeoutMs }: ClientRequest, rights: Ri
  * needs write access to all of its keys, unless the caller's token granted it without a key.
  * A lease that does not exist is left for the replica to report.
  */
-export function decideLeases(request: ClientRequest, answers: readonly Answer[], user: User): Decision {
+export function decideLeases(request: ClientRequest, answers: readonly Answer[], user: LeaseCaller): Decision {
   const failure = answers.find((answer) => answer.kind !== 'renewed' || answer.timeout);
   if (failure !== undefined) return { kind: 'answer', answer: failure.kind === 'error' ? failure : noQuorum };
   const foreign = new Set(answers.flatMap((answer) => foreignLeases(leaseKeysIn(answer), user)));
   const [first] = foreign;
-  if (first === undefined) return { kind: 'pass', request, show: null };
+  if (first === undefined) return { kind: 'pass', request, responseFilter: null };
   const { operation } = request;
   if (operation.kind !== 'renewLeases' || operation.leases.every((lease) => foreign.has(lease)))
     return {
@@ -64,9 +64,9 @@ export function decideLeases(request: ClientRequest, answers: readonly Answer[],
   // Renew the allowed leases: one expired lease whose name another caller has reused must not make the client lose the
   // others.
   const leases = operation.leases.filter((lease) => !foreign.has(lease));
-  const show = (answer: NodeAnswer): NodeAnswer =>
+  const responseFilter = (answer: NodeAnswer): NodeAnswer =>
     answer.kind === 'renewed' ? { ...answer, ended: [...answer.ended, ...foreign] } : answer;
-  return { kind: 'pass', request: { ...request, operation: { ...operation, leases } }, show };
+  return { kind: 'pass', request: { ...request, operation: { ...operation, leases } }, responseFilter };
 }
 
 const noQuorum: Answer = {
@@ -80,7 +80,7 @@ const noQuorum: Answer = {
  * The leases that the caller may not use. After a split, several partitions report on one lease, and only one of them
  * has its record.
  */
-function foreignLeases(reports: readonly LeaseKeys[], { name, rights }: User): readonly string[] {
+function foreignLeases(reports: readonly LeaseKeys[], { name, rights }: LeaseCaller): readonly string[] {
   const recorded = new Set(reports.filter(({ grantKey }) => grantKey !== null).map(({ lease }) => lease));
   const isForeign = (report: LeaseKeys): boolean =>
     (report.grantKey !== null || !recorded.has(report.lease)) &&
@@ -88,15 +88,15 @@ function foreignLeases(reports: readonly LeaseKeys[], { name, rights }: User): r
   return reports.filter(isForeign).map(({ lease }) => lease);
 }
 
-function usesOf(operation: Operation): readonly { readonly key: string; readonly leases: readonly string[] }[] {
+function leaseUsesOf(operation: Operation): readonly { readonly key: string; readonly leases: readonly string[] }[] {
   if (operation.kind === 'renewLeases') return [operation];
   if (operation.kind === 'program') return usesOfProgram(operation.steps);
-  if (operation.kind === 'txn') return [...operation.then, ...operation.otherwise].flatMap(useOf);
-  return operation.kind === 'leaseGrant' || !('lease' in operation) ? [] : useOf(operation);
+  if (operation.kind === 'txn') return [...operation.then, ...operation.otherwise].flatMap(leaseUseOf);
+  return operation.kind === 'leaseGrant' || !('lease' in operation) ? [] : leaseUseOf(operation);
 }
 
 /** A program runs in a region with one partition, so its leases share queries. To release a key, write access to it is enough. */
-function usesOfProgram(steps: readonly ProgramStep[]): ReturnType<typeof usesOf> {
+function usesOfProgram(steps: readonly ProgramStep[]): ReturnType<typeof leaseUsesOf> {
   const named = new Set<string>();
   for (const step of allSteps(steps)) {
     if (step.kind === 'put' && step.lease !== undefined) named.add(step.lease);
@@ -109,6 +109,6 @@ function usesOfProgram(steps: readonly ProgramStep[]): ReturnType<typeof usesOf>
   }));
 }
 
-function useOf({ key, lease }: { readonly key: string; readonly lease?: string }): ReturnType<typeof usesOf> {
+function leaseUseOf({ key, lease }: { readonly key: string; readonly lease?: string }): ReturnType<typeof leaseUsesOf> {
   return lease === undefined ? [] : [{ key, leases: [lease] }];
 }

@@ -41,9 +41,9 @@ export class NodeAccess implements RequestAccess {
   readonly isFinalized: () => boolean;
   readonly #cluster: string;
   #log: Logger;
-  #keptKeys: SigningKeyCache | null = null;
+  #keyCache: SigningKeyCache | null = null;
   #feed: RulesFeed | null = null;
-  #isKnown = false;
+  #hasLoadedRules = false;
 
   readonly nowMs = (): number => Date.now();
 
@@ -54,13 +54,13 @@ export class NodeAccess implements RequestAccess {
     const issuers = new Issuers({
       nowMs,
       fetchKeys,
-      kept: { read: (name) => this.#keptKeys?.read(name) ?? null, save: (...kept) => this.#keptKeys?.save(...kept) },
+      cache: { read: (name) => this.#keyCache?.read(name) ?? null, save: (...kept) => this.#keyCache?.save(...kept) },
       onFailure: (issuer, failure) => {
         if (failure === null) this.#log.info({ issuer }, `fetched the signing keys of issuer ${issuer} again`);
         else this.#log.warn({ issuer }, `cannot fetch the signing keys of issuer ${issuer}: ${failure}`);
       },
     });
-    this.table = new AccessTable({ ...ofSettings(config), always: config.secure, issuers, nowMs });
+    this.table = new AccessTable({ ...tableOptionsOf(config), always: config.secure, issuers, nowMs });
     this.jwts = new JwtCallers({ table: this.table, nowMs, warn: (fields, text) => this.#log.warn(fields, text) });
     this.schemas = new Schemas(new SchemaTable(), new WorkerValidator(config.clientLimits));
     this.audit = new Audit(log, config.auditPrefixes);
@@ -70,7 +70,7 @@ export class NodeAccess implements RequestAccess {
 
   /** Applies reloaded settings. */
   configure(config: AccessSettings, log: Logger): void {
-    this.table.configure(ofSettings(config));
+    this.table.configure(tableOptionsOf(config));
     this.audit.configure(log, config.auditPrefixes);
     this.#log = log;
     this.warn(settingWarnings(config));
@@ -85,15 +85,15 @@ export class NodeAccess implements RequestAccess {
    * no replica of the rules is reachable, the rules cached on this node apply.
    */
   async load(requests: OpenRequests, storage: Storage): Promise<void> {
-    this.#keptKeys ??= new SigningKeyCache(storage);
+    this.#keyCache ??= new SigningKeyCache(storage);
     this.#feed ??= new RulesFeed(requests, new RulesCache(storage), (changes) => this.#apply(changes));
     const waiting = new AbortController();
-    const patience = this.#feed.hasKeptRules
+    const cacheFallback = this.#feed.hasCachedRules
       ? [pause(cachedRulesAfterMs, null, { signal: waiting.signal, ref: false })]
       : [];
-    await Promise.race([this.#feed.load(), ...patience]);
+    await Promise.race([this.#feed.load(), ...cacheFallback]);
     waiting.abort();
-    this.#isKnown = true;
+    this.#hasLoadedRules = true;
   }
 
   #apply(changes: readonly RuleChange[]): void {
@@ -102,8 +102,8 @@ export class NodeAccess implements RequestAccess {
   }
 
   /** True once the rules are loaded. */
-  get isKnown(): boolean {
-    return this.#isKnown;
+  get hasLoadedRules(): boolean {
+    return this.#hasLoadedRules;
   }
 
   get isOn(): boolean {
@@ -126,7 +126,7 @@ export class NodeAccess implements RequestAccess {
   async admits(token: string | null): Promise<boolean> {
     const caller = this.callerOf(token);
     await caller.authenticate?.();
-    return this.#isKnown && caller.problem() === null;
+    return this.#hasLoadedRules && caller.problem() === null;
   }
 
   loginOptions(): LoginOptions {
@@ -154,7 +154,7 @@ export class NodeAccess implements RequestAccess {
   }
 }
 
-function ofSettings({
+function tableOptionsOf({
   bootstrapToken,
   openRequestsPerSecond,
 }: AccessSettings): Parameters<AccessTable['configure']>[0] {

@@ -5,7 +5,7 @@ import { allowedPartOf } from './intervals.ts';
 import type { Rights } from './rights.ts';
 import type { Caller } from './table.ts';
 
-interface Tracked {
+interface TrackedWatch {
   /** The operation as the caller sent it. */
   readonly operation: ChangesOperation;
   readonly caller: Caller;
@@ -17,7 +17,7 @@ interface Tracked {
 
 /** Ends a `changes` watch when its caller loses a right to it. A filtered one also ends when it would show other keys than before. */
 export class OpenChanges {
-  readonly #byHandle: Map<RequestHandle, Tracked> = new Map();
+  readonly #byHandle: Map<RequestHandle, TrackedWatch> = new Map();
 
   add(
     handle: RequestHandle,

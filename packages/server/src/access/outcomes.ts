@@ -1,5 +1,5 @@
 import { parseTicket } from '@skerry/protocol';
-import { orderIn, type ClientRequest, type KeyedAnswer, type NodeAnswer } from '@skerry/replica';
+import { orderNumberOf, type ClientRequest, type KeyedAnswer, type NodeAnswer } from '@skerry/replica';
 import { rightsOver } from './delivery-records.ts';
 import { visiblePartOf } from './programs.ts';
 import type { Rights } from './rights.ts';
@@ -10,7 +10,7 @@ import type { Rights } from './rights.ts';
  */
 export function usesReservedId({ operation, id }: ClientRequest): boolean {
   const write = operation.kind === 'resolve' ? parseTicket(operation.ticket) : (id ?? null);
-  return write !== null && orderIn(write) !== 0;
+  return write !== null && orderNumberOf(write) !== 0;
 }
 
 /**
@@ -18,9 +18,9 @@ export function usesReservedId({ operation, id }: ClientRequest): boolean {
  * to the key. Version 0.2 did not store the key, so for its writes only a caller that may read every key receives
  * values and versions.
  */
-export function filterOutcome(given: NodeAnswer, rights: Rights): NodeAnswer {
+export function filterOutcome(unfiltered: NodeAnswer, rights: Rights): NodeAnswer {
   // `subject` is the key of the original write. It is used only for this check, and is not sent to the caller.
-  const { subject, ...rest } = given as Partial<KeyedAnswer>;
+  const { subject, ...rest } = unfiltered as Partial<KeyedAnswer>;
   const answer = rest as NodeAnswer;
   const may = (action: 'read' | 'write', key: string): boolean => rightsOver(key, rights).may(action, key);
   if (may('read', subject ?? '')) return answer;

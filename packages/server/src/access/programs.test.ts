@@ -42,7 +42,7 @@ it('the result of another program shows a caller only what it may see', () => {
   const resolve: ClientRequest = { operation: { kind: 'resolve', ticket: '' }, timeoutMs: null };
   for (const request of [requestOf({ kind: 'put', key: 'w/k', value }), resolve]) {
     const decision = decide(request, rights);
-    expect(decision.kind === 'pass' && decision.show?.(answer, rights)).toMatchObject({
+    expect(decision.kind === 'pass' && decision.responseFilter?.(answer, rights)).toMatchObject({
       results: [{ entries: [entryOf('r/k'), { key: 'w/k', value: null }] }],
       failures: [{ found: null }],
     });

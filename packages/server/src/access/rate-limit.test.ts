@@ -3,13 +3,13 @@ import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { checkAccess } from './guard.ts';
 import { newToken, accessEnabledKey, roleKey, tokenKey } from './records.ts';
-import { bytesIn, largestLimit, Meter } from './rate-limit.ts';
+import { operationBytes, largestLimit, RateLimiter } from './rate-limit.ts';
 import { AccessTable, type Caller } from './table.ts';
 import { utf8Encode } from '@skerry/base';
 import { TestIssuers } from '../testing/test-issuers.ts';
 
-function meterOf(...limit: Parameters<Meter['setLimit']>): Meter {
-  const meter = new Meter();
+function meterOf(...limit: Parameters<RateLimiter['setLimit']>): RateLimiter {
+  const meter = new RateLimiter();
   meter.setLimit(...limit);
   return meter;
 }
@@ -37,7 +37,7 @@ test('who waits as long as it is told passes', () => {
   for (let i = 0; i < 7; i++) expect(meter.takeOrReject(0, 0)).toBeNull();
   expect(meter.takeOrReject(0, 0)).toBe('the rate limit is 7 requests per second on each node; retry in 143 ms');
   expect([meter.takeOrReject(0, 142), meter.takeOrReject(0, 143)]).toEqual([expect.any(String), null]);
-  expect(meter.refused).toBe(2);
+  expect(meter.refusedCount).toBe(2);
 });
 
 test('a value larger than a second allows passes, and so does what was read; both are paid for after', () => {
@@ -45,7 +45,7 @@ test('a value larger than a second allows passes, and so does what was read; bot
   expect(meter.takeOrReject(250, 0)).toBeNull();
   expect(meter.takeOrReject(1, 1_500)).toContain('100 bytes per second on each node; retry in 10 ms');
   expect(meter.takeOrReject(1, 1_510)).toBeNull();
-  meter.spend(500);
+  meter.chargeResponse(500);
   expect(meter.waitMs(1_510)).toBe(5_010);
 });
 
@@ -59,7 +59,7 @@ test('of several roles the largest limit counts, and none is the largest', () =>
 test('bytes are those of keys and values, wherever they stand', () => {
   const value = new Uint8Array(100);
   const then = [{ kind: 'set', key: 'key', value }] as const;
-  expect(bytesIn({ kind: 'txn', compares: [], then, otherwise: [] })).toBe('txnsetkey'.length + 100);
+  expect(operationBytes({ kind: 'txn', compares: [], then, otherwise: [] })).toBe('txnsetkey'.length + 100);
 });
 
 describe('tokens of a role with a limit', () => {
@@ -73,7 +73,7 @@ describe('tokens of a role with a limit', () => {
     const judged = checkAccess(
       { operation, timeoutMs: null },
       { caller, isNative: true },
-      { audit: null, isKnown: true, nowMs: () => nowMs },
+      { audit: null, hasLoadedRules: true, nowMs: () => nowMs },
     );
     return 'answer' in judged && judged.answer.kind === 'error' ? judged.answer.code : 'passed';
   };
@@ -135,8 +135,8 @@ test('where there are no rules, all callers share the limit of the settings', ()
     nowMs: () => 0,
     openLimit: { requestsPerSecond: 1 },
   });
-  const meters = [null, 'anything'].map((token) => table.callerOf(token).meter());
+  const meters = [null, 'anything'].map((token) => table.callerOf(token).limiter());
   expect(meters.map((meter) => meter?.takeOrReject(0, 0) ?? null)).toEqual([null, expect.any(String)]);
   table.configure({ bootstrapToken: null });
-  expect(table.callerOf(null).meter()).toBeNull();
+  expect(table.callerOf(null).limiter()).toBeNull();
 });

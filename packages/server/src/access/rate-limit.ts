@@ -17,9 +17,9 @@ export const rateLimitSchema: z.ZodType<RateLimit> = z.strictObject({
 /** Combines the limits of several roles. The largest one applies; they are not added up. */
 export function largestLimit(limits: readonly (RateLimit | undefined)[]): RateLimit {
   const largest = (name: keyof RateLimit): number | undefined => {
-    const given = limits.map((limit) => limit?.[name] ?? Number.POSITIVE_INFINITY);
-    const most = Math.max(...given);
-    return given.length === 0 || most === Number.POSITIVE_INFINITY ? undefined : most;
+    const rates = limits.map((limit) => limit?.[name] ?? Number.POSITIVE_INFINITY);
+    const highest = Math.max(...rates);
+    return rates.length === 0 || highest === Number.POSITIVE_INFINITY ? undefined : highest;
   };
   return { requestsPerSecond: largest('requestsPerSecond'), bytesPerSecond: largest('bytesPerSecond') };
 }
@@ -28,38 +28,38 @@ export function largestLimit(limits: readonly (RateLimit | undefined)[]): RateLi
  * A token bucket that holds one second's allowance and refills continuously. A larger amount needs a full bucket and
  * leaves a debt, so it can still pass and is paid off afterwards.
  */
-class Bucket {
+class TokenBucket {
   readonly perSecond: number;
-  /** The available tokens as of `#atMs`. A negative number is a debt. */
-  #level: number;
-  #atMs: number;
+  /** The available tokens as of `#refilledAtMs`. A negative number is a debt. */
+  #tokens: number;
+  #refilledAtMs: number;
 
-  constructor(size: number, nowMs: number) {
-    this.perSecond = size;
-    this.#level = size;
-    this.#atMs = nowMs;
+  constructor(perSecondRate: number, nowMs: number) {
+    this.perSecond = perSecondRate;
+    this.#tokens = perSecondRate;
+    this.#refilledAtMs = nowMs;
   }
 
   /** The time until `amount` can be taken, or 0 if it can be taken now. */
   waitMs(amount: number, nowMs: number): number {
-    const filled = (Math.max(0, nowMs - this.#atMs) * this.perSecond) / 1_000;
-    this.#level = Math.min(this.perSecond, this.#level + filled);
-    this.#atMs = nowMs;
-    const missing = Math.min(amount, this.perSecond) - this.#level;
+    const refill = (Math.max(0, nowMs - this.#refilledAtMs) * this.perSecond) / 1_000;
+    this.#tokens = Math.min(this.perSecond, this.#tokens + refill);
+    this.#refilledAtMs = nowMs;
+    const missing = Math.min(amount, this.perSecond) - this.#tokens;
     return missing <= 0 ? 0 : Math.ceil((missing * 1_000) / this.perSecond);
   }
 
   take(amount: number): void {
-    this.#level -= amount;
+    this.#tokens -= amount;
   }
 }
 
 /** Enforces the rate limit of one caller, across all its connections. */
-export class Meter {
-  #requests: Bucket | null = null;
-  #bytes: Bucket | null = null;
+export class RateLimiter {
+  #requestBucket: TokenBucket | null = null;
+  #byteBucket: TokenBucket | null = null;
   /** The number of rejected requests. */
-  refused = 0;
+  refusedCount = 0;
   /**
    * True while delayed requests are waiting. No other request takes from the buckets meanwhile, or the delayed ones
    * could starve.
@@ -68,24 +68,24 @@ export class Meter {
 
   /** Sets the limit. A bucket whose rate is unchanged keeps its level. */
   setLimit({ requestsPerSecond, bytesPerSecond }: RateLimit, nowMs: number): void {
-    this.#requests = bucketOf(this.#requests, requestsPerSecond, nowMs);
-    this.#bytes = bucketOf(this.#bytes, bytesPerSecond, nowMs);
+    this.#requestBucket = bucketOf(this.#requestBucket, requestsPerSecond, nowMs);
+    this.#byteBucket = bucketOf(this.#byteBucket, bytesPerSecond, nowMs);
   }
 
   get limit(): RateLimit {
-    return { requestsPerSecond: this.#requests?.perSecond, bytesPerSecond: this.#bytes?.perSecond };
+    return { requestsPerSecond: this.#requestBucket?.perSecond, bytesPerSecond: this.#byteBucket?.perSecond };
   }
 
   get countsBytes(): boolean {
-    return this.#bytes !== null;
+    return this.#byteBucket !== null;
   }
 
   /** Counts a request if the limit has room for it, and returns 0. Otherwise it returns the milliseconds until there is room. */
   take(bytes: number, nowMs: number): number {
     const waitMs = this.waitMs(nowMs, bytes);
     if (waitMs > 0) return waitMs;
-    this.#requests?.take(1);
-    this.#bytes?.take(bytes);
+    this.#requestBucket?.take(1);
+    this.#byteBucket?.take(bytes);
     return 0;
   }
 
@@ -94,22 +94,22 @@ export class Meter {
     // Delayed requests have priority, so this one is refused even if the buckets have room.
     const waitMs = this.hasDelayed ? Math.max(1, this.waitMs(nowMs, bytes)) : this.take(bytes, nowMs);
     if (waitMs === 0) return null;
-    this.refused++;
+    this.refusedCount++;
     const limit =
-      this.#bytes === null || (this.#requests?.waitMs(1, nowMs) ?? 0) > 0
-        ? `${this.#requests?.perSecond} requests per second`
-        : `${this.#bytes.perSecond} bytes per second`;
+      this.#byteBucket === null || (this.#requestBucket?.waitMs(1, nowMs) ?? 0) > 0
+        ? `${this.#requestBucket?.perSecond} requests per second`
+        : `${this.#byteBucket.perSecond} bytes per second`;
     return `the rate limit is ${limit} on each node; retry in ${waitMs} ms`;
   }
 
   /** Charges the bytes of a response, whose size is known only after the request was served. */
-  spend(bytes: number): void {
-    this.#bytes?.take(bytes);
+  chargeResponse(bytes: number): void {
+    this.#byteBucket?.take(bytes);
   }
 
   /** How long until the next request may pass. */
   waitMs(nowMs: number, bytes = 1): number {
-    return Math.max(this.#requests?.waitMs(1, nowMs) ?? 0, this.#bytes?.waitMs(bytes, nowMs) ?? 0);
+    return Math.max(this.#requestBucket?.waitMs(1, nowMs) ?? 0, this.#byteBucket?.waitMs(bytes, nowMs) ?? 0);
   }
 }
 
@@ -136,14 +136,14 @@ export function overLimitOf(operation: ClientRequest['operation']): OverLimit {
   }
 }
 
-function bucketOf(before: Bucket | null, size: number | undefined, nowMs: number): Bucket | null {
-  if (size === undefined) return null;
-  return before?.perSecond === size ? before : new Bucket(size, nowMs);
+function bucketOf(before: TokenBucket | null, perSecondRate: number | undefined, nowMs: number): TokenBucket | null {
+  if (perSecondRate === undefined) return null;
+  return before?.perSecond === perSecondRate ? before : new TokenBucket(perSecondRate, nowMs);
 }
 
 /** The approximate number of bytes of keys and values in a request. */
-export function bytesIn(part: unknown): number {
+export function operationBytes(part: unknown): number {
   if (typeof part === 'string' || part instanceof Uint8Array) return part.length;
   if (typeof part !== 'object' || part === null) return 0;
-  return Object.values(part).reduce<number>((sum, each) => sum + bytesIn(each), 0);
+  return Object.values(part).reduce<number>((sum, each) => sum + operationBytes(each), 0);
 }

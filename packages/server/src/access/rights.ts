@@ -41,9 +41,14 @@ export class Rights {
   constructor(rules: readonly AccessRule[], { includesRecords = false }: { readonly includesRecords?: boolean } = {}) {
     this.rules = rules;
     this.#includesRecords = includesRecords;
-    const of = (action: KeyAction): readonly string[] =>
+    const prefixesFor = (action: KeyAction): readonly string[] =>
       withoutNested(rules.filter(({ allow }) => allow.includes(action)).map(({ prefix }) => prefix));
-    this.#prefixes = { read: of('read'), write: of('write'), watch: of('watch'), operate: of('operate') };
+    this.#prefixes = {
+      read: prefixesFor('read'),
+      write: prefixesFor('write'),
+      watch: prefixesFor('watch'),
+      operate: prefixesFor('operate'),
+    };
   }
 
   get mayOperate(): boolean {
@@ -59,12 +64,12 @@ export class Rights {
     if (this.#withRecords !== null) return this.#withRecords;
     // A rule for a prefix of the system keys would cover the records of every prefix.
     const rules = this.rules.filter(({ prefix }) => !prefix.startsWith('\0'));
-    const ofRecords = ({ prefix, allow }: AccessRule): AccessRule[] =>
+    const recordRulesOf = ({ prefix, allow }: AccessRule): AccessRule[] =>
       recordKinds.map((kind) => ({
         prefix: recordsUnder(kind, prefix),
         allow: kind === 'report' && allow.includes('report') ? [...allow, 'write'] : allow,
       }));
-    return (this.#withRecords = new Rights([...rules, ...rules.flatMap(ofRecords)], { includesRecords: true }));
+    return (this.#withRecords = new Rights([...rules, ...rules.flatMap(recordRulesOf)], { includesRecords: true }));
   }
 
   /** True if `key` is a system key that no rule can allow. */

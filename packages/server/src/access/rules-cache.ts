@@ -15,18 +15,18 @@ export type RuleRecords = ReadonlyMap<string, Uint8Array>;
 export class RulesCache {
   readonly #storage: Pick<Storage, 'get' | 'scan' | 'submit'>;
   /** The stored access rules. */
-  #text: string | null;
+  #storedJson: string | null;
 
   constructor(storage: Pick<Storage, 'get' | 'scan' | 'submit'>) {
     this.#storage = storage;
     const bytes = storage.get(accessKey);
-    this.#text = bytes === undefined ? null : new TextDecoder().decode(bytes);
+    this.#storedJson = bytes === undefined ? null : new TextDecoder().decode(bytes);
   }
 
   /** Null if this node has never cached the rules. */
   read(): RuleRecords | null {
-    if (this.#text === null) return null;
-    const access = Object.entries(JSON.parse(this.#text) as Readonly<Record<string, string>>);
+    if (this.#storedJson === null) return null;
+    const access = Object.entries(JSON.parse(this.#storedJson) as Readonly<Record<string, string>>);
     const records = new Map<string, Uint8Array>(access.map(([key, value]) => [key, Buffer.from(value, 'base64')]));
     for (const { key, value } of this.#storage.scan(schemaKeys))
       records.set(schemaPrefix + key.slice(schemaKeys.from.length), new Uint8Array(value));
@@ -42,8 +42,8 @@ export class RulesCache {
     const text = JSON.stringify(
       Object.fromEntries(access.map(([key, value]) => [key, Buffer.from(value).toString('base64')])),
     );
-    if (text !== this.#text) writes.push({ key: accessKey, value: new TextEncoder().encode(text) });
-    this.#text = text;
+    if (text !== this.#storedJson) writes.push({ key: accessKey, value: new TextEncoder().encode(text) });
+    this.#storedJson = text;
     // Only the next start needs the records, and the node learns of a failing disk from its other writes.
     if (writes.length > 0) this.#storage.submit(writes).catch(() => {});
   }

@@ -1,8 +1,8 @@
 import { tokenReadings } from '@skerry/base';
 import type { OverLimit } from '@skerry/protocol';
 import type { Issuers, Login } from './jwt/issuers.ts';
-import { Meters, type MeterOwner } from './meters.ts';
-import { largestLimit, type Meter, type RateLimit } from './rate-limit.ts';
+import { RateLimiters, type LimiterOwner } from './meters.ts';
+import { largestLimit, type RateLimiter, type RateLimit } from './rate-limit.ts';
 import {
   accessPrefix,
   hashOf,
@@ -31,13 +31,13 @@ export interface Caller {
   /** Why the token is not valid; null if it is. */
   problem(): string | null;
   /** Null if the caller has no rate limit. */
-  meter(): Meter | null;
+  limiter(): RateLimiter | null;
   /** How its requests above the rate limit are treated. By default, this depends on the kind of the operation. */
   readonly overLimit?: OverLimit | undefined;
 }
 
 /** The caller while access control is off. It may use every key except the system keys. */
-export const anyone: Caller = { name: 'anyone', rights: () => allRights, problem: () => null, meter: () => null };
+export const anyone: Caller = { name: 'anyone', rights: () => allRights, problem: () => null, limiter: () => null };
 
 /** Groups the requests of one caller. A renewed JWT has the same key. */
 export function callerKey(caller: Caller | null): string {
@@ -63,7 +63,7 @@ export interface AccessOptions {
 /** The rights and the rate limiter that a set of roles gives to a caller. */
 export interface Grant {
   readonly rights: Rights;
-  readonly meter: Meter | null;
+  readonly limiter: RateLimiter | null;
 }
 
 /** The name, rights and validity of a static token under one version of the rules. */
@@ -75,9 +75,9 @@ interface TokenState extends Grant {
   readonly endMs: number | null;
 }
 
-const needed =
+const tokenRequiredMessage =
   'an access token is required: set accessToken, --access-token or SKERRY_ACCESS_TOKEN, or run skerry login';
-const unknown = 'unknown access token: it was revoked, or belongs to another cluster';
+const unknownTokenMessage = 'unknown access token: it was revoked, or belongs to another cluster';
 
 /** The current tokens and roles, from which the rights of each caller are derived. */
 export class AccessTable {
@@ -86,14 +86,14 @@ export class AccessTable {
   readonly #roles = new Map<string, RoleRecord>();
   readonly #tokens = new Map<string, TokenRecord>();
   /** Keyed by token ID or identity. The key '' is for all callers while access control is off. */
-  readonly #meters = new Meters();
+  readonly #limiters = new RateLimiters();
   /**
    * Caches rights by the list of roles, until the next change. Building them sorts every rule, and each HTTP request is
    * a new caller.
    */
-  readonly #rights = new Map<string, Rights>();
+  readonly #rightsCache = new Map<string, Rights>();
   #openLimit: RateLimit;
-  #isStoredOn = false;
+  #hasEnabledRecord = false;
   #version = 0;
 
   constructor(options: AccessOptions) {
@@ -111,7 +111,7 @@ export class AccessTable {
 
   /** The number of requests that rate limits rejected, by the name of their caller. */
   get refusals(): ReadonlyMap<string, number> {
-    return this.#meters.refusals;
+    return this.#limiters.refusals;
   }
 
   /** Increases with each change of the rules. */
@@ -125,7 +125,7 @@ export class AccessTable {
 
   /** True if access control is on, so that callers need a token. */
   get isOn(): boolean {
-    return this.#options.always || this.#bootstrapHash !== null || this.#isStoredOn;
+    return this.#options.always || this.#bootstrapHash !== null || this.#hasEnabledRecord;
   }
 
   get roles(): ReadonlyMap<string, RoleRecord> {
@@ -139,46 +139,46 @@ export class AccessTable {
   /** Applies changes of the stored records. */
   apply(events: readonly RuleChange[]): void {
     for (const { key, value } of events) {
-      if (key === accessEnabledKey) this.#isStoredOn = value !== null;
+      if (key === accessEnabledKey) this.#hasEnabledRecord = value !== null;
       const found = key.startsWith(accessPrefix) ? readRecord(key, value) : null;
       if (found?.kind === 'role') put(this.#roles, found.name, found.record);
       else if (found?.kind === 'token') {
         put(this.#tokens, found.name, found.record);
-        if (found.record === null) this.#meters.delete(found.name);
+        if (found.record === null) this.#limiters.delete(found.name);
       } else if (found !== null) this.issuers.apply(found);
     }
-    if (events.length > 0) this.#rights.clear();
+    if (events.length > 0) this.#rightsCache.clear();
     this.#version++;
   }
 
   /** The caller with a static token, valid or not, or with none. */
   callerOf(text: string | null): Caller {
-    const given = text === null ? null : parseToken(text);
+    const parsed = text === null ? null : parseToken(text);
     let tokenState: TokenState | null = null;
     let version = -1;
-    const look = (): TokenState => {
+    const currentState = (): TokenState => {
       if (tokenState !== null && version === this.#version) return tokenState;
       version = this.#version;
-      tokenState = this.isBootstrap(text) ? bootstrap : this.#tokenStateOf(given, text !== null);
+      tokenState = this.isBootstrap(text) ? bootstrapState : this.#tokenStateOf(parsed, text !== null);
       return tokenState;
     };
     const hasExpired = ({ endMs }: TokenState): boolean => endMs !== null && endMs <= this.#options.nowMs();
     return {
       get name() {
-        return look().name;
+        return currentState().name;
       },
       get author() {
-        return look().author ?? null;
+        return currentState().author ?? null;
       },
       rights: () => {
-        const found = look();
+        const found = currentState();
         return found.problem !== null || hasExpired(found) ? null : found.rights;
       },
       problem: () => {
-        const found = look();
+        const found = currentState();
         return hasExpired(found) ? `the access token ${found.name} has expired` : found.problem;
       },
-      meter: () => look().meter,
+      limiter: () => currentState().limiter,
     };
   }
 
@@ -192,36 +192,42 @@ export class AccessTable {
     return text !== null && hash !== null && tokenReadings(text).some((token) => isSameHash(hashOf(token), hash));
   }
 
-  #tokenStateOf(given: ReturnType<typeof parseToken>, isGiven: boolean): TokenState {
+  #tokenStateOf(parsed: ReturnType<typeof parseToken>, hasToken: boolean): TokenState {
     if (!this.isOn) {
-      const meter = this.#meters.of({ id: '', label: anyone.name }, this.#openLimit, this.#options.nowMs());
-      return { name: anyone.name, rights: allRights, problem: null, endMs: null, meter };
+      const limiter = this.#limiters.of({ id: '', label: anyone.name }, this.#openLimit, this.#options.nowMs());
+      return { name: anyone.name, rights: allRights, problem: null, endMs: null, limiter };
     }
-    const record = given === null ? undefined : this.#tokens.get(given.id);
-    if (given === null || record === undefined || !isSameHash(given.hash, record.hash))
-      return { name: 'a stranger', rights: noRights, problem: isGiven ? unknown : needed, endMs: null, meter: null };
-    const name = `${record.name} (${given.id})`;
-    const grant = this.#grantOf(record.roles, { id: given.id, label: name });
+    const record = parsed === null ? undefined : this.#tokens.get(parsed.id);
+    if (parsed === null || record === undefined || !isSameHash(parsed.hash, record.hash))
+      return {
+        name: 'a stranger',
+        rights: noRights,
+        problem: hasToken ? unknownTokenMessage : tokenRequiredMessage,
+        endMs: null,
+        limiter: null,
+      };
+    const name = `${record.name} (${parsed.id})`;
+    const grant = this.#grantOf(record.roles, { id: parsed.id, label: name });
     return { name, author: record.name, problem: null, endMs: record.endMs, ...grant };
   }
 
-  #grantOf(names: readonly string[], owner: MeterOwner): Grant {
+  #grantOf(names: readonly string[], owner: LimiterOwner): Grant {
     const roles = names.flatMap((name) => this.#roles.get(name) ?? []);
     const key = names.join();
-    const rights = this.#rights.get(key) ?? new Rights(roles.flatMap(({ rules }) => rules));
-    this.#rights.set(key, rights);
+    const rights = this.#rightsCache.get(key) ?? new Rights(roles.flatMap(({ rules }) => rules));
+    this.#rightsCache.set(key, rights);
     const limit = largestLimit(roles.map((role) => role.limit));
-    return { rights, meter: this.#meters.of(owner, limit, this.#options.nowMs()) };
+    return { rights, limiter: this.#limiters.of(owner, limit, this.#options.nowMs()) };
   }
 }
 
-const bootstrap: TokenState = {
+const bootstrapState: TokenState = {
   name: 'the bootstrap token',
   author: 'bootstrap',
   rights: allRights,
   problem: null,
   endMs: null,
-  meter: null,
+  limiter: null,
 };
 
 function put<Record>(records: Map<string, Record>, name: string, record: Record | null): void {

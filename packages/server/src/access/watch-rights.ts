@@ -13,7 +13,7 @@ export interface OpenWatch {
   readonly caller: Caller;
 }
 
-interface Tracked extends OpenWatch {
+interface TrackedWatch extends OpenWatch {
   /** Each restart uses a new handle at the replica, so that late responses to the previous one are dropped. */
   replicaHandle: RequestHandle;
   rights: Rights;
@@ -21,7 +21,7 @@ interface Tracked extends OpenWatch {
   tag: string;
   isOutdated: boolean;
   /** True while the pages of a full state are being sent. */
-  isInState: boolean;
+  isSendingState: boolean;
 }
 
 /**
@@ -29,11 +29,11 @@ interface Tracked extends OpenWatch {
  * were hidden, so the watch must send the state again (I16). Cursors carry a tag of the visible keys, to detect a change between connections.
  */
 export class WatchRights {
-  readonly #byHandle: Map<RequestHandle, Tracked> = new Map();
-  readonly #byReplicaHandle: Map<RequestHandle, Tracked> = new Map();
+  readonly #byHandle: Map<RequestHandle, TrackedWatch> = new Map();
+  readonly #byReplicaHandle: Map<RequestHandle, TrackedWatch> = new Map();
   readonly #restart: (watch: OpenWatch) => void;
 
-  /** `restart` must call {@link moved} or {@link remove}. */
+  /** `restart` must call {@link setReplicaHandle} or {@link remove}. */
   constructor(restart: (watch: OpenWatch) => void) {
     this.#restart = restart;
   }
@@ -46,7 +46,14 @@ export class WatchRights {
     const { handle, operation, caller } = watch;
     const rights = caller.rights() ?? noRights;
     const tag = tagOf(operation, rights);
-    this.#byHandle.set(handle, { ...watch, replicaHandle: handle, rights, tag, isOutdated: false, isInState: false });
+    this.#byHandle.set(handle, {
+      ...watch,
+      replicaHandle: handle,
+      rights,
+      tag,
+      isOutdated: false,
+      isSendingState: false,
+    });
     const [, cursor, given = ''] = /^([^~]+:[^~]+)(~\w+)?$/.exec(operation.cursor ?? '') ?? [];
     if (cursor === undefined) return operation;
     return { ...operation, cursor: given === tag ? cursor : '' };
@@ -57,7 +64,7 @@ export class WatchRights {
     this.#byHandle.delete(handle);
   }
 
-  moved(handle: RequestHandle, replicaHandle: RequestHandle): void {
+  setReplicaHandle(handle: RequestHandle, replicaHandle: RequestHandle): void {
     const watch = this.#byHandle.get(handle);
     if (watch === undefined) return;
     this.#byReplicaHandle.delete(watch.replicaHandle);
@@ -78,7 +85,7 @@ export class WatchRights {
   }
 
   /** Call it after every change of the rules, before another response is delivered. */
-  review(): void {
+  onRulesChanged(): void {
     for (const watch of this.#byHandle.values()) {
       const rights = watch.caller.rights();
       // An invalid token ends the watch instead.
@@ -87,30 +94,30 @@ export class WatchRights {
       watch.isOutdated ||= tag !== watch.tag;
       watch.rights = rights;
       watch.tag = tag;
-      this.#restartIfDue(watch);
+      this.#restartIfOutdated(watch);
     }
   }
 
   /** The page as its caller gets it. A state that was filtered by changing rights cannot be resumed, so it has no cursor. */
-  tagged(handle: RequestHandle, page: WatchPage): WatchPage {
+  withCursorTag(handle: RequestHandle, page: WatchPage): WatchPage {
     const watch = this.#byHandle.get(handle);
     if (watch?.isOutdated === true) return { ...page, cursor: '' };
     return watch?.tag && page.cursor !== '' ? { ...page, cursor: page.cursor + watch.tag } : page;
   }
 
-  delivered(handle: RequestHandle, { reset }: WatchPage): void {
+  onDelivered(handle: RequestHandle, { reset }: WatchPage): void {
     const watch = reset === undefined ? undefined : this.#byHandle.get(handle);
     if (watch === undefined) return;
-    watch.isInState = reset === 'more';
-    this.#restartIfDue(watch);
+    watch.isSendingState = reset === 'more';
+    this.#restartIfOutdated(watch);
   }
 
   /**
    * A state that is being sent is finished first, because a client would mistake the pages of a new state for its
    * remainder.
    */
-  #restartIfDue(watch: Tracked): void {
-    if (watch.isOutdated && !watch.isInState) this.#restart(watch);
+  #restartIfOutdated(watch: TrackedWatch): void {
+    if (watch.isOutdated && !watch.isSendingState) this.#restart(watch);
   }
 }
 

@@ -179,17 +179,17 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
 function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   const { config, started, status, stopping } = options;
   // Any node that responds is alive: a supervisor must not restart a node because other nodes are down.
-  const open = { config: { isPublic: true } };
-  app.get('/livez', open, async () => ({ status: 'ok' }));
-  app.get('/readyz', open, async (request) => {
+  const publicRoute = { config: { isPublic: true } };
+  app.get('/livez', publicRoute, async () => ({ status: 'ok' }));
+  app.get('/readyz', publicRoute, async (request) => {
     const { mode = 'consistent' } = readParameters(request.url, ['mode']);
     if (mode !== 'consistent' && mode !== 'local' && mode !== 'rolling' && mode !== 'synced')
       throw new HttpError('BAD_REQUEST', 'mode: must be consistent, local, rolling or synced');
     if (stopping()) throw new HttpError('STOPPING', 'the node is shutting down');
     const notReadyReason = options.notReadyReason();
     if (notReadyReason !== null) throw new HttpError(notReadyReason.code, notReadyReason.detail);
-    const unrolled = mode === 'rolling' ? options.rollingNotReadyReason() : null;
-    if (unrolled !== null) throw new HttpError('NO_LEADER', unrolled);
+    const rollingReason = mode === 'rolling' ? options.rollingNotReadyReason() : null;
+    if (rollingReason !== null) throw new HttpError('NO_LEADER', rollingReason);
     const needsQuorum = mode === 'consistent' || mode === 'synced';
     if (needsQuorum) requireLeaders(status(), started()?.mesh.peersWithLostData() ?? []);
     const why = notSynchronized(options.regions());
@@ -206,16 +206,16 @@ function addHealthRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   });
 }
 
-function requireLeaders({ partitions }: NodeStatus, strangers: readonly NodeId[]): void {
-  const without = partitions
+function requireLeaders({ partitions }: NodeStatus, peersWithLostData: readonly NodeId[]): void {
+  const leaderless = partitions
     .filter(({ leader, quorum }) => leader === null || !quorum)
     .map(({ partition }) => partition);
-  if (without.length === 0 && partitions.length > 0) return;
+  if (leaderless.length === 0 && partitions.length > 0) return;
   const why =
-    strangers.length === 0
+    peersWithLostData.length === 0
       ? ''
-      : `; ${strangers.join(', ')} restarted without data and cannot vote: see docs/lost-disks.md to recover the region`;
-  throw new HttpError('NO_LEADER', `partitions without a leader: ${without.join(', ')}${why}`);
+      : `; ${peersWithLostData.join(', ')} restarted without data and cannot vote: see docs/lost-disks.md to recover the region`;
+  throw new HttpError('NO_LEADER', `partitions without a leader: ${leaderless.join(', ')}${why}`);
 }
 
 /** A new node commits its addresses shortly after the first election. Until then, commands that look it up cannot reach it. */
@@ -267,18 +267,18 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
   });
   app.post('/admin/regions', async (request) => {
     const { timeout = adminTimeoutMs } = readParameters(request.url, ['timeout']);
-    const order = readJson(request.headers['content-type'], request.body, regionSchema);
-    if ('first' in order) {
+    const body = readJson(request.headers['content-type'], request.body, regionSchema);
+    if ('first' in body) {
       markAudited(request.raw);
-      const absent = notReadyReason();
-      if (absent !== null) throw new HttpError(absent.code, absent.detail);
+      const reason = notReadyReason();
+      if (reason !== null) throw new HttpError(reason.code, reason.detail);
       started()?.loop.declareFirstRegion();
       return { regions: regions().map(withLagKnown) };
     }
-    if ('add' in order && order.add.urls.length === 0 && options.config.link === 'direct')
+    if ('add' in body && body.add.urls.length === 0 && options.config.link === 'direct')
       throw new HttpError('BAD_REQUEST', 'add.urls: direct links need a peer address of the region');
     const operation: ClientRequest['operation'] =
-      'add' in order ? { kind: 'addRegion', ...order.add } : { kind: 'evictRegion', region: order.evict };
+      'add' in body ? { kind: 'addRegion', ...body.add } : { kind: 'evictRegion', region: body.evict };
     await administer(requests, request, { operation, timeoutMs: timeout });
     return { regions: regions().map(withLagKnown) };
   });
@@ -298,9 +298,9 @@ function addHistoryRoutes(app: FastifyInstance, { requests, started, notReadyRea
   });
   app.post('/admin/backup/restore', async (request) => {
     const { savedAtMs } = readJson(request.headers['content-type'], request.body, restoreSchema);
-    const [loop, absent] = [started()?.loop, notReadyReason()];
-    if (loop === undefined || absent !== null)
-      throw new HttpError('NO_LEADER', absent?.detail ?? 'the node is starting');
+    const [loop, reason] = [started()?.loop, notReadyReason()];
+    if (loop === undefined || reason !== null)
+      throw new HttpError('NO_LEADER', reason?.detail ?? 'the node is starting');
     expectAnswer(await loop.prepareRestore(savedAtMs, adminTimeoutMs), 'done');
     return {};
   });
@@ -326,12 +326,12 @@ function addChaosRoutes(app: FastifyInstance, { config, started }: AdminApiOptio
     app.post(`/chaos/${action}`, async (request) => {
       if (!config.unsafeFaultInjection) throw new HttpError('FAULT_INJECTION_OFF', `/chaos/${action}`);
       const { peers, regions } = readJson(request.headers['content-type'], request.body, cutSchema);
-      const namesNobody = peers === undefined && regions === undefined;
-      if (action === 'cut' && namesNobody)
+      const hasNoTargets = peers === undefined && regions === undefined;
+      if (action === 'cut' && hasNoTargets)
         throw new HttpError('BAD_REQUEST', 'specify the peers or regions to disconnect');
       const { mesh, links } = started() ?? {};
-      for (const node of peers ?? (namesNobody ? mesh?.cutNodes() : null) ?? []) mesh?.[action](node);
-      for (const region of regions ?? (namesNobody ? links?.cutRegions() : null) ?? []) links?.[action](region);
+      for (const node of peers ?? (hasNoTargets ? mesh?.cutNodes() : null) ?? []) mesh?.[action](node);
+      for (const region of regions ?? (hasNoTargets ? links?.cutRegions() : null) ?? []) links?.[action](region);
       return { cut: mesh?.cutNodes() ?? [], cutRegions: links?.cutRegions() ?? [] };
     });
   }

@@ -45,52 +45,52 @@ const checksumEveryLength = 1_024 * 1_024;
 export function* backupPieces(
   view: StorageReader,
   partitions: readonly StoredPartition[],
-  origin: BackupHeader,
+  header: BackupHeader,
 ): Generator<string, void, undefined> {
   const hash = createHash('sha256');
   const counts = { keys: 0, conflicts: 0 };
   let text = '';
-  let sinceSum = 0;
+  let lengthSinceChecksum = 0;
   const add = (line: object): void => {
     text += `${JSON.stringify(line)}\n`;
   };
-  const take = (): string => {
+  const takePiece = (): string => {
     const piece = text;
     hash.update(piece);
-    sinceSum += piece.length;
+    lengthSinceChecksum += piece.length;
     text = '';
     return piece;
   };
-  const sum = (): string => hash.copy().digest('hex');
-  function* full(): Generator<string, void, undefined> {
+  const checksum = (): string => hash.copy().digest('hex');
+  function* flushIfFull(): Generator<string, void, undefined> {
     if (text.length < pieceLength) return;
-    yield take();
-    if (sinceSum < checksumEveryLength) return;
-    add({ skerry: 'sum', sha256: sum() });
-    sinceSum = 0;
+    yield takePiece();
+    if (lengthSinceChecksum < checksumEveryLength) return;
+    add({ skerry: 'sum', sha256: checksum() });
+    lengthSinceChecksum = 0;
   }
-  add({ skerry: 'backup', format: origin.of === undefined ? formats.whole : formats.part, ...origin });
+  add({ skerry: 'backup', format: header.of === undefined ? formats.whole : formats.part, ...header });
   for (const partition of partitions) {
     add({ skerry: 'partition', partition: partition.partition, applied: partition.applied });
-    for (const { lease, flags, ...entry } of storedEntries(view, partition, origin.prefix)) {
+    for (const { lease, flags, ...entry } of storedEntries(view, partition, header.prefix)) {
       if (isSystemKey(entry.key)) continue;
       add({ ...entryBody(entry), flags, lease: lease ?? undefined });
       counts.keys++;
-      yield* full();
+      yield* flushIfFull();
     }
-    for (const line of systemLines(view, partition, origin)) {
+    for (const line of systemLines(view, partition, header)) {
       add(line);
-      yield* full();
+      yield* flushIfFull();
     }
-    for (const conflict of storedConflicts(view, partition, origin.prefix)) {
+    for (const conflict of storedConflicts(view, partition, header.prefix)) {
       if (isSystemKey(conflict.key)) continue;
       add({ skerry: 'conflict', ...conflictBody(conflict) });
       counts.conflicts++;
-      yield* full();
+      yield* flushIfFull();
     }
   }
-  yield take();
-  add({ skerry: 'end', ...counts, sha256: sum() });
+  yield takePiece();
+  add({ skerry: 'end', ...counts, sha256: checksum() });
   yield text;
 }
 

@@ -14,7 +14,7 @@ export interface BackupParts {
   /** Submits all applied state to the disk. */
   readonly save: () => void;
   /** Null until the node has started. */
-  readonly replica: () => Pick<ReplicaLike, 'stored' | 'record'> | null;
+  readonly replica: () => Pick<ReplicaLike, 'stored' | 'startRecording'> | null;
   readonly origin: Pick<BackupHeader, 'cluster' | 'region' | 'node'>;
 }
 
@@ -37,7 +37,7 @@ export class BackupSnapshot {
   /** The number of partitions in the region. */
   readonly count: number;
   readonly #parts: BackupParts;
-  readonly #wanted: readonly number[];
+  readonly #partitionIds: readonly number[];
   readonly #recordings = new Map<number, OpenRecording>();
   #opened: { readonly view: StorageView; readonly partitions: readonly StoredPartition[] } | null = null;
   #isReleased = false;
@@ -46,7 +46,7 @@ export class BackupSnapshot {
   constructor(parts: BackupParts, wanted: readonly number[] | undefined) {
     this.#parts = parts;
     this.count = parts.applied().length;
-    this.#wanted = wanted === undefined ? Array.from({ length: this.count }, (_, i) => i) : [...new Set(wanted)];
+    this.#partitionIds = wanted === undefined ? Array.from({ length: this.count }, (_, i) => i) : [...new Set(wanted)];
   }
 
   get isReleased(): boolean {
@@ -56,7 +56,7 @@ export class BackupSnapshot {
   /** Starts recording what the wanted partitions apply. */
   record(): void {
     const replica = this.#replica();
-    for (const partition of this.#wanted) this.#recordings.set(partition, replica.record(partition));
+    for (const partition of this.#partitionIds) this.#recordings.set(partition, replica.startRecording(partition));
   }
 
   /** Opens a view that has everything acknowledged so far. */
@@ -92,13 +92,13 @@ export class BackupSnapshot {
   /** The view, and each partition advanced to its point in `cut` with the recorded changes. */
   at(cut: readonly CutPoint[]): { readonly view: StorageView; readonly partitions: readonly StoredPartition[] } {
     const { view, partitions } = this.#view();
-    const moved = partitions.map((stored) => {
+    const advanced = partitions.map((stored) => {
       const point = cut.find(({ partition }) => partition === stored.partition);
       const recording = this.#recordings.get(stored.partition)?.recording;
       if (point === undefined || recording === undefined) return stored;
       return { ...stored, applied: point.upTo, newer: recording.changes({ ...point, after: stored.applied }) };
     });
-    return { view, partitions: moved };
+    return { view, partitions: advanced };
   }
 
   release(): void {
@@ -117,12 +117,12 @@ export class BackupSnapshot {
   #replica(): NonNullable<ReturnType<BackupParts['replica']>> {
     const replica = this.#parts.replica();
     if (replica === null) throw new HttpError('NO_LEADER', 'the node is not ready yet');
-    const here = this.#parts.applied();
-    const away = this.#wanted.find((partition) => typeof here[partition] !== 'number');
-    if (away === undefined) return replica;
+    const appliedIndexes = this.#parts.applied();
+    const notHosted = this.#partitionIds.find((partition) => typeof appliedIndexes[partition] !== 'number');
+    if (notHosted === undefined) return replica;
     throw new HttpError(
       'BAD_REQUEST',
-      `partition ${away} is not hosted on this node; use skerry backup save, which reads from all nodes`,
+      `partition ${notHosted} is not hosted on this node; use skerry backup save, which reads from all nodes`,
     );
   }
 
@@ -135,11 +135,14 @@ export class BackupSnapshot {
 
   /** Whether everything applied so far became durable in time. */
   async #save(timeoutMs: number): Promise<boolean> {
-    const known = this.#parts.applied();
+    const targetIndexes = this.#parts.applied();
     this.#parts.save();
     for (const untilMs = performance.now() + timeoutMs; performance.now() < untilMs; await pause(10)) {
-      const has = storedPartitions(this.#replica().stored);
-      if (this.#wanted.every((partition) => (has[partition]?.applied ?? 0) >= (known[partition] ?? 0))) return true;
+      const durable = storedPartitions(this.#replica().stored);
+      if (
+        this.#partitionIds.every((partition) => (durable[partition]?.applied ?? 0) >= (targetIndexes[partition] ?? 0))
+      )
+        return true;
     }
     return false;
   }
@@ -149,7 +152,7 @@ export class BackupSnapshot {
       throw new HttpError('BAD_REQUEST', 'the backup has ended or is already open; retry the backup');
     const view = this.#replica().stored.view();
     const all = storedPartitions(view);
-    const partitions = all.filter(({ partition }) => this.#wanted.includes(partition));
+    const partitions = all.filter(({ partition }) => this.#partitionIds.includes(partition));
     this.#opened = { view, partitions };
     // During a split, an unsplit partition here and a half from another node would duplicate keys, and a half without
     // its sibling would lack some.

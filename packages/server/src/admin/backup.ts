@@ -63,40 +63,43 @@ export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void 
     return send(reply, snapshot, { prefix, access, partitions, cut });
   });
 
-  const waiting = new Map<string, Pick<Contents, 'partitions'> & { snapshot: BackupSnapshot; timer: NodeJS.Timeout }>();
+  const openBackups = new Map<
+    string,
+    Pick<Contents, 'partitions'> & { snapshot: BackupSnapshot; timer: NodeJS.Timeout }
+  >();
   const take = (id: string): BackupSnapshot | undefined => {
-    const found = waiting.get(id);
-    waiting.delete(id);
+    const found = openBackups.get(id);
+    openBackups.delete(id);
     clearTimeout(found?.timer);
     return found?.snapshot;
   };
   app.addHook('onClose', async () => {
-    for (const id of waiting.keys()) take(id)?.release();
+    for (const id of openBackups.keys()) take(id)?.release();
   });
   app.post('/admin/backup/cut', async (request, reply) => {
-    const order = readJson(request.headers['content-type'], request.body, stepSchema);
+    const body = readJson(request.headers['content-type'], request.body, stepSchema);
     // Only the `read` step reveals data, so the other steps are not audited.
-    if (order.step !== 'read') markAudited(request.raw);
-    if (order.step === 'record') {
+    if (body.step !== 'read') markAudited(request.raw);
+    if (body.step === 'record') {
       const id = randomUUID();
-      const snapshot = new BackupSnapshot(parts, order.partitions);
+      const snapshot = new BackupSnapshot(parts, body.partitions);
       snapshot.record();
-      const partitions = new Set(order.partitions).size < snapshot.count ? order.partitions : undefined;
-      waiting.set(id, { snapshot, partitions, timer: setTimeout(() => take(id)?.release(), idleMs).unref() });
+      const partitions = new Set(body.partitions).size < snapshot.count ? body.partitions : undefined;
+      openBackups.set(id, { snapshot, partitions, timer: setTimeout(() => take(id)?.release(), idleMs).unref() });
       return { id, count: snapshot.count };
     }
-    const found = waiting.get(order.id);
+    const found = openBackups.get(body.id);
     if (found === undefined)
       throw new HttpError('BAD_REQUEST', 'the backup has expired, or the node has restarted; retry the backup');
     const { snapshot, partitions, timer } = found;
     timer.refresh();
-    if (order.step === 'open') await snapshot.open();
-    else if (order.step === 'close') return { histories: await snapshot.close() };
-    else if (order.step === 'release') take(order.id)?.release();
-    else if (order.step === 'read') {
-      take(order.id);
+    if (body.step === 'open') await snapshot.open();
+    else if (body.step === 'close') return { histories: await snapshot.close() };
+    else if (body.step === 'release') take(body.id)?.release();
+    else if (body.step === 'read') {
+      take(body.id);
       finished(reply.raw, () => snapshot.release());
-      return send(reply, snapshot, { ...order, partitions });
+      return send(reply, snapshot, { ...body, partitions });
     }
     return {};
   });
@@ -108,13 +111,16 @@ export function addBackupRoutes(app: FastifyInstance, parts: BackupParts): void 
     const origin = { ...parts.origin, prefix, timeMs: Date.now(), ...(access && { access }), ...part };
     reply.raw.setTimeout(idleMs, () => reply.raw.destroy());
     reply.header('content-disposition', 'attachment; filename="skerry-backup.jsonl"');
-    const pieces = yielding(backupPieces(view, partitions, origin), snapshot);
+    const pieces = pacePieces(backupPieces(view, partitions, origin), snapshot);
     return reply.type('application/x-ndjson').send(Readable.from(pieces));
   }
 }
 
 /** Lets the event loop run between pieces. The view must not be read once it is released. */
-async function* yielding(pieces: Iterable<string>, snapshot: BackupSnapshot): AsyncGenerator<string, void, undefined> {
+async function* pacePieces(
+  pieces: Iterable<string>,
+  snapshot: BackupSnapshot,
+): AsyncGenerator<string, void, undefined> {
   if (snapshot.isReleased) return;
   for (const piece of pieces) {
     yield piece;

@@ -10,15 +10,15 @@ export type LatencySource = () => Latencies | Latency | undefined;
  * the labels for every observation.
  */
 export function histogramOf(name: string, source: LatencySource, prefix: string): Metric {
-  const full = prefix + name;
+  const fullName = prefix + name;
   const help = helpOf(name);
   const valuesOf = ([value, latency]: readonly [string, Latency]): object[] => {
     const labels = value === '' ? {} : { operation: value };
     const { upTo, sumSeconds } = latency.read();
     return [
-      ...upTo.map(([le, count]) => ({ metricName: `${full}_bucket`, labels: { ...labels, le }, value: count })),
-      { metricName: `${full}_sum`, labels, value: sumSeconds },
-      { metricName: `${full}_count`, labels, value: upTo.at(-1)?.[1] ?? 0 },
+      ...upTo.map(([le, count]) => ({ metricName: `${fullName}_bucket`, labels: { ...labels, le }, value: count })),
+      { metricName: `${fullName}_sum`, labels, value: sumSeconds },
+      { metricName: `${fullName}_count`, labels, value: upTo.at(-1)?.[1] ?? 0 },
     ];
   };
   const read = (): Iterable<readonly [string, Latency]> => {
@@ -26,6 +26,6 @@ export function histogramOf(name: string, source: LatencySource, prefix: string)
     return found === undefined ? [] : 'entries' in found ? found.entries() : [['', found]];
   };
   const get = (): Promise<object> =>
-    Promise.resolve({ name: full, help, type: 'histogram', values: Array.from(read(), valuesOf).flat() });
-  return { name: full, help, get } as unknown as Metric;
+    Promise.resolve({ name: fullName, help, type: 'histogram', values: Array.from(read(), valuesOf).flat() });
+  return { name: fullName, help, get } as unknown as Metric;
 }

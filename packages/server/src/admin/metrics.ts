@@ -89,16 +89,18 @@ export class Metrics {
   }
 
   #setRegion({ region, state, partitions, clockOffsetMs, unconfirmed }: RegionStatus): void {
-    const ofRegion = { remote_region: region };
-    this.#set('region_up', state === 'up' ? 1 : 0, ofRegion);
-    if (clockOffsetMs !== null) this.#set('region_clock_offset_seconds', clockOffsetMs / 1_000, ofRegion);
+    const regionLabels = { remote_region: region };
+    this.#set('region_up', state === 'up' ? 1 : 0, regionLabels);
+    if (clockOffsetMs !== null) this.#set('region_clock_offset_seconds', clockOffsetMs / 1_000, regionLabels);
     else
-      (this.#registry.getSingleMetric(`${prefix}region_clock_offset_seconds`) as Gauge | undefined)?.remove(ofRegion);
-    this.#set('region_unconfirmed_writes', unconfirmed?.writes ?? Number.NaN, ofRegion);
-    this.#set('region_unconfirmed_age_seconds', (unconfirmed?.oldestMs ?? Number.NaN) / 1_000, ofRegion);
+      (this.#registry.getSingleMetric(`${prefix}region_clock_offset_seconds`) as Gauge | undefined)?.remove(
+        regionLabels,
+      );
+    this.#set('region_unconfirmed_writes', unconfirmed?.writes ?? Number.NaN, regionLabels);
+    this.#set('region_unconfirmed_age_seconds', (unconfirmed?.oldestMs ?? Number.NaN) / 1_000, regionLabels);
     for (const one of partitions) {
       const { partition, head, applied, lagMs, unacknowledged } = one;
-      const labels = { ...ofRegion, partition: String(partition) };
+      const labels = { ...regionLabels, partition: String(partition) };
       const isKnown = isLagKnown(state, one);
       this.#set('region_lag_entries', isKnown ? Math.max(0, head - applied) : Number.NaN, labels);
       this.#set('region_lag_seconds', isKnown ? lagMs / 1_000 : Number.NaN, labels);
@@ -108,14 +110,14 @@ export class Metrics {
 
   #set(name: string, value: number, labels: Record<string, string> = {}): void {
     const help = helpOf(name);
-    const full = { name: prefix + name, help, labelNames: Object.keys(labels), registers: [this.#registry] };
-    const existing = this.#registry.getSingleMetric(full.name);
+    const definition = { name: prefix + name, help, labelNames: Object.keys(labels), registers: [this.#registry] };
+    const existing = this.#registry.getSingleMetric(definition.name);
     if (!name.endsWith('_total')) {
-      ((existing as Gauge | undefined) ?? new Gauge(full)).set(labels, value);
+      ((existing as Gauge | undefined) ?? new Gauge(definition)).set(labels, value);
       return;
     }
     // The source counts since startup, but a prom-client counter cannot be set. Reset it and add the total instead.
-    const counter = (existing as Counter | undefined) ?? new Counter(full);
+    const counter = (existing as Counter | undefined) ?? new Counter(definition);
     counter.remove(labels);
     counter.inc(labels, value);
   }

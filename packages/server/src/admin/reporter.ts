@@ -15,10 +15,14 @@ export function statusSnapshotOf(
 }
 
 /** Logs changes of the node's status, starting from `before`. It polls once a second, so it misses shorter changes. */
-export function logStatusChanges(before: StatusSnapshot, facts: () => StatusSnapshot, log: Logger): NodeJS.Timeout {
+export function logStatusChanges(
+  before: StatusSnapshot,
+  takeSnapshot: () => StatusSnapshot,
+  log: Logger,
+): NodeJS.Timeout {
   let last = before;
   return setInterval(() => {
-    const now = facts();
+    const now = takeSnapshot();
     for (const { level, text } of statusChanges(last, now)) log[level](text);
     last = now;
   }, everyMs).unref();

@@ -50,26 +50,26 @@ function quorumChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
       .filter(({ quorum }, index) => quorum === to && before.partitions[index]?.quorum === !to)
       .map(({ partition }) => partition);
   const [lost, regained] = [changed(false), changed(true)];
-  const news: StatusChange[] = [];
+  const changes: StatusChange[] = [];
   if (lost.length > 0)
-    news.push({
+    changes.push({
       level: 'warn',
       text: `quorum lost (${partitionsText(lost)}): consistent calls wait, quorum-less calls continue`,
     });
-  if (regained.length > 0) news.push({ level: 'info', text: `quorum restored (${partitionsText(regained)})` });
-  return news;
+  if (regained.length > 0) changes.push({ level: 'info', text: `quorum restored (${partitionsText(regained)})` });
+  return changes;
 }
 
 function leaderChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
-  const led = new Map<string, number[]>();
+  const partitionsByLeader = new Map<string, number[]>();
   let term = 0;
   now.partitions.forEach((partition, index) => {
     const { leader } = partition;
     if (leader === null || leader === before.partitions[index]?.leader) return;
-    led.set(leader, [...(led.get(leader) ?? []), partition.partition]);
+    partitionsByLeader.set(leader, [...(partitionsByLeader.get(leader) ?? []), partition.partition]);
     term = Math.max(term, partition.term);
   });
-  return Array.from(led, ([leader, partitions]) => ({
+  return Array.from(partitionsByLeader, ([leader, partitions]) => ({
     level: 'info',
     text: `${leader === now.node ? 'this node' : leader} leads ${partitionsText(partitions)} (term ${term})`,
   }));
@@ -87,18 +87,18 @@ function memberChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
 
 function regionChanges(before: readonly RegionStatus[], now: readonly RegionStatus[]): StatusChange[] {
   return now.flatMap(({ region, state }): StatusChange[] => {
-    const known = before.find((one) => one.region === region)?.state ?? null;
-    if (known === state || state === 'self') return [];
+    const previous = before.find((one) => one.region === region)?.state ?? null;
+    if (previous === state || state === 'self') return [];
     switch (state) {
       case 'up':
         return [{ level: 'info', text: `region ${region} is connected` }];
       case 'down':
         // Every region is down at startup, so report only a region that was up.
-        return known === 'up'
+        return previous === 'up'
           ? [{ level: 'warn', text: `region ${region} is unreachable; both regions continue independently` }]
           : [];
       case 'evicted':
-        return known === null
+        return previous === null
           ? []
           : [{ level: 'warn', text: `region ${region} was evicted: writes are no longer retained for it` }];
     }

@@ -9,18 +9,18 @@ export interface Admitted<R extends Admitted<R>> {
   /** A `parked` request waits for other regions. Like a `stalled` one, it counts against neither the limit nor the credit. */
   phase: 'queued' | 'started' | 'stalled' | 'parked' | 'done';
   /** True if the request uses one of the slots that are reserved for light clients, outside the concurrency limit. */
-  isInReserve: boolean;
+  usesReservedSlot: boolean;
   readonly arrivedMs: number;
   startedMs: number;
   /**
    * The queue's count of finished requests when this one started. It yields the number of requests that overlapped this
    * one.
    */
-  finishedBefore: number;
+  finishedCountAtStart: number;
   /** The timeout, or null if the request must not be rejected. */
   readonly rejectAfterMs: number | null;
   /** The size of the request. It counts against the queue's memory limit while the request waits. */
-  readonly waitingBytes: number;
+  readonly requestBytes: number;
 }
 
 /**
@@ -31,8 +31,8 @@ export class Flow<R extends Admitted<R>> {
   readonly queue: AdmissionQueue<R>;
   readonly onCredit: (requests: number) => void;
   readonly waiting: Set<R> = new Set();
-  started = 0;
-  stalled = 0;
+  startedCount = 0;
+  stalledCount = 0;
   /** The last period in which the client counted as busy. */
   busyPeriod = -1;
   /** How many requests the client may have open in this queue. `onCredit` reports each change to the client. */
@@ -46,7 +46,7 @@ export class Flow<R extends Admitted<R>> {
 
 export interface AdmissionHost<R> {
   nowMs(): number;
-  later(delayMs: number, run: () => void): void;
+  schedule(delayMs: number, run: () => void): void;
   /** Whether more than one client has been active recently. */
   sharing(nowMs: number): Sharing;
   start(request: R, nowMs: number): void;
@@ -61,12 +61,12 @@ const ticksPerPeriod = 5;
  */
 const stalledMs = 500;
 /** A client with at most this many open requests is light. Light clients share a reserve beyond the limit, so they rarely wait. */
-const lightMax = 8;
-const lightReserve = 64;
+const lightRequestsMax = 8;
+const reservedSlots = 64;
 /** A client may send more than its share, so that the node has work ready when a batch completes. */
 const creditPerShare = 1.5;
 /** Every client may have this many requests open in a queue, however busy the node is. */
-export const creditMin: number = 2 * lightMax;
+export const creditMin: number = 2 * lightRequestsMax;
 /** The memory limit for the keys and conditions of the reads that wait in a patient queue. */
 const waitingBytesMax = 64 * 1_024 * 1_024;
 /**
@@ -85,7 +85,7 @@ const busyShare = 0.9;
 export class AdmissionQueue<R extends Admitted<R>> {
   readonly isPatient: boolean;
   /** When a response last showed that the queue's requests can be served. */
-  progressMs: number = Number.NEGATIVE_INFINITY;
+  lastProgressMs: number = Number.NEGATIVE_INFINITY;
   readonly #host: AdmissionHost<R>;
   readonly #limit = new ConcurrencyLimit();
   readonly #policy = new ShedPolicy();
@@ -99,14 +99,14 @@ export class AdmissionQueue<R extends Admitted<R>> {
   #waitingCount = 0;
   #waitingBytes = 0;
   /** The highest number of started and waiting requests since the last tick, and in the tick before. */
-  #demand = 0;
-  #demandBefore = 0;
+  #peakDemand = 0;
+  #previousPeakDemand = 0;
   #ticks = 0;
   /** The number of busy clients in this period and in the one before. */
-  #busy = 0;
-  #busyBefore = 0;
+  #busyCount = 0;
+  #previousBusyCount = 0;
   #isTicking = false;
-  #isDrainDue = false;
+  #isDrainScheduled = false;
 
   constructor(host: AdmissionHost<R>, { isPatient }: { readonly isPatient: boolean }) {
     this.#host = host;
@@ -118,33 +118,33 @@ export class AdmissionQueue<R extends Admitted<R>> {
   }
 
   hasRoom(request: R, flow: Flow<R>, countMax: number): boolean {
-    const share = this.isPatient && flow.waiting.size >= lightMax ? busyShare : 1;
+    const share = this.isPatient && flow.waiting.size >= lightRequestsMax ? busyShare : 1;
     return (
-      this.#waitingCount < share * countMax && this.#waitingBytes + request.waitingBytes <= share * waitingBytesMax
+      this.#waitingCount < share * countMax && this.#waitingBytes + request.requestBytes <= share * waitingBytesMax
     );
   }
 
   add(request: R, flow: Flow<R>): void {
     request.flow = flow;
-    this.#demand = Math.max(this.#demand, this.#startedCount + this.#waitingCount + 1);
+    this.#peakDemand = Math.max(this.#peakDemand, this.#startedCount + this.#waitingCount + 1);
     if (!this.#isTicking) this.#scheduleTick();
-    const isLight = flow.started + flow.waiting.size < lightMax;
+    const isLight = flow.startedCount + flow.waiting.size < lightRequestsMax;
     const period = Math.floor(this.#ticks / ticksPerPeriod);
     if (!isLight && flow.busyPeriod !== period) {
       flow.busyPeriod = period;
-      this.#busy++;
+      this.#busyCount++;
     }
-    if (this.#backlog.size === 0 && this.#room > 0) return this.#start(request, flow, request.arrivedMs);
+    if (this.#backlog.size === 0 && this.#freeSlots > 0) return this.#start(request, flow, request.arrivedMs);
     // With many clients queued, the reserve would let a few of them overtake the others repeatedly.
-    if (isLight && flow.waiting.size === 0 && this.#reserveCount + this.#backlog.size < lightReserve) {
-      request.isInReserve = true;
+    if (isLight && flow.waiting.size === 0 && this.#reserveCount + this.#backlog.size < reservedSlots) {
+      request.usesReservedSlot = true;
       this.#reserveCount++;
       return this.#start(request, flow, request.arrivedMs);
     }
     request.phase = 'queued';
     flow.waiting.add(request);
     this.#waitingCount++;
-    this.#waitingBytes += request.waitingBytes;
+    this.#waitingBytes += request.requestBytes;
     this.#backlog.add(flow);
     if (!this.isPatient) this.#policy.arrived();
   }
@@ -155,13 +155,13 @@ export class AdmissionQueue<R extends Admitted<R>> {
   remove(request: R, flow: Flow<R>, respondedMs: number | null): void {
     const { phase } = request;
     if (phase === 'queued') this.#dequeue(request, flow);
-    else if (phase === 'stalled' || phase === 'parked') flow.stalled--;
+    else if (phase === 'stalled' || phase === 'parked') flow.stalledCount--;
     else if (phase === 'started') this.#release(request, flow);
     request.phase = 'done';
     while (this.#started.peek()?.phase === 'done') this.#started.shift();
     if (respondedMs === null) return;
-    if (phase !== 'parked') this.#sample(request, respondedMs);
-    this.#grant(flow);
+    if (phase !== 'parked') this.#recordSample(request, respondedMs);
+    this.#updateCredit(flow);
   }
 
   /**
@@ -173,65 +173,66 @@ export class AdmissionQueue<R extends Admitted<R>> {
     if (phase !== 'started' && phase !== 'stalled') return;
     request.phase = 'parked';
     if (phase === 'started') {
-      flow.stalled++;
+      flow.stalledCount++;
       this.#release(request, flow);
     }
-    if (servedMs !== null) this.#sample(request, servedMs);
-    this.#grant(flow);
+    if (servedMs !== null) this.#recordSample(request, servedMs);
+    this.#updateCredit(flow);
   }
 
-  #sample(request: R, respondedMs: number): void {
+  #recordSample(request: R, respondedMs: number): void {
     const serviceMs = respondedMs - request.startedMs;
     this.#policy.responded(serviceMs);
-    this.#limit.sample(serviceMs, {
-      overlapping: this.#finishedCount + this.#startedCount - request.finishedBefore,
+    this.#limit.recordSample(serviceMs, {
+      overlapping: this.#finishedCount + this.#startedCount - request.finishedCountAtStart,
       busyClients: this.#busyClients,
       sharing: this.#host.sharing(respondedMs),
       isReached:
-        Math.max(this.#demand, this.#demandBefore, this.#startedCount + this.#waitingCount) >= this.#limit.value,
+        Math.max(this.#peakDemand, this.#previousPeakDemand, this.#startedCount + this.#waitingCount) >=
+        this.#limit.value,
     });
   }
 
-  get #room(): number {
+  get #freeSlots(): number {
     return this.#limit.value - this.#startedCount + this.#reserveCount;
   }
 
   get #busyClients(): number {
-    return Math.max(1, this.#busy, this.#busyBefore, this.#backlog.size);
+    return Math.max(1, this.#busyCount, this.#previousBusyCount, this.#backlog.size);
   }
 
   #start(request: R, flow: Flow<R>, nowMs: number): void {
     request.phase = 'started';
     request.startedMs = nowMs;
-    request.finishedBefore = this.#finishedCount;
-    flow.started++;
+    request.finishedCountAtStart = this.#finishedCount;
+    flow.startedCount++;
     this.#startedCount++;
     this.#started.push(request);
     this.#host.start(request, nowMs);
   }
 
   #release(request: R, flow: Flow<R>): void {
-    if (request.isInReserve) this.#reserveCount--;
-    flow.started--;
+    if (request.usesReservedSlot) this.#reserveCount--;
+    flow.startedCount--;
     this.#startedCount--;
     this.#finishedCount++;
-    if (this.#backlog.size === 0 || this.#isDrainDue) return;
+    if (this.#backlog.size === 0 || this.#isDrainScheduled) return;
     // Defer the drain until all responses of this turn have been sent and have freed their slots.
-    this.#isDrainDue = true;
-    this.#host.later(0, this.#drain);
+    this.#isDrainScheduled = true;
+    this.#host.schedule(0, this.#drain);
   }
 
   #dequeue(request: R, flow: Flow<R>): void {
     request.phase = 'done';
     flow.waiting.delete(request);
     this.#waitingCount--;
-    this.#waitingBytes -= request.waitingBytes;
+    this.#waitingBytes -= request.requestBytes;
     if (flow.waiting.size === 0) this.#backlog.delete(flow);
   }
 
-  #grant(flow: Flow<R>): void {
+  #updateCredit(flow: Flow<R>): void {
     const share = Math.max(creditMin, Math.ceil((creditPerShare * this.#limit.value) / this.#busyClients));
-    const credit = share + flow.stalled;
+    const credit = share + flow.stalledCount;
     // A small change is not worth a message to the client.
     if (Math.abs(credit - flow.credit) < share / 8) return;
     flow.credit = credit;
@@ -239,13 +240,13 @@ export class AdmissionQueue<R extends Admitted<R>> {
   }
 
   readonly #drain = (): void => {
-    this.#isDrainDue = false;
+    this.#isDrainScheduled = false;
     const nowMs = this.#host.nowMs();
     this.#policy.update(nowMs);
     // A `Set` iterator revisits a flow that is deleted and added again, which gives round-robin order.
     for (const flow of this.#backlog) {
-      if (this.#room <= 0) return;
-      let quantum = Math.ceil(this.#room / this.#backlog.size);
+      if (this.#freeSlots <= 0) return;
+      let quantum = Math.ceil(this.#freeSlots / this.#backlog.size);
       for (const request of flow.waiting) {
         if (this.#rejectIfLate(request, flow, nowMs)) continue;
         this.#dequeue(request, flow);
@@ -267,7 +268,7 @@ export class AdmissionQueue<R extends Admitted<R>> {
 
   #scheduleTick(): void {
     this.#isTicking = true;
-    this.#host.later(tickMs, this.#tick);
+    this.#host.schedule(tickMs, this.#tick);
   }
 
   readonly #tick = (): void => {
@@ -276,14 +277,14 @@ export class AdmissionQueue<R extends Admitted<R>> {
     for (const flow of this.#backlog) for (const request of flow.waiting) this.#rejectIfLate(request, flow, nowMs);
     this.#drain();
     if (++this.#ticks % ticksPerPeriod === 0) {
-      this.#busyBefore = this.#busy;
-      this.#busy = 0;
+      this.#previousBusyCount = this.#busyCount;
+      this.#busyCount = 0;
     }
-    const isDecaying = this.#demand < this.#limit.value / 2 && this.#limit.decay();
-    this.#demandBefore = this.#demand;
-    this.#demand = this.#startedCount + this.#waitingCount;
+    const isDecaying = this.#peakDemand < this.#limit.value / 2 && this.#limit.decay();
+    this.#previousPeakDemand = this.#peakDemand;
+    this.#peakDemand = this.#startedCount + this.#waitingCount;
     this.#isTicking = false;
-    if (isDecaying || this.#demand + this.#busy + this.#busyBefore > 0) this.#scheduleTick();
+    if (isDecaying || this.#peakDemand + this.#busyCount + this.#previousBusyCount > 0) this.#scheduleTick();
   };
 
   #releaseStalled(nowMs: number): void {
@@ -293,9 +294,9 @@ export class AdmissionQueue<R extends Admitted<R>> {
       this.#started.shift();
       if (phase !== 'started' || flow === null) continue;
       request.phase = 'stalled';
-      flow.stalled++;
+      flow.stalledCount++;
       this.#release(request, flow);
-      this.#grant(flow);
+      this.#updateCredit(flow);
     }
   }
 }

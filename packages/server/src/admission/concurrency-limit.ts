@@ -31,17 +31,17 @@ export class ConcurrencyLimit {
   /** The service time without load: the disk, and the round trip to the other replicas. */
   #baseMs = 0;
   /** The limit has reached its minimum, and has not doubled since. */
-  #isAtBottom = false;
+  #isNearMinimum = false;
 
-  sample(serviceMs: number, { overlapping, busyClients, sharing, isReached }: Sample): void {
+  recordSample(serviceMs: number, { overlapping, busyClients, sharing, isReached }: Sample): void {
     // A delay is not caused by load if the request ran alone, or if the lowest limit has not cured it. Other slow responses, such as the
     // first ones of a burst on cold code, must not raise the target.
-    this.#isAtBottom = this.value <= (this.#isAtBottom ? 2 * limitMin : limitMin);
-    const isUnloaded = overlapping <= (this.#isAtBottom ? 2 * limitMin : 1);
+    this.#isNearMinimum = this.value <= (this.#isNearMinimum ? 2 * limitMin : limitMin);
+    const isUnloaded = overlapping <= (this.#isNearMinimum ? 2 * limitMin : 1);
     if (isUnloaded || serviceMs < this.#baseMs) this.#baseMs += (serviceMs - this.#baseMs) / 8;
     // A request waits for the batch before it, and then for its own.
-    const room = 1 - serviceMs / (2 * this.#baseMs + this.#allowedDelayMs(sharing, busyClients));
-    const change = gain * Math.max(-0.5, room > 0 && sharing !== 'none' ? growthShared * room : room);
+    const headroom = 1 - serviceMs / (2 * this.#baseMs + this.#allowedDelayMs(sharing, busyClients));
+    const change = gain * Math.max(-0.5, headroom > 0 && sharing !== 'none' ? growthShared * headroom : headroom);
     if (change < 0 || isReached) this.value = Math.min(limitMax, Math.max(limitMin, this.value + change));
   }
 

@@ -9,7 +9,7 @@ const overheadBytes = 8 * 1_024;
 
 export interface PacerHost<R> {
   nowMs(): number;
-  later(delayMs: number, run: () => void): void;
+  schedule(delayMs: number, run: () => void): void;
   respond(request: R, answer: NodeAnswer, nowMs: number): void;
 }
 
@@ -22,7 +22,7 @@ export class ResponsePacer<R extends { readonly source: object }> {
   readonly #host: PacerHost<R>;
   readonly #waiting = new Fifo<{ readonly request: R; readonly answer: NodeAnswer }>();
   /** The remaining byte budget. It is positive only while the queue is empty or being drained. */
-  #roomBytes = turnBytes;
+  #budgetBytes = turnBytes;
   #lastSource: object | null = null;
 
   constructor(host: PacerHost<R>) {
@@ -31,27 +31,27 @@ export class ResponsePacer<R extends { readonly source: object }> {
 
   /** Call it before adding the responses of a turn. */
   beginTurn(): void {
-    if (this.#waiting.size === 0) this.#roomBytes = turnBytes;
+    if (this.#waiting.size === 0) this.#budgetBytes = turnBytes;
   }
 
   add(request: R, answer: NodeAnswer, nowMs: number): void {
-    if (this.#roomBytes > 0) return this.#respond(request, answer, nowMs);
-    if (this.#waiting.size === 0) this.#host.later(0, this.#resume);
+    if (this.#budgetBytes > 0) return this.#respond(request, answer, nowMs);
+    if (this.#waiting.size === 0) this.#host.schedule(0, this.#resume);
     this.#waiting.push({ request, answer });
   }
 
   readonly #resume = (): void => {
     const nowMs = this.#host.nowMs();
-    this.#roomBytes = turnBytes;
+    this.#budgetBytes = turnBytes;
     for (let next = this.#waiting.peek(); next !== undefined; next = this.#waiting.peek()) {
-      if (this.#roomBytes <= 0) return this.#host.later(0, this.#resume);
+      if (this.#budgetBytes <= 0) return this.#host.schedule(0, this.#resume);
       this.#waiting.shift();
       this.#respond(next.request, next.answer, nowMs);
     }
   };
 
   #respond(request: R, answer: NodeAnswer, nowMs: number): void {
-    this.#roomBytes -= answerBytes(answer) + (request.source === this.#lastSource ? 0 : overheadBytes);
+    this.#budgetBytes -= answerBytes(answer) + (request.source === this.#lastSource ? 0 : overheadBytes);
     this.#lastSource = request.source;
     this.#host.respond(request, answer, nowMs);
   }

@@ -13,7 +13,7 @@ export class Announcer {
   readonly #nextTurn: (run: () => void) => void;
   readonly #outdated = new Set<Listener>();
   #frame: Uint8Array = new Uint8Array();
-  #isDue = false;
+  #isSendScheduled = false;
 
   constructor(nextTurn: (run: () => void) => void) {
     this.#nextTurn = nextTurn;
@@ -23,7 +23,7 @@ export class Announcer {
   announce(frame: Uint8Array, connections: Iterable<Listener>): void {
     this.#frame = frame;
     for (const connection of connections) this.#outdated.add(connection);
-    if (!this.#isDue) this.#sendSome();
+    if (!this.#isSendScheduled) this.#sendBatch();
   }
 
   /** Updates a connection ahead of its turn, so that its responses do not overtake the announcement. */
@@ -33,13 +33,13 @@ export class Announcer {
     connection.updateFeatures();
   }
 
-  readonly #sendSome = (): void => {
+  readonly #sendBatch = (): void => {
     let left = connectionsPerTurn;
     for (const connection of this.#outdated) {
       if (left-- === 0) break;
       this.update(connection);
     }
-    this.#isDue = this.#outdated.size > 0;
-    if (this.#isDue) this.#nextTurn(this.#sendSome);
+    this.#isSendScheduled = this.#outdated.size > 0;
+    if (this.#isSendScheduled) this.#nextTurn(this.#sendBatch);
   };
 }

@@ -10,19 +10,20 @@ export function answerBytes(answer: Answer): number {
       return overheadBytes + (answer.value?.length ?? 0) + contentBytes(answer.view);
     case 'range':
       return (
-        sum(answer.entries) + sum(answer.entries.map(({ current }) => ({ key: '', value: current?.value ?? null })))
+        entriesBytes(answer.entries) +
+        entriesBytes(answer.entries.map(({ current }) => ({ key: '', value: current?.value ?? null })))
       );
     case 'list':
     case 'history':
-      return sum(answer.entries);
+      return entriesBytes(answer.entries);
     case 'program':
       return overheadBytes + programResultBytes(answer);
     case 'txn':
-      return sum(answer.results);
+      return entriesBytes(answer.results);
     case 'watch':
-      return sum(answer.events);
+      return entriesBytes(answer.events);
     case 'changes':
-      return sum(answer.events) + sum(answer.events.flatMap(({ previous }) => previous ?? []));
+      return entriesBytes(answer.events) + entriesBytes(answer.events.flatMap(({ previous }) => previous ?? []));
     case 'conflicts':
       return answer.entries.reduce(
         (bytes, { key, loser, winner }) =>
@@ -47,7 +48,7 @@ interface Entry {
   readonly view?: ValueView;
 }
 
-function sum(entries: readonly Entry[]): number {
+function entriesBytes(entries: readonly Entry[]): number {
   let bytes = overheadBytes;
   for (const { key, value, view } of entries)
     bytes += key.length + (value?.length ?? 0) + contentBytes(view) + overheadBytes;

@@ -8,8 +8,8 @@ export interface ClientSocket {
   readonly OPEN: number;
   /** Bytes that have not been written to the kernel yet. */
   readonly bufferedAmount: number;
-  /** Calls `taken` once the kernel has accepted the data. `fin` marks the last fragment of a message. */
-  send(data: Uint8Array, options: { readonly binary: boolean; readonly fin: boolean }, taken: () => void): void;
+  /** Calls `onWritten` once the kernel has accepted the data. `fin` marks the last fragment of a message. */
+  send(data: Uint8Array, options: { readonly binary: boolean; readonly fin: boolean }, onWritten: () => void): void;
   /**
    * Sends an unfragmented message of less than 64 KiB, with no completion callback. `data` may be sent to other sockets
    * too.

@@ -22,18 +22,18 @@ beforeEach(() => {
     requests: new OpenRequests({ request: () => {}, cancel: () => {}, watchReady: () => {} }),
     backlog: new Set(),
     nowMs: () => nowMs,
-    later: (_, run) => later.push(run),
+    schedule: (_, run) => later.push(run),
     turn: () => nowMs,
     nextTurn: () => {},
     welcome: () => ({ kind: 'pong', nonce: 0 }),
     features: () => nodeFeatures,
     seenVersion: () => -1,
     seenSince: () => ({ kind: 'seen', partitions: [] }),
-    touched: () => {},
+    scheduleFlush: () => {},
     countRequest: () => {},
     countError: () => {},
     countGoodbye: () => {},
-    ended: () => {},
+    onEnded: () => {},
   };
   connection = new ClientConnection(socket, host, () => heardBytes);
   socket.emit('message', encodeFrame([{ kind: 'hello', protocolVersion, cluster: null }]), true);

@@ -24,7 +24,7 @@ import type { ClientLimits } from '../limits.ts';
 import { RenewableCaller } from '../access/caller-view.ts';
 import { anyone, type Caller } from '../access/table.ts';
 import { RequestSource, type RequestOwner } from '../open-request.ts';
-import { rejection, type OpenRequests } from '../requests.ts';
+import { overloadError, type OpenRequests } from '../requests.ts';
 import type { ClientSocket } from './client-socket.ts';
 import { Inbox, type InboxHost } from './inbox.ts';
 import { Outbox } from './outbox.ts';
@@ -40,14 +40,14 @@ const goingAwayCloseCode = 1_001;
 const closeMsMax = 1_000;
 /** Lease renewals may exceed the limit of open requests by this factor, so that a client's other calls cannot cost it a lease. */
 const renewalSlack = 2;
-const fewRequests = 4;
+const immediateOpenMax = 4;
 
 /** The part of the gateway that a connection uses. */
 export interface ConnectionHost extends InboxHost {
   readonly cluster: string;
   readonly limits: ClientLimits;
   readonly requests: OpenRequests;
-  later(delayMs: number, run: () => void): void;
+  schedule(delayMs: number, run: () => void): void;
   /** Absent if the node has no access control. */
   readonly callerOf?: ((token: string) => Caller) | undefined;
   /** Returns the current welcome message. */
@@ -62,11 +62,11 @@ export interface ConnectionHost extends InboxHost {
    */
   seenSince(version: number): SeenMessage;
   /** Schedules a flush of the connection at the end of this turn. */
-  touched(connection: ClientConnection): void;
+  scheduleFlush(connection: ClientConnection): void;
   countRequest(operation: string): void;
   countError(code: ErrorCode): void;
   countGoodbye(code: ErrorCode): void;
-  ended(connection: ClientConnection): void;
+  onEnded(connection: ClientConnection): void;
 }
 
 /** One client's WebSocket: its handshake, its limits and its responses. */
@@ -82,10 +82,10 @@ export class ClientConnection implements RequestOwner {
   /** The open requests that are watches, which never end by themselves. */
   readonly #watches = new Set<RequestId>();
   /** Watches that were sent a page of the current state and have not requested the next, oldest first. */
-  readonly #paging = new Set<RequestId>();
+  readonly #pagingWatches = new Set<RequestId>();
   /** The version of the applied positions that the client last received. */
   #seenVersion = -1;
-  #greeted = false;
+  #isHandshakeDone = false;
   /** True once the client has announced that it can read the response fields that were added after 0.2. */
   #knowsAddedFields = false;
   #knowsSchemas = false;
@@ -95,7 +95,7 @@ export class ClientConnection implements RequestOwner {
   #stopping = false;
   #lastActivityAtMs: number;
   /** The value of `#receivedBytes` at the last check. */
-  #bytesSeen = 0;
+  #bytesAtLastCheck = 0;
   #pinged = false;
 
   constructor(
@@ -115,13 +115,13 @@ export class ClientConnection implements RequestOwner {
       nowMs: () => host.nowMs(),
       turn: () => host.turn(),
       nextTurn: (run) => host.nextTurn(run),
-      onLow: () => {
-        this.#askForPage();
+      onBacklogLow: () => {
+        this.#requestNextPage();
         this.#inbox.read();
       },
     });
     this.#inbox = new Inbox(socket, host, {
-      isHeld: () => this.#outbox.stuck,
+      isBlocked: () => this.#outbox.isStuck,
       handle: (message, nowMs) => this.#handle(message, nowMs),
     });
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
@@ -137,7 +137,7 @@ export class ClientConnection implements RequestOwner {
   onCredit(queue: number, requests: number): void {
     if (!this.#knowsAddedFields) return;
     this.#outbox.push({ kind: 'credit', queue, requests: Math.min(requests, this.#host.limits.requestsOpenMax) });
-    this.#host.touched(this);
+    this.#host.scheduleFlush(this);
   }
 
   onAnswer(requestId: RequestId, answer: NodeAnswer): void {
@@ -145,22 +145,22 @@ export class ClientConnection implements RequestOwner {
     // `reset` marks a page of the full state, and `more` a page of a backlog. The next page is sent only on request.
     // Live events have no such flow control, so a client that falls too far behind is disconnected.
     if (answer.kind === 'changes') {
-      if (answer.events.length > 0) this.#paging.add(requestId);
-    } else if (answer.kind !== 'watch') this.#forget(requestId);
-    else if (answer.reset === 'more' || answer.more === true) this.#paging.add(requestId);
-    else if (answer.reset === undefined && this.#outbox.full) {
+      if (answer.events.length > 0) this.#pagingWatches.add(requestId);
+    } else if (answer.kind !== 'watch') this.#forgetWatch(requestId);
+    else if (answer.reset === 'more' || answer.more === true) this.#pagingWatches.add(requestId);
+    else if (answer.reset === undefined && this.#outbox.isFull) {
       this.goodbye('SLOW_CONSUMER', 'the client reads watch events more slowly than they arrive');
       return;
     }
     if (answer.kind === 'error') this.#host.countError(answer.code);
     this.#sendAppliedPositions();
-    if (answer === rejection && this.#knowsAddedFields) this.#outbox.push({ kind: 'rejected', requestId });
-    else this.#outbox.push({ kind: 'answer', requestId, answer: this.#readable(answer) });
-    this.#host.touched(this);
+    if (answer === overloadError && this.#knowsAddedFields) this.#outbox.push({ kind: 'rejected', requestId });
+    else this.#outbox.push({ kind: 'answer', requestId, answer: this.#forClientVersion(answer) });
+    this.#host.scheduleFlush(this);
   }
 
   /** The response in a form that the client's version can decode. */
-  #readable(answer: NodeAnswer): NodeAnswer {
+  #forClientVersion(answer: NodeAnswer): NodeAnswer {
     if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && !this.#knowsSchemas)
       return { ...answer, code: 'BAD_REQUEST', detail: `${answer.code}: ${answer.detail}` };
     return this.#knowsAddedFields ? answer : withoutAddedFields(answer);
@@ -172,7 +172,7 @@ export class ClientConnection implements RequestOwner {
    */
   #trySendImmediately(requestId: RequestId, answer: WatchPage): boolean {
     if (answer.reset !== undefined || answer.more === true || answer.events.length === 0) return false;
-    if (!this.#knowsAddedFields || this.#source.open.size > fewRequests) return false;
+    if (!this.#knowsAddedFields || this.#source.open.size > immediateOpenMax) return false;
     const version = this.#host.seenVersion();
     const seen = version === this.#seenVersion ? null : this.#host.seenSince(this.#seenVersion);
     if (!this.#outbox.trySendImmediately(seen, { kind: 'answer', requestId, answer })) return false;
@@ -183,7 +183,7 @@ export class ClientConnection implements RequestOwner {
   /** Sends the responses of this turn. */
   flush(): void {
     this.#outbox.flush();
-    if (this.#paging.size > 0 && this.#outbox.low) this.#askForPage();
+    if (this.#pagingWatches.size > 0 && this.#outbox.isBacklogLow) this.#requestNextPage();
     if (this.#stopping) this.#closeIfIdle();
   }
 
@@ -195,32 +195,32 @@ export class ClientConnection implements RequestOwner {
     if (this.#caller instanceof RenewableCaller)
       this.#outbox.push({ ...features, features: [...features.features, renewalField(Date.now())] });
     else this.#outbox.push(features);
-    this.#host.touched(this);
+    this.#host.scheduleFlush(this);
   }
 
   /** Sends an already encoded broadcast frame, ahead of this turn's responses. */
   sendFrame(frame: Uint8Array): void {
     // A stuck client gets the information from a later response, or when it reconnects.
-    if (this.#greeted && !this.#ended && !this.#outbox.stuck) this.#outbox.sendFrame(frame);
+    if (this.#isHandshakeDone && !this.#ended && !this.#outbox.isStuck) this.#outbox.sendFrame(frame);
   }
 
   /** Called periodically. Pings an idle client, and disconnects one that is silent, does not read or has sent no hello. */
   check(nowMs: number): void {
     const { handshakeMs, pingMs, slowConsumerMs } = this.#host.limits;
-    if (this.#outbox.stuck) {
-      if (this.#outbox.overdue(nowMs))
+    if (this.#outbox.isStuck) {
+      if (this.#outbox.isStuckTooLong(nowMs))
         this.goodbye('SLOW_CONSUMER', `the client read nothing for ${slowConsumerMs} ms`);
       return;
     }
-    if (this.#paging.size > 0 && this.#outbox.low) this.#askForPage();
+    if (this.#pagingWatches.size > 0 && this.#outbox.isBacklogLow) this.#requestNextPage();
     const bytes = this.#receivedBytes();
     // Part of a large frame counts as activity, because the full frame may take long to arrive.
-    if (bytes !== this.#bytesSeen) this.#recordActivity();
-    this.#bytesSeen = bytes;
+    if (bytes !== this.#bytesAtLastCheck) this.#recordActivity();
+    this.#bytesAtLastCheck = bytes;
     const silentMs = nowMs - this.#lastActivityAtMs;
     const problem = this.#caller.problem();
     if (problem !== null) this.goodbye('UNAUTHENTICATED', problem);
-    else if (!this.#greeted && silentMs > handshakeMs)
+    else if (!this.#isHandshakeDone && silentMs > handshakeMs)
       this.goodbye('IDLE', `the client sent no hello within ${handshakeMs} ms`);
     else if (silentMs > 2 * pingMs) this.goodbye('IDLE', `the client sent nothing for ${2 * pingMs} ms`);
     else if (silentMs > pingMs && !this.#pinged) {
@@ -239,7 +239,7 @@ export class ClientConnection implements RequestOwner {
   goodbye(code: ErrorCode, detail: string): void {
     if (this.#ended) return;
     this.#host.countGoodbye(code);
-    if (this.#outbox.stuck) {
+    if (this.#outbox.isStuck) {
       // The client would not read the goodbye either. Terminating frees the data queued in the socket.
       this.#end();
       this.#socket.terminate();
@@ -254,7 +254,7 @@ export class ClientConnection implements RequestOwner {
 
   /** Terminates the socket once it stops draining, so that a transfer over a slow link can finish. */
   #terminateUnlessSending(unsentBytes: number): void {
-    this.#host.later(closeMsMax, () => {
+    this.#host.schedule(closeMsMax, () => {
       const { bufferedAmount } = this.#socket;
       if (bufferedAmount < unsentBytes) this.#terminateUnlessSending(bufferedAmount);
       else this.#socket.terminate();
@@ -282,8 +282,8 @@ export class ClientConnection implements RequestOwner {
   }
 
   #handle(message: ClientMessage | RefusedRequest, nowMs: number): void {
-    if (!this.#greeted) {
-      if (message.kind === 'hello') this.#greet(message);
+    if (!this.#isHandshakeDone) {
+      if (message.kind === 'hello') this.#handleHello(message);
       else this.goodbye('MALFORMED_FRAME', 'the first message must be a hello');
       return;
     }
@@ -292,7 +292,7 @@ export class ClientConnection implements RequestOwner {
         this.goodbye('MALFORMED_FRAME', 'the client sent a second hello');
         return;
       case 'request':
-        this.#request(message, nowMs);
+        this.#handleRequest(message, nowMs);
         return;
       case 'refused':
         this.#refuse(message.requestId, message.code, message.detail);
@@ -322,7 +322,7 @@ export class ClientConnection implements RequestOwner {
     }
   }
 
-  #greet(hello: HelloMessage): void {
+  #handleHello(hello: HelloMessage): void {
     const { cluster } = this.#host;
     if (hello.protocolVersion !== protocolVersion) {
       this.goodbye(
@@ -335,18 +335,18 @@ export class ClientConnection implements RequestOwner {
         `the client expects cluster ${hello.cluster}, but this node is in cluster ${cluster}`,
       );
     } else {
-      this.#greeted = true;
+      this.#isHandshakeDone = true;
       this.#outbox.push(this.#host.welcome());
       this.#sendAppliedPositions();
       // Sent at the end of the turn, so that the features arrive in the same frame.
-      this.#host.touched(this);
+      this.#host.scheduleFlush(this);
     }
   }
 
   #renewToken(token: string): void {
     const { callerOf, requests } = this.#host;
     if (callerOf !== undefined && this.#caller instanceof RenewableCaller)
-      void this.#caller.renew(callerOf(token), () => requests.rulesChanged());
+      void this.#caller.renew(callerOf(token), () => requests.onRulesChanged());
   }
 
   #announceFeatures(): void {
@@ -354,7 +354,7 @@ export class ClientConnection implements RequestOwner {
     this.updateFeatures();
   }
 
-  #request(message: RequestMessage, nowMs: number): void {
+  #handleRequest(message: RequestMessage, nowMs: number): void {
     const { requests, limits } = this.#host;
     const { requestId } = message;
     const isWatch = message.operation.kind === 'watch' || message.operation.kind === 'changes';
@@ -397,28 +397,28 @@ export class ClientConnection implements RequestOwner {
   #refuse(requestId: RequestId, code: ErrorCode, detail: string): void {
     this.#host.countError(code);
     this.#outbox.push({ kind: 'answer', requestId, answer: { kind: 'error', code, detail } });
-    this.#host.touched(this);
+    this.#host.scheduleFlush(this);
   }
 
   #cancel(requestId: RequestId): void {
     const handle = this.#source.find(requestId)?.handle;
     if (handle === undefined) return;
-    this.#forget(requestId);
+    this.#forgetWatch(requestId);
     this.#host.requests.cancel(handle);
-    if (this.#stopping) this.#host.touched(this);
+    if (this.#stopping) this.#host.scheduleFlush(this);
   }
 
-  #forget(requestId: RequestId): void {
+  #forgetWatch(requestId: RequestId): void {
     if (this.#watches.size === 0) return;
     this.#watches.delete(requestId);
-    this.#paging.delete(requestId);
+    this.#pagingWatches.delete(requestId);
   }
 
   /** Requests one page at a time for all watches, so that a client that keeps reading stays within its limit. */
-  #askForPage(): void {
-    if (this.#paging.size === 0) return;
-    const requestId = this.#paging.values().next().value as RequestId;
-    this.#paging.delete(requestId);
+  #requestNextPage(): void {
+    if (this.#pagingWatches.size === 0) return;
+    const requestId = this.#pagingWatches.values().next().value as RequestId;
+    this.#pagingWatches.delete(requestId);
     const handle = this.#source.find(requestId)?.handle;
     if (handle !== undefined) this.#host.requests.watchReady(handle);
   }
@@ -441,10 +441,10 @@ export class ClientConnection implements RequestOwner {
     if (this.#ended) return;
     this.#ended = true;
     this.#inbox.clear();
-    this.#outbox.drop();
+    this.#outbox.clear();
     for (const { handle } of this.#source.open.all()) this.#host.requests.cancel(handle);
     this.#watches.clear();
-    this.#paging.clear();
-    this.#host.ended(this);
+    this.#pagingWatches.clear();
+    this.#host.onEnded(this);
   }
 }

@@ -64,15 +64,15 @@ export class ClientGateway implements ConnectionHost {
   readonly #options: ClientGatewayOptions;
   readonly #sockets: WebSocketServer;
   readonly #connections = new Set<ClientConnection>();
-  readonly #touched = new Set<ClientConnection>();
-  #isFlushDue = false;
+  readonly #unflushed = new Set<ClientConnection>();
+  #isFlushScheduled = false;
   readonly #members: MembersView;
   readonly #announcer = new Announcer((run) => this.nextTurn(run));
   readonly #origins: Origins;
-  readonly #short: ShortMessageFramer = new ShortMessageFramer();
-  readonly #seen: AppliedPositionsTracker = new AppliedPositionsTracker();
+  readonly #framer: ShortMessageFramer = new ShortMessageFramer();
+  readonly #positions: AppliedPositionsTracker = new AppliedPositionsTracker();
   /** Runs only while connections exist, so that an idle node is not woken up. */
-  #checker: NodeJS.Timeout | undefined;
+  #checkTimer: NodeJS.Timeout | undefined;
   #checkedAtMs = 0;
   #checkCount = 0;
   #turn = 0;
@@ -155,31 +155,33 @@ export class ClientGateway implements ConnectionHost {
   #accept(caller: Caller, { request, socket, head }: IncomingUpgrade): void {
     const problem = caller.problem();
     if (this.#refusing && this.#notReadyGoodbye !== null)
-      this.#sayGoodbye(this.#notReadyGoodbye, { request, socket, head });
+      this.#rejectWithGoodbye(this.#notReadyGoodbye, { request, socket, head });
     else if (this.#refusing) refuseUpgrade(socket, 'STOPPING');
     else if (problem !== null)
-      this.#sayGoodbye({ kind: 'goodbye', code: 'UNAUTHENTICATED', detail: problem }, { request, socket, head });
+      this.#rejectWithGoodbye({ kind: 'goodbye', code: 'UNAUTHENTICATED', detail: problem }, { request, socket, head });
     else if (this.#connections.size >= this.limits.connectionsMax) {
       this.countGoodbye('OVERLOADED');
       refuseUpgrade(socket, 'OVERLOADED');
     } else {
       this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
         // An HTTP server's upgraded socket is a TCP or TLS socket, so it has `bytesRead`.
-        const heardBytes = (): number => (socket as Duplex & { readonly bytesRead?: number }).bytesRead ?? 0;
-        this.#connections.add(new ClientConnection(this.#short.extend(webSocket, socket), this, heardBytes, caller));
-        if (this.#checker !== undefined) return;
+        const receivedBytes = (): number => (socket as Duplex & { readonly bytesRead?: number }).bytesRead ?? 0;
+        this.#connections.add(
+          new ClientConnection(this.#framer.extend(webSocket, socket), this, receivedBytes, caller),
+        );
+        if (this.#checkTimer !== undefined) return;
         this.#checkedAtMs = performance.now();
-        this.#checker = setInterval(() => this.#check(), checkMs);
+        this.#checkTimer = setInterval(() => this.#check(), checkMs);
       });
     }
   }
 
   /** Called after the turn's responses have been dispatched. Sends one frame to each connection that has responses. */
   endTurn(): void {
-    let left = Math.min(this.#touched.size, flushesPerTurn);
-    for (const connection of this.#touched) {
+    let left = Math.min(this.#unflushed.size, flushesPerTurn);
+    for (const connection of this.#unflushed) {
       if (left-- === 0) return this.#flushSoon();
-      this.#touched.delete(connection);
+      this.#unflushed.delete(connection);
       this.#announcer.update(connection);
       connection.flush();
     }
@@ -203,15 +205,15 @@ export class ClientGateway implements ConnectionHost {
 
   /** Records the node's applied positions. Call it before dispatching a turn's responses, which depend on them. */
   setSeen(seen: Seen): void {
-    this.#seen.set(seen);
+    this.#positions.set(seen);
   }
 
   seenVersion(): number {
-    return this.#seen.version;
+    return this.#positions.version;
   }
 
   seenSince(version: number): SeenMessage {
-    return this.#seen.since(version);
+    return this.#positions.since(version);
   }
 
   /**
@@ -238,7 +240,7 @@ export class ClientGateway implements ConnectionHost {
     return performance.now();
   }
 
-  later(delayMs: number, run: () => void): void {
+  schedule(delayMs: number, run: () => void): void {
     setTimeout(run, delayMs).unref();
   }
 
@@ -283,10 +285,10 @@ export class ClientGateway implements ConnectionHost {
     };
   }
 
-  touched(connection: ClientConnection): void {
+  scheduleFlush(connection: ClientConnection): void {
     // Messages that do not come from the replica, such as refusals, must also be flushed at the end of this turn.
     this.#flushSoon();
-    this.#touched.add(connection);
+    this.#unflushed.add(connection);
   }
 
   countRequest(operation: string): void {
@@ -301,12 +303,12 @@ export class ClientGateway implements ConnectionHost {
     increment(this.goodbyeCounts, code);
   }
 
-  ended(connection: ClientConnection): void {
+  onEnded(connection: ClientConnection): void {
     this.#connections.delete(connection);
     if (this.#connections.size === 0) this.#stopChecking();
   }
 
-  #sayGoodbye(goodbye: GoodbyeMessage, { request, socket, head }: IncomingUpgrade): void {
+  #rejectWithGoodbye(goodbye: GoodbyeMessage, { request, socket, head }: IncomingUpgrade): void {
     this.countGoodbye(goodbye.code);
     this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
       webSocket.on('error', () => webSocket.terminate());
@@ -316,17 +318,17 @@ export class ClientGateway implements ConnectionHost {
   }
 
   #flushSoon(): void {
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     setImmediate(() => {
-      this.#isFlushDue = false;
+      this.#isFlushScheduled = false;
       this.endTurn();
     });
   }
 
   #stopChecking(): void {
-    clearInterval(this.#checker);
-    this.#checker = undefined;
+    clearInterval(this.#checkTimer);
+    this.#checkTimer = undefined;
   }
 
   #sendMembers(): void {

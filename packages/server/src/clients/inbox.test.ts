@@ -22,7 +22,7 @@ beforeEach(() => {
   handled = [];
   host = { nowMs: () => nowMs, turn: () => turn, nextTurn: (run) => turns.push(run), backlog: new Set() };
   inbox = new Inbox(socket, host, {
-    isHeld: () => held,
+    isBlocked: () => held,
     handle: (message) => {
       nowMs += 0.1;
       if (message.kind === 'ping') handled.push(message.nonce);
@@ -66,7 +66,7 @@ test('a client that does not read its answers is asked for nothing more, and goe
 });
 
 test('clients with a backlog share one turn, so that their number does not delay heartbeats', () => {
-  const reader = { isHeld: () => false, handle: () => void (nowMs += 0.001) };
+  const reader = { isBlocked: () => false, handle: () => void (nowMs += 0.001) };
   for (let count = 0; count < 50; count++) new Inbox(new SlowSocket(), host, reader).add(pings(0, 5_000));
   const startMs = nowMs;
   nextTurn();

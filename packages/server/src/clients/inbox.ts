@@ -4,7 +4,7 @@ import type { ClientSocket } from './client-socket.ts';
 type Message = ClientMessage | RefusedRequest;
 
 /** The time per turn for one client's messages, and for those of all clients that have a backlog. Raft gets the rest of the turn. */
-const sliceMsMax = 2;
+const clientMsMax = 2;
 const turnMsMax = 4;
 /** The number of messages handled between two clock reads. */
 const batchSize = 16;
@@ -22,7 +22,7 @@ export interface InboxHost {
 
 export interface InboxReader {
   /** True while the client does not read its responses, so that no more requests are taken. */
-  readonly isHeld: () => boolean;
+  readonly isBlocked: () => boolean;
   readonly handle: (message: Message, nowMs: number) => void;
 }
 
@@ -42,8 +42,8 @@ export class Inbox {
    * turn.
    */
   #turn = Number.NaN;
-  #endMs = 0;
-  #count = 0;
+  #budgetEndMs = 0;
+  #handledCount = 0;
   #isPaused = false;
 
   constructor(socket: Pick<ClientSocket, 'pause' | 'resume'>, host: InboxHost, reader: InboxReader) {
@@ -60,29 +60,30 @@ export class Inbox {
   /** Handles as many messages as this turn has time for. The socket stays paused while any are left. */
   read(): void {
     const host = this.#host;
-    const { isHeld, handle } = this.#reader;
+    const { isBlocked, handle } = this.#reader;
     if (this.#frames.length === 0) return;
     let nowMs = host.nowMs();
     if (this.#turn !== host.turn()) {
       this.#turn = host.turn();
-      this.#endMs = nowMs + Math.min(sliceMsMax, turnMsMax / (host.backlog.size + 1));
-      this.#count = 0;
+      this.#budgetEndMs = nowMs + Math.min(clientMsMax, turnMsMax / (host.backlog.size + 1));
+      this.#handledCount = 0;
     }
-    for (let frame = this.#frames[0]; frame !== undefined && !isHeld(); frame = this.#frames[0]) {
-      if (this.#count > 0 && this.#count % batchSize === 0 && (nowMs = host.nowMs()) >= this.#endMs) break;
+    for (let frame = this.#frames[0]; frame !== undefined && !isBlocked(); frame = this.#frames[0]) {
+      if (this.#handledCount > 0 && this.#handledCount % batchSize === 0 && (nowMs = host.nowMs()) >= this.#budgetEndMs)
+        break;
       const message = frame[this.#next++] as Message;
       if (this.#next === frame.length) {
         this.#frames.shift();
         this.#next = 0;
       }
-      this.#count++;
+      this.#handledCount++;
       handle(message, nowMs);
     }
-    const isLeft = this.#frames.length > 0;
-    if (isLeft && !this.#isPaused) this.#socket.pause();
-    else if (!isLeft && this.#isPaused && !isHeld()) this.#socket.resume();
-    this.#isPaused = isLeft;
-    if (!isLeft || isHeld() || host.backlog.has(this)) return;
+    const hasMore = this.#frames.length > 0;
+    if (hasMore && !this.#isPaused) this.#socket.pause();
+    else if (!hasMore && this.#isPaused && !isBlocked()) this.#socket.resume();
+    this.#isPaused = hasMore;
+    if (!hasMore || isBlocked() || host.backlog.has(this)) return;
     host.backlog.add(this);
     host.nextTurn(this.#continue);
   }

@@ -19,7 +19,7 @@ beforeEach(() => {
     nowMs: () => nowMs,
     turn: () => turn,
     nextTurn: (run) => nextTurns.push(run),
-    onLow: () => {},
+    onBacklogLow: () => {},
   });
 });
 
@@ -121,11 +121,11 @@ describe('what a client is sent over a slow line', () => {
     expect(socket.paused).toBe(true);
     for (let i = 0; i < 6; i++) {
       nowMs += 8_000;
-      expect(outbox.overdue(nowMs)).toBe(false);
+      expect(outbox.isStuckTooLong(nowMs)).toBe(false);
       socket.pass(1);
     }
     nowMs += 10_001;
-    expect(outbox.overdue(nowMs)).toBe(true);
+    expect(outbox.isStuckTooLong(nowMs)).toBe(true);
     passAll();
     expect(socket.paused).toBe(false);
   });

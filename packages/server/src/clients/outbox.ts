@@ -27,8 +27,8 @@ export interface OutboxOptions {
   /** Identifies the current turn. */
   readonly turn: () => number;
   readonly nextTurn: (run: () => void) => void;
-  /** Called when the socket has written data and {@link Outbox.low} is true. */
-  readonly onLow: () => void;
+  /** Called when the socket has written data and {@link Outbox.isBacklogLow} is true. */
+  readonly onBacklogLow: () => void;
 }
 
 /**
@@ -55,16 +55,16 @@ export class Outbox {
   /** Watches that have a response in `#large`. Their later responses must queue behind it. */
   readonly #largeWatches: Set<RequestId> = new Set();
   /** The approximate size of all queued messages. */
-  #waitingBytes = 0;
+  #queuedBytes = 0;
   /** Frames that are already encoded. They are sent before all queued messages. */
-  #frames: Uint8Array[] = [];
+  #encodedFrames: Uint8Array[] = [];
   /** The partially sent frame, and the offset of its next fragment. */
   #partialFrame: { readonly bytes: Uint8Array; at: number } | null = null;
   /** When the socket last made progress while the backlog was too large. Null while the client keeps up. */
   #stuckSinceMs: number | null = null;
   /** The bytes written to the socket in the current turn. */
   #sentThisTurn: { readonly turn: number; bytes: number } = { turn: Number.NaN, bytes: 0 };
-  #isDue = false;
+  #isSendScheduled = false;
 
   constructor(socket: ClientSocket, options: OutboxOptions) {
     this.#socket = socket;
@@ -72,14 +72,14 @@ export class Outbox {
   }
 
   /** True while the backlog is so large that the client's requests are not read. */
-  get stuck(): boolean {
+  get isStuck(): boolean {
     return this.#stuckSinceMs !== null;
   }
 
   /** Queues a message for the next {@link flush}. */
   push(message: ServerMessage): void {
     const bytes = messageBytes(message);
-    this.#waitingBytes += bytes;
+    this.#queuedBytes += bytes;
     // A goodbye counts as large, so that it is sent last.
     const isLarge = bytes >= largeBytes || message.kind === 'goodbye';
     if (!isLarge && !(message.kind === 'answer' && this.#largeWatches.has(message.requestId))) {
@@ -96,7 +96,7 @@ export class Outbox {
    */
   trySendImmediately(seen: ServerMessage | null, response: AnswerMessage): boolean {
     const socket = this.#socket;
-    if (this.#waitingBytes > 0 || this.#small.length + this.#frames.length > 0 || this.#partialFrame !== null)
+    if (this.#queuedBytes > 0 || this.#small.length + this.#encodedFrames.length > 0 || this.#partialFrame !== null)
       return false;
     if (this.isLegacyClient || socket.sendShort === undefined || socket.readyState !== socket.OPEN) return false;
     const bytes = answerBytes(response.answer);
@@ -110,7 +110,7 @@ export class Outbox {
 
   /** Sends an encoded frame immediately, or after the partially sent frame. */
   sendFrame(frame: Uint8Array): void {
-    this.#frames.push(frame);
+    this.#encodedFrames.push(frame);
     this.flush();
   }
 
@@ -119,17 +119,17 @@ export class Outbox {
    * the node stops taking such requests from a client that does not read. Live watch events arrive regardless, so the
    * next one closes the connection with `SLOW_CONSUMER`.
    */
-  get full(): boolean {
+  get isFull(): boolean {
     return this.#unsentBytes > this.#options.limits.unreadBytesMax;
   }
 
   /** True if the backlog is small enough to request the next page of a watch. */
-  get low(): boolean {
+  get isBacklogLow(): boolean {
     return this.#unsentBytes <= this.#options.limits.unreadBytesPause / 4;
   }
 
   /** True if the client has been stuck without reading for longer than `slowConsumerMs`. */
-  overdue(nowMs: number): boolean {
+  isStuckTooLong(nowMs: number): boolean {
     return this.#stuckSinceMs !== null && nowMs - this.#stuckSinceMs > this.#options.limits.slowConsumerMs;
   }
 
@@ -144,77 +144,77 @@ export class Outbox {
   /** Sends all queued messages regardless of the limits. Call it only before closing the connection. */
   flushAll(): void {
     this.#send(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
-    this.drop();
+    this.clear();
   }
 
   /** Discards all queued messages. */
-  drop(): void {
+  clear(): void {
     this.#small = [];
     this.#large = [];
-    this.#frames = [];
+    this.#encodedFrames = [];
     this.#partialFrame = null;
     this.#largeWatches.clear();
-    this.#waitingBytes = 0;
+    this.#queuedBytes = 0;
   }
 
   get #unsentBytes(): number {
-    const begunBytes = this.#partialFrame === null ? 0 : this.#partialFrame.bytes.length - this.#partialFrame.at;
-    return this.#waitingBytes + begunBytes + this.#socket.bufferedAmount;
+    const partialFrameBytes = this.#partialFrame === null ? 0 : this.#partialFrame.bytes.length - this.#partialFrame.at;
+    return this.#queuedBytes + partialFrameBytes + this.#socket.bufferedAmount;
   }
 
   /** Writes frames until the socket buffers more than `bufferedMax` bytes, or this turn's byte budget is spent. */
-  #send(bufferedMax: number, givenMax = turnBytes): void {
+  #send(bufferedMax: number, turnBytesMax = turnBytes): void {
     const turn = this.#options.turn();
     if (this.#sentThisTurn.turn !== turn) this.#sentThisTurn = { turn, bytes: 0 };
     while (this.#socket.readyState === this.#socket.OPEN && this.#socket.bufferedAmount <= bufferedMax) {
-      if (this.#sentThisTurn.bytes >= givenMax) {
+      if (this.#sentThisTurn.bytes >= turnBytesMax) {
         this.#sendNextTurn();
         return;
       }
       const frame = (this.#partialFrame ??= this.#nextFrame());
       if (frame === null) return;
       // Send in fragments, so that the socket's callback for each one shows the progress of a large message.
-      const piece = frame.bytes.subarray(frame.at, frame.at + frameBytes);
-      frame.at += piece.length;
-      this.#sentThisTurn.bytes += piece.length;
+      const fragment = frame.bytes.subarray(frame.at, frame.at + frameBytes);
+      frame.at += fragment.length;
+      this.#sentThisTurn.bytes += fragment.length;
       const fin = frame.at === frame.bytes.length;
       if (fin) this.#partialFrame = null;
-      this.#socket.send(piece, { binary: true, fin }, this.#onWritten);
+      this.#socket.send(fragment, { binary: true, fin }, this.#onWritten);
     }
   }
 
   #sendNextTurn(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
     this.#options.nextTurn(() => {
-      this.#isDue = false;
+      this.#isSendScheduled = false;
       this.#send(windowBytes);
     });
   }
 
   #nextFrame(): { readonly bytes: Uint8Array; at: number } | null {
-    const made = this.#frames.shift();
-    if (made !== undefined) return { bytes: made, at: 0 };
-    const waitingBytes = this.#waitingBytes;
+    const encoded = this.#encodedFrames.shift();
+    if (encoded !== undefined) return { bytes: encoded, at: 0 };
+    const queuedBytesBefore = this.#queuedBytes;
     const messages = this.#takeMessages();
     if (messages.length === 0) return null;
-    const bytes = waitingBytes - this.#waitingBytes;
+    const bytes = queuedBytesBefore - this.#queuedBytes;
     return { bytes: encodeFrame(this.isLegacyClient ? messages.map(forEarlierClient) : messages, bytes), at: 0 };
   }
 
   #takeMessages(): ServerMessage[] {
-    if (this.#large.length === 0 && this.#waitingBytes <= frameBytes) {
+    if (this.#large.length === 0 && this.#queuedBytes <= frameBytes) {
       const all = this.#small;
       this.#small = [];
-      this.#waitingBytes = 0;
+      this.#queuedBytes = 0;
       return all;
     }
-    const from = this.#small.length > 0 ? this.#small : this.#large;
+    const queue = this.#small.length > 0 ? this.#small : this.#large;
     let bytes = 0;
     let count = 0;
-    while (count < from.length && bytes < frameBytes) bytes += messageBytes(from[count++] as ServerMessage);
-    this.#waitingBytes -= bytes;
-    const taken = from.splice(0, count);
+    while (count < queue.length && bytes < frameBytes) bytes += messageBytes(queue[count++] as ServerMessage);
+    this.#queuedBytes -= bytes;
+    const taken = queue.splice(0, count);
     if (this.#large.length === 0) this.#largeWatches.clear();
     return taken;
   }
@@ -223,7 +223,7 @@ export class Outbox {
     if (this.#socket.readyState !== this.#socket.OPEN) return;
     if (this.#stuckSinceMs !== null) this.#resumeIfDrained();
     this.#send(windowBytes);
-    if (this.low) this.#options.onLow();
+    if (this.isBacklogLow) this.#options.onBacklogLow();
   };
 
   #resumeIfDrained(): void {

@@ -32,8 +32,8 @@ export class AppliedPositionsTracker {
 
   /** Returns the changes since `version`, which is -1 for a client that has received none. */
   since(version: number): SeenMessage {
-    const made = this.#messages.get(version);
-    if (made !== undefined) return made;
+    const cached = this.#messages.get(version);
+    if (cached !== undefined) return cached;
     const changed = [...this.#partitions.values()].filter((entry) => entry.version > version);
     const message: SeenMessage = { kind: 'seen', partitions: changed.map(({ seen }) => seen) };
     this.#messages.set(version, message);

@@ -1,4 +1,4 @@
-import { handshakeWords } from '@skerry/replica';
+import { handshakeFeatures } from '@skerry/replica';
 import { contactsOf, helloOf, type NodeServerParts } from '../node-parts.ts';
 import { BootstrapCheck, type BootstrapCheckEvents, type Contact } from '../peers/bootstrap-check.ts';
 import { cryptoRandom } from '../random.ts';
@@ -22,7 +22,7 @@ export function startBootstrapCheck(
   return new BootstrapCheck({
     ...parts,
     own: helloOf(parts),
-    features: handshakeWords,
+    features: handshakeFeatures,
     voters: contacts.filter(isVoter),
     others: contacts.filter((contact) => !isVoter(contact)),
     limits: config.peerLimits,
@@ -30,15 +30,15 @@ export function startBootstrapCheck(
     isLost: lostBy !== null,
     events: {
       agreed: events.agreed,
-      lost: (by) => {
-        reject(lostDataDirectory(config, by));
-        events.lost(by);
+      lost: (peer) => {
+        reject(lostDataDirectory(config, peer));
+        events.lost(peer);
       },
-      unknown: (by) => {
-        if (!config.autoJoin) reject(regionAlreadyExists(config.node, by));
-        events.unknown(by);
+      unknown: (peer) => {
+        if (!config.autoJoin) reject(regionAlreadyExists(config.node, peer));
+        events.unknown(peer);
       },
-      waits: (whom) => reject(waitingForVoters(config.node, whom)),
+      waits: (missingVoters) => reject(waitingForVoters(config.node, missingVoters)),
     },
   });
 }

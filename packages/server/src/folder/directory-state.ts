@@ -13,7 +13,7 @@ export type DirectoryState =
   | { readonly kind: 'member' | 'joins' | 'new' }
   | { readonly kind: 'lost'; readonly knownBy: string };
 
-const beganKey = 'server/began';
+const bootstrappedKey = 'server/began';
 const lostKey = 'server/lost';
 /**
  * Earlier versions check only whether this key exists. If it does, the node never creates a region, regardless of its
@@ -21,11 +21,11 @@ const lostKey = 'server/lost';
  */
 const joinedKey = 'server/joined';
 /** The marker of a completed join. Earlier versions wrote it whether or not the node had caught up. */
-const joined = Uint8Array.of(1);
-const joins = Uint8Array.of(2);
+const joinedMarker = Uint8Array.of(1);
+const joiningMarker = Uint8Array.of(2);
 /** Set once `--sole-survivor` has removed the other members. */
-const aloneKey = 'server/alone';
-const yes = Uint8Array.of(1);
+const soleSurvivorKey = 'server/alone';
+const presentMarker = Uint8Array.of(1);
 
 type DirectoryStateStorage = Pick<Storage, 'get' | 'scan' | 'submit'>;
 
@@ -35,8 +35,8 @@ export function readDirectoryState(storage: DirectoryStateStorage, replica: Repl
   if (lost !== undefined && !join) return { kind: 'lost', knownBy: new TextDecoder().decode(lost) };
   const { isWhole, isEmpty } = storedFacts(storage, replica);
   const marker = storage.get(joinedKey)?.[0];
-  if (marker !== undefined) return { kind: marker === joined[0] && isWhole ? 'member' : 'joins' };
-  if (storage.get(beganKey) !== undefined || !isEmpty) return { kind: 'member' };
+  if (marker !== undefined) return { kind: marker === joinedMarker[0] && isWhole ? 'member' : 'joins' };
+  if (storage.get(bootstrappedKey) !== undefined || !isEmpty) return { kind: 'member' };
   return { kind: join ? 'joins' : 'new' };
 }
 
@@ -47,31 +47,31 @@ export function hasJoined(storage: DirectoryStateStorage): boolean {
 
 /** Records that the node is one of the region's initial voters. */
 export function markBootstrapped(storage: DirectoryStateStorage): Promise<void> {
-  return write(storage, { [beganKey]: yes, [lostKey]: null, [joinedKey]: null });
+  return write(storage, { [bootstrappedKey]: presentMarker, [lostKey]: null, [joinedKey]: null });
 }
 
 export function markDataLost(storage: DirectoryStateStorage, knownBy: string): Promise<void> {
-  return write(storage, { [lostKey]: new TextEncoder().encode(knownBy), [joinedKey]: joins });
+  return write(storage, { [lostKey]: new TextEncoder().encode(knownBy), [joinedKey]: joiningMarker });
 }
 
 export function markJoining(storage: DirectoryStateStorage): Promise<void> {
-  return write(storage, { [joinedKey]: joins, [lostKey]: null });
+  return write(storage, { [joinedKey]: joiningMarker, [lostKey]: null });
 }
 
 /** Records that the node has caught up with everything that the region had committed. */
 export function markCaughtUp(storage: DirectoryStateStorage): Promise<void> {
-  return write(storage, { [joinedKey]: joined });
+  return write(storage, { [joinedKey]: joinedMarker });
 }
 
 /**
  * True if the last start with `--sole-survivor` completed, and the node has not been started without the flag since.
  */
 export function isSoleSurvivorDone(storage: DirectoryStateStorage): boolean {
-  return storage.get(aloneKey) !== undefined;
+  return storage.get(soleSurvivorKey) !== undefined;
 }
 
-export function setSoleSurvivorDone(storage: DirectoryStateStorage, isAlone: boolean): Promise<void> {
-  return write(storage, { [aloneKey]: isAlone ? yes : null });
+export function setSoleSurvivorDone(storage: DirectoryStateStorage, isDone: boolean): Promise<void> {
+  return write(storage, { [soleSurvivorKey]: isDone ? presentMarker : null });
 }
 
 function write(storage: DirectoryStateStorage, records: Readonly<Record<string, Uint8Array | null>>): Promise<void> {

@@ -30,14 +30,14 @@ export function claimDataDirectory(
   storage: Pick<Storage, 'get' | 'scan' | 'submit'>,
   replica: ReplicaId,
 ): void {
-  const written = storage.get(key);
-  const known = written === undefined ? inferOwner(storage, replica) : decodeOwner(written);
+  const record = storage.get(key);
+  const owner = record === undefined ? inferOwner(storage, replica) : decodeOwner(record);
   const problems = fields.flatMap((field) => {
-    const made = known[field];
-    return made === undefined || made === config[field] ? [] : [describe(field, made, config)];
+    const stored = owner[field];
+    return stored === undefined || stored === config[field] ? [] : [mismatchMessage(field, stored, config)];
   });
   if (problems.length > 0) throw new DataDirectoryMismatchError(problems.join(' '));
-  if (written !== undefined) return;
+  if (record !== undefined) return;
   const { cluster, region, node, partitions } = config;
   const value = new TextEncoder().encode(
     JSON.stringify({ cluster, region, node, partitions } satisfies DirectoryOwner),
@@ -60,22 +60,22 @@ function inferOwner(storage: Pick<Storage, 'get' | 'scan'>, replica: ReplicaId):
   };
 }
 
-function describe(field: keyof DirectoryOwner, made: string | number, config: Settings): string {
+function mismatchMessage(field: keyof DirectoryOwner, stored: string | number, config: Settings): string {
   const { dataFolder, etcdPort = null, consulPort = null } = config;
   if (field === 'partitions' && (etcdPort !== null || consulPort !== null)) {
     return (
-      `${dataFolder} was created with --partitions ${made}, but the etcd and Consul APIs require one partition: start without ` +
+      `${dataFolder} was created with --partitions ${stored}, but the etcd and Consul APIs require one partition: start without ` +
       'their ports, or restore a backup into a new region that has one partition.'
     );
   }
   if (field === 'partitions') {
     return (
-      `${dataFolder} was created with --partitions ${made}, not ${config.partitions}: start with --partitions ${made}, the ` +
+      `${dataFolder} was created with --partitions ${stored}, not ${config.partitions}: start with --partitions ${stored}, the ` +
       'initial partition count of the region. To add partitions, use skerry partitions split.'
     );
   }
   return (
-    `${dataFolder} contains the data of ${field} ${made}, not ${config[field]}: start with --${field} ${made}, ` +
+    `${dataFolder} contains the data of ${field} ${stored}, not ${config[field]}: start with --${field} ${stored}, ` +
     'or choose another directory with --data-folder.'
   );
 }

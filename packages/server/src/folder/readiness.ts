@@ -19,7 +19,7 @@ export class Readiness {
    * Set while the node is not a member of its region. It takes effect only once the node has begun to serve, because a
    * joining node is not a member at first either.
    */
-  #removal: NotReadyReason | null = null;
+  #removalReason: NotReadyReason | null = null;
 
   constructor(apis: readonly ClientApi[], log: Logger) {
     this.#apis = apis;
@@ -28,7 +28,7 @@ export class Readiness {
 
   /** Why the node is not ready, or null if it is ready. */
   get notReadyReason(): NotReadyReason | null {
-    return this.#startupReason ?? this.#removal;
+    return this.#startupReason ?? this.#removalReason;
   }
 
   /** Ends the startup. The APIs accept requests from now on, unless the node has been removed. */
@@ -38,18 +38,18 @@ export class Readiness {
   }
 
   /** Sets the reason for a removed node, or null if the node is a member. */
-  setRemoval(removal: NotReadyReason | null): void {
-    if (removal?.detail === this.#removal?.detail) return;
-    this.#removal = removal;
+  setRemovalReason(removalReason: NotReadyReason | null): void {
+    if (removalReason?.detail === this.#removalReason?.detail) return;
+    this.#removalReason = removalReason;
     if (this.#startupReason === null) this.#updateApis();
   }
 
   #updateApis(): void {
-    const removal = this.#removal;
-    if (removal !== null) this.#log.warn({ code: removal.code }, `not ready: ${removal.detail}`);
+    const removalReason = this.#removalReason;
+    if (removalReason !== null) this.#log.warn({ code: removalReason.code }, `not ready: ${removalReason.detail}`);
     for (const api of this.#apis) {
-      if (removal === null) api.start();
-      else api.rejectClients(removal);
+      if (removalReason === null) api.start();
+      else api.rejectClients(removalReason);
     }
   }
 

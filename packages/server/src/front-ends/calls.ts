@@ -65,7 +65,8 @@ export class FrontEndCalls {
       identity: () => caller.login?.identity ?? null,
       authenticate: () => caller.authenticate?.() ?? null,
       problem: () => caller.problem(),
-      call: (operation, deadlineMs, receiver) => this.#call(caller, { operation, timeoutMs: deadlineMs }, receiver),
+      call: (operation, overallTimeoutMs, receiver) =>
+        this.#call(caller, { operation, timeoutMs: overallTimeoutMs }, receiver),
       whenLimited: (overLimit) => this.callerFor(new CallerView(caller, overLimit)),
     };
   }
@@ -106,15 +107,15 @@ export class FrontEndCalls {
     return call;
   }
 
-  #open(call: Call, caller: Caller, { operation, timeoutMs: deadlineMs }: ClientRequest): void {
+  #open(call: Call, caller: Caller, { operation, timeoutMs: overallTimeoutMs }: ClientRequest): void {
     const { requests } = this.#options;
-    const timeoutMs = deadlineMs === null ? null : Math.min(deadlineMs, quorumWaitMs);
+    const timeoutMs = overallTimeoutMs === null ? null : Math.min(overallTimeoutMs, quorumWaitMs);
     if (isWrite(operation)) {
       // A front end requires a region with one partition.
       call.write = this.#sessions.begin({ partition: 0, caller: callerKey(caller), consistent: true });
       call.handle = requests.open(call, { operation, id: call.write.id, timeoutMs }, caller);
     } else {
-      call.deadlineMs = deadlineMs ?? undefined;
+      call.overallTimeoutMs = overallTimeoutMs ?? undefined;
       call.handle = requests.open(call, { operation, timeoutMs }, caller);
     }
   }
@@ -133,7 +134,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   write: PooledWrite | null = null;
   waitsForChange = false;
   /** The client's overall timeout, as a duration. The request's own timeout only detects a missing quorum. */
-  deadlineMs: number | undefined = undefined;
+  overallTimeoutMs: number | undefined = undefined;
   /** Null once the call has ended. */
   list: LinkedList<Call> | null = null;
   previous: Call | null = null;
@@ -148,7 +149,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   onAnswer(_tag: number, answer: Answer): void {
     if (!isWatch(answer)) {
       this.list?.remove(this);
-      this.write?.end(answer);
+      this.write?.release(answer);
     }
     this.#deliver(answer);
   }
@@ -163,7 +164,7 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
     if (this.list === null) return;
     this.list.remove(this);
     if (this.handle !== null) this.#options.requests.cancel(this.handle);
-    this.write?.end(null);
+    this.write?.release(null);
   }
 
   ready(): void {

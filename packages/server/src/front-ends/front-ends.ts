@@ -28,7 +28,7 @@ export interface FrontEndSources extends Pick<FrontEndCallsOptions, 'clusterNowM
 export type FrontEndUrls = { readonly [Name in ProtocolName as `${Name}Url`]?: string };
 
 /** The prefix of the peer handshake entry that carries a node's etcd URL, for etcd's member list. */
-const etcdWord = 'etcd=';
+const etcdFeaturePrefix = 'etcd=';
 /** How long the last responses may take to reach their clients when the node stops. */
 const flushMsMax = 250;
 
@@ -57,14 +57,14 @@ export class FrontEnds implements ClientApi {
   /** The entries that this node adds to its features in the peer handshake. */
   get handshakeFeatures(): readonly string[] {
     const { etcdUrl } = this.#urls;
-    return etcdUrl === undefined ? [] : [etcdWord + Buffer.from(etcdUrl).toString('base64url')];
+    return etcdUrl === undefined ? [] : [etcdFeaturePrefix + Buffer.from(etcdUrl).toString('base64url')];
   }
 
   /** Records the etcd URL from a peer's handshake. */
   recordPeerHandshake(node: NodeId, features: ReadonlySet<string>): void {
-    const word = [...features].find((feature) => feature.startsWith(etcdWord));
-    if (word === undefined) this.#etcdUrls.delete(node);
-    else this.#etcdUrls.set(node, Buffer.from(word.slice(etcdWord.length), 'base64url').toString());
+    const entry = [...features].find((feature) => feature.startsWith(etcdFeaturePrefix));
+    if (entry === undefined) this.#etcdUrls.delete(node);
+    else this.#etcdUrls.set(node, Buffer.from(entry.slice(etcdFeaturePrefix.length), 'base64url').toString());
   }
 
   /** Opens the configured ports. Their URLs have the host of `clientUrl`. */
@@ -105,13 +105,13 @@ export class FrontEnds implements ClientApi {
     this.#calls.drain();
     await untilDrained(() => this.#running.every((running) => running.isDrained()), drainMs, isRemoved);
     await this.#calls.stop(Math.max(0, deadlineMs - performance.now()), isRemoved);
-    let stopping = this.#running.length;
+    let runningCount = this.#running.length;
     for (const running of this.#running)
       void running
         .stop()
         .catch((error: unknown) => this.#logError(error))
-        .then(() => stopping--);
-    await pollUntil(() => stopping === 0, flushMsMax);
+        .then(() => runningCount--);
+    await pollUntil(() => runningCount === 0, flushMsMax);
     this.terminate();
   }
 

@@ -45,7 +45,7 @@ export function addAccessRoutes(app: FastifyInstance, dispatcher: HttpDispatcher
       author: caller?.author ?? null,
       isOn: table.isOn,
       rules: caller?.rights()?.rules ?? [],
-      limit: caller?.meter()?.limit ?? {},
+      limit: caller?.limiter()?.limit ?? {},
       ...(caller?.login && { login: caller.login }),
     };
   });
@@ -96,16 +96,15 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
   const { table } = admin.access;
   app.post('/v1/access/tokens', async (request, reply) => {
     admin.authorize(request);
-    const order = readJson(request.headers['content-type'], request.body, tokenRequestSchema);
+    const body = readJson(request.headers['content-type'], request.body, tokenRequestSchema);
     const nowMs = Date.now();
-    admin.requireRoles(order.roles);
-    if (order.endMs !== null && order.endMs <= nowMs)
-      throw new HttpError('BAD_REQUEST', 'endMs: must be in the future');
+    admin.requireRoles(body.roles);
+    if (body.endMs !== null && body.endMs <= nowMs) throw new HttpError('BAD_REQUEST', 'endMs: must be in the future');
     const { id, text, hash } = newToken();
-    const record: TokenRecord = { ...order, hash, madeMs: nowMs };
+    const record: TokenRecord = { ...body, hash, madeMs: nowMs };
     await admin.store(reply, tokenKey(id), record);
-    admin.audit(request, 'made a token', { token: id, ...order });
-    return reply.code(201).send({ id, ...order, token: text });
+    admin.audit(request, 'made a token', { token: id, ...body });
+    return reply.code(201).send({ id, ...body, token: text });
   });
   app.put(`${tokensPath}*`, async (request, reply) => {
     admin.authorize(request);
@@ -127,11 +126,11 @@ function addTokenRoutes(app: FastifyInstance, admin: AccessAdmin): void {
 }
 
 /** Finds a token by its ID, or by its name if that is unique. */
-function findToken(tokens: ReadonlyMap<string, TokenRecord>, given: string): readonly [string, TokenRecord] {
-  const matches = [...tokens].filter(([id, { name }]) => (tokens.has(given) ? id : name) === given);
+function findToken(tokens: ReadonlyMap<string, TokenRecord>, idOrName: string): readonly [string, TokenRecord] {
+  const matches = [...tokens].filter(([id, { name }]) => (tokens.has(idOrName) ? id : name) === idOrName);
   const [found] = matches;
-  if (found === undefined) throw new HttpError('NOT_FOUND', `token ${given} does not exist`);
+  if (found === undefined) throw new HttpError('NOT_FOUND', `token ${idOrName} does not exist`);
   if (matches.length === 1) return found;
   const ids = matches.map(([id]) => id).join(', ');
-  throw new HttpError('BAD_REQUEST', `${matches.length} tokens are named ${given}: specify one of the IDs ${ids}`);
+  throw new HttpError('BAD_REQUEST', `${matches.length} tokens are named ${idOrName}: specify one of the IDs ${ids}`);
 }

@@ -25,7 +25,7 @@ export interface AppOptions {
   readonly tls?: ServerTls | null;
 }
 
-interface Problems {
+interface ErrorContext {
   readonly log: Logger;
   readonly onError: (error: HttpError) => void;
   readonly region: string | null;
@@ -64,7 +64,7 @@ export function makeApp(
       void sendProblem(reply as FastifyReply, error, problems);
     },
   });
-  const problems: Problems = { log, onError, region, methods: new AllowedMethods(app) };
+  const problems: ErrorContext = { log, onError, region, methods: new AllowedMethods(app) };
   const pipelines = new Pipelines({ unreadMsMax, onCutOff: () => onError(new HttpError('SLOW_CONSUMER', '')) });
   app.addHook('onRequest', async ({ raw }, reply) => pipelines.enter(raw.socket, reply.raw));
   app.addHook('onRequest', async (request, reply) => {
@@ -106,10 +106,10 @@ function requireAuthenticated({ raw, routeOptions }: FastifyRequest, caller: Cal
  */
 function handleUnrouted({ method, url }: FastifyRequest, reply: FastifyReply, methods: AllowedMethods): FastifyReply {
   const path = pathOf(url);
-  const taken = methods.at(path);
-  if (taken.length === 0) throw new HttpError('NOT_FOUND', path);
+  const allowed = methods.at(path);
+  if (allowed.length === 0) throw new HttpError('NOT_FOUND', path);
   if (method !== 'OPTIONS') throw new HttpError('METHOD_NOT_ALLOWED', `${method} ${path}`);
-  return answerPreflight(reply, taken);
+  return answerPreflight(reply, allowed);
 }
 
 /**
@@ -156,7 +156,7 @@ function refuseSocket(socket: Socket, refusal: HttpError, region: string | null)
 function sendProblem(
   reply: FastifyReply,
   error: Error & { readonly code?: string },
-  { log, onError, region, methods }: Problems,
+  { log, onError, region, methods }: ErrorContext,
 ): FastifyReply {
   const known = error instanceof HttpError ? error : problemOfFastify(error, reply);
   // Some errors occur before the hook that sets this header.
@@ -189,9 +189,9 @@ function problemOfFastify(
     case 'FST_ERR_CTP_BODY_TOO_LARGE': {
       const { bodyLimit, config } = request.routeOptions;
       const size = request.headers['content-length'];
-      const has = size === undefined ? 'is too large' : `has ${size} bytes`;
+      const sizeText = size === undefined ? 'is too large' : `has ${size} bytes`;
       const setting = config.limit ?? 'clientLimits.httpJsonBytesMax';
-      const detail = `the body ${has}, the limit is ${bodyLimit}; to allow more, raise ${setting} on the nodes`;
+      const detail = `the body ${sizeText}, the limit is ${bodyLimit}; to allow more, raise ${setting} on the nodes`;
       return new HttpError('VALUE_TOO_LARGE', detail);
     }
     case 'FST_ERR_BAD_URL':

@@ -1,6 +1,13 @@
 import { type ReplicaId, replicaId } from '@skerry/base';
 import { parseReceipt, type After } from '@skerry/protocol';
-import { dropCoveredMarks, isOfKey, positionsOfKey, type Causality, type KeyAnswer, type Seen } from '@skerry/replica';
+import {
+  dropCoveredMarks,
+  coversKey,
+  positionsOfKey,
+  type Causality,
+  type KeyAnswer,
+  type Seen,
+} from '@skerry/replica';
 import { HttpError } from './problem.ts';
 
 /**
@@ -17,14 +24,14 @@ const dotsMax = 100;
  * KiB (nginx), and applications to 16 KiB (Node), so a longer token would make an accepted write appear to fail. The
  * least recently used partitions are dropped first.
  */
-const readBytesMax = 1_800;
-const writtenBytesMax = 1_000;
+const positionBytesMax = 1_800;
+const dotBytesMax = 1_000;
 
-const part = /^(0|[1-9][0-9]{0,4}):([^:]*):([^:]*)$/;
-const item = /^([0-9a-f]{1,12})-(0|[1-9][0-9]{0,15})$/;
+const partitionPattern = /^(0|[1-9][0-9]{0,4}):([^:]*):([^:]*)$/;
+const itemPattern = /^([0-9a-f]{1,12})-(0|[1-9][0-9]{0,15})$/;
 
 /** A key, and the region's number of initial partitions (`roots`). */
-interface OneKey {
+interface KeyScope {
   readonly key: string;
   readonly roots: number;
 }
@@ -33,7 +40,7 @@ interface OneKey {
  * The session's state for one partition: log positions by origin, and the dots of quorum-less writes that no position
  * covers yet.
  */
-interface SeenPart {
+interface PartitionState {
   readonly positions: Map<ReplicaId, number>;
   dots: Causality['dots'];
 }
@@ -47,23 +54,23 @@ interface SeenPart {
  * replicas in hexadecimal.
  */
 export class CausalToken {
-  readonly #parts = new Map<number, SeenPart>();
+  readonly #partitions = new Map<number, PartitionState>();
 
   /** Throws {@link HttpError} if the text is malformed or names a partition that does not exist. */
   static parse(text: string, partitionCount: number): CausalToken {
     const token = new CausalToken();
     for (const piece of text === '' ? [] : text.split('/')) {
-      const match = part.exec(piece);
-      if (match === null || Number(match[1]) >= partitionCount) throw bad();
+      const match = partitionPattern.exec(piece);
+      if (match === null || Number(match[1]) >= partitionCount) throw invalidToken();
       const positions = new Map(parseItems(match[2] ?? '').map(({ replica, sequence }) => [replica, sequence]));
-      token.#parts.set(Number(match[1]), { positions, dots: parseItems(match[3] ?? '') });
+      token.#partitions.set(Number(match[1]), { positions, dots: parseItems(match[3] ?? '') });
     }
     return token;
   }
 
   /** Returns the positions and dots of one partition, or of all partitions if `only` is null. */
   after(only: number | null): After['partitions'] {
-    return [...this.#parts].flatMap(([partition, { positions, dots }]) =>
+    return [...this.#partitions].flatMap(([partition, { positions, dots }]) =>
       only === null || only === partition
         ? { partition, positions: Array.from(positions, ([origin, sequence]) => ({ origin, sequence })), dots }
         : [],
@@ -74,8 +81,8 @@ export class CausalToken {
    * Merges the applied positions on which a response depends. If `only` is set, the response concerns one key, and the
    * positions of split partitions that do not hold the key are omitted to save space.
    */
-  mergeApplied({ partition, positions, promoted }: Seen['partitions'][number], only: OneKey | null = null): void {
-    const known = this.#part(partition);
+  mergeApplied({ partition, positions, promoted }: Seen['partitions'][number], only: KeyScope | null = null): void {
+    const known = this.#touchPartition(partition);
     for (const { origin, sequence } of only === null ? positions : positionsOfKey(positions, only.key, only.roots)) {
       known.positions.set(origin, Math.max(sequence, known.positions.get(origin) ?? 0));
     }
@@ -85,7 +92,7 @@ export class CausalToken {
       (dot) =>
         dot.replica !== promoted.replica ||
         dot.sequence > promoted.sequence ||
-        (only !== null && !isOfKey(dot, only.key, only.roots)),
+        (only !== null && !coversKey(dot, only.key, only.roots)),
     );
   }
 
@@ -93,25 +100,25 @@ export class CausalToken {
   recordWrite({ receipt }: KeyAnswer): void {
     const name = receipt === undefined ? null : parseReceipt(receipt);
     if (name === null) return;
-    const known = this.#part(name.partition);
+    const known = this.#touchPartition(name.partition);
     known.dots = [...known.dots, name.dot].slice(-dotsMax);
   }
 
   toString(): string {
-    const pieces = Array.from(this.#parts, ([partition, { positions, dots }]) => ({
+    const pieces = Array.from(this.#partitions, ([partition, { positions, dots }]) => ({
       partition,
       positions: positionsText(positions),
       dots: dots.map(({ replica, sequence }) => itemText(replica, sequence)),
       /** How many of the newest dots fit in the token. */
       told: 0,
     })).reverse();
-    let left = readBytesMax;
+    let bytesLeft = positionBytesMax;
     const fits = ({ length }: string): boolean => {
-      left -= length + 1;
-      return left >= 0;
+      bytesLeft -= length + 1;
+      return bytesLeft >= 0;
     };
     const kept = pieces.filter(({ partition, positions }) => fits(`${partition}:${positions}:`));
-    left = Math.max(0, left) + writtenBytesMax;
+    bytesLeft = Math.max(0, bytesLeft) + dotBytesMax;
     // Add the newest dot of each partition, then the second newest, and so on.
     const roundsMax = Math.max(0, ...kept.map(({ dots }) => dots.length));
     for (let round = 0; round < roundsMax; round++)
@@ -127,20 +134,20 @@ export class CausalToken {
       .join('/');
   }
 
-  #part(partition: number): SeenPart {
-    const known = this.#parts.get(partition) ?? { positions: new Map<ReplicaId, number>(), dots: [] };
+  #touchPartition(partition: number): PartitionState {
+    const known = this.#partitions.get(partition) ?? { positions: new Map<ReplicaId, number>(), dots: [] };
     // Reinsert the partition to keep the map in least-recently-used order.
-    this.#parts.delete(partition);
-    this.#parts.set(partition, known);
+    this.#partitions.delete(partition);
+    this.#partitions.set(partition, known);
     return known;
   }
 }
 
 function parseItems(text: string): Causality['dots'] {
   return (text === '' ? [] : text.split('+')).map((piece) => {
-    const match = item.exec(piece);
+    const match = itemPattern.exec(piece);
     const sequence = Number(match?.[2]);
-    if (match === null || !Number.isSafeInteger(sequence)) throw bad();
+    if (match === null || !Number.isSafeInteger(sequence)) throw invalidToken();
     return { replica: replicaId(Number.parseInt(match[1] ?? '', 16)), sequence };
   });
 }
@@ -148,7 +155,7 @@ function parseItems(text: string): Causality['dots'] {
 /** Omits the earliest positions if one partition has more than fit into the header. */
 function positionsText(positions: ReadonlyMap<ReplicaId, number>): string {
   const text = Array.from(positions, ([replica, sequence]) => itemText(replica, sequence)).join('+');
-  const excess = text.length - (readBytesMax - '65535::/'.length);
+  const excess = text.length - (positionBytesMax - '65535::/'.length);
   return excess <= 0 ? text : text.slice(text.indexOf('+', excess - 1) + 1);
 }
 
@@ -156,6 +163,6 @@ function itemText(replica: ReplicaId, sequence: number): string {
   return `${replica.toString(16)}-${sequence}`;
 }
 
-function bad(): HttpError {
+function invalidToken(): HttpError {
   return new HttpError('BAD_REQUEST', `${sessionHeader}: not a valid session token for this cluster`);
 }

@@ -7,7 +7,7 @@ const mediaTypes: Readonly<Record<Representation, string>> = {
   text: 'text/plain',
 };
 
-interface Range {
+interface MediaRange {
   readonly type: string;
   readonly weight: number;
 }
@@ -20,17 +20,17 @@ interface Range {
 export function negotiateRepresentation(accept: string | undefined, isRaw: boolean): Representation {
   const ranges = readRanges(accept ?? '');
   const forms: readonly Representation[] = isRaw ? ['bytes', 'text'] : ['json', 'bytes', 'text'];
-  const liked = forms
+  const acceptable = forms
     .map((form) => ({ form, ...preferenceOf(mediaTypes[form], ranges) }))
     .filter(({ weight }) => weight > 0)
     .sort((a, b) => b.weight - a.weight || b.exactness - a.exactness || a.place - b.place);
-  return liked[0]?.form ?? forms[0] ?? 'json';
+  return acceptable[0]?.form ?? forms[0] ?? 'json';
 }
 
 /** Returns the preference for `type` from the most specific media range that covers it. */
 function preferenceOf(
   type: string,
-  ranges: readonly Range[],
+  ranges: readonly MediaRange[],
 ): { readonly weight: number; readonly exactness: number; readonly place: number } {
   const covering = [type, type.replace(/\/.*/, '/*'), '*/*'];
   for (const [at, range] of covering.entries()) {
@@ -41,7 +41,7 @@ function preferenceOf(
   return { weight: 0, exactness: 0, place: 0 };
 }
 
-function readRanges(accept: string): Range[] {
+function readRanges(accept: string): MediaRange[] {
   return accept
     .toLowerCase()
     .split(',')

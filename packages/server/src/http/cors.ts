@@ -11,11 +11,11 @@ const preflightSecondsMax = '600';
  * Adds the CORS headers for an allowed origin. Throws {@link HttpError} for any other foreign origin, because its page
  * could write even without reading the response.
  */
-export function applyCors(reply: FastifyReply, sender: OriginKind): void {
+export function applyCors(reply: FastifyReply, originKind: OriginKind): void {
   const { origin } = reply.request.headers;
   reply.header('vary', 'Origin');
-  if (sender === 'foreign') throw new HttpError('BAD_REQUEST', foreignOriginMessage(reply.request));
-  if (sender !== 'listed' || origin === undefined) return;
+  if (originKind === 'foreign') throw new HttpError('BAD_REQUEST', foreignOriginMessage(reply.request));
+  if (originKind !== 'listed' || origin === undefined) return;
   reply.header('access-control-allow-origin', origin).header('access-control-expose-headers', exposedHeaders);
 }
 
@@ -23,10 +23,10 @@ export function applyCors(reply: FastifyReply, sender: OriginKind): void {
 export function answerPreflight(reply: FastifyReply, methods: readonly string[]): FastifyReply {
   const allow = methods.join(', ');
   reply.header('allow', allow);
-  const asked = reply.request.headers['access-control-request-headers'];
+  const requestedHeaders = reply.request.headers['access-control-request-headers'];
   if (reply.hasHeader('access-control-allow-origin')) {
     reply.header('access-control-allow-methods', allow).header('access-control-max-age', preflightSecondsMax);
-    if (asked !== undefined) reply.header('access-control-allow-headers', asked);
+    if (requestedHeaders !== undefined) reply.header('access-control-allow-headers', requestedHeaders);
   }
   return reply.code(204).send();
 }

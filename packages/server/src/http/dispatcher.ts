@@ -25,7 +25,7 @@ import type { ClientLimits } from '../limits.ts';
 import type { OpenRequests } from '../requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
-import { carrierOf, idempotencyOf } from './idempotency.ts';
+import { carrierTransaction, idempotencyOf } from './idempotency.ts';
 import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
 import { SessionPool } from '../session-pool.ts';
@@ -73,7 +73,7 @@ export class HttpDispatcher {
   readonly #options: HttpDispatcherOptions;
   readonly #sessions: SessionPool;
   /** One callback for each pending operation, which fails it with `STOPPING`. */
-  readonly #open = new Set<() => void>();
+  readonly #pendingAborts = new Set<() => void>();
   #isStopped = false;
   /** The session token of each HTTP request. It accumulates over all operations of that request. */
   readonly #tokens = new WeakMap<FastifyReply, CausalToken>();
@@ -104,7 +104,7 @@ export class HttpDispatcher {
    */
   stop(): void {
     this.#isStopped = true;
-    for (const end of this.#open) end();
+    for (const end of this.#pendingAborts) end();
   }
 
   /** Reads the query of a route that also accepts `regions`, which, like `skipSchema`, applies to every call of the request. */
@@ -186,13 +186,13 @@ export class HttpDispatcher {
     if (answer.kind === 'error' && answer.code === 'SESSION_EXPIRED' && answer.ticket === undefined)
       answer = await this.#attempt(reply, request, attempt);
     if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && idempotency !== undefined)
-      answer = await this.#unlessApplied(reply, answer, { key, timeoutMs, idempotency, operation });
+      answer = await this.#earlierResultOr(reply, answer, { key, timeoutMs, idempotency, operation });
     this.#updateSessionToken(reply, { keys, answer });
     return answer;
   }
 
   /** A request with the same idempotency key may have been applied before the node knew the schema (I8). */
-  async #unlessApplied(
+  async #earlierResultOr(
     reply: FastifyReply,
     violation: Extract<Answer, { kind: 'error' }>,
     { key, timeoutMs, idempotency, operation }: WriteOptions & { idempotency: Idempotency; operation: WriteOperation },
@@ -200,7 +200,7 @@ export class HttpDispatcher {
     // A quorum-less attempt can be pending on any node, and its retry must not wait for a quorum.
     if (!('consistent' in operation) || operation.consistent) {
       const lookup = { key, timeoutMs, idempotency: { ...idempotency, mode: 'lookup' } } as const;
-      const earlier = await this.write(reply, carrierOf(key), lookup);
+      const earlier = await this.write(reply, carrierTransaction(key), lookup);
       if ('outcome' in earlier && !earlier.timeout) return earlier.outcome === 'refused' ? violation : earlier;
     }
     const detail = `${violation.detail}; an earlier request with this Idempotency-Key may have been applied`;
@@ -230,8 +230,8 @@ export class HttpDispatcher {
     const { client, sequence } = write.id;
     const ticket = ticketText({ region: this.region as RegionId, partition, client, sequence });
     const id = idempotency === undefined ? write.id : { ...write.id, idempotency };
-    const answer = await this.#ask(reply, { ...request, id }, { ticket, onGone: () => write.end(null) });
-    write.end(answer);
+    const answer = await this.#ask(reply, { ...request, id }, { ticket, onGone: () => write.release(null) });
+    write.release(answer);
     return answer;
   }
 
@@ -268,19 +268,19 @@ export class HttpDispatcher {
     if (this.#isStopped) return stopping;
     // A lease exists only in its own region.
     const regions = request.operation.kind.startsWith('lease') ? undefined : this.#regions.get(reply);
-    const asked = regions === undefined ? request : { ...request, regions };
-    const { answer, cancel, end } = this.#options.requests.ask(asked, callerOf(reply.request.raw));
+    const withRegions = regions === undefined ? request : { ...request, regions };
+    const { answer, cancel, end } = this.#options.requests.ask(withRegions, callerOf(reply.request.raw));
     const stop = (): void => end(write === undefined ? stopping : { ...stopping, ticket: write.ticket });
-    const gone = (): void => {
+    const onDisconnect = (): void => {
       cancel();
       write?.onGone();
-      this.#open.delete(stop);
+      this.#pendingAborts.delete(stop);
     };
-    this.#open.add(stop);
-    reply.raw.once('close', gone);
+    this.#pendingAborts.add(stop);
+    reply.raw.once('close', onDisconnect);
     return answer.finally(() => {
-      reply.raw.off('close', gone);
-      this.#open.delete(stop);
+      reply.raw.off('close', onDisconnect);
+      this.#pendingAborts.delete(stop);
     });
   }
 }

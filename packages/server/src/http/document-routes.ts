@@ -7,7 +7,7 @@ import { DocumentError, type Chunk, type DocumentJob, type JobResults, type Patc
 import type { ClientLimits } from '../limits.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody, problemOf, requireInTime } from './bodies.ts';
-import { failing } from './idempotency.ts';
+import { withFailure } from './idempotency.ts';
 import { bodyText, readContentType } from './json.ts';
 import { countdown, pathRest, timeoutMsOf, type Parameters } from './parameters.ts';
 import { rejectPreconditions } from './preconditions.ts';
@@ -102,41 +102,47 @@ export class DocumentRoutes {
     const key = pathRest(reply.request.url, prefix);
     const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w']);
     rejectPreconditions(reply.request);
-    const given = readPatch(reply);
+    const patchBody = readPatch(reply);
     const idempotency = dispatcher.idempotency(reply, key);
-    const leftMs = countdown(timeoutMsOf(parameters));
+    const remainingMs = countdown(timeoutMsOf(parameters));
     const read = await dispatcher.readKey(reply, { kind: 'read', key, type: 'document' }, parameters);
     const view = documentIn(read);
-    const patching = { reply, key, view, parameters, idempotency, timeoutMs: leftMs() };
+    const context = { reply, key, view, parameters, idempotency, timeoutMs: remainingMs() };
     const chunks = view?.chunks ?? [];
-    const compacts = chunks.length >= randomInt(compactChunks.min, compactChunks.max) && this.#mayCompact(patching);
+    const compacts =
+      chunks.length >= randomInt(compactChunks.min, compactChunks.max) && this.#tryClaimCompaction(context);
     let change: Chunk | null;
     try {
-      change = await this.#run(reply, view, { kind: 'patch', chunks, ...given, actor: actorFor(chunks, idempotency) });
+      change = await this.#run(reply, view, {
+        kind: 'patch',
+        chunks,
+        ...patchBody,
+        actor: actorFor(chunks, idempotency),
+      });
     } catch (error) {
       // A patch that an earlier attempt applied may no longer fit the document.
-      const earlier = error instanceof HttpError ? await this.#failed(patching, error) : null;
+      const earlier = error instanceof HttpError ? await this.#handleFailure(context, error) : null;
       if (earlier === null) throw error;
       return sendWritten(reply, earlier, dispatcher.region);
     }
     const written =
-      change === null ? await this.#unchanged(patching, read) : await this.#write(patching, change, compacts);
+      change === null ? await this.#handleNoOp(context, read) : await this.#write(context, change, compacts);
     return sendWritten(reply, read.behind === undefined ? written : { ...written, behind: true }, dispatcher.region);
   }
 
-  async #write(patching: PatchContext, change: Chunk, compacts: boolean): Promise<KeyAnswer> {
-    const write = (): Promise<Answer> => this.#update(patching, { type: 'document', action: 'change', ...change });
-    if (compacts) await this.#compact(patching);
+  async #write(context: PatchContext, change: Chunk, compacts: boolean): Promise<KeyAnswer> {
+    const write = (): Promise<Answer> => this.#update(context, { type: 'document', action: 'change', ...change });
+    if (compacts) await this.#compact(context);
     const answer = await write();
     const isFull = answer.kind === 'error' && answer.code === 'LIMIT_EXCEEDED' && answer.ticket === undefined;
-    if (!isFull || compacts || !this.#mayCompact(patching)) return expectAnswer(answer, 'key');
-    await this.#compact(patching);
+    if (!isFull || compacts || !this.#tryClaimCompaction(context)) return expectAnswer(answer, 'key');
+    await this.#compact(context);
     return expectAnswer(await write(), 'key');
   }
 
-  async #unchanged(patching: PatchContext, { version }: KeyAnswer): Promise<KeyAnswer> {
-    const { reply, parameters, timeoutMs } = patching;
-    const earlier = await this.#earlierAttempt(inMode(patching, 'mark'));
+  async #handleNoOp(context: PatchContext, { version }: KeyAnswer): Promise<KeyAnswer> {
+    const { reply, parameters, timeoutMs } = context;
+    const earlier = await this.#earlierAttempt(inMode(context, 'mark'));
     if (earlier !== null) return { ...earlier, version: earlier.version ?? version };
     const answer = { kind: 'key', valid: true, timeout: false, value: null, version, outcome: 'applied' } as const;
     if ((parameters.regions ?? 1) === 1) return answer;
@@ -152,29 +158,29 @@ export class DocumentRoutes {
    * Records a conflict, so that a retry returns it even if the patch would apply by then. Returns the result of an
    * earlier attempt, or null.
    */
-  async #failed(patching: PatchContext, { problem: { code, detail } }: HttpError): Promise<KeyAnswer | null> {
-    const { idempotency, parameters, timeoutMs } = patching;
-    if (idempotency === undefined || code !== 'PATCH_CONFLICT') return this.#earlierAttempt(inMode(patching, 'lookup'));
-    const recording = { ...patching, idempotency: failing(idempotency, { code, detail }) };
+  async #handleFailure(context: PatchContext, { problem: { code, detail } }: HttpError): Promise<KeyAnswer | null> {
+    const { idempotency, parameters, timeoutMs } = context;
+    if (idempotency === undefined || code !== 'PATCH_CONFLICT') return this.#earlierAttempt(inMode(context, 'lookup'));
+    const recording = { ...context, idempotency: withFailure(idempotency, { code, detail }) };
     if (parameters.consistent !== false) return this.#earlierAttempt(recording);
     // An earlier attempt may still be pending. Only a quorum can record the conflict, and the caller must not depend on one.
-    const pending = await this.#earlierAttempt(inMode(patching, 'lookup'));
+    const pending = await this.#earlierAttempt(inMode(context, 'lookup'));
     if (pending !== null) return pending;
-    const briefly = { ...recording, parameters: {}, timeoutMs: Math.min(timeoutMs ?? Infinity, recordTimeoutMs) };
-    const answer = await this.#update(briefly, noChange);
+    const shortAttempt = { ...recording, parameters: {}, timeoutMs: Math.min(timeoutMs ?? Infinity, recordTimeoutMs) };
+    const answer = await this.#update(shortAttempt, noChange);
     if (answer.kind === 'error' && answer.code === 'PATCH_CONFLICT') throw problemOf(answer);
     return answer.kind === 'key' && answer.valid ? answer : null;
   }
 
   /** The result that the region has for the request's idempotency key, or null. A recorded conflict is thrown. */
-  async #earlierAttempt(patching: PatchContext): Promise<KeyAnswer | null> {
-    if (patching.idempotency === undefined) return null;
-    const answer = expectAnswer(await this.#update(patching, noChange), 'key');
+  async #earlierAttempt(context: PatchContext): Promise<KeyAnswer | null> {
+    if (context.idempotency === undefined) return null;
+    const answer = expectAnswer(await this.#update(context, noChange), 'key');
     requireInTime(answer);
     return answer.outcome === 'refused' ? null : answer;
   }
 
-  #mayCompact({ reply, key, view }: PatchContext): boolean {
+  #tryClaimCompaction({ reply, key, view }: PatchContext): boolean {
     if (view === null || view.chunks.length < 2 || this.#compacting.has(key) || reply.raw.destroyed) return false;
     this.#compacting.add(key);
     reply.raw.once('close', () => this.#compacting.delete(key));
@@ -185,13 +191,13 @@ export class DocumentRoutes {
    * Compacts the document on a best-effort basis. The patch does not depend on the outcome, and a later patch tries
    * again.
    */
-  async #compact(patching: PatchContext): Promise<void> {
-    const { reply, view, timeoutMs } = patching;
+  async #compact(context: PatchContext): Promise<void> {
+    const { reply, view, timeoutMs } = context;
     if (view === null) return;
     const compacted = await this.#run(reply, view, { kind: 'compact', chunks: view.chunks }).catch(() => null);
     if (compacted === null) return;
     await this.#update(
-      { ...patching, idempotency: undefined, timeoutMs: Math.min(timeoutMs ?? compactTimeoutMs, compactTimeoutMs) },
+      { ...context, idempotency: undefined, timeoutMs: Math.min(timeoutMs ?? compactTimeoutMs, compactTimeoutMs) },
       { type: 'document', action: 'compact', ...compacted, context: view.context },
     );
   }
@@ -212,9 +218,9 @@ export class DocumentRoutes {
   }
 }
 
-function inMode(patching: PatchContext, mode: 'lookup' | 'mark'): PatchContext {
-  const { idempotency } = patching;
-  return { ...patching, idempotency: idempotency && { ...idempotency, mode } };
+function inMode(context: PatchContext, mode: 'lookup' | 'mark'): PatchContext {
+  const { idempotency } = context;
+  return { ...context, idempotency: idempotency && { ...idempotency, mode } };
 }
 
 function throwAsProblem(error: unknown): never {

@@ -60,7 +60,7 @@ export class HttpApi {
   readonly #watches: WatchStreams;
   readonly #documents: DocumentRoutes;
   /** The number of requests in progress, excluding watches. */
-  #open = 0;
+  #openCount = 0;
   /** True until the node is ready, and again once it starts to shut down. */
   #refusing = true;
   #refusal: readonly [ErrorCode, string] = stopping;
@@ -135,10 +135,10 @@ export class HttpApi {
   async stop(drainMs: number, isRemoved?: () => boolean): Promise<void> {
     this.#refusing = true;
     this.#watches.stop();
-    await untilDrained(() => this.#open === 0, drainMs, isRemoved);
+    await untilDrained(() => this.#openCount === 0, drainMs, isRemoved);
     this.#dispatcher.stop();
     this.#documents.stop();
-    await pollUntil(() => this.#open === 0, finalFlushMs);
+    await pollUntil(() => this.#openCount === 0, finalFlushMs);
     await this.terminate();
   }
 
@@ -154,8 +154,8 @@ export class HttpApi {
   #begin(request: FastifyRequest, reply: FastifyReply): FastifyReply | undefined {
     const isWatch = pathOf(request.url) === '/v1/watch';
     if (!isWatch || this.#refusing) {
-      this.#open++;
-      reply.raw.once('close', () => this.#open--);
+      this.#openCount++;
+      reply.raw.once('close', () => this.#openCount--);
     }
     if (!this.#refusing) return undefined;
     const error = new HttpError(...this.#refusal);

@@ -40,7 +40,7 @@ export function idempotencyOf(reply: FastifyReply, options: IdempotencyOptions):
 }
 
 /** A transaction that only carries an idempotency key to the partition of `key`, and is never evaluated. */
-export function carrierOf(key: string): WriteOperation {
+export function carrierTransaction(key: string): WriteOperation {
   return { kind: 'txn', compares: [], then: [{ kind: 'get', key }], otherwise: [] };
 }
 
@@ -48,7 +48,7 @@ export function carrierOf(key: string): WriteOperation {
 const detailLengthMax = 2_048;
 
 /** Returns options that record the failure as the request's result, unless an earlier attempt already has a result. */
-export function failing(idempotency: Idempotency, { code, detail }: FailedCondition): Idempotency {
+export function withFailure(idempotency: Idempotency, { code, detail }: FailedCondition): Idempotency {
   const shortened = detail.slice(0, detailLengthMax).replace(/\p{Surrogate}$/u, '');
   return { ...idempotency, mode: 'fail', failure: { code, detail: shortened } };
 }

@@ -18,7 +18,7 @@ const explainSchema = z.strictObject({ token: z.string() });
 /** Adds the public route that tells a caller without a token where to get one. */
 export function addLoginRoute(app: FastifyInstance, access: NodeAccess): void {
   app.get(loginPath, { config: { isPublic: true } }, async () => {
-    if (!access.isKnown) throw new HttpError('NO_LEADER', 'the node is not ready yet');
+    if (!access.hasLoadedRules) throw new HttpError('NO_LEADER', 'the node is not ready yet');
     return access.loginOptions();
   });
 }
@@ -35,7 +35,7 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     const keyIds = jwks?.keys.map(({ kid }) => kid ?? null);
     admin.audit(request, 'set an issuer', { issuer: name, ...settings, keyIds, hasCa: ca !== undefined });
     const keys = issuers.byName.get(name)?.keys;
-    await keys?.settled();
+    await keys?.untilFetched();
     const warnings = keys?.failure == null ? {} : { warnings: [`cannot fetch the signing keys: ${keys.failure}`] };
     return { name, ...record, ...warnings };
   });
@@ -46,9 +46,9 @@ export function addIssuerRoutes(app: FastifyInstance, admin: AccessAdmin): void 
     // Remaining bindings do not block the deletion, because deleting an issuer can be urgent.
     await admin.delete(reply, issuerKey(name));
     admin.audit(request, 'deleted an issuer', { issuer: name });
-    const left = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
-    const warning = `these bindings remain, and would apply to a new issuer named ${name}: ${left.join(', ')}`;
-    return { name, ...admin.warn(left.length === 0 ? [] : [warning]) };
+    const orphaned = access.bindings().flatMap((binding) => (binding.issuer === name ? binding.name : []));
+    const warning = `these bindings remain, and would apply to a new issuer named ${name}: ${orphaned.join(', ')}`;
+    return { name, ...admin.warn(orphaned.length === 0 ? [] : [warning]) };
   });
 
   app.put(`${bindingsPath}*`, async (request, reply) => {
@@ -96,9 +96,12 @@ function readRecord<Stored>(
 function requireDistinct(access: NodeAccess, name: string, { url, audience, jwks }: IssuerRecord): void {
   const keysOf = (set: IssuerRecord['jwks']): string[] => set?.keys.map(({ n, x }) => n ?? x ?? '') ?? ['fetched'];
   const sharesKeys = (other: IssuerRecord): boolean => keysOf(other.jwks).some((key) => keysOf(jwks).includes(key));
-  const twin = access
+  const duplicate = access
     .issuers()
     .find((other) => other.name !== name && other.url === url && other.audience === audience && sharesKeys(other));
-  if (twin !== undefined)
-    throw new HttpError('BAD_REQUEST', `issuer ${twin.name} has the same URL, audience and keys: add a binding to it`);
+  if (duplicate !== undefined)
+    throw new HttpError(
+      'BAD_REQUEST',
+      `issuer ${duplicate.name} has the same URL, audience and keys: add a binding to it`,
+    );
 }

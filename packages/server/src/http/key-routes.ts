@@ -84,8 +84,15 @@ async function writeKey(
   write: Exclude<TxnOperation, { kind: 'get' }>,
 ): Promise<unknown> {
   const { key } = write;
-  const ofSet = write.kind === 'set' ? (['ttl', 'lease', 'skipSchema'] as const) : [];
-  const parameters = dispatcher.parameters(reply, ['consistent', 'blocking', 'timeout', 'w', 'message', ...ofSet]);
+  const setParameters = write.kind === 'set' ? (['ttl', 'lease', 'skipSchema'] as const) : [];
+  const parameters = dispatcher.parameters(reply, [
+    'consistent',
+    'blocking',
+    'timeout',
+    'w',
+    'message',
+    ...setParameters,
+  ]);
   const { consistent = true, w } = parameters;
   const compare = preconditionOf(reply.request, key);
   if (compare === null) {

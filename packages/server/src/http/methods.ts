@@ -26,11 +26,11 @@ interface RoutePattern {
  * route.
  */
 export class AllowedMethods {
-  readonly #addresses: RoutePattern[] = [];
+  readonly #patterns: RoutePattern[] = [];
 
   constructor(app: FastifyInstance) {
     app.addHook('onRoute', (route) => {
-      for (const method of [route.method].flat()) this.#addresses.push(routePatternOf(route, method));
+      for (const method of [route.method].flat()) this.#patterns.push(routePatternOf(route, method));
       // Fastify's own `HEAD` route reports a 304 response as having an empty body. Node omits the body by itself.
       if (route.method === 'GET') app.route({ ...route, method: 'HEAD' });
     });
@@ -38,8 +38,8 @@ export class AllowedMethods {
 
   /** Returns the methods that the path accepts, or an empty list if no route matches it. */
   at(path: string): readonly string[] {
-    const taken = this.#addresses.filter((address) => matches(address, path));
-    return [...new Set(taken.map(({ method }) => method))];
+    const matching = this.#patterns.filter((pattern) => matches(pattern, path));
+    return [...new Set(matching.map(({ method }) => method))];
   }
 }
 

@@ -3,7 +3,7 @@ import type { Answer } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
-import { carrierOf, failing } from './idempotency.ts';
+import { carrierTransaction, withFailure } from './idempotency.ts';
 
 export interface MultiStepOptions {
   /** The key or prefix that the request names. */
@@ -46,14 +46,14 @@ export class MultiStepRequest {
    * could be recorded.
    */
   fail(failure: FailedCondition): Promise<Answer | null> {
-    return this.#send(this.idempotency && failing(this.idempotency, failure));
+    return this.#send(this.idempotency && withFailure(this.idempotency, failure));
   }
 
   async #send(idempotency: Idempotency | undefined): Promise<Answer | null> {
     if (idempotency === undefined) return null;
     const key = this.#key;
     const options = { key, timeoutMs: this.#leftMs(), idempotency };
-    const given = await this.#dispatcher.write(this.#reply, carrierOf(key), options);
+    const given = await this.#dispatcher.write(this.#reply, carrierTransaction(key), options);
     const answer = given.kind === 'txn' ? given : expectAnswer(given, 'key');
     requireInTime(answer);
     return answer.outcome === 'refused' ? null : answer;

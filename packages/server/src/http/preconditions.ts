@@ -44,9 +44,9 @@ export function preconditionFailed(
   key: string,
   { region, isBehind }: { region: string; isBehind: boolean },
 ): HttpError {
-  const old = isBehind ? `; writes that this session saw in another region have not reached ${region} yet` : '';
+  const lagHint = isBehind ? `; writes that this session saw in another region have not reached ${region} yet` : '';
   return new HttpError(
     'PRECONDITION_FAILED',
-    `the version of ${JSON.stringify(key)} does not satisfy the precondition${old}`,
+    `the version of ${JSON.stringify(key)} does not satisfy the precondition${lagHint}`,
   );
 }

@@ -11,7 +11,7 @@ import { HttpError } from './problem.ts';
  * The number of keys deleted concurrently. Each batch completes before the next starts, so that other requests are not
  * starved.
  */
-const stepKeys = 128;
+const keysPerBatch = 128;
 
 type ListAnswer = Extract<Answer, { kind: 'list' }>;
 
@@ -63,26 +63,26 @@ async function deleteSteps(dispatcher: HttpDispatcher, reply: FastifyReply, dele
   });
   let deleted = 0;
   // Each pending call adds a `close` listener to detect a client disconnect.
-  reply.raw.setMaxListeners(2 * stepKeys);
+  reply.raw.setMaxListeners(2 * keysPerBatch);
   const local = <T>(calls: () => Promise<T>): Promise<T> => dispatcher.withoutRegions(reply, calls);
-  const pass = async (remove: typeof deleteOne): Promise<void> => {
+  const runPass = async (remove: typeof deleteOne): Promise<void> => {
     for (let after: string | null = ''; after !== null;) {
-      const operation = { kind: 'list', prefix, after, limit: stepKeys, keysOnly: true, consistent: true } as const;
+      const operation = { kind: 'list', prefix, after, limit: keysPerBatch, keysOnly: true, consistent: true } as const;
       const page: ListAnswer = expectAnswer(await dispatcher.list(reply, operation, leftMs()), 'list');
       requireInTime(page);
-      const existed = await local(() =>
+      const results = await local(() =>
         Promise.allSettled(page.entries.map(({ key }) => remove(dispatcher, reply, { key, leftMs }))),
       );
-      deleted += existed.filter((one) => one.status === 'fulfilled' && one.value).length;
-      const failed = existed.find((one) => one.status === 'rejected');
+      deleted += results.filter((one) => one.status === 'fulfilled' && one.value).length;
+      const failed = results.find((one) => one.status === 'rejected');
       if (failed !== undefined) throw failed.reason;
       after = page.next;
     }
   };
   try {
     if ((await local(() => steps.lookup())) === null) {
-      await local(() => pass(deleteOne));
-      if (waitsForRegions) await pass(deleteRemoteWrites);
+      await local(() => runPass(deleteOne));
+      if (waitsForRegions) await runPass(deleteRemoteWrites);
     }
     await steps.complete();
     // An earlier request may have deleted keys, and timed out before other regions confirmed that.

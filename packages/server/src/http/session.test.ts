@@ -32,7 +32,7 @@ test('a session serves one caller, and either consistent or quorum-less writes',
   const sessions = new SessionPool({ clusterNowMs: () => 1, acknowledge: () => {} });
   const clientOf = (caller: string, consistent: boolean): string => {
     const write = sessions.begin({ partition: 0, caller, consistent });
-    write.end(applied);
+    write.release(applied);
     return write.id.client;
   };
   const first = clientOf('shop', true);

@@ -71,10 +71,10 @@ export class WatchStreams {
     }
     const lastEventId = request.headers['last-event-id'];
     const { dispatcher, region } = this.#options;
-    const given = typeof lastEventId === 'string' ? lastEventId : (cursor ?? null);
+    const resumeCursor = typeof lastEventId === 'string' ? lastEventId : (cursor ?? null);
     // An `EventSource` that lost its region reconnects automatically, possibly to this one. Another region's cursor
     // does not identify the changes that it missed here, so send it the full state.
-    const after = given !== null && isCursorOfOtherRegion(given, region) ? '' : given;
+    const after = resumeCursor !== null && isCursorOfOtherRegion(resumeCursor, region) ? '' : resumeCursor;
     const session = dispatcher.sessionPositions(reply, key ?? null);
     reply.hijack();
     const stream = new WatchStream(reply.raw, {
@@ -147,7 +147,7 @@ class WatchStream implements RequestOwner {
     try {
       const changes: WatchPage = expectAnswer(answer, 'watch');
       this.#write(watchEvent(changes));
-      if (changes.reset === 'more' || changes.more === true) this.#whenDrained();
+      if (changes.reset === 'more' || changes.more === true) this.#requestPageWhenDrained();
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
       this.#fail(error);
@@ -182,7 +182,7 @@ class WatchStream implements RequestOwner {
     this.end();
   }
 
-  #whenDrained(): void {
+  #requestPageWhenDrained(): void {
     const onReady = (): void => {
       if (this.#handle !== null) this.#options.dispatcher.requests.watchReady(this.#handle);
     };

@@ -5,7 +5,7 @@ import { unsupportedVersion } from '../unsupported-version.ts';
 
 /** A region is rejected after this many heartbeats of one partition, over at least this long, without an announcement. */
 const heartbeatsMin = 20;
-const silenceMsMin = 5_000;
+const unannouncedMsMin = 5_000;
 
 /** The limit per region for frames and entries that wait for its first announcement. The replica requests dropped ones again. */
 export const heldBytesMax: number = 16 * 1_024 * 1_024;
@@ -18,7 +18,7 @@ export interface VersionGateOptions {
   readonly onRejected: (region: RegionId, detail: string) => void;
 }
 
-interface Remote {
+interface RemoteRegion {
   verdict: 'unknown' | 'accepted' | 'rejected';
   isUp: boolean;
   /** The release that the region runs if it is rejected. */
@@ -41,7 +41,7 @@ interface Remote {
 export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy'> {
   readonly #events: LinkEvents;
   readonly #options: VersionGateOptions;
-  readonly #remotes: Map<RegionId, Remote> = new Map();
+  readonly #remotes: Map<RegionId, RemoteRegion> = new Map();
 
   constructor(events: LinkEvents, options: VersionGateOptions) {
     this.#events = events;
@@ -67,8 +67,8 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
   entries(batch: LogBatch): void {
     const remote = this.#remote(batch.region);
     // A region that is down cannot announce anything, and the broker may hold its last writes.
-    const passes = remote.verdict === 'accepted' || (remote.verdict === 'unknown' && !remote.isUp);
-    if (passes) this.#events.entries(batch);
+    const isDeliverable = remote.verdict === 'accepted' || (remote.verdict === 'unknown' && !remote.isUp);
+    if (isDeliverable) this.#events.entries(batch);
     else hold(remote, batch.bytes.length, () => this.#events.entries(batch));
   }
 
@@ -102,7 +102,7 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
     this.#events.regionDown(region);
   }
 
-  #accept(region: RegionId, remote: Remote): void {
+  #accept(region: RegionId, remote: RemoteRegion): void {
     remote.heartbeats.clear();
     if (remote.verdict === 'accepted') return;
     if (remote.verdict === 'rejected') this.#options.log.info({ region }, 'accepted a region that was upgraded');
@@ -110,12 +110,12 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
     for (const deliver of takeHeld(remote)) deliver();
   }
 
-  #countHeartbeat(region: RegionId, remote: Remote, partition: number): void {
+  #countHeartbeat(region: RegionId, remote: RemoteRegion, partition: number): void {
     if (remote.verdict === 'rejected') return;
     const { log, nowMs, onRejected } = this.#options;
-    const seen = remote.heartbeats.get(partition) ?? { count: 0, sinceMs: nowMs() };
-    remote.heartbeats.set(partition, seen);
-    if (++seen.count < heartbeatsMin || nowMs() - seen.sinceMs < silenceMsMin) return;
+    const streak = remote.heartbeats.get(partition) ?? { count: 0, sinceMs: nowMs() };
+    remote.heartbeats.set(partition, streak);
+    if (++streak.count < heartbeatsMin || nowMs() - streak.sinceMs < unannouncedMsMin) return;
     remote.verdict = 'rejected';
     takeHeld(remote);
     const detail = unsupportedVersion('region', remote.oldVersion);
@@ -123,7 +123,7 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
     onRejected(region, detail);
   }
 
-  #remote(region: RegionId): Remote {
+  #remote(region: RegionId): RemoteRegion {
     let remote = this.#remotes.get(region);
     if (remote === undefined) {
       remote = { verdict: 'unknown', oldVersion: '0.1', isUp: false, heartbeats: new Map(), held: [], heldBytes: 0 };
@@ -133,13 +133,13 @@ export class VersionGate implements Omit<LinkEvents, 'published' | 'rememberedBy
   }
 }
 
-function hold(remote: Remote, bytes: number, deliver: () => void): void {
+function hold(remote: RemoteRegion, bytes: number, deliver: () => void): void {
   if (remote.verdict === 'rejected' || remote.heldBytes + bytes > heldBytesMax) return;
   remote.held.push(deliver);
   remote.heldBytes += bytes;
 }
 
-function takeHeld(remote: Remote): Remote['held'] {
+function takeHeld(remote: RemoteRegion): RemoteRegion['held'] {
   remote.heldBytes = 0;
   return remote.held.splice(0);
 }

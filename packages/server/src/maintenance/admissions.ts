@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { OpenRequests } from '../requests.ts';
 import { canRebuild, type RegionView } from './rules.ts';
 
-const wordPrefix = 'auto-join=';
+const featurePrefix = 'auto-join=';
 const pollMs = 250;
 const changeTimeoutMs = 5_000;
 /** A rejected node dials again much sooner than this. */
@@ -12,8 +12,8 @@ const forgetAfterMs = 5_000;
 const candidatesMax = 64;
 
 /** The handshake feature with which a node without data requests membership. */
-export function autoJoinWord(peerUrl: string): string {
-  return wordPrefix + Buffer.from(peerUrl).toString('base64url');
+export function autoJoinFeature(peerUrl: string): string {
+  return featurePrefix + Buffer.from(peerUrl).toString('base64url');
 }
 
 interface Candidate {
@@ -53,9 +53,9 @@ export class AutoJoinAdmitter {
     features: ReadonlySet<string>,
   ): void {
     this.#candidates.delete(node);
-    const word = [...features].find((feature) => feature.startsWith(wordPrefix));
+    const word = [...features].find((feature) => feature.startsWith(featurePrefix));
     if (word === undefined || this.#candidates.size >= candidatesMax) return;
-    const peerUrl = Buffer.from(word.slice(wordPrefix.length), 'base64url').toString();
+    const peerUrl = Buffer.from(word.slice(featurePrefix.length), 'base64url').toString();
     this.#candidates.set(node, { replica, peerUrl, seenAtMs: performance.now() });
     if (this.#timer === null) this.#schedule();
   }

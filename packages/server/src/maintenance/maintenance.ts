@@ -42,13 +42,13 @@ export class Maintenance {
   readonly #parts: NodeServerParts;
   readonly #sources: MaintenanceSources;
   readonly #node: NodeId;
-  readonly #admissions: AutoJoinAdmitter | null;
+  readonly #admitter: AutoJoinAdmitter | null;
   #phase: Presence['phase'] = 'serving';
   /**
    * Why `/readyz?mode=rolling` fails. Once null, it stays null, so that local reads remain reachable if the quorum is
    * lost later.
    */
-  #unready: string | null = 'the node is catching up with the region';
+  #rollingReason: string | null = 'the node is catching up with the region';
   #isTracking = false;
   #isStopped = false;
   /** True while `--sole-survivor` removes the other members. */
@@ -60,33 +60,33 @@ export class Maintenance {
     this.#node = nodeId(parts.config.node);
     const view = (): RegionView | null => (sources.isServing() && !this.isRecovering ? this.#view() : null);
     const connectedAs = (node: NodeId): PeerHello['replica'] | null => sources.mesh()?.describe(node)?.replica ?? null;
-    this.#admissions = parts.config.autoJoin
+    this.#admitter = parts.config.autoJoin
       ? new AutoJoinAdmitter({ ...sources, log: parts.log, view, connectedAs })
       : null;
   }
 
   start(): void {
-    if (this.#parts.config.stopWaitMsMax > 0) this.#track();
+    if (this.#parts.config.stopWaitMsMax > 0) this.#startTracking();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#admissions?.stop();
+    this.#admitter?.stop();
   }
 
   onHandshake(hello: PeerHello, features: ReadonlySet<string>): void {
-    this.#admissions?.onHandshake(hello, features);
+    this.#admitter?.onHandshake(hello, features);
   }
 
   /** Sends this node's presence to its peers. Call it when a connection or the member list has changed. */
   announce(): void {
-    this.#sources.mesh()?.setNote(formatPresence({ phase: this.#phase, links: this.#peers().size }));
+    this.#sources.mesh()?.setStatusText(formatPresence({ phase: this.#phase, links: this.#peers().size }));
   }
 
   /** Why a rolling restart must not continue with the next node; null if it may. */
   rollingNotReadyReason(): string | null {
-    this.#track();
-    return this.#unready;
+    this.#startTracking();
+    return this.#rollingReason;
   }
 
   /** The gauges `serving` and `voters_missing`. */
@@ -105,7 +105,7 @@ export class Maintenance {
     this.#phase = 'stopping';
     this.announce();
     await delay(Math.min(announceMs, config.stopWaitMsMax));
-    const partitions = this.#quorumsHeld();
+    const partitions = this.#dependentPartitions();
     if (partitions.length === 0) return;
     log.warn(
       { partitions },
@@ -116,11 +116,11 @@ export class Maintenance {
       if (performance.now() - startMs >= config.stopWaitMsMax)
         return log.warn('stopWaitMsMax has passed: shutting down although the quorum needs this node');
       await delay(pollMs);
-      safePolls = this.#quorumsHeld().length === 0 ? safePolls + 1 : 0;
+      safePolls = this.#dependentPartitions().length === 0 ? safePolls + 1 : 0;
     }
   }
 
-  #quorumsHeld(): number[] {
+  #dependentPartitions(): number[] {
     // A removed node may never learn that it has left its partitions.
     if (this.#sources.isRemoved()) return [];
     return partitionsNeedingThisNode(this.#view());
@@ -130,15 +130,15 @@ export class Maintenance {
    * Starts tracking rolling readiness. This happens on demand, so that only nodes that use the result pay for the
    * consistent read.
    */
-  #track(): void {
+  #startTracking(): void {
     if (this.#isTracking || this.#phase === 'stopping') return;
     this.#isTracking = true;
     this.#phase = 'starting';
     this.announce();
-    void this.#untilRolled();
+    void this.#pollRollingReadiness();
   }
 
-  async #untilRolled(): Promise<void> {
+  async #pollRollingReadiness(): Promise<void> {
     const { storage } = this.#parts;
     const startMs = performance.now();
     const fingerprint = fingerprintOf(this.#parts);
@@ -151,13 +151,13 @@ export class Maintenance {
       const problem = problemOf(view, isCaughtUp);
       if (problem === null) {
         this.#phase = 'serving';
-        this.#unready = null;
+        this.#rollingReason = null;
         this.announce();
         // Storage reports its own failures, and a lost record only keeps the next start unready without a quorum.
         if (!isProven) storage.submit([{ key: provenKey, value: fingerprint }]).catch(() => {});
-      } else if (this.#unready !== null) {
+      } else if (this.#rollingReason !== null) {
         const isOutage = !hasEveryQuorum(view) && missingLinks(view).length === 0;
-        this.#unready = isProven && isOutage && performance.now() - startMs > quorumWaitMs ? null : problem;
+        this.#rollingReason = isProven && isOutage && performance.now() - startMs > quorumWaitMs ? null : problem;
       }
     }
   }
@@ -166,8 +166,8 @@ export class Maintenance {
     const mesh = this.#sources.mesh();
     const peers = new Map<NodeId, Presence | null>();
     for (const { node } of this.#sources.directory()) {
-      const note = mesh?.noteOf(node) ?? null;
-      if (note !== null) peers.set(node, readPresence(note));
+      const statusText = mesh?.statusTextOf(node) ?? null;
+      if (statusText !== null) peers.set(node, readPresence(statusText));
     }
     return peers;
   }

@@ -8,13 +8,13 @@ export interface Presence {
   readonly links: number;
 }
 
-/** The text for `PeerMesh.setNote`. */
+/** The text for `PeerMesh.setStatusText`. */
 export function formatPresence({ phase, links }: Presence): string {
   return `${phase} ${links}`;
 }
 
 /** Returns null if the peer's status text is not a presence. */
-export function readPresence(note: string): Presence | null {
-  const [, phase, links] = /^(starting|serving|stopping) (\d{1,4})$/.exec(note) ?? [];
+export function readPresence(statusText: string): Presence | null {
+  const [, phase, links] = /^(starting|serving|stopping) (\d{1,4})$/.exec(statusText) ?? [];
   return phase === undefined ? null : { phase: phase as Presence['phase'], links: Number(links) };
 }

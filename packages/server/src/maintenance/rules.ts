@@ -44,7 +44,7 @@ export function partitionsNeedingThisNode(view: RegionView): number[] {
   const { node, peers } = view;
   // When every node is stopping, the operator is shutting the region down.
   if ([...peers.values()].every((presence) => presence?.phase === 'stopping')) return [];
-  const remains = (voter: NodeId): boolean => {
+  const staysAvailable = (voter: NodeId): boolean => {
     if (!peers.has(voter)) return false;
     const phase = peers.get(voter)?.phase ?? 'starting';
     // Of several stopping nodes, the one with the highest name goes first, and the others wait for it.
@@ -54,7 +54,7 @@ export function partitionsNeedingThisNode(view: RegionView): number[] {
     .filter((status) => {
       const { voters } = status;
       const hasMajority = 2 * voters.filter((voter) => voter === node || peers.has(voter)).length > voters.length;
-      const keepsMajority = 2 * voters.filter(remains).length > voters.length;
+      const keepsMajority = 2 * voters.filter(staysAvailable).length > voters.length;
       return voters.includes(node) && replicaCount(view, status) >= 3 && hasMajority && !keepsMajority;
     })
     .map(({ partition }) => partition);

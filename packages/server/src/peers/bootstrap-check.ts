@@ -27,10 +27,10 @@ export interface BootstrapCheckEvents {
   /** Every voter has admitted this node, so either the region is new or this node was never in it. */
   agreed(): void;
   /**
-   * Reports the voters that have not admitted this node after `patienceMs`, each with its reason. Called again whenever
+   * Reports the voters that have not admitted this node after `reportDelayMs`, each with its reason. Called again whenever
    * they change.
    */
-  waits(whom: readonly string[]): void;
+  waits(missingVoters: readonly string[]): void;
   /** The peer `by` knows this node with a different data directory. */
   lost(by: string): void;
   /** The peer `by` is in an existing region of which this node is not a member. */
@@ -44,9 +44,9 @@ type VoterStatus = null | 'has not been reached yet' | 'has also lost its data' 
  * The delay before missing voters are reported, so that nodes that start together do not log that they wait for each
  * other.
  */
-const patienceMs = 3_000;
+const reportDelayMs = 3_000;
 /** After this many of the longest redial delays, every member that knows this node has dialed it. */
-const listenPauses = 2;
+const listenRedialCount = 2;
 
 /**
  * Runs before a node with an empty data directory participates in Raft. The directory is empty either because the
@@ -61,8 +61,8 @@ export class BootstrapCheck {
   readonly #dialers: Map<NodeId, Dialer>;
   readonly #sockets = new Set<WebSocket>();
   /** Active members that have been admitted once, which let them check whether they know this node. */
-  readonly #met = new Set<NodeId>();
-  readonly #listening: NodeJS.Timeout;
+  readonly #admittedMembers = new Set<NodeId>();
+  readonly #listenTimer: NodeJS.Timeout;
   readonly #reportTimer: NodeJS.Timeout;
   #isInGracePeriod = true;
   #hasListened = false;
@@ -78,19 +78,19 @@ export class BootstrapCheck {
     this.#voterStatuses = new Map(voters.map(({ node }) => [node, 'has not been reached yet']));
     this.#context = { ...options, features: () => [...features, this.stateFeature] };
     const dial = ({ node, peerUrl }: Contact): Dialer => {
-      const dialer = peerDialer(this.#context, node, (socket, meeting) => this.#handshake(socket, meeting));
+      const dialer = peerDialer(this.#context, node, (socket, attempt) => this.#handshake(socket, attempt));
       dialer.setAddresses([peerUrl]);
       return dialer;
     };
     this.#dialers = new Map([...voters, ...others].map((contact) => [contact.node, dial(contact)]));
-    this.#listening = setTimeout(() => {
+    this.#listenTimer = setTimeout(() => {
       this.#hasListened = true;
       this.#endIfAgreed();
-    }, listenPauses * limits.redialMsMax);
+    }, listenRedialCount * limits.redialMsMax);
     this.#reportTimer = setTimeout(() => {
       this.#isInGracePeriod = false;
       this.#reportMissingVoters();
-    }, patienceMs);
+    }, reportDelayMs);
     if (options.isLost) this.#markLost();
     else for (const dialer of this.#dialers.values()) dialer.resume();
   }
@@ -114,51 +114,51 @@ export class BootstrapCheck {
   /** Stops dialing, but still accepts connections. */
   #markLost(): void {
     this.#state = 'lost';
-    clearTimeout(this.#listening);
+    clearTimeout(this.#listenTimer);
     clearTimeout(this.#reportTimer);
     for (const dialer of this.#dialers.values()) dialer.abort();
     this.#dialers.clear();
   }
 
   /** Runs the handshake. Resolves to true if the peer need not be dialed again. */
-  async #handshake(socket: WebSocket, meeting: HandshakeContext): Promise<boolean> {
+  async #handshake(socket: WebSocket, attempt: HandshakeContext): Promise<boolean> {
     if (this.#state === 'over') {
       socket.on('error', () => {}).terminate();
       return true;
     }
     this.#sockets.add(socket);
-    let node = meeting.dialed?.node;
-    const greeted = await runHandshake(socket, this.#context, {
-      ...meeting,
+    let node = attempt.dialed?.node;
+    const result = await runHandshake(socket, this.#context, {
+      ...attempt,
       check: async (hello, features) => {
         node = hello.node;
-        return meeting.dialed === undefined ? this.#refusalOf(hello.node, features) : null;
+        return attempt.dialed === undefined ? this.#refusalOf(hello.node, features) : null;
       },
     });
     this.#sockets.delete(socket);
-    if ('code' in greeted) return this.#refused(node ?? greeted.node ?? null, greeted, meeting.features);
+    if ('code' in result) return this.#onRefused(node ?? result.node ?? null, result, attempt.features);
     closeWithReason(socket, 'STOPPING', 'the node has not joined the region yet');
-    return this.#admitted(greeted.hello.node, greeted.features);
+    return this.#onAdmitted(result.hello.node, result.features);
   }
 
   /** An active member is admitted only once. It redials forever, and would count this node as up each time. */
   #refusalOf(node: NodeId, features: ReadonlySet<string>): PeerRefusal | null {
     if (features.has(emptyNodeFeatures.new) || features.has(emptyNodeFeatures.waits)) return null;
-    if (this.#met.has(node)) return { code: 'STOPPING', detail: 'the node has not joined the region yet' };
-    this.#met.add(node);
+    if (this.#admittedMembers.has(node)) return { code: 'STOPPING', detail: 'the node has not joined the region yet' };
+    this.#admittedMembers.add(node);
     return null;
   }
 
-  #admitted(node: NodeId, features: ReadonlySet<string>): boolean {
-    const waits = features.has(emptyNodeFeatures.waits);
-    this.#setVoterStatus(node, waits ? 'has also lost its data' : null);
+  #onAdmitted(node: NodeId, features: ReadonlySet<string>): boolean {
+    const hasLostData = features.has(emptyNodeFeatures.waits);
+    this.#setVoterStatus(node, hasLostData ? 'has also lost its data' : null);
     // That node may get its data back, so keep dialing it.
-    if (waits) this.#dialers.get(node)?.resume();
+    if (hasLostData) this.#dialers.get(node)?.resume();
     this.#endIfAgreed();
-    return !waits;
+    return !hasLostData;
   }
 
-  #refused(node: NodeId | null, { code, detail, isTheirs }: PeerRefusal, features: PeerFeatures): boolean {
+  #onRefused(node: NodeId | null, { code, detail, isTheirs }: PeerRefusal, features: PeerFeatures): boolean {
     if (this.#state !== 'asks') return true;
     if (code === 'WRONG_INCARNATION' && isTheirs === true) {
       this.#markLost();
@@ -172,31 +172,32 @@ export class BootstrapCheck {
     }
     // A peer that already has a connection has admitted this node.
     if (code === 'DUPLICATE' && isTheirs === true && node !== null && features !== null)
-      return this.#admitted(node, features);
-    const passes = code === 'TIMEOUT' || code === 'STOPPING';
-    if (!passes && node !== null) this.#setVoterStatus(node, `rejects the connection (${code}: ${detail})`);
+      return this.#onAdmitted(node, features);
+    const isTransient = code === 'TIMEOUT' || code === 'STOPPING';
+    if (!isTransient && node !== null) this.#setVoterStatus(node, `rejects the connection (${code}: ${detail})`);
     return false;
   }
 
-  #setVoterStatus(node: NodeId, word: VoterStatus): void {
-    if (!this.#voterStatuses.has(node) || this.#voterStatuses.get(node) === word) return;
-    this.#voterStatuses.set(node, word);
+  #setVoterStatus(node: NodeId, status: VoterStatus): void {
+    if (!this.#voterStatuses.has(node) || this.#voterStatuses.get(node) === status) return;
+    this.#voterStatuses.set(node, status);
     this.#reportMissingVoters();
   }
 
   #reportMissingVoters(): void {
-    const whom = this.#waitsFor();
-    if (!this.#isInGracePeriod && this.#state === 'asks' && whom.length > 0) this.#options.events.waits(whom);
+    const missingVoters = this.#missingVoters();
+    if (!this.#isInGracePeriod && this.#state === 'asks' && missingVoters.length > 0)
+      this.#options.events.waits(missingVoters);
   }
 
-  #waitsFor(): string[] {
-    return Array.from(this.#voterStatuses, ([node, word]) => (word === null ? '' : `${node} ${word}`)).filter(
+  #missingVoters(): string[] {
+    return Array.from(this.#voterStatuses, ([node, status]) => (status === null ? '' : `${node} ${status}`)).filter(
       (text) => text !== '',
     );
   }
 
   #endIfAgreed(): void {
-    if (this.#state !== 'asks' || !this.#hasListened || this.#waitsFor().length > 0) return;
+    if (this.#state !== 'asks' || !this.#hasListened || this.#missingVoters().length > 0) return;
     this.stop();
     this.#options.events.agreed();
   }

@@ -8,7 +8,7 @@ import type { HandshakeContext, PeerContext } from './greeting.ts';
 export function peerDialer(
   { limits, certificates = null, random, features, log }: PeerContext,
   node: NodeId,
-  handshake: (socket: WebSocket, meeting: HandshakeContext) => Promise<boolean>,
+  handshake: (socket: WebSocket, attempt: HandshakeContext) => Promise<boolean>,
 ): Dialer {
   return new Dialer({
     limits,

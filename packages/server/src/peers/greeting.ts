@@ -49,7 +49,7 @@ export interface HandshakeResult {
   /** How long the handshake took: at least one round trip. */
   readonly durationMs: number;
   /** Frames that arrived together with the handshake. */
-  readonly early: readonly { readonly data: RawData; readonly isBinary: boolean }[];
+  readonly earlyFrames: readonly { readonly data: RawData; readonly isBinary: boolean }[];
 }
 
 /** The dialing side sends this once it has admitted the other side. */
@@ -70,7 +70,7 @@ export async function runHandshake(
   const timeoutMs = dialed?.timeoutMs ?? handshakeMsMax(limits);
   // An error event without a listener would end the process.
   socket.on('error', () => socket.terminate());
-  const opening = new HandshakeReader(socket);
+  const reader = new HandshakeReader(socket);
   const allowLargeFrames = limitFrames(socket, helloBytesMax);
   try {
     // Null if the connection requires no certificate.
@@ -78,12 +78,12 @@ export async function runHandshake(
     if (proof !== null && 'problem' in proof)
       return refuse(socket, { code: 'WRONG_CERTIFICATE', detail: proof.problem });
     if (dialed !== undefined) socket.send(JSON.stringify(own));
-    const text = await opening.nextText(timeoutMs);
+    const text = await reader.nextText(timeoutMs);
     if (typeof text !== 'string') return refuse(socket, text);
     const hello = readHello(text, own);
     if ('code' in hello) return refuse(socket, hello);
-    const stranger = proof === null ? null : problemWith(proof, hello);
-    if (stranger !== null) return refuse(socket, { code: 'WRONG_CERTIFICATE', detail: stranger });
+    const mismatch = proof === null ? null : problemWith(proof, hello);
+    if (mismatch !== null) return refuse(socket, { code: 'WRONG_CERTIFICATE', detail: mismatch });
     if (ignore?.(hello) === true) {
       setTimeout(() => socket.terminate(), limits.handshakeMs).unref();
       return { code: 'TIMEOUT', detail: 'disconnected by fault injection' };
@@ -104,13 +104,13 @@ export async function runHandshake(
     // The peer may send data as soon as it has this side's next frame.
     allowLargeFrames();
     socket.send(dialed === undefined ? JSON.stringify(own) : ready);
-    const answer = dialed === undefined ? await opening.nextText(timeoutMs) : ready;
+    const answer = dialed === undefined ? await reader.nextText(timeoutMs) : ready;
     if (typeof answer !== 'string') return refuse(socket, answer);
     if (answer !== ready)
       return refuse(socket, { code: 'MALFORMED_FRAME', detail: 'the second frame is not a ready message' });
-    return { hello, features, durationMs: performance.now() - startMs, early: opening.frames };
+    return { hello, features, durationMs: performance.now() - startMs, earlyFrames: reader.frames };
   } finally {
-    opening.stop();
+    reader.stop();
   }
 }
 
@@ -119,7 +119,7 @@ function refuse(socket: WebSocket, refusal: PeerRefusal): PeerRefusal {
   return refusal;
 }
 
-type Frame = HandshakeResult['early'][number];
+type Frame = HandshakeResult['earlyFrames'][number];
 
 /** Reads the frames of a handshake one at a time. The socket is paused except while a frame is awaited. */
 class HandshakeReader {

@@ -7,8 +7,8 @@ import type { HandshakeResult } from './greeting.ts';
 import { isUrgent, PeerSendQueue } from './send-queue.ts';
 
 /** The fragment size of large messages. At 2 Mbit/s, one fragment takes a third of the default `deadMs`. */
-const pieceBytes = 256 * 1_024;
-const notePrefix = 'note:';
+const fragmentBytes = 256 * 1_024;
+const statusPrefix = 'note:';
 
 /** All links of a mesh share one set of counters. */
 export interface PeerCounters {
@@ -36,12 +36,12 @@ export class PeerLink {
   readonly dialledHere: boolean;
   readonly #socket: WebSocket;
   readonly #keepalive: Keepalive;
-  readonly #lanes: PeerSendQueue;
+  readonly #sendQueue: PeerSendQueue;
   readonly #options: PeerLinkOptions;
   readonly startedAtMs: number = performance.now();
   /** The last status text from the other side, such as its `Presence`. */
-  note = '';
-  #ownNote = '';
+  statusText = '';
+  #ownStatusText = '';
   #ended = false;
 
   constructor(socket: WebSocket, { hello, features, durationMs }: HandshakeResult, options: PeerLinkOptions) {
@@ -49,12 +49,12 @@ export class PeerLink {
     this.#options = options;
     const onDead = (): void => (this.isCut ? this.#end(false) : this.terminate());
     this.#keepalive = new Keepalive(socket, { limits: options.limits, graceMs: durationMs, onDead });
-    this.#lanes = new PeerSendQueue({
+    this.#sendQueue = new PeerSendQueue({
       write: (frame) => {
         options.counters.bytesSent += frame.length;
-        sendInPieces(socket, frame);
+        sendFragmented(socket, frame);
       },
-      ask: (text) => socket.ping(text),
+      requestAck: (text) => socket.ping(text),
     });
     this.node = hello.node;
     this.replica = hello.replica;
@@ -66,12 +66,12 @@ export class PeerLink {
       if (this.isCut) return;
       this.#keepalive.received();
       socket.pong(data);
-      this.#readNote(data.toString());
+      this.#readStatusText(data.toString());
     });
     socket.on('pong', (data: Buffer) => {
       if (this.isCut || this.#ended) return;
       this.#keepalive.received();
-      this.#lanes.acknowledged(data.toString());
+      this.#sendQueue.onAcknowledged(data.toString());
     });
     socket.on('close', (code, reason) => {
       // A refusal does not count as a reset, because the peer's process is still running.
@@ -92,8 +92,8 @@ export class PeerLink {
   }
 
   /** Delivers the frames that arrived with the handshake, and starts reading. */
-  start(early: HandshakeResult['early']): void {
-    for (const { data, isBinary } of early) this.#receive(data, isBinary);
+  start(earlyFrames: HandshakeResult['earlyFrames']): void {
+    for (const { data, isBinary } of earlyFrames) this.#receive(data, isBinary);
     this.#socket.resume();
   }
 
@@ -103,18 +103,19 @@ export class PeerLink {
     const { limits, counters } = this.#options;
     const roomBytes = this.isCut ? -1 : limits.unsentBytesMax - this.#socket.bufferedAmount;
     // Urgent messages overtake the queue, so its size does not count against them.
-    const taken = roomBytes < 0 ? [] : this.#lanes.waitingBytes > roomBytes ? messages.filter(isUrgent) : messages;
-    counters.messagesDropped += messages.length - taken.length;
-    if (taken.length > 0) this.#lanes.send(taken);
+    const accepted =
+      roomBytes < 0 ? [] : this.#sendQueue.waitingBytes > roomBytes ? messages.filter(isUrgent) : messages;
+    counters.messagesDropped += messages.length - accepted.length;
+    if (accepted.length > 0) this.#sendQueue.send(accepted);
   }
 
   /**
    * The status text travels as the payload of a ping (at most 125 bytes), which version 0.2 echoes without reading it.
    */
-  sendNote(note: string): void {
-    if (this.#ended || this.isCut || note === this.#ownNote) return;
-    this.#ownNote = note;
-    this.#socket.ping(notePrefix + note);
+  sendStatusText(statusText: string): void {
+    if (this.#ended || this.isCut || statusText === this.#ownStatusText) return;
+    this.#ownStatusText = statusText;
+    this.#socket.ping(statusPrefix + statusText);
   }
 
   /** The peer seems to consider this link dead. It has `withinMs` to respond on it. */
@@ -133,12 +134,12 @@ export class PeerLink {
     this.#socket.terminate();
   }
 
-  #readNote(payload: string): void {
-    if (!payload.startsWith(notePrefix)) return;
+  #readStatusText(payload: string): void {
+    if (!payload.startsWith(statusPrefix)) return;
     // The peer misses a ping that arrives together with the end of the handshake. Its own first status text shows that
     // it listens now.
-    if (this.note === '' && this.#ownNote !== '') this.#socket.ping(notePrefix + this.#ownNote);
-    this.note = payload.slice(notePrefix.length);
+    if (this.statusText === '' && this.#ownStatusText !== '') this.#socket.ping(statusPrefix + this.#ownStatusText);
+    this.statusText = payload.slice(statusPrefix.length);
   }
 
   #receive(data: RawData, isBinary: boolean): void {
@@ -172,10 +173,10 @@ export class PeerLink {
  * Sends a large message in fragments with a ping between them (RFC 6455, section 5.4). The receiver has no reason to send anything
  * while bytes arrive, so on a slow link its pongs are the only sign of life that the sender gets.
  */
-function sendInPieces(socket: WebSocket, message: Uint8Array): void {
+function sendFragmented(socket: WebSocket, message: Uint8Array): void {
   let at = 0;
-  for (; message.length - at > pieceBytes; at += pieceBytes) {
-    socket.send(message.subarray(at, at + pieceBytes), { binary: true, fin: false });
+  for (; message.length - at > fragmentBytes; at += fragmentBytes) {
+    socket.send(message.subarray(at, at + fragmentBytes), { binary: true, fin: false });
     socket.ping();
   }
   socket.send(at === 0 ? message : message.subarray(at), { binary: true, fin: true });

@@ -21,7 +21,7 @@ export type Upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer) =
 
 /**
  * Listens for the nodes of this region and, at `linkPath`, for the nodes of other regions. The port must be known
- * before the `greeter` and `link` are created, so connections are dropped while those return null. `link` always
+ * before the `acceptor` and `link` are created, so connections are dropped while those return null. `link` always
  * returns null if regions do not connect directly.
  */
 export async function listenForPeers(options: {
@@ -32,7 +32,7 @@ export async function listenForPeers(options: {
   readonly certificates?: LiveCertificates | null;
   /** The features that this node currently announces. */
   readonly features: () => readonly string[];
-  readonly greeter: () => PeerAcceptor | null;
+  readonly acceptor: () => PeerAcceptor | null;
   readonly link: () => Upgrade | null;
 }): Promise<PeerListener> {
   const sockets = new WebSocketServer({
@@ -62,16 +62,16 @@ export async function listenForPeers(options: {
       return;
     }
     if (request.url === linkPath) {
-      const take = options.link();
-      if (take === null) socket.destroy();
-      else take(request, socket, head);
+      const upgradeLink = options.link();
+      if (upgradeLink === null) socket.destroy();
+      else upgradeLink(request, socket, head);
       return;
     }
     sockets.handleUpgrade(request, socket, head, (webSocket) => {
       if (certificates !== null) setProof(webSocket, socket);
-      const greeter = options.greeter();
-      if (greeter === null) webSocket.terminate();
-      else greeter.accept(webSocket, readFeatures(request.headers));
+      const acceptor = options.acceptor();
+      if (acceptor === null) webSocket.terminate();
+      else acceptor.accept(webSocket, readFeatures(request.headers));
     });
   });
   const port = await listen(server, options);

@@ -3,7 +3,7 @@ import { nodeId, partitionId, regionId, replicaId } from '@skerry/base';
 import { MemoryStorage, type PeerMessage } from '@skerry/replica';
 import { afterEach, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { handshakeWords } from '@skerry/replica';
+import { handshakeFeatures } from '@skerry/replica';
 import { featuresHeader } from './features.ts';
 import { peerProtocolVersion, type PeerHello } from './handshake.ts';
 import { capturingLog } from '../testing/logs.ts';
@@ -27,7 +27,7 @@ async function connect(a: TestNode, b: TestNode): Promise<void> {
 }
 
 const dial = ({ url }: TestNode): WebSocket =>
-  new WebSocket(url, { headers: { [featuresHeader]: handshakeWords.join() } });
+  new WebSocket(url, { headers: { [featuresHeader]: handshakeFeatures.join() } });
 
 /** Sends `hello` to `to` over a raw socket. Resolves to the close reason, or to null if the node responds. */
 async function sayHello(to: TestNode, hello: PeerHello): Promise<string | null> {

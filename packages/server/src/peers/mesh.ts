@@ -17,7 +17,7 @@ export interface PeerEvents {
   /** The peer `by` rejected this node, because it knows this node with a different data directory. */
   incarnationRejectedBy(by: NodeId): void;
   /** A peer has proven its name, and may still be rejected for its data directory. */
-  met?(hello: PeerHello, features: ReadonlySet<string>): void;
+  onHello?(hello: PeerHello, features: ReadonlySet<string>): void;
   linksChanged?(): void;
   /** Storage failed. */
   fail(cause: unknown): void;
@@ -49,12 +49,12 @@ export class PeerMesh {
   readonly #dialers = new Map<NodeId, Dialer>();
   readonly #contacts: ReadonlyMap<NodeId, string>;
   /** The peers whose traffic is dropped by fault injection. */
-  readonly #cut = new Set<NodeId>();
+  readonly #blockedPeers = new Set<NodeId>();
   /** Links that ended during an injected network partition. Their sockets stay open until it heals. */
-  readonly #behindCut = new Set<PeerLink>();
+  readonly #severedLinks = new Set<PeerLink>();
   readonly #handshaking = new Set<WebSocket>();
   #stopped = false;
-  #note = '';
+  #statusText = '';
   readonly #refusals = new Map<string, number>();
   /** The last refusal logged, by peer. */
   readonly #loggedRefusals = new Map<string, PeerRefusal>();
@@ -108,14 +108,14 @@ export class PeerMesh {
   }
 
   /** Sets a short status text, and sends it to every connected peer. */
-  setNote(note: string): void {
-    this.#note = note;
-    for (const link of this.#links.values()) link.sendNote(note);
+  setStatusText(statusText: string): void {
+    this.#statusText = statusText;
+    for (const link of this.#links.values()) link.sendStatusText(statusText);
   }
 
   /** The last status text of `node`: empty if it sent none, and null if it is not connected. */
-  noteOf(node: NodeId): string | null {
-    return this.#links.get(node)?.note ?? null;
+  statusTextOf(node: NodeId): string | null {
+    return this.#links.get(node)?.statusText ?? null;
   }
 
   connected(): NodeId[] {
@@ -142,16 +142,16 @@ export class PeerMesh {
 
   /** Fault injection: silently drops all traffic to and from `node`. */
   cut(node: NodeId): void {
-    this.#cut.add(node);
+    this.#blockedPeers.add(node);
     this.#links.get(node)?.cut();
     this.#dialers.get(node)?.pause();
   }
 
   heal(node: NodeId): void {
-    if (!this.#cut.delete(node)) return;
-    for (const link of this.#behindCut) {
+    if (!this.#blockedPeers.delete(node)) return;
+    for (const link of this.#severedLinks) {
       if (link.node !== node) continue;
-      this.#behindCut.delete(link);
+      this.#severedLinks.delete(link);
       link.terminate();
     }
     // Messages were lost, which both sides learn only from a new connection.
@@ -160,7 +160,7 @@ export class PeerMesh {
   }
 
   cutNodes(): NodeId[] {
-    return [...this.#cut];
+    return [...this.#blockedPeers];
   }
 
   /** The mesh's counters and gauges, by metric name. */
@@ -198,18 +198,18 @@ export class PeerMesh {
     this.#setTargets(new Map());
     for (const socket of this.#handshaking) socket.terminate();
     for (const link of this.#links.values()) link.terminate();
-    for (const link of this.#behindCut) link.terminate();
+    for (const link of this.#severedLinks) link.terminate();
   }
 
   #onEnd(link: PeerLink, reset: boolean): void {
-    if (link.isCut) this.#behindCut.add(link);
+    if (link.isCut) this.#severedLinks.add(link);
     if (this.#links.get(link.node) !== link) return;
     this.#links.delete(link.node);
     this.#options.log.info({ peer: link.node, reset }, 'lost the connection to a peer');
     if (this.#stopped) return;
     this.#options.events.peerDown(link.node, reset);
     this.#options.events.linksChanged?.();
-    if (!this.#cut.has(link.node)) this.#dialers.get(link.node)?.resume();
+    if (!this.#blockedPeers.has(link.node)) this.#dialers.get(link.node)?.resume();
   }
 
   /**
@@ -234,48 +234,48 @@ export class PeerMesh {
     if (this.#stopped) return;
     for (const [node, urls] of targets) {
       const known = this.#dialers.get(node);
-      const dialer = known ?? peerDialer(this.#options, node, (socket, meeting) => this.#handshake(socket, meeting));
+      const dialer = known ?? peerDialer(this.#options, node, (socket, attempt) => this.#handshake(socket, attempt));
       this.#dialers.set(node, dialer);
       dialer.setAddresses(urls);
-      if (known === undefined && !this.#links.has(node) && !this.#cut.has(node)) dialer.resume();
+      if (known === undefined && !this.#links.has(node) && !this.#blockedPeers.has(node)) dialer.resume();
     }
   }
 
   /** Resolves to true if the socket became the link to its node. */
-  async #handshake(socket: WebSocket, meeting: HandshakeContext): Promise<boolean> {
+  async #handshake(socket: WebSocket, attempt: HandshakeContext): Promise<boolean> {
     const { limits, events } = this.#options;
-    const dialled = meeting.dialed?.node ?? null;
+    const dialled = attempt.dialed?.node ?? null;
     const dialledHere = dialled !== null;
     this.#handshaking.add(socket);
     try {
-      const greeted = await runHandshake(socket, this.#options, {
-        ...meeting,
-        ignore: ({ node }) => this.#cut.has(node),
+      const result = await runHandshake(socket, this.#options, {
+        ...attempt,
+        ignore: ({ node }) => this.#blockedPeers.has(node),
         check: (hello, features) => this.#admit(hello, features, dialledHere),
       });
-      if ('code' in greeted) {
-        if (greeted.code === 'WRONG_INCARNATION' && greeted.isTheirs === true && dialled !== null)
+      if ('code' in result) {
+        if (result.code === 'WRONG_INCARNATION' && result.isTheirs === true && dialled !== null)
           events.incarnationRejectedBy(dialled);
-        this.#noteRefusal(dialled, greeted);
+        this.#recordRefusal(dialled, result);
         return false;
       }
       // The cluster may have been finalized, or another connection made, during this handshake.
       const refusal =
-        this.#refusalOfRelease(greeted.hello.node, releaseOf(greeted.features)) ??
-        this.#duplicateRefusal(this.#links.get(greeted.hello.node), greeted.hello, dialledHere);
-      const link = new PeerLink(socket, greeted, {
+        this.#refusalOfRelease(result.hello.node, releaseOf(result.features)) ??
+        this.#duplicateRefusal(this.#links.get(result.hello.node), result.hello, dialledHere);
+      const link = new PeerLink(socket, result, {
         dialledHere,
         limits,
         counters: this.#counters,
         onMessages: (from, messages) => events.receive(from, messages),
         onEnd: (ended, reset) => this.#onEnd(ended, reset),
       });
-      if (this.#cut.has(link.node)) {
+      if (this.#blockedPeers.has(link.node)) {
         link.cut();
-        this.#behindCut.add(link);
+        this.#severedLinks.add(link);
         return false;
       }
-      if (refusal === null) this.#activate(link, greeted);
+      if (refusal === null) this.#activate(link, result);
       else link.close(refusal.code, refusal.detail);
       return refusal === null;
     } catch (error) {
@@ -290,7 +290,7 @@ export class PeerMesh {
   async #admit(hello: PeerHello, features: ReadonlySet<string>, dialledHere: boolean): Promise<PeerRefusal | null> {
     const tooOld = this.#refusalOfRelease(hello.node, releaseOf(features));
     if (tooOld !== null) return tooOld;
-    this.#options.events.met?.(hello, features);
+    this.#options.events.onHello?.(hello, features);
     // Two removed nodes that have since lost their disks would otherwise elect each other and form a second region.
     if (features.has(emptyNodeFeatures.new) && this.#options.isMember?.(hello.node) === false)
       return { code: 'NOT_A_MEMBER', detail: `the region already exists, and ${hello.node} is not a member` };
@@ -327,7 +327,7 @@ export class PeerMesh {
     return { code: 'DUPLICATE', detail: 'a connection already exists' };
   }
 
-  #activate(link: PeerLink, { early, features }: HandshakeResult): void {
+  #activate(link: PeerLink, { earlyFrames, features }: HandshakeResult): void {
     const { events, log } = this.#options;
     const existing = this.#links.get(link.node);
     this.#links.set(link.node, link);
@@ -343,18 +343,18 @@ export class PeerMesh {
     this.#peersWithLostData.delete(link.node);
     events.peerUp(link.node, features);
     events.linksChanged?.();
-    link.sendNote(this.#note);
-    link.start(early);
+    link.sendStatusText(this.#statusText);
+    link.start(earlyFrames);
   }
 
-  #noteRefusal(dialled: NodeId | null, { code, detail, node }: PeerRefusal): void {
+  #recordRefusal(dialled: NodeId | null, { code, detail, node }: PeerRefusal): void {
     this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1);
     if (code === 'DUPLICATE' || code === 'TIMEOUT' || code === 'STOPPING') return;
     // Only known names are remembered, so that invented ones cannot fill the log.
-    const who = dialled ?? (node !== undefined && this.#dialers.has(node) ? node : 'unknown');
+    const peerName = dialled ?? (node !== undefined && this.#dialers.has(node) ? node : 'unknown');
     // Dialing repeats twice a second, so each refusal is logged once.
-    if (this.#loggedRefusals.get(who)?.detail === detail) return;
-    this.#loggedRefusals.set(who, { code, detail });
-    this.#options.log.warn({ peer: who, code, detail }, 'cannot connect to a peer: the handshake was rejected');
+    if (this.#loggedRefusals.get(peerName)?.detail === detail) return;
+    this.#loggedRefusals.set(peerName, { code, detail });
+    this.#options.log.warn({ peer: peerName, code, detail }, 'cannot connect to a peer: the handshake was rejected');
   }
 }

@@ -1,5 +1,5 @@
 import { nodeId, replicaId, SeededRandom } from '@skerry/base';
-import { handshakeWords } from '@skerry/replica';
+import { handshakeFeatures } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { defaultPeerLimits } from '../limits.ts';
 import { silentLog } from '../testing/logs.ts';
@@ -17,7 +17,7 @@ test('a voter that says it waits for its data is asked again, whoever of the two
   const limits = { ...defaultPeerLimits, redialMsMax: 250 };
   const bootstrapCheck = new BootstrapCheck({
     own: { ...b.mesh.hello, node, replica: replicaId(7), process: '7000000000000000' },
-    features: handshakeWords,
+    features: handshakeFeatures,
     voters: [{ node: b.node, peerUrl: b.url }],
     others: [],
     limits,
@@ -35,8 +35,8 @@ test('a voter that says it waits for its data is asked again, whoever of the two
     host: '127.0.0.1',
     port: 0,
     limits,
-    features: () => [...handshakeWords, bootstrapCheck.stateFeature],
-    greeter: () => bootstrapCheck,
+    features: () => [...handshakeFeatures, bootstrapCheck.stateFeature],
+    acceptor: () => bootstrapCheck,
     link: () => null,
   });
   await until('the first answer', () => b.events.includes(`up a ${emptyNodeFeatures.new}`));

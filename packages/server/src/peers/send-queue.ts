@@ -14,9 +14,9 @@ const queueMs = 40;
 export interface PeerTransport {
   readonly write: (frame: Uint8Array) => void;
   /**
-   * Requests an acknowledgment. The peer echoes `text` once it has read all earlier data. See {@link PeerSendQueue.acknowledged}.
+   * Requests an acknowledgment. The peer echoes `text` once it has read all earlier data. See {@link PeerSendQueue.onAcknowledged}.
    */
-  readonly ask: (text: string) => void;
+  readonly requestAck: (text: string) => void;
 }
 
 /**
@@ -27,15 +27,15 @@ export interface PeerTransport {
  */
 export class PeerSendQueue {
   readonly #transport: PeerTransport;
-  readonly #flow: Flow = new CongestionWindow(queueMs).flow();
+  readonly #flow: Flow = new CongestionWindow(queueMs).newFlow();
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #lastAckRequest = 0;
   /** The bytes written since the last request for an acknowledgment. */
   #bytesSinceAckRequest = 0;
 
-  constructor(way: PeerTransport) {
-    this.#transport = way;
+  constructor(transport: PeerTransport) {
+    this.#transport = transport;
   }
 
   get waitingBytes(): number {
@@ -54,26 +54,26 @@ export class PeerSendQueue {
     this.#pump();
   }
 
-  acknowledged(text: string): void {
+  onAcknowledged(text: string): void {
     const number = Number(text);
     if (!(number > 0)) return;
-    this.#flow.acknowledged(number, performance.now());
+    this.#flow.recordAck(number, performance.now());
     this.#pump();
   }
 
   #pump(): void {
-    let taken = 0;
-    while (taken < this.#waiting.length && this.#flow.hasRoom) {
-      const frame = this.#waiting[taken++] as Uint8Array;
+    let sentCount = 0;
+    while (sentCount < this.#waiting.length && this.#flow.hasRoom) {
+      const frame = this.#waiting[sentCount++] as Uint8Array;
       this.#waitingBytes -= frame.length;
       this.#transport.write(frame);
       this.#bytesSinceAckRequest += frame.length;
       if (this.#bytesSinceAckRequest < ackEveryBytes) continue;
-      this.#flow.sent(++this.#lastAckRequest, this.#bytesSinceAckRequest, performance.now());
+      this.#flow.recordSend(++this.#lastAckRequest, this.#bytesSinceAckRequest, performance.now());
       this.#bytesSinceAckRequest = 0;
-      this.#transport.ask(String(this.#lastAckRequest));
+      this.#transport.requestAck(String(this.#lastAckRequest));
     }
-    if (taken > 0) this.#waiting = this.#waiting.slice(taken);
+    if (sentCount > 0) this.#waiting = this.#waiting.slice(sentCount);
   }
 }
 

@@ -47,8 +47,8 @@ export class KeyPatterns<T> {
   #step = 0;
   /** The states before and after a character. A match reuses both lists, because every write runs one. */
   #states: State<T>[] = [];
-  #following: State<T>[] = [];
-  #count = 0;
+  #nextStates: State<T>[] = [];
+  #nextCount = 0;
 
   add(pattern: string, value: T): void {
     let state = this.#start;
@@ -68,7 +68,7 @@ export class KeyPatterns<T> {
   match(key: string): readonly T[] {
     this.#beginStep();
     this.#enter(this.#start);
-    for (let at = 0; at < key.length && this.#count > 0; at++) {
+    for (let at = 0; at < key.length && this.#nextCount > 0; at++) {
       const unit = key.charCodeAt(at);
       const count = this.#beginStep();
       for (let index = 0; index < count; index++) {
@@ -77,7 +77,7 @@ export class KeyPatterns<T> {
         this.#enter(state.next.get(unit) ?? null);
       }
     }
-    const states = this.#following.slice(0, this.#count);
+    const states = this.#nextStates.slice(0, this.#nextCount);
     if (states.every(({ values }) => values.length === 0)) return [];
     if (exemptPrefixes.some((prefix) => key.startsWith(prefix))) return [];
     return [...new Set(states.flatMap(({ values }) => values))];
@@ -85,11 +85,11 @@ export class KeyPatterns<T> {
 
   /** Returns the number of states that the previous step entered. */
   #beginStep(): number {
-    const count = this.#count;
-    const entered = this.#following;
-    this.#following = this.#states;
+    const count = this.#nextCount;
+    const entered = this.#nextStates;
+    this.#nextStates = this.#states;
     this.#states = entered;
-    this.#count = 0;
+    this.#nextCount = 0;
     this.#step++;
     return count;
   }
@@ -98,7 +98,7 @@ export class KeyPatterns<T> {
   #enter(state: State<T> | null): void {
     if (state === null || state.step === this.#step) return;
     state.step = this.#step;
-    this.#following[this.#count++] = state;
+    this.#nextStates[this.#nextCount++] = state;
     if (state.afterStar !== null) this.#enter(state.afterStar);
     if (state.afterDoubleStar !== null) this.#enter(state.afterDoubleStar);
   }

@@ -42,7 +42,7 @@ function setUp(caller = anyone) {
   const timers: { delayMs: number; run: () => void }[] = [];
   const requests = new OpenRequests(
     { request: (handle, request) => passed.push({ ...request, handle }), cancel: () => {}, watchReady: () => {} },
-    { schemas, nowMs: () => 0, later: (delayMs, run) => timers.push({ delayMs, run }) },
+    { schemas, nowMs: () => 0, schedule: (delayMs, run) => timers.push({ delayMs, run }) },
   );
   const answers = new Map<number, NodeAnswer>();
   const source = new RequestSource({ onAnswer: (tag, answer) => answers.set(tag, answer) }, caller);

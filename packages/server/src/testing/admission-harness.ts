@@ -2,7 +2,7 @@ import { partitionOf, type Operation } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
 import { anyone } from '../access/table.ts';
 import { RequestSource } from '../open-request.ts';
-import { OpenRequests, rejection } from '../requests.ts';
+import { OpenRequests, overloadError } from '../requests.ts';
 
 const partitionCount = 2;
 export const keyIn = (partition: number): string =>
@@ -38,7 +38,7 @@ export class Node {
       void this.#timers.push({ dueMs: this.nowMs + delayMs, run });
     const msSinceOtherWriter = (partition: number | null) => (partition === this.sharedPartition ? 0 : Infinity);
     const target = { request, cancel: () => {}, watchReady: () => {}, msSinceOtherWriter };
-    this.requests = new OpenRequests(target, { partitionCount, nowMs: () => this.nowMs, later });
+    this.requests = new OpenRequests(target, { partitionCount, nowMs: () => this.nowMs, schedule: later });
   }
 
   get timerCount(): number {
@@ -89,7 +89,7 @@ export class Client {
   }
 
   onAnswer(tag: number, answer: NodeAnswer): void {
-    if (answer === rejection) this.rejected++;
+    if (answer === overloadError) this.rejected++;
     else this.latenciesMs.push(this.#node.nowMs - this.#sentMs[tag]!);
   }
 

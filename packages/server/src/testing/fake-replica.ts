@@ -129,7 +129,7 @@ export class FakeReplica implements ReplicaLike {
     this.#note({ kind: 'regionDown', region });
   }
 
-  restTicks(): number {
+  idleTicks(): number {
     return this.rest;
   }
 
@@ -138,7 +138,7 @@ export class FakeReplica implements ReplicaLike {
     this.ticks += count;
   }
 
-  durable(id: number): void {
+  onDurable(id: number): void {
     this.#note({ kind: 'durable', id });
   }
 
@@ -150,7 +150,7 @@ export class FakeReplica implements ReplicaLike {
     return new MemoryStorage();
   }
 
-  record(): never {
+  startRecording(): never {
     throw new Error('a fake replica has no partitions to record');
   }
 
@@ -162,7 +162,7 @@ export class FakeReplica implements ReplicaLike {
     answer({ kind: 'done' });
   }
 
-  admissionWords(): string[] {
+  admissionTokens(): string[] {
     return [];
   }
 

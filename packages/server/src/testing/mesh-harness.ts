@@ -8,7 +8,7 @@ import { Incarnations } from '../peers/incarnations.ts';
 import { listenForPeers, type PeerListener } from '../peers/listener.ts';
 import { PeerMesh, type PeerMeshOptions } from '../peers/mesh.ts';
 import { silentLog } from './logs.ts';
-import { handshakeWords } from '@skerry/replica';
+import { handshakeFeatures } from '@skerry/replica';
 
 /** In-memory storage whose writes are durable immediately. */
 export function instantStorage(memory: MemoryStorage = new MemoryStorage()): Storage {
@@ -63,8 +63,8 @@ export async function startMeshNode(
     port: 0,
     certificates,
     limits,
-    features: () => [...handshakeWords, ...features],
-    greeter: () => mesh,
+    features: () => [...handshakeFeatures, ...features],
+    acceptor: () => mesh,
     link: () => null,
   });
   const made = new PeerMesh({
@@ -78,14 +78,14 @@ export async function startMeshNode(
       process: `${name.charCodeAt(0).toString(16)}00000000000000`,
       ...options.hello,
     },
-    features: () => [...handshakeWords, ...features],
+    features: () => [...handshakeFeatures, ...features],
     contacts,
     certificates,
     incarnations: new Incarnations(options.storage ?? instantStorage()),
     limits,
     events: {
       peerUp: (peer, known) => {
-        events.push(['up', peer, ...[...known].filter((word) => !handshakeWords.includes(word))].join(' '));
+        events.push(['up', peer, ...[...known].filter((word) => !handshakeFeatures.includes(word))].join(' '));
         testNode.onUp();
       },
       peerDown: (peer, reset) => events.push(`down ${peer}${reset ? ' reset' : ''}`),

@@ -47,7 +47,7 @@ export class TestIssuers {
         if (this.published === null) throw new Error('the provider is down');
         return this.published.map(({ jwk }) => jwk);
       },
-      kept: { read: (name) => disk.get(name) ?? null, save: (name, keys) => void disk.set(name, keys) },
+      cache: { read: (name) => disk.get(name) ?? null, save: (name, keys) => void disk.set(name, keys) },
       onFailure: () => {},
     });
     this.table = new AccessTable({ bootstrapToken: null, always: true, issuers: this.issuers, nowMs });

@@ -43,7 +43,7 @@ export class WorkerProcess {
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
     });
-    this.#child.on('message', (report: WorkerReport) => this.#reported(report));
+    this.#child.on('message', (report: WorkerReport) => this.#onReport(report));
     this.#child.on('error', (error) => this.#end({ kind: 'crashed', cause: error.message }));
     this.#child.on('exit', (code, signal) => this.#end({ kind: 'crashed', cause: `exit with ${signal ?? code}` }));
     this.started = this.#nextOutcome(startMsMax);
@@ -76,7 +76,7 @@ export class WorkerProcess {
     });
   }
 
-  #reported({ outcome, residentBytes }: WorkerReport): void {
+  #onReport({ outcome, residentBytes }: WorkerReport): void {
     this.#baseBytes ??= residentBytes;
     // WebAssembly never releases memory, so replace a worker that has grown. Memory left by earlier jobs must not count
     // against a later one.

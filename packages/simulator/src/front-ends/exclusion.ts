@@ -72,7 +72,7 @@ export class Exclusion {
     // A region applies no write before it has recorded the regions in its settings, or before it has left the log of a backup.
     const isServing =
       turn.options.regions.every(({ region }) => state.header.regions.has(region)) &&
-      !turn.restored.has(state.header.origin);
+      !turn.restored.isRestoredLog(state.header.origin);
     const keys = isServing ? lockKeys : [];
     const isHeld = (key: string): boolean => {
       const lease = state.read(key)?.lease ?? null;

@@ -22,12 +22,12 @@ export function judgeHistories(system: System): RunViolation[] {
     const revisions = new Map<string, string>();
     for (const name of world.members)
       for (const { state, hasState: isHere, slice } of world.machines.get(name)?.replica?.partitionsForTests ?? []) {
-        const facts = state.header.history;
-        if (!isHere || !facts.isEnabled) continue;
+        const meta = state.header.history;
+        if (!isHere || !meta.isEnabled) continue;
         const report: Report = (invariant, message) =>
           violations.push({ invariant, message: `${name}, partition ${state.partition}: ${message}` });
-        if (facts.oldestRevision > facts.baseRevision) system.sometimes.saw('history trimmed');
-        if (facts.bytes > facts.bytesMax) report('history size', `${facts.bytes} bytes exceed ${facts.bytesMax}`);
+        if (meta.oldestRevision > meta.baseRevision) system.sometimes.saw('history trimmed');
+        if (meta.bytes > meta.bytesMax) report('history size', `${meta.bytes} bytes exceed ${meta.bytesMax}`);
         checkAgreement(state, revisions, report);
         checkReplay(state, report);
         // The observer's log of a restored region includes the changes that the backup lacks.

@@ -31,7 +31,7 @@ export class Writers {
   observe({ replica }: Machine): void {
     const partitions = replica?.partitionsForTests ?? [];
     this.hasExchanged ||= partitions.some(
-      ({ links, linkCounters }) => links.exchange.isRunning || linkCounters.exchanges > 0,
+      ({ links, linkCounters }) => links.antiEntropy.isRunning || linkCounters.exchanges > 0,
     );
   }
 

@@ -63,7 +63,7 @@ export class Front implements ConnectionHost {
       {
         partitionCount: plan.partitionCount,
         nowMs: () => this.nowMs(),
-        later: (delayMs, run) => this.later(delayMs, run),
+        schedule: (delayMs, run) => this.schedule(delayMs, run),
       },
     );
   }
@@ -71,7 +71,7 @@ export class Front implements ConnectionHost {
   /** `heardBytes`: those that came from the client by now. */
   accept(socket: ServedSocket, heardBytes: () => number): void {
     this.#connections.set(new ClientConnection(socket, this, heardBytes), socket);
-    if (this.#connections.size === 1) this.later(checkMs, () => this.#check());
+    if (this.#connections.size === 1) this.schedule(checkMs, () => this.#check());
   }
 
   /** True if it was for one of these connections. */
@@ -108,7 +108,7 @@ export class Front implements ConnectionHost {
     return this.#options.queue.nowMs;
   }
 
-  later(delayMs: number, run: () => void): void {
+  schedule(delayMs: number, run: () => void): void {
     const { machine, queue } = this.#options;
     queue.after(delayMs, () => machine.input(this.#life, run));
   }
@@ -119,7 +119,7 @@ export class Front implements ConnectionHost {
   }
 
   nextTurn(run: () => void): void {
-    this.later(0, run);
+    this.schedule(0, run);
   }
 
   welcome(): ServerMessage {
@@ -149,7 +149,7 @@ export class Front implements ConnectionHost {
     return this.#seen.since(version);
   }
 
-  touched(connection: ClientConnection): void {
+  scheduleFlush(connection: ClientConnection): void {
     const { machine, queue } = this.#options;
     if (this.#touched.size === 0)
       queue.after(0, () => {
@@ -165,13 +165,13 @@ export class Front implements ConnectionHost {
 
   countGoodbye(): void {}
 
-  ended(connection: ClientConnection): void {
+  onEnded(connection: ClientConnection): void {
     this.#connections.delete(connection);
   }
 
   #check(): void {
     for (const connection of this.#connections.keys()) connection.check(this.nowMs());
-    if (this.#connections.size > 0) this.later(checkMs, () => this.#check());
+    if (this.#connections.size > 0) this.schedule(checkMs, () => this.#check());
   }
 
   #endTurn(): void {

@@ -26,20 +26,20 @@ export interface Account {
   /**
    * The unmet demand: an amount that a user requested, that exceeded the balance, and that has not been taken since.
    */
-  readonly wants: bigint;
+  readonly demand: bigint;
   /** How often that amount has been requested. */
-  readonly asked: number;
+  readonly attempts: number;
 }
 
 export function openAccount(name: Dot, region: string): Account {
-  return { name, region, left: 0n, given: new Map(), received: new Map(), wants: 0n, asked: 0 };
+  return { name, region, left: 0n, given: new Map(), received: new Map(), demand: 0n, attempts: 0 };
 }
 
 /** The amount that other accounts have transferred to this account, and that it has not credited yet. */
 export function amountInTransit({ name, received }: Account, others: readonly Account[]): bigint {
-  const own = dotToText(name);
+  const ownName = dotToText(name);
   let sum = 0n;
-  for (const other of others) sum += (other.given.get(own) ?? 0n) - (received.get(dotToText(other.name)) ?? 0n);
+  for (const other of others) sum += (other.given.get(ownName) ?? 0n) - (received.get(dotToText(other.name)) ?? 0n);
   return sum;
 }
 
@@ -55,18 +55,18 @@ export function totalOf(accounts: readonly Account[]): bigint {
  * result in every other case.
  */
 export function receiveTransfers(account: Account, others: readonly Account[], added = 0n): Account {
-  const collected = withTransfers(account, others);
-  if (collected.left + added >= 0n) return collected;
-  const growing = others.filter((other) => amountInTransit(account, [other]) > 0n);
-  return withTransfers(account, growing);
+  const credited = withTransfers(account, others);
+  if (credited.left + added >= 0n) return credited;
+  const senders = others.filter((other) => amountInTransit(account, [other]) > 0n);
+  return withTransfers(account, senders);
 }
 
 function withTransfers(account: Account, others: readonly Account[]): Account {
-  const own = dotToText(account.name);
+  const ownName = dotToText(account.name);
   let { left } = account;
   const received = new Map(account.received);
   for (const { name, given } of others) {
-    const all = given.get(own) ?? 0n;
+    const all = given.get(ownName) ?? 0n;
     const before = received.get(dotToText(name)) ?? 0n;
     if (all === before) continue;
     left += all - before;
@@ -76,25 +76,25 @@ function withTransfers(account: Account, others: readonly Account[]): Account {
 }
 
 /** Records a demand for `amount`, which exceeds the balance, unless it also exceeds the total of all accounts. */
-export function ask(account: Account, others: readonly Account[], amount: bigint): Account {
+export function recordDemand(account: Account, others: readonly Account[], amount: bigint): Account {
   if (totalOf([account, ...others]) < amount) return account;
-  const wants = amount > account.wants ? amount : account.wants;
+  const demand = amount > account.demand ? amount : account.demand;
   // At this count every other region has had its chance to give, however many are unreachable.
-  const asked = Math.min(account.asked + 1, others.length + 1);
-  return wants === account.wants && asked === account.asked ? account : { ...account, wants, asked };
+  const attempts = Math.min(account.attempts + 1, others.length + 1);
+  return demand === account.demand && attempts === account.attempts ? account : { ...account, demand, attempts };
 }
 
 /** Subtracts `amount` from the balance and from the demand. The remaining demand stays reserved until it is taken. */
 export function take(account: Account, amount: bigint): Account {
-  const wants = account.wants > amount ? account.wants - amount : 0n;
-  return { ...account, left: account.left - amount, wants, asked: 0 };
+  const demand = account.demand > amount ? account.demand - amount : 0n;
+  return { ...account, left: account.left - amount, demand, attempts: 0 };
 }
 
 /** Clears a demand that even the total of all accounts cannot meet. */
 export function dropImpossibleDemand(account: Account, others: readonly Account[]): Account {
-  const { wants, left } = account;
-  if (wants <= left || wants <= totalOf([account, ...others])) return account;
-  return { ...account, wants: 0n, asked: 0 };
+  const { demand, left } = account;
+  if (demand <= left || demand <= totalOf([account, ...others])) return account;
+  return { ...account, demand: 0n, attempts: 0 };
 }
 
 /**
@@ -105,7 +105,7 @@ export function transferToOthers(account: Account, others: readonly Account[]): 
   let { left } = account;
   const given = new Map(account.given);
   for (const other of others) {
-    const amount = amountFor(other, { ...account, left }, others);
+    const amount = transferAmount(other, { ...account, left }, others);
     if (amount <= 0n) continue;
     const name = dotToText(other.name);
     left -= amount;
@@ -114,32 +114,32 @@ export function transferToOthers(account: Account, others: readonly Account[]): 
   if (left === account.left) return account;
   // The amount reserved for this region's demand was transferred, so clear the demand. A user that still needs it
   // retries.
-  const kept = left < account.wants ? { wants: 0n, asked: 0 } : {};
-  return { ...account, left, given, ...kept };
+  const clearedDemand = left < account.demand ? { wants: 0n, asked: 0 } : {};
+  return { ...account, left, given, ...clearedDemand };
 }
 
 /** A region is nearly empty if its balance is below a quarter of the largest balance. */
 const rebalanceRatio = 4n;
 
 /** The amount that `mine` should transfer to `other`. */
-function amountFor(other: Account, mine: Account, others: readonly Account[]): bigint {
+function transferAmount(other: Account, mine: Account, others: readonly Account[]): bigint {
   const { left } = mine;
-  const has = other.left + amountInTransit(other, [mine, ...others]);
+  const otherBalance = other.left + amountInTransit(other, [mine, ...others]);
   const richer = others.filter((one) => one !== other && isRicher(one, mine)).sort((a, b) => (isRicher(a, b) ? -1 : 1));
   let amount = 0n;
-  if (other.wants > has) {
+  if (other.demand > otherBalance) {
     // The largest balances give first. Each repeated request skips one more of them, because it may be unreachable.
-    const theirs = richer.slice(Math.max(0, other.asked - 1)).reduce((sum, one) => sum + one.left, 0n);
-    amount = least(other.wants - has - theirs, availableFor(other, mine, others));
+    const richerTotal = richer.slice(Math.max(0, other.attempts - 1)).reduce((sum, one) => sum + one.left, 0n);
+    amount = minOf(other.demand - otherBalance - richerTotal, availableFor(other, mine, others));
   }
-  if (richer.length === 0 && mine.wants === 0n && left >= rebalanceRatio * (has + 1n)) {
-    const half = (left - has) / 2n;
+  if (richer.length === 0 && mine.demand === 0n && left >= rebalanceRatio * (otherBalance + 1n)) {
+    const half = (left - otherBalance) / 2n;
     if (half > amount) amount = half;
   }
-  return least(amount, left);
+  return minOf(amount, left);
 }
 
-function least(a: bigint, b: bigint): bigint {
+function minOf(a: bigint, b: bigint): bigint {
   return a < b ? a : b;
 }
 
@@ -149,16 +149,16 @@ function least(a: bigint, b: bigint): bigint {
  * already tried all others.
  */
 function availableFor(other: Account, mine: Account, others: readonly Account[]): bigint {
-  const isSmaller = other.wants === mine.wants ? compareDots(other.name, mine.name) < 0 : other.wants < mine.wants;
-  if (isSmaller || other.asked > others.length) return mine.left;
-  return mine.left > mine.wants ? mine.left - mine.wants : 0n;
+  const isSmaller = other.demand === mine.demand ? compareDots(other.name, mine.name) < 0 : other.demand < mine.demand;
+  if (isSmaller || other.attempts > others.length) return mine.left;
+  return mine.left > mine.demand ? mine.left - mine.demand : 0n;
 }
 
 function isRicher(a: Account, b: Account): boolean {
   return a.left === b.left ? compareDots(a.name, b.name) < 0 : a.left > b.left;
 }
 
-export function encodeAccount(w: ByteWriter, { name, region, left, given, received, wants, asked }: Account): void {
+export function encodeAccount(w: ByteWriter, { name, region, left, given, received, demand, attempts }: Account): void {
   encodeDot(w, name);
   w.text(region);
   writeUnsigned(w, left);
@@ -170,8 +170,8 @@ export function encodeAccount(w: ByteWriter, { name, region, left, given, receiv
       writeUnsigned(w, transfers.get(text) as bigint);
     }
   }
-  writeUnsigned(w, wants);
-  w.varint(asked);
+  writeUnsigned(w, demand);
+  w.varint(attempts);
 }
 
 export function decodeAccount(r: ByteReader): Account {
@@ -179,7 +179,7 @@ export function decodeAccount(r: ByteReader): Account {
   const region = r.text();
   const left = readUnsigned(r);
   const [given, received] = [decodeTransfers(r), decodeTransfers(r)];
-  return { name, region, left, given, received, wants: readUnsigned(r), asked: r.varint() };
+  return { name, region, left, given, received, demand: readUnsigned(r), attempts: r.varint() };
 }
 
 function decodeTransfers(r: ByteReader): Transfers {

@@ -2,12 +2,12 @@ import { assertPresent } from '@skerry/base';
 import { decodeDots, encodeDots, sortedEntries, writeDelta } from '../../dot-store.ts';
 import type { DotEntry } from '../../dot-entries.ts';
 import type { Dot } from '../../dot.ts';
-import { written } from '../../lifetime.ts';
+import { lifetimeOfWrite } from '../../lifetime.ts';
 import { observedRemove, observedDotsMethods, type DeletedStore, type StoreState } from '../../observed-remove.ts';
 import { compareStamps, decodeStamp, encodeStamp, stampMax, stampZero, type Stamp } from '../../stamp.ts';
 import type { TypeDescription, Writer } from '../../type-description.ts';
 import {
-  ask,
+  recordDemand,
   receiveTransfers,
   dropImpossibleDemand,
   decodeAccount,
@@ -81,7 +81,7 @@ export const boundedCounter: TypeDescription<
       },
       decode: (r) => ({ account: decodeAccount(r), usedAt: decodeStamp(r) }),
     },
-    (state) => entriesOf(state).length > 0,
+    (state) => liveEntries(state).length > 0,
   ),
   ...observedDotsMethods('boundedCounter'),
   reaction: { type: 'boundedCounter', action: 'settle' },
@@ -95,7 +95,7 @@ export const boundedCounter: TypeDescription<
   },
   delta: ({ account, usedAt, observed }, dot, stamp) => ({
     type: 'boundedCounter',
-    ...written(stamp),
+    ...lifetimeOfWrite(stamp),
     writes: writeDelta(dot, { account, usedAt: usedAt ?? stamp }, observed),
   }),
   encodeWrite(w, { account, usedAt, observed }) {
@@ -122,7 +122,7 @@ export const boundedCounter: TypeDescription<
   },
 
   view(state) {
-    const accounts = entriesOf(state).map(({ payload }) => payload.account);
+    const accounts = liveEntries(state).map(({ payload }) => payload.account);
     const regions = new Map<string, bigint>();
     for (const { region, left } of accounts) regions.set(region, (regions.get(region) ?? 0n) + left);
     return {
@@ -134,7 +134,7 @@ export const boundedCounter: TypeDescription<
 };
 
 /** The live accounts. After a delete, these are only the accounts whose `usedAt` is later than the delete. */
-function entriesOf({ writes, deletedAt }: BoundedCounterState): readonly DotEntry<AccountEntry>[] {
+function liveEntries({ writes, deletedAt }: BoundedCounterState): readonly DotEntry<AccountEntry>[] {
   const entries = sortedEntries(writes);
   return deletedAt === null ? entries : entries.filter(({ payload }) => compareStamps(payload.usedAt, deletedAt) > 0);
 }
@@ -154,17 +154,19 @@ interface RegionAccounts {
 }
 
 function regionAccounts(state: BoundedCounterState | null, { dot, home }: Writer): RegionAccounts {
-  const here = assertPresent(home, 'a bounded counter requires a consistent write');
-  const living = state === null ? [] : entriesOf(state);
+  const writerRegion = assertPresent(home, 'a bounded counter requires a consistent write');
+  const living = state === null ? [] : liveEntries(state);
   const own = living.findLast((entry) => entry.dot.replica === dot.replica);
   const foreign = living.filter((entry) => entry.dot.replica !== dot.replica);
-  const others = foreign.filter((entry) => !here.isGone(entry.dot.replica));
-  const kept = foreign.filter((entry) => others.includes(entry) || here.mayReturn?.(entry.dot.replica) === true);
+  const others = foreign.filter((entry) => !writerRegion.isGone(entry.dot.replica));
+  const kept = foreign.filter(
+    (entry) => others.includes(entry) || writerRegion.mayReturn?.(entry.dot.replica) === true,
+  );
   const all = state === null ? [] : sortedEntries(state.writes);
   const accountsIn = (entries: readonly DotEntry<AccountEntry>[]): Account[] =>
     entries.map(({ payload }) => payload.account);
   return {
-    mine: own?.payload.account ?? openAccount(dot, here.region),
+    mine: own?.payload.account ?? openAccount(dot, writerRegion.region),
     isNew: own === undefined,
     others: accountsIn(others),
     gone: accountsIn(foreign.filter((entry) => !others.includes(entry))),
@@ -180,24 +182,20 @@ function prepare(
   writer: Writer,
 ): BoundedCounterOperation | null {
   const { mine, isNew, others, gone, usedAt, observed } = regionAccounts(state, writer);
-  const collected = receiveTransfers(
-    mine,
-    [...others, ...gone],
-    request.action === 'add' ? BigInt(request.amount) : 0n,
-  );
-  const { left } = collected;
-  let next = collected;
-  let isUse = false;
+  const credited = receiveTransfers(mine, [...others, ...gone], request.action === 'add' ? BigInt(request.amount) : 0n);
+  const { left } = credited;
+  let next = credited;
+  let isUserChange = false;
   if (request.action !== 'settle') {
     const amount = BigInt(request.amount);
-    isUse = request.action === 'add' || (request.action === 'take' && left >= amount);
-    if (request.action === 'add') next = { ...collected, left: left + amount };
-    else if (isUse) next = take(collected, amount);
-    else if (left < amount) next = ask(collected, others, amount);
+    isUserChange = request.action === 'add' || (request.action === 'take' && left >= amount);
+    if (request.action === 'add') next = { ...credited, left: left + amount };
+    else if (isUserChange) next = take(credited, amount);
+    else if (left < amount) next = recordDemand(credited, others, amount);
   }
   next = transferToOthers(dropImpossibleDemand(next, others), others);
   // Write even an empty new account, because other regions can transfer only to an account that exists.
-  const isOpened = isNew && others.length > 0;
-  if (next === mine && !isUse && !isOpened) return null;
-  return { type: 'boundedCounter', account: next, usedAt: isUse ? null : usedAt, observed };
+  const mustOpen = isNew && others.length > 0;
+  if (next === mine && !isUserChange && !mustOpen) return null;
+  return { type: 'boundedCounter', account: next, usedAt: isUserChange ? null : usedAt, observed };
 }

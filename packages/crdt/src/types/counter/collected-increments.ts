@@ -1,14 +1,14 @@
 import type { ReplicaId } from '@skerry/base';
 import type { CausalContext } from '../../context.ts';
-import { hasIncrement, noIncrements, sums, union, type CounterPrefix, type Generation } from './increments.ts';
+import { hasIncrement, noIncrements, totalsBySign, union, type CounterPrefix, type Generation } from './increments.ts';
 
 /**
- * The other side of a join: its state (`known`) of the generation `name` of `replica`, and the dots that it has applied
+ * The other side of a join: its state (`known`) of the generation `id` of `replica`, and the dots that it has applied
  * (`seen`).
  */
 export interface OtherGeneration {
   readonly replica: ReplicaId;
-  readonly name: number;
+  readonly id: number;
   readonly known: Generation | undefined;
   readonly seen: CausalContext;
 }
@@ -22,28 +22,28 @@ export function resetCollectedIncrements(generation: Generation, other: OtherGen
   const { replica, known, seen } = other;
   const prefix = collectedPrefix(generation, other);
   if (prefix === null) return null;
-  const isGone = ([sequence]: readonly [number, bigint]): boolean =>
+  const isCollected = ([sequence]: readonly [number, bigint]): boolean =>
     seen.has({ replica, sequence }) &&
     !hasIncrement(generation.reset, sequence) &&
     (known === undefined || !hasIncrement(known.seen, sequence));
-  const beyond = new Map([...generation.seen.beyond].filter(isGone));
+  const beyond = new Map([...generation.seen.beyond].filter(isCollected));
   if (prefix.upTo <= generation.reset.prefix.upTo && beyond.size === 0) return generation;
   return { seen: generation.seen, reset: union(generation.reset, { prefix, beyond }) };
 }
 
 function collectedPrefix(
   { seen: { prefix }, reset }: Generation,
-  { replica, name, known, seen }: OtherGeneration,
+  { replica, id, known, seen }: OtherGeneration,
 ): CounterPrefix | null {
-  const hasBeginning = known !== undefined && hasIncrement(known.seen, name);
-  if (prefix.upTo <= reset.prefix.upTo || hasBeginning || !seen.has({ replica, sequence: name }))
+  const hasFirstIncrement = known !== undefined && hasIncrement(known.seen, id);
+  if (prefix.upTo <= reset.prefix.upTo || hasFirstIncrement || !seen.has({ replica, sequence: id }))
     return noIncrements.prefix;
   // Everything that the other replica could have deleted is already reset here.
-  if (!seen.hasRange(replica, name, Math.max(name, reset.prefix.upTo + 1))) return noIncrements.prefix;
-  if (!seen.hasRange(replica, name, prefix.upTo)) return null;
+  if (!seen.hasRange(replica, id, Math.max(id, reset.prefix.upTo + 1))) return noIncrements.prefix;
+  if (!seen.hasRange(replica, id, prefix.upTo)) return null;
   const later = new Map([...(known?.seen.beyond ?? [])].filter(([sequence]) => sequence <= prefix.upTo));
-  const left = sums({ prefix: noIncrements.prefix, beyond: later });
-  const [plus, minus] = [prefix.plus - left.plus, prefix.minus - left.minus];
+  const laterTotals = totalsBySign({ prefix: noIncrements.prefix, beyond: later });
+  const [plus, minus] = [prefix.plus - laterTotals.plus, prefix.minus - laterTotals.minus];
   // A negative result means that a dot was reused.
   if (plus < 0n || minus < 0n) return null;
   let { upTo } = prefix;

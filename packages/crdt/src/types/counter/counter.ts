@@ -10,8 +10,8 @@ import {
   isReset,
   mergeGenerations,
   noIncrements,
-  loneIncrement,
-  sums,
+  singleIncrement,
+  totalsBySign,
   total,
   union,
   type Generation,
@@ -22,20 +22,20 @@ import {
   decodeGenerations,
   decodeObserved,
   encodeObserved,
-  inOrder,
-  renamed,
+  sortedByKey,
+  renameObserved,
   removedIncrements,
   type ObservedIncrements,
 } from './observed.ts';
 import {
   decodeLifetime,
-  deleted,
+  lifetimeOfDelete,
   encodeLifetime,
   latestStamp,
   mergeLifetimes,
   mixLifetime,
   outlivesDelete,
-  written,
+  lifetimeOfWrite,
   type Lifetime,
 } from '../../lifetime.ts';
 import { checkLimit, type ValueLimits } from '../../limits.ts';
@@ -111,7 +111,7 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
     return weight;
   },
   compact,
-  digest: mix,
+  digest: mixState,
   dots,
   withoutSeen,
   withoutCollected,
@@ -137,8 +137,11 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
   },
   asDelete: (write) => (write.action === 'add' ? null : { type: 'counter', observed: write.observed }),
   rename: (write, names) =>
-    write.action === 'add' ? write : { ...write, observed: renamed(write.observed, (replica) => names.of(replica)) },
-  confirm: (write, state, replica) => (write.action === 'add' ? confirmEnded(write, state, replica) : write),
+    write.action === 'add'
+      ? write
+      : { ...write, observed: renameObserved(write.observed, (replica) => names.of(replica)) },
+  adjustForPromotion: (write, state, replica) =>
+    write.action === 'add' ? clampEndedBelow(write, state, replica) : write,
   withoutDeleted,
   encodeWrite(w, write) {
     w.bool(write.action === 'add');
@@ -157,9 +160,13 @@ export const counter: TypeDescription<CounterState, CounterOperation, CounterReq
 
   // Includes a counter that looks deleted, because increments that add up to 0 may have survived the previous delete.
   observe: (state) => ({ type: 'counter', observed: observedIncrements(state) }),
-  deletion: ({ observed }, _, stamp) => ({ type: 'counter', ...deleted(stamp), entries: resetEntries(observed) }),
+  deletion: ({ observed }, _, stamp) => ({
+    type: 'counter',
+    ...lifetimeOfDelete(stamp),
+    entries: resetEntries(observed),
+  }),
   removedByDelete: ({ observed }) => removedIncrements(observed),
-  renameDeleted: (one, names) => ({ ...one, observed: renamed(one.observed, (replica) => names.of(replica)) }),
+  renameDeleted: (one, names) => ({ ...one, observed: renameObserved(one.observed, (replica) => names.of(replica)) }),
   encodeDeleted: (w, { observed }) => encodeObserved(w, observed),
   decodeDeleted: (r) => ({ type: 'counter', observed: decodeObserved(r) }),
 
@@ -200,7 +207,7 @@ function prepare(
   }
   const entry = state?.entries.get(dot.replica);
   const generation = generationFor(entry, dot.sequence);
-  const endedBelow = endedIn(entry, generation);
+  const endedBelow = endedBelowOf(entry, generation);
   return { type: 'counter', action: 'add', amount: BigInt(request.amount), generation, endedBelow };
 }
 
@@ -209,15 +216,15 @@ function generationFor(entry: CounterEntry | undefined, sequence: number): numbe
   if (entry === undefined) return sequence;
   const last = Math.max(...entry.generations.keys());
   const generation = entry.generations.get(last);
-  const goesOn = generation !== undefined && generation.seen.prefix.upTo > 0 && !isReset(generation);
-  return goesOn ? last : sequence;
+  const canContinue = generation !== undefined && generation.seen.prefix.upTo > 0 && !isReset(generation);
+  return canContinue ? last : sequence;
 }
 
 /** The generation below which all known increments of the replica are reset; at most `generation`. */
-function endedIn(entry: CounterEntry | undefined, generation: number): number {
+function endedBelowOf(entry: CounterEntry | undefined, generation: number): number {
   if (entry === undefined) return 0;
   let lowest = generation;
-  for (const [name, increments] of entry.generations) if (name < lowest && !isReset(increments)) lowest = name;
+  for (const [id, increments] of entry.generations) if (id < lowest && !isReset(increments)) lowest = id;
   return lowest;
 }
 
@@ -225,21 +232,24 @@ function endedIn(entry: CounterEntry | undefined, generation: number): number {
  * Lowers the increment's `endedBelow` to what the committed `state` confirms. Its writer may have relied on a pending
  * reset that was then rejected.
  */
-function confirmEnded(op: CounterIncrement, state: CounterState | null, replica: ReplicaId): CounterIncrement {
-  const confirmed = Math.min(op.endedBelow, endedIn(state?.entries.get(replica), op.generation));
+function clampEndedBelow(op: CounterIncrement, state: CounterState | null, replica: ReplicaId): CounterIncrement {
+  const confirmed = Math.min(op.endedBelow, endedBelowOf(state?.entries.get(replica), op.generation));
   return confirmed === op.endedBelow ? op : { ...op, endedBelow: confirmed };
 }
 
 /** The generation of an increment in `state`; null if `state` no longer has the increment. */
 export function generationOfIncrement(state: CounterState | null, { replica, sequence }: Dot): number | null {
   let found: number | null = null;
-  for (const [name, { seen }] of state?.entries.get(replica)?.generations ?? [])
-    if (name <= sequence && hasIncrement(seen, sequence) && name > (found ?? 0)) found = name;
+  for (const [id, { seen }] of state?.entries.get(replica)?.generations ?? [])
+    if (id <= sequence && hasIncrement(seen, sequence) && id > (found ?? 0)) found = id;
   return found;
 }
 
 function deletedIncrement({ replica, sequence }: Dot, generation: number, amount: bigint): DeletedCounter {
-  return { type: 'counter', observed: new Map([[replica, new Map([[generation, loneIncrement(sequence, amount)]])]]) };
+  return {
+    type: 'counter',
+    observed: new Map([[replica, new Map([[generation, singleIncrement(sequence, amount)]])]]),
+  };
 }
 
 /** All increments in `state`, which a reset or delete removes. */
@@ -247,17 +257,17 @@ function observedIncrements(state: CounterState): ObservedIncrements {
   return new Map(
     Array.from(state.entries, ([replica, { generations }]) => [
       replica,
-      new Map(Array.from(generations, ([name, { seen }]) => [name, seen] as const)),
+      new Map(Array.from(generations, ([id, { seen }]) => [id, seen] as const)),
     ]),
   );
 }
 
 function delta(op: CounterOperation, dot: Dot, stamp: Stamp): CounterState {
-  if (op.action === 'reset') return { type: 'counter', ...written(stamp), entries: resetEntries(op.observed) };
+  if (op.action === 'reset') return { type: 'counter', ...lifetimeOfWrite(stamp), entries: resetEntries(op.observed) };
   const { generation, endedBelow, amount } = op;
-  const seen = generation === dot.sequence ? firstIncrement(generation, amount) : loneIncrement(dot.sequence, amount);
+  const seen = generation === dot.sequence ? firstIncrement(generation, amount) : singleIncrement(dot.sequence, amount);
   const generations = new Map([[generation, { seen, reset: noIncrements }]]);
-  return { type: 'counter', ...written(stamp), entries: new Map([[dot.replica, { endedBelow, generations }]]) };
+  return { type: 'counter', ...lifetimeOfWrite(stamp), entries: new Map([[dot.replica, { endedBelow, generations }]]) };
 }
 
 /**
@@ -268,7 +278,7 @@ function resetEntries(observed: ObservedIncrements): ReadonlyMap<ReplicaId, Coun
   return new Map(
     Array.from(observed, ([replica, sets]) => [
       replica,
-      { endedBelow: 0, generations: new Map(Array.from(sets, ([name, set]) => [name, { seen: set, reset: set }])) },
+      { endedBelow: 0, generations: new Map(Array.from(sets, ([id, set]) => [id, { seen: set, reset: set }])) },
     ]),
   );
 }
@@ -281,13 +291,13 @@ function withoutDeleted(part: CounterState, { state, applied }: Receiver<Counter
   const entries = new Map<ReplicaId, CounterEntry>();
   for (const [replica, { endedBelow, generations }] of part.entries) {
     const known = state?.entries.get(replica)?.generations;
-    const coming = new Map<number, Generation>();
-    for (const [name, generation] of generations) {
-      if (generation.reset === noIncrements) coming.set(name, arrivingIncrement(generation, { replica, applied }));
-      else if (known?.has(name) === true || !wasApplied(name, generation.seen, { replica, applied }))
-        coming.set(name, generation);
+    const incoming = new Map<number, Generation>();
+    for (const [id, generation] of generations) {
+      if (generation.reset === noIncrements) incoming.set(id, arrivingIncrement(generation, { replica, applied }));
+      else if (known?.has(id) === true || !wasApplied(id, generation.seen, { replica, applied }))
+        incoming.set(id, generation);
     }
-    if (coming.size > 0) entries.set(replica, { endedBelow, generations: coming });
+    if (incoming.size > 0) entries.set(replica, { endedBelow, generations: incoming });
   }
   return { ...part, entries };
 }
@@ -301,18 +311,18 @@ function arrivingIncrement(
   { replica, applied }: { replica: ReplicaId; applied: CausalContext },
 ): Generation {
   const { upTo } = generation.seen.prefix;
-  if (upTo === 0 || (applied.maxOf(replica) < upTo && applied.beyondOf(replica).every(([, to]) => to < upTo)))
+  if (upTo === 0 || (applied.prefixEndOf(replica) < upTo && applied.exceptionsOf(replica).every(([, to]) => to < upTo)))
     return generation;
-  return { seen: loneIncrement(upTo, total(generation.seen)), reset: noIncrements };
+  return { seen: singleIncrement(upTo, total(generation.seen)), reset: noIncrements };
 }
 
 /** True if the receiver has applied all of these increments. */
 function wasApplied(
-  name: number,
+  id: number,
   { prefix, beyond }: IncrementSet,
   { replica, applied }: { replica: ReplicaId; applied: CausalContext },
 ): boolean {
-  if (prefix.upTo > 0 && !applied.hasRange(replica, name, prefix.upTo)) return false;
+  if (prefix.upTo > 0 && !applied.hasRange(replica, id, prefix.upTo)) return false;
   for (const sequence of beyond.keys()) if (!applied.has({ replica, sequence })) return false;
   return true;
 }
@@ -329,10 +339,10 @@ function merge(a: CounterState, b: CounterState): CounterState {
 function mergeEntries(a: CounterEntry, b: CounterEntry): CounterEntry {
   const endedBelow = Math.max(a.endedBelow, b.endedBelow);
   const generations = new Map<number, Generation>();
-  for (const [name, generation] of [...a.generations, ...b.generations]) {
-    if (name < endedBelow) continue;
-    const known = generations.get(name);
-    generations.set(name, known === undefined ? generation : mergeGenerations(known, generation));
+  for (const [id, generation] of [...a.generations, ...b.generations]) {
+    if (id < endedBelow) continue;
+    const known = generations.get(id);
+    generations.set(id, known === undefined ? generation : mergeGenerations(known, generation));
   }
   return { endedBelow, generations };
 }
@@ -352,8 +362,8 @@ export function counterSum(state: CounterState): bigint {
 function compact(state: CounterState, seen: CausalContext): CounterState {
   const entries = new Map<ReplicaId, CounterEntry>();
   for (const [replica, { endedBelow, generations }] of state.entries) {
-    const upTo = seen.maxOf(replica);
-    const folded = Array.from(generations, ([name, generation]) => [name, foldUpTo(generation, upTo)] as const);
+    const upTo = seen.prefixEndOf(replica);
+    const folded = Array.from(generations, ([id, generation]) => [id, foldUpTo(generation, upTo)] as const);
     entries.set(replica, { endedBelow, generations: new Map(folded) });
   }
   return { ...state, entries };
@@ -371,15 +381,15 @@ function dots({ entries }: CounterState): readonly Dot[] {
   return found;
 }
 
-function mix(state: CounterState): void {
+function mixState(state: CounterState): void {
   mixLifetime(state);
-  for (const [replica, { endedBelow, generations }] of inOrder(state.entries)) {
+  for (const [replica, { endedBelow, generations }] of sortedByKey(state.entries)) {
     mixNumber(replica);
     mixNumber(endedBelow);
-    for (const [name, { seen, reset }] of inOrder(generations)) {
-      mixNumber(name);
+    for (const [id, { seen, reset }] of sortedByKey(generations)) {
+      mixNumber(id);
       for (const set of [seen, reset]) {
-        const { plus, minus } = sums(set);
+        const { plus, minus } = totalsBySign(set);
         mixBigInt(plus);
         mixBigInt(minus);
       }
@@ -388,10 +398,10 @@ function mix(state: CounterState): void {
 }
 
 function withoutSeen(state: CounterState, own: CounterState | null, seen: CausalContext): CounterState {
-  return mapGenerations(state, (generation, replica, name) =>
-    own?.entries.get(replica)?.generations.has(name) === true
+  return mapGenerations(state, (generation, replica, id) =>
+    own?.entries.get(replica)?.generations.has(id) === true
       ? generation
-      : resetSeen(generation, { replica, name, seen }),
+      : resetSeen(generation, { replica, name: id, seen }),
   );
 }
 
@@ -406,34 +416,34 @@ function withoutCollected(
   losses: Loss<CounterState>[],
 ): CounterState {
   let isLost = false;
-  const left = mapGenerations(state, (generation, replica, name) => {
+  const updated = mapGenerations(state, (generation, replica, id) => {
     const entry = other.state?.entries.get(replica);
-    if (name < (entry?.endedBelow ?? 0)) return generation;
-    const known = entry?.generations.get(name);
-    const exact = resetCollectedIncrements(generation, { replica, name, known, seen: other.applied });
+    if (id < (entry?.endedBelow ?? 0)) return generation;
+    const known = entry?.generations.get(id);
+    const exact = resetCollectedIncrements(generation, { replica, id, known, seen: other.applied });
     if (exact !== null) return exact;
-    if (!other.takes) return generation;
+    if (!other.isReceiver) return generation;
     isLost = true;
     return { ...generation, reset: union(generation.reset, { ...noIncrements, prefix: generation.seen.prefix }) };
   });
   const stamp = latestStamp(state);
   if (isLost) losses.push({ reason: 'laterStamp', loser: state, stamp, winnerStamp: stamp });
-  return left;
+  return updated;
 }
 
 /** Applies `change` to each generation. Returns `state` itself if none changes. */
 function mapGenerations(
   state: CounterState,
-  change: (generation: Generation, replica: ReplicaId, name: number) => Generation,
+  change: (generation: Generation, replica: ReplicaId, id: number) => Generation,
 ): CounterState {
   let isSame = true;
   const entries = new Map<ReplicaId, CounterEntry>();
   for (const [replica, entry] of state.entries) {
     const generations = new Map<number, Generation>();
-    for (const [name, generation] of entry.generations) {
-      const left = change(generation, replica, name);
-      isSame &&= left === generation;
-      generations.set(name, left);
+    for (const [id, generation] of entry.generations) {
+      const updated = change(generation, replica, id);
+      isSame &&= updated === generation;
+      generations.set(id, updated);
     }
     entries.set(replica, { ...entry, generations });
   }
@@ -443,25 +453,25 @@ function mapGenerations(
 /** Resets the increments in `seen`. A prefix cannot be split, so it stays unless `seen` covers all of it. */
 function resetSeen(
   generation: Generation,
-  { replica, name, seen }: { readonly replica: ReplicaId; readonly name: number; readonly seen: CausalContext },
+  { replica, name: id, seen }: { readonly replica: ReplicaId; readonly name: number; readonly seen: CausalContext },
 ): Generation {
   const { prefix, beyond } = generation.seen;
-  const wasSummed = prefix.upTo > 0 && seen.hasRange(replica, name, prefix.upTo);
-  const gone: IncrementSet = {
-    prefix: wasSummed ? prefix : noIncrements.prefix,
+  const coversPrefix = prefix.upTo > 0 && seen.hasRange(replica, id, prefix.upTo);
+  const removed: IncrementSet = {
+    prefix: coversPrefix ? prefix : noIncrements.prefix,
     beyond: new Map([...beyond].filter(([sequence]) => seen.has({ replica, sequence }))),
   };
-  if (gone.prefix.upTo === 0 && gone.beyond.size === 0) return generation;
-  return { seen: generation.seen, reset: union(generation.reset, gone) };
+  if (removed.prefix.upTo === 0 && removed.beyond.size === 0) return generation;
+  return { seen: generation.seen, reset: union(generation.reset, removed) };
 }
 
 function encodeState(w: ByteWriter, state: CounterState): void {
   encodeLifetime(w, state);
   w.varint(state.entries.size);
-  for (const [replica, { endedBelow, generations }] of inOrder(state.entries)) {
+  for (const [replica, { endedBelow, generations }] of sortedByKey(state.entries)) {
     w.u48(replica).varint(endedBelow).varint(generations.size);
-    for (const [name, { seen, reset }] of inOrder(generations)) {
-      w.varint(name);
+    for (const [id, { seen, reset }] of sortedByKey(generations)) {
+      w.varint(id);
       encodeIncrements(w, seen);
       encodeIncrements(w, reset);
     }
@@ -478,8 +488,8 @@ function decodeState(r: ByteReader): CounterState {
       if (reset.prefix.upTo > seen.prefix.upTo) throw new DecodeError('a reset exceeds what was seen');
       return { seen, reset };
     });
-    for (const name of generations.keys())
-      if (name < endedBelow) throw new DecodeError('a counter refers to a generation that has ended');
+    for (const id of generations.keys())
+      if (id < endedBelow) throw new DecodeError('a counter refers to a generation that has ended');
     return { endedBelow, generations };
   });
   return { type: 'counter', ...lifetime, entries };

@@ -35,10 +35,10 @@ export const noIncrements: IncrementSet = { prefix: noPrefix, beyond: new Map() 
 
 /** A set with only the first increment of a generation, as a prefix. */
 export function firstIncrement(sequence: number, amount: bigint): IncrementSet {
-  return { prefix: extended(noPrefix, sequence, amount), beyond: new Map() };
+  return { prefix: extendPrefix(noPrefix, sequence, amount), beyond: new Map() };
 }
 
-export function loneIncrement(sequence: number, amount: bigint): IncrementSet {
+export function singleIncrement(sequence: number, amount: bigint): IncrementSet {
   return { prefix: noPrefix, beyond: new Map([[sequence, amount]]) };
 }
 
@@ -51,19 +51,19 @@ export function hasIncrement({ prefix, beyond }: IncrementSet, sequence: number)
  */
 export function withoutIncrement({ prefix, beyond }: IncrementSet, sequence: number, amount: bigint): IncrementSet {
   if (sequence <= prefix.upTo) {
-    const counted =
+    const reduced =
       amount >= 0n ? { ...prefix, plus: prefix.plus - amount } : { ...prefix, minus: prefix.minus + amount };
-    return { prefix: counted, beyond };
+    return { prefix: reduced, beyond };
   }
   return { prefix, beyond: new Map([...beyond].filter(([other]) => other !== sequence)) };
 }
 
 export function total(set: IncrementSet): bigint {
-  const { plus, minus } = sums(set);
+  const { plus, minus } = totalsBySign(set);
   return plus - minus;
 }
 
-export function sums({ prefix, beyond }: IncrementSet): { plus: bigint; minus: bigint } {
+export function totalsBySign({ prefix, beyond }: IncrementSet): { plus: bigint; minus: bigint } {
   let { plus, minus } = prefix;
   for (const amount of beyond.values()) {
     if (amount >= 0n) plus += amount;
@@ -77,8 +77,8 @@ export function sums({ prefix, beyond }: IncrementSet): { plus: bigint; minus: b
  * and each total has increments of one sign.
  */
 export function isReset({ seen, reset }: Generation): boolean {
-  const [all, gone] = [sums(seen), sums(reset)];
-  return all.plus === gone.plus && all.minus === gone.minus;
+  const [all, removed] = [totalsBySign(seen), totalsBySign(reset)];
+  return all.plus === removed.plus && all.minus === removed.minus;
 }
 
 export function mergeGenerations(a: Generation, b: Generation): Generation {
@@ -112,7 +112,7 @@ function foldContiguous(set: IncrementSet): IncrementSet {
   let prefix = set.prefix;
   const beyond = new Map(set.beyond);
   for (let next = prefix.upTo + 1; beyond.has(next); next++) {
-    prefix = extended(prefix, next, beyond.get(next) as bigint);
+    prefix = extendPrefix(prefix, next, beyond.get(next) as bigint);
     beyond.delete(next);
   }
   return { prefix, beyond };
@@ -132,9 +132,9 @@ export function foldUpTo({ seen, reset }: Generation, upTo: number): Generation 
   const resetBeyond = new Map(reset.beyond);
   for (const sequence of below) {
     const amount = seen.beyond.get(sequence) as bigint;
-    prefix = extended(prefix, sequence, amount);
+    prefix = extendPrefix(prefix, sequence, amount);
     resetFollows &&= resetBeyond.delete(sequence);
-    if (resetFollows) resetPrefix = extended(resetPrefix, sequence, amount);
+    if (resetFollows) resetPrefix = extendPrefix(resetPrefix, sequence, amount);
   }
   if (resetFollows) resetPrefix = { ...resetPrefix, upTo };
   const beyond = new Map([...seen.beyond].filter(([sequence]) => sequence > upTo));
@@ -144,7 +144,7 @@ export function foldUpTo({ seen, reset }: Generation, upTo: number): Generation 
   };
 }
 
-function extended(prefix: CounterPrefix, upTo: number, amount: bigint): CounterPrefix {
+function extendPrefix(prefix: CounterPrefix, upTo: number, amount: bigint): CounterPrefix {
   if (amount >= 0n) return { upTo, plus: prefix.plus + amount, minus: prefix.minus };
   return { upTo, plus: prefix.plus, minus: prefix.minus - amount };
 }

@@ -5,7 +5,7 @@ import {
   decodeIncrements,
   encodeIncrements,
   hasIncrement,
-  loneIncrement,
+  singleIncrement,
   noIncrements,
   union,
   withoutIncrement,
@@ -29,13 +29,14 @@ export function removedIncrements(observed: ObservedIncrements): RemovedWrites {
   return { dots, sums };
 }
 
-export function renamed(
+export function renameObserved(
   observed: ObservedIncrements,
   aliasesOf: (replica: ReplicaId) => Iterable<DotAlias>,
 ): ObservedIncrements {
-  let known = observed;
-  for (const replica of observed.keys()) for (const alias of aliasesOf(replica)) known = renameIncrement(known, alias);
-  return known;
+  let result = observed;
+  for (const replica of observed.keys())
+    for (const alias of aliasesOf(replica)) result = renameIncrement(result, alias);
+  return result;
 }
 
 /**
@@ -55,7 +56,7 @@ function renameIncrement(
   const others = renamed.get(to.replica);
   const target = others?.get(generations.to) ?? noIncrements;
   if (!hasIncrement(target, to.sequence)) {
-    const set = union(target, loneIncrement(to.sequence, amount));
+    const set = union(target, singleIncrement(to.sequence, amount));
     renamed.set(to.replica, new Map(others).set(generations.to, set));
   }
   return renamed;
@@ -63,10 +64,10 @@ function renameIncrement(
 
 export function encodeObserved(w: ByteWriter, observed: ObservedIncrements): void {
   w.varint(observed.size);
-  for (const [replica, sets] of inOrder(observed)) {
+  for (const [replica, sets] of sortedByKey(observed)) {
     w.u48(replica).varint(sets.size);
-    for (const [name, set] of inOrder(sets)) {
-      w.varint(name);
+    for (const [id, set] of sortedByKey(sets)) {
+      w.varint(id);
       encodeIncrements(w, set);
     }
   }
@@ -76,7 +77,7 @@ export function decodeObserved(r: ByteReader): ObservedIncrements {
   return decodeByReplica(r, () => decodeGenerations(r, () => decodeIncrements(r)));
 }
 
-export function inOrder<K extends number, T>(map: ReadonlyMap<K, T>): readonly (readonly [K, T])[] {
+export function sortedByKey<K extends number, T>(map: ReadonlyMap<K, T>): readonly (readonly [K, T])[] {
   return map.size < 2 ? [...map] : [...map].sort(([a], [b]) => a - b);
 }
 
@@ -98,10 +99,10 @@ export function decodeGenerations<T>(r: ByteReader, next: () => T): ReadonlyMap<
   const count = r.count(5);
   let previous = 0;
   for (let i = 0; i < count; i++) {
-    const name = r.varint();
-    if (name <= previous) throw new DecodeError('generations of a counter are out of order');
-    generations.set(name, next());
-    previous = name;
+    const id = r.varint();
+    if (id <= previous) throw new DecodeError('generations of a counter are out of order');
+    generations.set(id, next());
+    previous = id;
   }
   if (count === 0) throw new DecodeError('a counter has no increments');
   return generations;

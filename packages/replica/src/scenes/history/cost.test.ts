@@ -39,11 +39,11 @@ class Counted {
 
   /** Records changes of other keys without the rest of a write, which would take ten times as long. */
   addOtherChanges(count: number): void {
-    const { log, facts } = this.#state.values.history;
+    const { log, meta } = this.#state.values.history;
     for (let i = 0; i < count; i++)
       log.append({
         key: 'other',
-        revision: ++facts.revision,
+        revision: ++meta.revision,
         region: null,
         writer: null,
         note: null,
@@ -56,12 +56,12 @@ class Counted {
   /** Saves the state, and returns the amount written since the last call. */
   save(): { records: number; bytes: number } {
     this.#state.save();
-    this.#store.promoteDeferred();
+    this.#store.saveDeferred();
     const { id, writes } = this.#store.takeBatch()!;
     const written = { records: writes.length, bytes: writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) };
     this.#storage.enqueue(writes.map(({ key, value }) => ({ key, value })));
     this.#storage.flushOne();
-    this.#store.durable(id);
+    this.#store.onDurable(id);
     return written;
   }
 

@@ -132,23 +132,23 @@ describe('trimming', () => {
   it('keeps the history within its size limit after every entry of a sustained load', () => {
     const historyBytesMax = 64 * 1_024;
     const { world, ask } = withHistory({ nodeCount: 1, limits: { historyBytesMax } });
-    const facts = () => world.replica('n1').partitionsForTests[0]?.state.header.history;
+    const meta = () => world.replica('n1').partitionsForTests[0]?.state.header.history;
     let largest = 0;
     for (let round = 0; round < 200; round++) {
       for (let i = 0; i < 20; i++) world.call('n1', i === 7 ? remove('k6') : set(`k${i}`, `${round}`.padEnd(200, '.')));
       world.run(3);
-      largest = Math.max(largest, facts()?.bytes ?? 0);
+      largest = Math.max(largest, meta()?.bytes ?? 0);
     }
     world.run(500);
     const stored = world.backup('n1').filter(({ key }) => /\/[HK]\//.test(key));
     expect(largest).toBeGreaterThan(historyBytesMax / 2);
     expect(largest).toBeLessThanOrEqual(historyBytesMax);
     expect(stored.reduce((sum, { key, value }) => sum + key.length + value.length, 0)).toBeLessThanOrEqual(
-      facts()?.bytes ?? 0,
+      meta()?.bytes ?? 0,
     );
     expect(ask(rangeQuery('k1', { revision: 3 }))).toMatchObject({
       code: 'HISTORY_TRIMMED',
-      detail: expect.stringContaining(`the oldest revision kept is ${facts()?.oldestRevision}`),
+      detail: expect.stringContaining(`the oldest revision kept is ${meta()?.oldestRevision}`),
     });
   });
 

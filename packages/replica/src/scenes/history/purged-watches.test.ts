@@ -80,7 +80,7 @@ describe('a watch gets the state instead of a purged value', () => {
       Array.from({ length: 4_100 }, (_, i) => purge(`other/${i}`)),
     );
     const { purges } = world.replica('n1').partitionsForTests[0]!.state.values.history;
-    world.until(() => purges.after('').length === 4_096);
+    world.until(() => purges.listAfter('').length === 4_096);
     expect(received(watch(world, cursor))).toEqual(['public', 'reset']);
   });
 

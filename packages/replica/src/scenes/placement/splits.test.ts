@@ -97,7 +97,7 @@ describe('a partition that splits', () => {
       expect(ask(world, at, { kind: 'receipt', receipt, wait: true })).toMatchObject({ state: 'promoted' });
     for (const key of [stays, goes]) expect(valueOf(ask(world, away, get(key)))).toBe('offline');
     for (const { context } of world.replica(at).partitionsForTests)
-      world.until(() => context.maxOf((world.names.indexOf(away) + 1) as never) === 2);
+      world.until(() => context.prefixEndOf((world.names.indexOf(away) + 1) as never) === 2);
   });
 
   it('goes on with one node that has the half and one that missed it', () => {

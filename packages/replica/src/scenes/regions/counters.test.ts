@@ -60,7 +60,7 @@ function countsThrough(seed: number): { readonly totals: readonly bigint[]; read
   });
   const totalOf = (region: string): bigint => {
     const [partition] = world.world(region).replica('n1').partitionsForTests;
-    return counterTotal(partition?.views.local('k') ?? null) ?? 0n;
+    return counterTotal(partition?.views.latestView('k') ?? null) ?? 0n;
   };
   world.awaitLeaders();
   world.run(1_000);

@@ -5,10 +5,10 @@ import { del, evict, hasRecord, header, healed, connectOnly, started } from '../
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { filled, goes, isSplit, split, stays } from '../../testing/splits.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
-import { handshakeWords } from '../../turn/announcement.ts';
+import { handshakeFeatures } from '../../turn/announcement.ts';
 
 /** A region stays on the legacy rule while its nodes announce only these features. */
-const withoutCausalMerge = handshakeWords.filter((feature) => feature !== causalMergeFeature);
+const withoutCausalMerge = handshakeFeatures.filter((feature) => feature !== causalMergeFeature);
 
 /** The rule of every replica on the running nodes. */
 function rules(world: World): ('causal' | 'legacy')[] {
@@ -63,7 +63,7 @@ describe('a cluster with state of the legacy rule', () => {
     const upgraded = new Set<string>();
     const world = new World({
       partitionCount: 2,
-      featuresOf: (name) => (upgraded.has(name) ? handshakeWords : withoutCausalMerge),
+      featuresOf: (name) => (upgraded.has(name) ? handshakeFeatures : withoutCausalMerge),
     });
     world.awaitLeader();
     for (const key of [stays, goes]) world.settle(world.call('n1', set(key, 'x')));
@@ -87,7 +87,7 @@ describe('a cluster with state of the legacy rule', () => {
   it('does not wait for another region, and still converges with it', () => {
     const world = started(2, {
       nodes: [2, 2],
-      featuresOf: (region) => (region === regionId('r2') ? withoutCausalMerge : handshakeWords),
+      featuresOf: (region) => (region === regionId('r2') ? withoutCausalMerge : handshakeFeatures),
     });
     expect(world.regions.map((region) => usesCausalMerge(header(world, region)))).toEqual([true, false]);
     world.ask('r1', del('by-r2'));

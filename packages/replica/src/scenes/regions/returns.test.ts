@@ -18,7 +18,7 @@ import {
 } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, versionIn } from '../../testing/world.ts';
-import { handshakeWords } from '../../turn/announcement.ts';
+import { handshakeFeatures } from '../../turn/announcement.ts';
 
 // A returning region uses causal-context merge: dots determine which writes were deleted, and timestamps choose among
 // the rest.
@@ -271,7 +271,7 @@ describe('a region that has burned down and is evicted', () => {
 });
 
 describe('regions on the legacy merge rule', () => {
-  const earlier = handshakeWords.filter((feature) => feature !== causalMergeFeature);
+  const earlier = handshakeFeatures.filter((feature) => feature !== causalMergeFeature);
 
   it('converge by state exchange while they cannot switch', () => {
     const world = started(2, { ...noLogs, nodes: [2, 2], featuresOf: () => earlier });
@@ -288,7 +288,7 @@ describe('regions on the legacy merge rule', () => {
     let isUpgraded = false;
     const world = started(2, {
       nodes: [2, 2],
-      featuresOf: (region) => (region === late && !isUpgraded ? earlier : handshakeWords),
+      featuresOf: (region) => (region === late && !isUpgraded ? earlier : handshakeFeatures),
     });
     world.ask('r1', set('k', 'x'));
     deleteWhileEvicted(world, [set('mine', 'y')]);
@@ -309,7 +309,7 @@ describe('regions on the legacy merge rule', () => {
     'a region that was stopped in the stage "%s" of a re-seeding joins after its upgrade',
     (stage) => {
       let isUpgraded = false;
-      const world = started(3, { nodes: [1, 2, 1], featuresOf: () => (isUpgraded ? handshakeWords : earlier) });
+      const world = started(3, { nodes: [1, 2, 1], featuresOf: () => (isUpgraded ? handshakeFeatures : earlier) });
       const r2 = world.world('r2');
       world.ask('r1', set('k', 'x'));
       world.until(() => world.isConverged());

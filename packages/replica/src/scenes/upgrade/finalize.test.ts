@@ -6,7 +6,7 @@ import { encodeLinkFrame } from '../../regions/link-message.ts';
 import { evict } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
-import { handshakeWords } from '../../turn/announcement.ts';
+import { handshakeFeatures } from '../../turn/announcement.ts';
 
 const finalize = { kind: 'finalizeUpgrade' } as const;
 const all = ['r1', 'r2', 'r3'];
@@ -102,7 +102,7 @@ describe('an upgraded cluster', () => {
   });
 
   it('is not finalized while a node runs 0.3', () => {
-    const world = started({ upgraded: all, featuresOf: (_, node) => (node === 'n3' ? features : handshakeWords) });
+    const world = started({ upgraded: all, featuresOf: (_, node) => (node === 'n3' ? features : handshakeFeatures) });
     world.world('r2').pause('n3');
     world.until(() => ![null, 'n3'].includes(world.world('r2').leader()));
     world.world('r2').resume('n3');
@@ -141,7 +141,7 @@ describe('a finalized cluster', () => {
     let old: NodeId | null = null;
     const world = new World({
       keepsPreviousVersion: true,
-      featuresOf: (node) => (node === old ? features : handshakeWords),
+      featuresOf: (node) => (node === old ? features : handshakeFeatures),
     });
     const leader = world.awaitLeader();
     world.run(500);

@@ -30,21 +30,21 @@ export class Members {
    * never replaces a recorded one, so a node that lost its data directory cannot rejoin by announcing itself.
    */
   announce(member: MemberRecord): boolean {
-    const known = this.find(member.node);
-    if (known === null || (known.replica !== null && known.replica !== member.replica)) return false;
+    const existing = this.find(member.node);
+    if (existing === null || (existing.replica !== null && existing.replica !== member.replica)) return false;
     // If the operator specified this incarnation, `announced` stays false. It may replace an incarnation that never
     // announced itself, which must still be removed from every Raft group, however soon the new one appears.
-    const announced = known.replica === null || known.announced;
-    return this.#put(known, { ...member, learner: known.learner, announced });
+    const announced = existing.replica === null || existing.announced;
+    return this.#put(existing, { ...member, learner: existing.learner, announced });
   }
 
   set(member: MemberRecord): boolean {
-    const known = this.find(member.node);
-    const replica = member.replica ?? known?.replica ?? null;
-    return this.#put(known, {
+    const existing = this.find(member.node);
+    const replica = member.replica ?? existing?.replica ?? null;
+    return this.#put(existing, {
       ...member,
       replica,
-      announced: known !== null && known.announced && known.replica === replica,
+      announced: existing !== null && existing.announced && existing.replica === replica,
     });
   }
 
@@ -54,10 +54,10 @@ export class Members {
     return true;
   }
 
-  #put(known: MemberRecord | null, member: MemberRecord): boolean {
+  #put(existing: MemberRecord | null, member: MemberRecord): boolean {
     if (
-      known !== null &&
-      (Object.keys(member) as (keyof MemberRecord)[]).every((field) => known[field] === member[field])
+      existing !== null &&
+      (Object.keys(member) as (keyof MemberRecord)[]).every((field) => existing[field] === member[field])
     )
       return false;
     this.#store.defer(this.#keys.member(member.node), encoded(memberLayout, member));

@@ -14,7 +14,7 @@ export interface PlacementRules {
 }
 
 /** The placement settings that a member reports about itself. */
-export interface MemberTraits {
+export interface MemberPlacement {
   readonly node: NodeId;
   /** The member's failure domain, such as a rack. Empty if it shares none with other members. */
   readonly zone: string;
@@ -28,19 +28,19 @@ export interface MemberTraits {
 export interface PlacementTable extends PlacementRules {
   readonly holders: ReadonlyMap<PartitionId, readonly NodeId[]>;
   /** The settings of the members that have reported any. */
-  readonly traits: ReadonlyMap<NodeId, MemberTraits>;
+  readonly traits: ReadonlyMap<NodeId, MemberPlacement>;
 }
 
 const nodes = list(node);
 export const rulesLayout: Field<PlacementRules> = record<PlacementRules>({ copies: count, drained: nodes });
 
-export const traitsLayout: Field<MemberTraits> = record<MemberTraits>({
+export const traitsLayout: Field<MemberPlacement> = record<MemberPlacement>({
   node,
   zone: text,
   weight: count,
   copies: count,
 });
-const allTraits = list(traitsLayout);
+const traitsListLayout = list(traitsLayout);
 
 /**
  * The region's placement table, stored in partition 0. The leader of each other partition changes its Raft group to
@@ -63,7 +63,7 @@ export class Placement {
     const holders = new Map<PartitionId, readonly NodeId[]>();
     for (const { key, value } of this.#store.scan({ from: this.#keyOf(1), to: this.#to }))
       holders.set(partitionId(Number.parseInt(key.slice(-4), 16)), decoded(nodes, value));
-    return { ...rules, holders, traits: new Map(this.#traits().map((one) => [one.node, one])) };
+    return { ...rules, holders, traits: new Map(this.#readTraits().map((one) => [one.node, one])) };
   }
 
   setRules(rules: PlacementRules): void {
@@ -74,20 +74,20 @@ export class Placement {
     this.#store.defer(this.#keyOf(partition), encoded(nodes, holders));
   }
 
-  traitsOf(member: NodeId): MemberTraits | null {
-    return this.#traits().find(({ node: one }) => one === member) ?? null;
+  traitsOf(member: NodeId): MemberPlacement | null {
+    return this.#readTraits().find(({ node: one }) => one === member) ?? null;
   }
 
   /** Stores a member's placement settings, or removes them if `traits` is null. */
-  setTraits(of: NodeId, traits: MemberTraits | null): void {
-    const before = this.#traits();
+  setTraits(of: NodeId, traits: MemberPlacement | null): void {
+    const before = this.#readTraits();
     const others = before.filter(({ node: one }) => one !== of);
     if (traits === null && others.length === before.length) return;
-    this.#store.defer(this.#traitsKey, encoded(allTraits, traits === null ? others : [...others, traits]));
+    this.#store.defer(this.#traitsKey, encoded(traitsListLayout, traits === null ? others : [...others, traits]));
   }
 
-  #traits(): readonly MemberTraits[] {
-    return decoded(allTraits, this.#store.get(this.#traitsKey)) ?? [];
+  #readTraits(): readonly MemberPlacement[] {
+    return decoded(traitsListLayout, this.#store.get(this.#traitsKey)) ?? [];
   }
 
   /** This storage key sorts between those of the rules and of partition 1. */

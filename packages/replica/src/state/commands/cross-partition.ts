@@ -2,9 +2,9 @@ import { assert, type PartitionId } from '@skerry/base';
 import type { TxnOperation } from '@skerry/api';
 import type { Stamp } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
-import { remoteTxnFeature, noteFeature, crossPartitionTxnFeature } from '../features.ts';
+import { remoteTxnFeature, recordFeature, crossPartitionTxnFeature } from '../features.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
-import { deleteKey, type Changes, type Machine } from '../machine.ts';
+import { deleteKey, type ChangeDefinitions, type Machine } from '../machine.ts';
 import { NativeTxn } from '../program/native.ts';
 import { list } from '../record.ts';
 import type { CommandResult, TxnResult } from '../result.ts';
@@ -18,7 +18,7 @@ import {
   partOf,
   preparationFields,
   resultsOf,
-  textOfName,
+  attemptKey,
   locksOfTxn,
   type Ending,
   type Preparation,
@@ -64,9 +64,9 @@ export type CrossPartitionCommand =
   /** Like `txnAsk` from a participant, for a transaction whose `plan` is not 0. */
   | { readonly kind: 'txnAskOf'; readonly name: TxnAttemptName; readonly holders: readonly PartitionId[] }
   /** Carries the decision from the home partition to each other participant. */
-  | ({ readonly kind: 'txnEnd' } & End)
+  | ({ readonly kind: 'txnEnd' } & EndFields)
   /** Like `txnEnd`. `whole` is the write set, which other regions need to apply the transaction atomically. */
-  | ({ readonly kind: 'txnEndWhole'; readonly whole: TxnWriteSet } & End)
+  | ({ readonly kind: 'txnEndWhole'; readonly whole: TxnWriteSet } & EndFields)
   /** A participant confirms to the home partition that it has applied the decision. */
   | {
       readonly kind: 'txnEnded';
@@ -75,24 +75,24 @@ export type CrossPartitionCommand =
       readonly partition: PartitionId;
     };
 
-interface End {
+interface EndFields {
   readonly id: CommandId;
   readonly name: TxnAttemptName;
   readonly end: Ending;
 }
 
-export const spanning: Changes<CrossPartitionCommand> = {
+export const crossPartitionCommands: ChangeDefinitions<CrossPartitionCommand> = {
   txnInUse: {
     code: 31,
     fields: {},
-    apply: ({ header }) => noteFeature(crossPartitionTxnFeature, header),
+    apply: ({ header }) => recordFeature(crossPartitionTxnFeature, header),
   },
   txnAbroad: {
     code: 32,
     fields: {},
     apply({ header }) {
-      noteFeature(crossPartitionTxnFeature, header);
-      noteFeature(remoteTxnFeature, header);
+      recordFeature(crossPartitionTxnFeature, header);
+      recordFeature(remoteTxnFeature, header);
     },
   },
   txnPrepare: { code: 26, fields: { id: commandId, ...preparationFields }, apply: prepare },
@@ -100,50 +100,50 @@ export const spanning: Changes<CrossPartitionCommand> = {
   txnAsk: {
     code: 27,
     fields: { id: commandId, holders: list(partition) },
-    apply: (machine, { id, holders }) => ask(machine, { id, home: machine.partition, plan: 0 }, holders),
+    apply: (machine, { id, holders }) => queryOutcome(machine, { id, home: machine.partition, plan: 0 }, holders),
   },
   txnAskOf: {
     code: 34,
     fields: { name: nameLayout, holders: list(partition) },
-    apply: (machine, { name, holders }) => ask(machine, name, holders),
+    apply: (machine, { name, holders }) => queryOutcome(machine, name, holders),
   },
   txnEnd: {
     code: 28,
     fields: { id: commandId, name: nameLayout, end: ending },
-    apply: (machine, ended) => finish(machine, ended, undefined),
+    apply: (machine, ended) => applyDecision(machine, ended, undefined),
   },
   txnEndWhole: {
     code: 33,
     fields: { id: commandId, name: nameLayout, end: ending, whole: writeSetLayout },
-    apply(machine, { whole, ...ended }) {
-      noteFeature(remoteTxnFeature, machine.header);
-      finish(machine, ended, whole);
+    apply(machine, { whole: writeSet, ...ended }) {
+      recordFeature(remoteTxnFeature, machine.header);
+      applyDecision(machine, ended, writeSet);
     },
   },
   txnEnded: {
     code: 29,
     fields: { id: commandId, name: nameLayout, partition },
-    apply({ spanning: all }, { name, partition: from }) {
+    apply({ crossPartition: all }, { name, partition: from }) {
       // `left` lists the participants that have not confirmed the decision yet.
-      const decision = all.decisions.get(textOfName(name));
+      const decision = all.decisions.get(attemptKey(name));
       if (decision !== undefined) all.decide({ ...decision, left: decision.left.filter((one) => one !== from) });
     },
   },
 };
 
-function ask(machine: Machine, name: TxnAttemptName, holders: readonly PartitionId[]): void {
+function queryOutcome(machine: Machine, name: TxnAttemptName, holders: readonly PartitionId[]): void {
   const { id } = name;
   const session = machine.sessionOf(id, machine.header.sessionHorizonMs);
-  if (session === null || isOver(session, id)) {
+  if (session === null || hasEnded(session, id)) {
     const result = session === null ? null : machine.resultOf(session, id);
     const code = session === null || session.revived ? 'SESSION_EXPIRED' : 'SEQUENCE_ANSWERED';
     machine.outcome.results.push({ id, result: result ?? { kind: 'error', code } });
-  } else if (!isOutdated(machine, name)) return;
+  } else if (!wasAbortedBySplit(machine, name)) return;
   if (holders.length > 0) abort(machine, name, holders);
 }
 
 /** True if the home partition aborted this attempt because of a split. The client's write is then still undecided. */
-function isOutdated({ sessions }: Machine, name: TxnAttemptName): boolean {
+function wasAbortedBySplit({ sessions }: Machine, name: TxnAttemptName): boolean {
   return sessions.outcomeOf(attemptId(name)) !== null;
 }
 
@@ -156,17 +156,17 @@ function recordAttemptEnded(machine: Machine, id: CommandId): void {
     machine.sessions.finish(id.client, session, { sequence: id.sequence, result: { kind: 'notApplied' } });
 }
 
-function finish(machine: Machine, { id, name, end }: End, whole: TxnWriteSet | undefined): void {
+function applyDecision(machine: Machine, { id, name, end }: EndFields, writeSet: TxnWriteSet | undefined): void {
   const { header, outcome } = machine;
-  const one = machine.spanning.prepared.get(textOfName(name));
+  const one = machine.crossPartition.prepared.get(attemptKey(name));
   if (one !== undefined) {
     // During a legacy re-seeding, ignore the decision, because its writes would be lost when the state is replaced. The
     // home partition resends it. A closing split cannot wait, since re-seeding needs a region with the same hash
     // ranges. The writes then go into the new region log, which is applied again after the re-seeding.
     if (header.reseeding !== null && header.split.stage !== 'closes') return;
-    note(machine, one.preparation.txn, { end, whole });
+    recordWriteSet(machine, one.preparation.txn, { end, whole: writeSet });
     applyBranch(machine, one.preparation, end);
-    machine.spanning.release(textOfName(name));
+    machine.crossPartition.release(attemptKey(name));
   }
   recordAttemptEnded(machine, id);
   outcome.ended.push(name);
@@ -177,36 +177,38 @@ function finish(machine: Machine, { id, name, end }: End, whole: TxnWriteSet | u
  * keys are free, because the command has waited for conflicting locks.
  */
 function prepare(machine: Machine, { id, txn, votes }: Preparation & { readonly id: CommandId }): void {
-  const { header, partition: here } = machine;
+  const { header, partition: localPartition } = machine;
   // If another participant has forgotten the transaction and prepares a late duplicate, the home partition aborts that.
-  const session = here === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.internalSessionOf(id);
+  const session =
+    localPartition === txn.home ? machine.sessionOf(id, header.sessionHorizonMs) : machine.internalSessionOf(id);
   const participants = participantsOf(txn);
-  if (session === null || isOver(session, id) || (here === txn.home && isOutdated(machine, txn))) {
+  if (session === null || hasEnded(session, id) || (localPartition === txn.home && wasAbortedBySplit(machine, txn))) {
     // Either the client has fenced the transaction, or this is a late duplicate. In the second case the participants
     // already know the outcome, and only confirm it.
-    if (here === txn.home) abort(machine, txn, participants);
+    if (localPartition === txn.home) abort(machine, txn, participants);
     return;
   }
   if (header.reseeding !== null) {
-    if (here === txn.home && header.split.stage === 'closes') refuse(machine, txn, session);
+    if (localPartition === txn.home && header.split.stage === 'closes') endAsNotApplied(machine, txn, session);
     return;
   }
-  noteFeature(crossPartitionTxnFeature, header);
-  const isKnown = machine.spanning.prepared.has(textOfName(txn));
+  recordFeature(crossPartitionTxnFeature, header);
+  const isPrepared = machine.crossPartition.prepared.has(attemptKey(txn));
   // No new transaction is prepared while a split is closing. The command is resent after the split.
-  if (!isKnown && header.split.stage === 'closes') return;
-  if (!isKnown) for (const recording of machine.recordings) recording.voted(textOfName(txn), header.applied);
-  const all = isKnown ? votes : [...votes, voteOf(machine, { txn, votes })];
-  if (here === txn.home && all.length === participants.length) return decide(machine, { txn, votes: all }, session);
-  if (isKnown) return;
-  machine.spanning.prepare({ preparation: { txn, votes: all }, touch: locksOfTxn(partOf(txn, here)) });
+  if (!isPrepared && header.split.stage === 'closes') return;
+  if (!isPrepared) for (const recording of machine.recordings) recording.recordVote(attemptKey(txn), header.applied);
+  const all = isPrepared ? votes : [...votes, voteOf(machine, { txn, votes })];
+  if (localPartition === txn.home && all.length === participants.length)
+    return decide(machine, { txn, votes: all }, session);
+  if (isPrepared) return;
+  machine.crossPartition.prepare({ preparation: { txn, votes: all }, touch: locksOfTxn(partOf(txn, localPartition)) });
 }
 
 /**
  * Ends the transaction as not applied, like any write during a legacy re-seeding. It cannot stay open, because a split
  * is waiting for its locks.
  */
-function refuse(machine: Machine, txn: CrossPartitionTxn, session: Session): void {
+function endAsNotApplied(machine: Machine, txn: CrossPartitionTxn, session: Session): void {
   const { id } = txn;
   const result = { kind: 'notApplied' } as const;
   machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
@@ -228,35 +230,40 @@ function decide(machine: Machine, { txn, votes }: Preparation, session: Session)
     recordAttemptEnded(machine, attemptId(txn));
     return abort(machine, txn, participantsOf(txn));
   }
-  const own: CommandResult =
+  const evaluatedResult: CommandResult =
     refusal === null
       ? { kind: 'txn', succeeded, results: resultsOf(txn, votes, branch) }
       : { kind: 'error', code: refusal };
-  const result = id.idempotency === undefined ? own : machine.idempotency.once(id.idempotency, () => own);
-  const end = refusal === null && result === own ? branch : 'neither';
+  const result =
+    id.idempotency === undefined ? evaluatedResult : machine.idempotency.runOnce(id.idempotency, () => evaluatedResult);
+  const end = refusal === null && result === evaluatedResult ? branch : 'neither';
   machine.sessions.finish(id.client, session, { sequence: id.sequence, result });
   machine.outcome.results.push({ id, result });
   const isReplicatedAtomically = end !== 'neither' && machine.header.features.has(remoteTxnFeature);
-  const whole = isReplicatedAtomically ? writeSetOf(txn, votes, end) : undefined;
-  note(machine, txn, { end, whole });
+  const writeSet = isReplicatedAtomically ? writeSetOf(txn, votes, end) : undefined;
+  recordWriteSet(machine, txn, { end, whole: writeSet });
   applyBranch(machine, { txn, votes }, end);
-  machine.spanning.release(textOfName(txn));
+  machine.crossPartition.release(attemptKey(txn));
   const left = participantsOf(txn).filter((one) => one !== home);
-  machine.spanning.decide({ name: { id, home, plan }, end, left, whole });
+  machine.crossPartition.decide({ name: { id, home, plan }, end, left, whole: writeSet });
 }
 
 /**
  * Aborts the transaction and schedules the notification of `holders`, which may still hold locks. If a decision is
  * already recorded, they receive that instead.
  */
-function abort({ spanning: all }: Machine, { id, home, plan }: TxnAttemptName, holders: readonly PartitionId[]): void {
-  const text = textOfName({ id, home, plan });
+function abort(
+  { crossPartition: all }: Machine,
+  { id, home, plan }: TxnAttemptName,
+  holders: readonly PartitionId[],
+): void {
+  const text = attemptKey({ id, home, plan });
   if (all.decisions.has(text)) return;
   all.release(text);
   all.decide({ name: { id, home, plan }, end: 'neither', left: holders.filter((one) => one !== home) });
 }
 
-function isOver(session: Session, { sequence }: CommandId): boolean {
+function hasEnded(session: Session, { sequence }: CommandId): boolean {
   return session.revived || session.done.has(sequence) || sequence < session.answeredBelow;
 }
 
@@ -296,7 +303,7 @@ function voteOf(machine: Machine, { txn, votes }: Preparation): Vote {
  * Another region's transaction is applied only once every partition has its part.
  */
 function hasArrived({ regions }: Machine, operation: CrossPartitionOperation): boolean {
-  return operation.kind !== 'letIn' || regions.arrivals.has(operation.name, operation, operation.isLate);
+  return operation.kind !== 'letIn' || regions.arrivals.hasWrite(operation.name, operation, operation.isLate);
 }
 
 function bytesOf(results: readonly TxnResult[]): number {
@@ -309,13 +316,13 @@ function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): St
 }
 
 /** If this partition writes for the transaction, adds the full write set to its region-log entry. */
-function note(
-  { partition: here, values }: Machine,
+function recordWriteSet(
+  { partition: localPartition, values }: Machine,
   txn: CrossPartitionTxn,
-  { end, whole }: { readonly end: Ending; readonly whole: TxnWriteSet | undefined },
+  { end, whole: writeSet }: { readonly end: Ending; readonly whole: TxnWriteSet | undefined },
 ): void {
-  if (whole === undefined || end === 'neither') return;
-  if (partOf(txn, here)[end].some(({ kind }) => kind !== 'get')) values.own.markAsTxnPart(whole);
+  if (writeSet === undefined || end === 'neither') return;
+  if (partOf(txn, localPartition)[end].some(({ kind }) => kind !== 'get')) values.own.markAsTxnPart(writeSet);
 }
 
 /**
@@ -326,19 +333,19 @@ function applyBranch(machine: Machine, { txn, votes }: Preparation, end: Ending)
   const vote = votes.find((one) => one.partition === machine.partition);
   if (end === 'neither' || vote === undefined) return;
   machine.values.history.note = txn.id.note ?? null;
-  const last: Map<string, Exclude<TxnOperation, { kind: 'get' }> | ReleaseHeldWrite> = new Map();
+  const lastWrites: Map<string, Exclude<TxnOperation, { kind: 'get' }> | ReleaseHeldWrite> = new Map();
   for (const operation of partOf(txn, machine.partition)[end])
-    if (operation.kind !== 'get') last.set(operation.key, operation);
-  for (const operation of last.values()) {
+    if (operation.kind !== 'get') lastWrites.set(operation.key, operation);
+  for (const operation of lastWrites.values()) {
     if (operation.kind === 'letIn') machine.regions.arrivals.release(operation.name);
     else if (operation.kind === 'delete') deleteKey(machine, operation.key);
-    else setPrepared(machine, operation, stampOfSet(machine, operation.lease ?? null, vote.stamp));
+    else applyPreparedSet(machine, operation, stampOfSet(machine, operation.lease ?? null, vote.stamp));
   }
   for (const recording of machine.recordings)
-    recording.committed(textOfName(txn), machine.header.applied, [...last.keys()]);
+    recording.recordCommit(attemptKey(txn), machine.header.applied, [...lastWrites.keys()]);
 }
 
-function setPrepared(
+function applyPreparedSet(
   machine: Machine,
   { key, value, lease, flags = '0' }: Extract<TxnOperation, { kind: 'set' }>,
   stamp: Stamp,

@@ -1,5 +1,5 @@
 import type { RegionId } from '@skerry/base';
-import type { Changes } from '../machine.ts';
+import type { ChangeDefinitions } from '../machine.ts';
 import { bool, bytes, context, count, list, optional, record, region, stamp, text, valuesLayout } from '../record.ts';
 import type { AdoptedState, JoinedValues, MergedValues } from '../regions/region-changes.ts';
 import { positionListLayout } from '../regions/region-log.ts';
@@ -10,7 +10,7 @@ import { join, merge } from '../values/exchanged.ts';
 import { finishReseeding } from '../legacy/reseeding.ts';
 
 /** The commands that apply the results of anti-entropy with another region. */
-export type ExchangeCommand =
+export type AntiEntropyCommand =
   | ({ readonly kind: 'joinValues' } & JoinedValues)
   | ({ readonly kind: 'mergeValues' } & MergedValues)
   | ({ readonly kind: 'adopt' } & AdoptedState)
@@ -19,9 +19,9 @@ export type ExchangeCommand =
   /** Clears `StateHeader.ahead`, unless another merge has followed the one at `index`. */
   | { readonly kind: 'aheadShared'; readonly index: number };
 
-const valuesOrNone = list(record<JoinedValues['values'][number]>({ key: text, value: optional(bytes) }));
+const optionalValuesLayout = list(record<JoinedValues['values'][number]>({ key: text, value: optional(bytes) }));
 
-export const exchange: Changes<ExchangeCommand> = {
+export const antiEntropyCommands: ChangeDefinitions<AntiEntropyCommand> = {
   joinValues: {
     code: 47,
     fields: {
@@ -30,7 +30,7 @@ export const exchange: Changes<ExchangeCommand> = {
       context,
       takenAway: unseenRemovalsLayout,
       collected: stamp,
-      values: valuesOrNone,
+      values: optionalValuesLayout,
     },
     apply: join,
   },

@@ -1,5 +1,5 @@
 import { expire } from '../expiry.ts';
-import type { Changes } from '../machine.ts';
+import type { ChangeDefinitions } from '../machine.ts';
 import { retentionLayout, type Retention } from '../retention.ts';
 
 /**
@@ -11,7 +11,7 @@ export interface ExpireCommand {
   readonly retention: Retention;
 }
 
-export const expiry: Changes<ExpireCommand> = {
+export const expireCommands: ChangeDefinitions<ExpireCommand> = {
   expire: {
     code: 10,
     fields: { retention: retentionLayout },

@@ -1,6 +1,6 @@
-import { clusterVersionLayout, isLater, type ClusterVersion } from '../cluster-version.ts';
+import { clusterVersionLayout, isLaterVersion, type ClusterVersion } from '../cluster-version.ts';
 import { moveVoterRecord } from '../legacy/voter-slot.ts';
-import type { Changes } from '../machine.ts';
+import type { ChangeDefinitions } from '../machine.ts';
 
 /** Raises the partition's cluster version, so all replicas change their behavior at the same index. It is alone in its log entry. */
 export interface FinalizeCommand {
@@ -8,12 +8,12 @@ export interface FinalizeCommand {
   readonly version: ClusterVersion;
 }
 
-export const finalization: Changes<FinalizeCommand> = {
+export const finalizeCommands: ChangeDefinitions<FinalizeCommand> = {
   finalize: {
     code: 120,
     fields: { version: clusterVersionLayout },
     apply(machine, { version }) {
-      if (!isLater(version, machine.header.clusterVersion)) return;
+      if (!isLaterVersion(version, machine.header.clusterVersion)) return;
       machine.header.clusterVersion = version;
       moveVoterRecord(machine);
     },

@@ -2,12 +2,12 @@ import { isTombstone, valueStamp } from '@skerry/crdt';
 import type { ReplicaId } from '@skerry/base';
 import { isFinalized } from '../cluster-version.ts';
 import { commandId, type CommandId } from '../command-id.ts';
-import { noteFeature, revisionsFeature } from '../features.ts';
+import { recordFeature, revisionsFeature } from '../features.ts';
 import { restoreGap, revisionByClock } from '../history/facts.ts';
 import { purgedKeysLayout, type PurgedKey } from '../history/purged-key.ts';
 import { scrub } from '../history/scrub.ts';
 import { trim } from '../history/trimming.ts';
-import { valueAt, type Changes, type Writes } from '../machine.ts';
+import { valueAt, type ChangeDefinitions, type WriteDefinitions } from '../machine.ts';
 import { bool, count, replica, text } from '../record.ts';
 
 /** The client writes that erase or hide past revisions. */
@@ -38,7 +38,7 @@ export type HistoryCommand =
    */
   | { readonly kind: 'historyRestored'; readonly origin: ReplicaId };
 
-export const purges: Writes<PurgeCommand> = {
+export const purgeCommands: WriteDefinitions<PurgeCommand> = {
   purge: {
     code: 80,
     fields: { id: commandId, key: text },
@@ -46,7 +46,7 @@ export const purges: Writes<PurgeCommand> = {
       const { values, header } = machine;
       const current = valueAt(machine, key);
       const below = current === null ? values.nextStamp() : valueStamp(current);
-      noteFeature(revisionsFeature, header);
+      recordFeature(revisionsFeature, header);
       values.history.purge(key, below);
       values.own.purge({ key, below });
       return { kind: 'applied', stamp: current === null || isTombstone(current) ? null : below };
@@ -56,52 +56,52 @@ export const purges: Writes<PurgeCommand> = {
     code: 84,
     fields: { id: commandId, revision: count },
     answer({ header }, { revision }) {
-      const facts = header.history;
-      noteFeature(revisionsFeature, header);
-      if (revision > facts.revision) return { kind: 'compact', verdict: 'future', revision: facts.revision };
+      const meta = header.history;
+      recordFeature(revisionsFeature, header);
+      if (revision > meta.revision) return { kind: 'compact', verdict: 'future', revision: meta.revision };
       // As in etcd, revision 0 is accepted as long as nothing is compacted.
-      const isCompacted = facts.compactedRevision > 0 && revision <= facts.compactedRevision;
-      if (!isCompacted) facts.compactedRevision = revision;
-      return { kind: 'compact', verdict: isCompacted ? 'compacted' : 'applied', revision: facts.revision };
+      const isCompacted = meta.compactedRevision > 0 && revision <= meta.compactedRevision;
+      if (!isCompacted) meta.compactedRevision = revision;
+      return { kind: 'compact', verdict: isCompacted ? 'compacted' : 'applied', revision: meta.revision };
     },
   },
 };
 
-export const history: Changes<HistoryCommand> = {
+export const historyCommands: ChangeDefinitions<HistoryCommand> = {
   historySwitch: {
     code: 81,
     fields: { generation: count, isEnabled: bool, bytesMax: count },
     apply({ header, values }, { generation, isEnabled, bytesMax }) {
-      const { facts, log } = values.history;
-      if (generation <= facts.generation) return;
-      noteFeature(revisionsFeature, header);
+      const { meta, log } = values.history;
+      if (generation <= meta.generation) return;
+      recordFeature(revisionsFeature, header);
       log.flush();
       // Do this even if history is already on: a partition that missed a switch must drop the history that the other
       // partitions have dropped.
-      if (isEnabled) facts.baseRevision = ++facts.revision;
-      const isComplete = facts.generation === 0 && header.context.isEmpty;
-      Object.assign(facts, { generation, isEnabled, bytesMax, oldestRevision: facts.revision });
-      if (isEnabled) facts.baseMs = log.time.wallMs;
-      facts.oldestMs = isComplete ? 0 : log.time.wallMs;
+      if (isEnabled) meta.baseRevision = ++meta.revision;
+      const isComplete = meta.generation === 0 && header.context.isEmpty;
+      Object.assign(meta, { generation, isEnabled, bytesMax, oldestRevision: meta.revision });
+      if (isEnabled) meta.baseMs = log.time.wallMs;
+      meta.oldestMs = isComplete ? 0 : log.time.wallMs;
     },
   },
   historyUpkeep: {
     code: 82,
     fields: { ageMs: count, bytesMax: count },
     apply(machine, { ageMs, bytesMax }) {
-      const { history: own } = machine.values;
-      own.log.flush();
-      own.facts.bytesMax = bytesMax;
+      const { history: keyHistory } = machine.values;
+      keyHistory.log.flush();
+      keyHistory.meta.bytesMax = bytesMax;
       scrub(machine);
-      trim(own.facts, own.log, { horizonMs: machine.header.clusterMs - ageMs });
+      trim(keyHistory.meta, keyHistory.log, { horizonMs: machine.header.clusterMs - ageMs });
     },
   },
   adoptPurges: {
     code: 89,
     fields: { purges: purgedKeysLayout },
-    apply({ values: { history: own }, owns }, command) {
+    apply({ values: { history: keyHistory }, owns }, command) {
       for (const purge of command.purges)
-        if (owns(purge.key) && !own.purges.covers(purge)) own.purge(purge.key, purge.below);
+        if (owns(purge.key) && !keyHistory.purges.covers(purge)) keyHistory.purge(purge.key, purge.below);
     },
   },
   historyRestored: {
@@ -109,14 +109,14 @@ export const history: Changes<HistoryCommand> = {
     fields: { origin: replica },
     apply({ header, values }, { origin }) {
       if (origin !== header.origin) return;
-      const { facts, log } = values.history;
-      const before = facts.revision;
-      facts.revision += restoreGap;
+      const { meta, log } = values.history;
+      const before = meta.revision;
+      meta.revision += restoreGap;
       if (isFinalized(header.clusterVersion)) {
-        facts.revision = Math.max(facts.revision, revisionByClock(log.time.wallMs));
+        meta.revision = Math.max(meta.revision, revisionByClock(log.time.wallMs));
         header.revisionBeforeRestore = before;
       }
-      facts.compactedRevision = facts.restoredRevision = facts.revision;
+      meta.compactedRevision = meta.restoredRevision = meta.revision;
     },
   },
 };

@@ -1,10 +1,10 @@
 import type { SessionSettings } from '@skerry/api';
 import { commandId, type CommandId } from '../command-id.ts';
-import { noteFeature, revisionsFeature } from '../features.ts';
-import { endLease, endSomeKeys } from '../leases/ending.ts';
-import { orderIn, type LeaseOrder } from '../leases/lease-order.ts';
+import { recordFeature, revisionsFeature } from '../features.ts';
+import { endLease, drainLeaseKeys } from '../leases/ending.ts';
+import { orderNumberOf, type LeaseOrder } from '../leases/lease-order.ts';
 import { sessionFields, type Lease } from '../leases/leases.ts';
-import type { Machine, Writes } from '../machine.ts';
+import type { Machine, WriteDefinitions } from '../machine.ts';
 import { count, optional, record, text } from '../record.ts';
 import type { CommandResult } from '../result.ts';
 
@@ -25,16 +25,16 @@ export type LeaseCommand =
   /** Ends the lease and deletes the keys that are attached to it. */
   | { readonly kind: 'leaseRevoke'; readonly id: CommandId; readonly lease: string };
 
-export const leases: Writes<LeaseCommand> = {
+export const leaseCommands: WriteDefinitions<LeaseCommand> = {
   leaseGrant: {
     code: 5,
     fields: { id: commandId, lease: text, ttlMs: count },
     answer(machine, { id, lease, ttlMs }) {
-      const { leases: all, header } = machine;
-      if (orderIn(id) > 0) return applyLeaseOrder(machine, { lease, ttlMs, order: orderIn(id) });
-      if (all.find(lease) !== null) return { kind: 'error', code: 'LEASE_EXISTS' };
-      const ordered = nextOrder(machine, { lease, ttlMs, isFound: true });
-      all.extend(lease, { ttlMs, order: ordered?.order ?? 0 }, header.clusterMs);
+      const { leases: leaseTable, header } = machine;
+      if (orderNumberOf(id) > 0) return applyLeaseOrder(machine, { lease, ttlMs, order: orderNumberOf(id) });
+      if (leaseTable.find(lease) !== null) return { kind: 'error', code: 'LEASE_EXISTS' };
+      const ordered = assignOrder(machine, { lease, ttlMs, isFound: true });
+      leaseTable.extend(lease, { ttlMs, order: ordered?.order ?? 0 }, header.clusterMs);
       return ordered ?? { kind: 'lease', ttlMs };
     },
   },
@@ -49,13 +49,13 @@ export const leases: Writes<LeaseCommand> = {
       session: optional(record<SessionSettings>(sessionFields)),
     },
     answer(machine, { lease, ttlMs, owner, session: settings }) {
-      const { leases: all, header } = machine;
-      if (all.find(lease) !== null) return { kind: 'error', code: 'LEASE_EXISTS' };
-      noteFeature(revisionsFeature, header);
-      const session = settings && { ...settings, createIndex: all.raiseSessionIndex(header.history.revision) };
+      const { leases: leaseTable, header } = machine;
+      if (leaseTable.find(lease) !== null) return { kind: 'error', code: 'LEASE_EXISTS' };
+      recordFeature(revisionsFeature, header);
+      const session = settings && { ...settings, createIndex: leaseTable.raiseSessionIndex(header.history.revision) };
       const keyless = { owner, session };
-      all.extend(lease, { ttlMs, order: 0, keyless }, header.clusterMs);
-      return resultOf(machine, { ttlMs, keyless });
+      leaseTable.extend(lease, { ttlMs, order: 0, keyless }, header.clusterMs);
+      return leaseResult(machine, { ttlMs, keyless });
     },
   },
 
@@ -64,7 +64,7 @@ export const leases: Writes<LeaseCommand> = {
     fields: { id: commandId, lease: text },
     answer(machine, { lease }) {
       const found = machine.leases.find(lease);
-      if (found !== null && found.keyless !== null) endSomeKeys(machine, lease, found);
+      if (found !== null && found.keyless !== null) drainLeaseKeys(machine, lease, found);
       return { kind: 'applied', stamp: null };
     },
   },
@@ -73,12 +73,12 @@ export const leases: Writes<LeaseCommand> = {
     code: 6,
     fields: { id: commandId, lease: text },
     answer(machine, { lease }) {
-      const { leases: all, header } = machine;
-      const found = all.find(lease);
+      const { leases: leaseTable, header } = machine;
+      const found = leaseTable.find(lease);
       if (found === null || (found.keyless !== null && found.ttlMs === 0))
         return { kind: 'error', code: 'LEASE_NOT_FOUND' };
-      all.extend(lease, found, header.clusterMs);
-      return resultOf(machine, found);
+      leaseTable.extend(lease, found, header.clusterMs);
+      return leaseResult(machine, found);
     },
   },
 
@@ -86,39 +86,42 @@ export const leases: Writes<LeaseCommand> = {
     code: 7,
     fields: { id: commandId, lease: text },
     answer(machine, { id, lease }) {
-      if (orderIn(id) > 0) return applyLeaseOrder(machine, { lease, ttlMs: 0, order: orderIn(id) });
+      if (orderNumberOf(id) > 0) return applyLeaseOrder(machine, { lease, ttlMs: 0, order: orderNumberOf(id) });
       const found = machine.leases.find(lease);
       const isFound = found !== null;
       endLease(machine, lease);
       // Number the revocation even if the lease does not exist here. The node that had to forward an earlier revocation
       // to the other partitions may have crashed.
-      const ordered = nextOrder(machine, { lease, ttlMs: 0, isFound });
+      const ordered = assignOrder(machine, { lease, ttlMs: 0, isFound });
       return (
-        ordered ?? (isFound ? resultOf(machine, { ...found, ttlMs: 0 }) : { kind: 'error', code: 'LEASE_NOT_FOUND' })
+        ordered ?? (isFound ? leaseResult(machine, { ...found, ttlMs: 0 }) : { kind: 'error', code: 'LEASE_NOT_FOUND' })
       );
     },
   },
 };
 
-type Ordered = Extract<CommandResult, { kind: 'leaseOrder' }>;
+type LeaseOrderResult = Extract<CommandResult, { kind: 'leaseOrder' }>;
 
-function resultOf(
+function leaseResult(
   { values: { history } }: Machine,
   { ttlMs, keyless }: Pick<Lease, 'ttlMs' | 'keyless'>,
 ): CommandResult {
   if (keyless === null) return { kind: 'lease', ttlMs };
   history.endRevision();
-  return { kind: 'leaseAt', ttlMs, revision: history.facts.revision };
+  return { kind: 'leaseAt', ttlMs, revision: history.meta.revision };
 }
 
 /**
  * Numbers a grant or revocation for forwarding (see `lease-order.ts`). Returns null if the partition never began to
  * split.
  */
-function nextOrder({ header }: Machine, what: Pick<Ordered, 'lease' | 'ttlMs' | 'isFound'>): Ordered | null {
+function assignOrder(
+  { header }: Machine,
+  terms: Pick<LeaseOrderResult, 'lease' | 'ttlMs' | 'isFound'>,
+): LeaseOrderResult | null {
   if (header.split.modulus === 0) return null;
   header.split = { ...header.split, leaseOrder: header.split.leaseOrder + 1 };
-  return { kind: 'leaseOrder', ...what, order: header.split.leaseOrder, atMs: header.clusterMs };
+  return { kind: 'leaseOrder', ...terms, order: header.split.leaseOrder, atMs: header.clusterMs };
 }
 
 /**

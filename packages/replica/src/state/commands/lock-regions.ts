@@ -12,7 +12,7 @@ import {
   saveLockState,
   type LockState,
 } from '../lock-regions/stored.ts';
-import type { Writes } from '../machine.ts';
+import type { WriteDefinitions } from '../machine.ts';
 import { bool, node, optional, region as regionField, text } from '../record.ts';
 import type { CommandResult, Rejection } from '../result.ts';
 
@@ -31,14 +31,14 @@ export type LockRegionCommand =
   | { readonly kind: 'lockRegionStep'; readonly id: CommandId }
   | { readonly kind: 'frontEndSet'; readonly id: CommandId; readonly node: NodeId; readonly isServing: boolean };
 
-const done: CommandResult = { kind: 'applied', stamp: null };
+const appliedResult: CommandResult = { kind: 'applied', stamp: null };
 
 export const needsOnePartition: Rejection = rejection(
   'BAD_REQUEST',
   'lock regions require a cluster with one partition, as the etcd and Consul APIs do',
 );
 
-export const lockRegions: Writes<LockRegionCommand> = {
+export const lockRegionCommands: WriteDefinitions<LockRegionCommand> = {
   lockRegionSet: {
     code: 110,
     fields: { id: commandId, prefix: text, region: optional(regionField) },
@@ -46,11 +46,11 @@ export const lockRegions: Writes<LockRegionCommand> = {
       if (!beginLockCommand(machine)) return needsOnePartition;
       const state = readLockState(machine);
       const current = state.next.rules.find((rule) => rule.prefix === prefix)?.region ?? null;
-      if (current === region) return done;
+      if (current === region) return appliedResult;
       const change = { prefix, region };
-      const refusal = refusalOfRule(change, state) ?? refusalOfLeases(change, state);
+      const refusal = checkRuleChange(change, state) ?? checkLeasedKeys(change, state);
       if (refusal === null) saveLockState(machine, { ...state, next: withRule(state.next, change, state.view) });
-      return refusal ?? done;
+      return refusal ?? appliedResult;
     },
   },
   lockRegionStep: {
@@ -58,17 +58,17 @@ export const lockRegions: Writes<LockRegionCommand> = {
     fields: { id: commandId },
     answer(machine) {
       if (beginLockCommand(machine)) saveLockState(machine, readLockState(machine));
-      return done;
+      return appliedResult;
     },
   },
   frontEndSet: {
     code: 112,
     fields: { id: commandId, node, isServing: bool },
     answer(machine, command) {
-      if (!beginLockCommand(machine)) return done;
+      if (!beginLockCommand(machine)) return appliedResult;
       const others = frontEndsOf(machine, machine.regions.own).filter((one) => one !== command.node);
       saveFrontEnds(machine, command.isServing ? [...others, command.node] : others);
-      return done;
+      return appliedResult;
     },
   },
 };
@@ -77,7 +77,7 @@ function rejection(code: Rejection['code'], detail: string): Rejection {
   return { kind: 'rejected', code, detail };
 }
 
-function refusalOfRule({ prefix, region }: RuleChange, { next: own, view }: LockState): Rejection | null {
+function checkRuleChange({ prefix, region }: RuleChange, { next: own, view }: LockState): Rejection | null {
   if (region !== null && region !== anyRegion && region !== own.region && !view.peers.includes(region))
     return rejection('REGION_UNKNOWN', `region ${region} is unknown or evicted; see skerry region ls`);
   const rule = own.rules.find((one) => one.prefix === prefix);
@@ -92,26 +92,26 @@ function refusalOfRule({ prefix, region }: RuleChange, { next: own, view }: Lock
 }
 
 /** Leases that other regions have granted may not be known here yet. The change then waits until they end (see `nextClaim`). */
-function refusalOfLeases({ prefix, region }: RuleChange, { next: own, view, leasedKeys }: LockState): Rejection | null {
+function checkLeasedKeys({ prefix, region }: RuleChange, { next: own, view, leasedKeys }: LockState): Rejection | null {
   const before = lockRegionOf(own.rules, prefix);
-  const shorter = own.rules.filter((rule) => rule.prefix !== prefix);
-  const after = region ?? lockRegionOf(shorter, prefix);
+  const otherRules = own.rules.filter((rule) => rule.prefix !== prefix);
+  const after = region ?? lockRegionOf(otherRules, prefix);
   const claim = claimOn(own, prefix);
   if (before === null || before === after || (after === own.region && claim === 'exclusive')) return null;
   const keys = { prefix, includes: (key: string) => (ruleFor(own.rules, key)?.prefix.length ?? 0) <= prefix.length };
-  const local = isAccepting(claim) ? leasedKeys.local('all', keys) : null;
+  const local = isAccepting(claim) ? leasedKeys.findLocal('all', keys) : null;
   if (local === 'unknown')
     return rejection(
       'LIMIT_EXCEEDED',
       `the region has more than ${leaseScanMax} leased keys and more than ${leaseScanMax} keys under ${JSON.stringify(prefix)}, too many to check for leases; assign longer prefixes instead`,
     );
-  const holders = view.records.filter(
+  const acceptingRegions = view.records.filter(
     (other) => view.peers.includes(other.region) && isAccepting(claimOn(other, prefix)),
   );
   const leased =
     local ??
-    leasedKeys.remote(
-      holders.map((other) => other.region),
+    leasedKeys.findRemote(
+      acceptingRegions.map((other) => other.region),
       keys,
     );
   if (leased === null || leased === 'unknown') return null;

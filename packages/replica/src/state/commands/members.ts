@@ -1,5 +1,5 @@
 import type { NodeId, ReplicaId } from '@skerry/base';
-import type { Changes } from '../machine.ts';
+import type { ChangeDefinitions } from '../machine.ts';
 import { memberLayout, type MemberRecord } from '../cluster/member-record.ts';
 import { node, replica } from '../record.ts';
 
@@ -13,26 +13,26 @@ export type MemberCommand =
   /** Records the incarnation under which the node belongs to this partition's Raft group. */
   | { readonly kind: 'admit'; readonly node: NodeId; readonly replica: ReplicaId };
 
-export const members: Changes<MemberCommand> = {
+export const memberCommands: ChangeDefinitions<MemberCommand> = {
   announce: {
     code: 11,
     fields: { member: memberLayout },
-    apply({ members: all, outcome }, { member }) {
-      if (all.announce(member)) outcome.membersChanged = true;
+    apply({ members: memberList, outcome }, { member }) {
+      if (memberList.announce(member)) outcome.membersChanged = true;
     },
   },
   memberSet: {
     code: 12,
     fields: { member: memberLayout },
-    apply({ members: all, outcome }, { member }) {
-      if (all.set(member)) outcome.membersChanged = true;
+    apply({ members: memberList, outcome }, { member }) {
+      if (memberList.set(member)) outcome.membersChanged = true;
     },
   },
   memberRemove: {
     code: 13,
     fields: { node },
-    apply({ members: all, placement, outcome }, command) {
-      if (!all.remove(command.node)) return;
+    apply({ members: memberList, placement, outcome }, command) {
+      if (!memberList.remove(command.node)) return;
       placement.setTraits(command.node, null);
       outcome.membersChanged = true;
     },

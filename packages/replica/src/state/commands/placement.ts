@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
-import { noteFeature, zonesFeature } from '../features.ts';
-import type { Changes } from '../machine.ts';
-import { rulesLayout, traitsLayout, type MemberTraits, type PlacementRules } from '../cluster/placement.ts';
+import { recordFeature, zonesFeature } from '../features.ts';
+import type { ChangeDefinitions } from '../machine.ts';
+import { rulesLayout, traitsLayout, type MemberPlacement, type PlacementRules } from '../cluster/placement.ts';
 import { count, list, node } from '../record.ts';
 import { isFinalized } from '../cluster-version.ts';
 import { moveVoterRecord } from '../legacy/voter-slot.ts';
@@ -12,14 +12,14 @@ export type PlacementCommand =
   /** Assigns the partition to these nodes. The partition's leader then moves the replicas. */
   | { readonly kind: 'place'; readonly partition: number; readonly holders: readonly NodeId[] }
   /** A member reports its zone, weight and replication factor. */
-  | { readonly kind: 'memberTraits'; readonly traits: MemberTraits };
+  | { readonly kind: 'memberTraits'; readonly traits: MemberPlacement };
 
-export const placement: Changes<PlacementCommand> = {
+export const placementCommands: ChangeDefinitions<PlacementCommand> = {
   placementRules: {
     code: 40,
     fields: { rules: rulesLayout },
-    apply({ placement: all, header, outcome }, { rules }) {
-      all.setRules(rules);
+    apply({ placement: table, header, outcome }, { rules }) {
+      table.setRules(rules);
       // Record the feature, because any node that joins later must support it.
       header.features = new Set([...header.features, 'placement']);
       outcome.membersChanged = true;
@@ -28,19 +28,19 @@ export const placement: Changes<PlacementCommand> = {
   place: {
     code: 41,
     fields: { partition: count, holders: list(node) },
-    apply({ placement: all, outcome }, { partition, holders }) {
-      all.setHolders(partition, holders);
+    apply({ placement: table, outcome }, { partition, holders }) {
+      table.setHolders(partition, holders);
       outcome.membersChanged = true;
     },
   },
   memberTraits: {
     code: 42,
     fields: { traits: traitsLayout },
-    apply({ placement: all, header, outcome }, { traits }) {
-      all.setTraits(traits.node, traits);
-      noteFeature(zonesFeature, header);
+    apply({ placement: table, header, outcome }, { traits }) {
+      table.setTraits(traits.node, traits);
+      recordFeature(zonesFeature, header);
       // A leader can propose the voter record in its old form just before it applies the finalization.
-      if (isFinalized(header.clusterVersion)) moveVoterRecord({ header, placement: all });
+      if (isFinalized(header.clusterVersion)) moveVoterRecord({ header, placement: table });
       outcome.membersChanged = true;
     },
   },

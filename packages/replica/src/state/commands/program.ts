@@ -1,8 +1,8 @@
 import { programLimits, type ProgramStep, type StepFailure, type StepResult } from '@skerry/api';
 import { commandId, type CommandId } from '../command-id.ts';
-import { noteFeature, revisionsFeature } from '../features.ts';
+import { recordFeature, revisionsFeature } from '../features.ts';
 import { refusalOfGuardedWrite } from '../lock-regions/guard.ts';
-import type { Machine, Writes } from '../machine.ts';
+import type { Machine, WriteDefinitions } from '../machine.ts';
 import { Budget, BudgetExceeded } from '../program/budget.ts';
 import { Evaluation } from '../program/evaluation.ts';
 import { guardedIntervals } from '../program/guarded.ts';
@@ -19,16 +19,16 @@ export interface ProgramCommand {
   readonly steps: readonly ProgramStep[];
 }
 
-export const programs: Writes<ProgramCommand> = {
+export const programCommands: WriteDefinitions<ProgramCommand> = {
   program: {
     code: 100,
     fields: { id: commandId, steps: stepsLayout },
     read: (r) => ({ kind: 'program', id: commandId.read(r), steps: stepsLayout.read(r) }),
     answer(machine, { steps }) {
-      noteFeature(revisionsFeature, machine.header);
+      recordFeature(revisionsFeature, machine.header);
       const guarded = guardedIntervals(steps);
       return (
-        unavailable(machine) ??
+        checkAvailable(machine) ??
         (guarded.length === 0 ? null : refusalOfGuardedWrite(machine, guarded)) ??
         run(machine, steps, programLimits.writeResultBytesMax)
       );
@@ -38,16 +38,16 @@ export const programs: Writes<ProgramCommand> = {
 
 /** Runs a program without writes on the committed state. */
 export function readProgram(machine: Machine, steps: readonly ProgramStep[]): ProgramResult | Rejection {
-  return unavailable(machine) ?? run(machine, steps, programLimits.readResultBytesMax);
+  return checkAvailable(machine) ?? run(machine, steps, programLimits.readResultBytesMax);
 }
 
-export const severalPartitions: Rejection = {
+export const severalPartitionsRejection: Rejection = {
   kind: 'rejected',
   code: 'BAD_REQUEST',
   detail: 'each partition counts its own revisions, so this operation needs a region with one partition',
 };
 
-export const withoutHistory: Rejection = {
+export const historyDisabledRejection: Rejection = {
   kind: 'rejected',
   code: 'HISTORY_DISABLED',
   detail: 'this region records no history; turn it on with `skerry history enable`',
@@ -57,9 +57,9 @@ export const withoutHistory: Rejection = {
  * The receiving node has checked both conditions, but a split or a command that disables history can reach the log
  * first.
  */
-function unavailable({ header }: Machine): Rejection | null {
-  if (header.split.modulus > 0) return severalPartitions;
-  return header.history.isEnabled ? null : withoutHistory;
+function checkAvailable({ header }: Machine): Rejection | null {
+  if (header.split.modulus > 0) return severalPartitionsRejection;
+  return header.history.isEnabled ? null : historyDisabledRejection;
 }
 
 const noFailures: readonly StepFailure[] = [];

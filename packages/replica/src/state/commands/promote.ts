@@ -1,5 +1,5 @@
 import type { Dot } from '@skerry/crdt';
-import type { Machine, Changes } from '../machine.ts';
+import type { Machine, ChangeDefinitions } from '../machine.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { mayDropRepeated, type FirstAttempt } from '../idempotency.ts';
 import { promotionLayout, type Promotion } from '../promotion/promotion.ts';
@@ -11,7 +11,7 @@ export interface PromoteCommand {
   readonly write: Promotion;
 }
 
-export const promotions: Changes<PromoteCommand> = {
+export const promoteCommands: ChangeDefinitions<PromoteCommand> = {
   promote: {
     code: 8,
     fields: { id: commandId, write: promotionLayout },
@@ -33,28 +33,31 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
   const session = machine.sessionOf(id, header.sessionQuorumlessHorizonMs);
   if (session === null) return reject(machine, write, 'SESSION_EXPIRED');
   sessions.setQuorumless(id.client, session);
-  const fate = sessions.outcomeOf(id);
-  if (fate !== null) {
+  const priorOutcome = sessions.outcomeOf(id);
+  if (priorOutcome !== null) {
     // A fence has already reported the write as not applied, so it must not take effect. It was also acknowledged, so
     // it goes to the conflict ledger.
-    if (fate === 'done') return reject(machine, write, 'FENCED');
+    if (priorOutcome === 'done') return reject(machine, write, 'FENCED');
     // Two nodes accepted the same write because the client retried. The other duplicate was promoted first, and this
     // one gets the same receipt.
-    const first = receipts.firstOf(id);
+    const first = receipts.findByWriteId(id);
     settleDuplicate(machine, write, first?.dot ?? null);
-    receipts.settle({ dot, receipt: first?.receipt ?? { state: fate, stamp: null, reason: null }, write: null }, key);
+    receipts.add(
+      { dot, receipt: first?.receipt ?? { state: priorOutcome, stamp: null, reason: null }, write: null },
+      key,
+    );
     return;
   }
   const { idempotency } = id;
   const earlier = idempotency === undefined ? null : machine.idempotency.find(idempotency);
   if (earlier !== null && mayDropRepeated(op))
     return earlier.fingerprint === idempotency?.fingerprint
-      ? settleRepeated(machine, write, earlier)
+      ? settleIdempotentRetry(machine, write, earlier)
       : reject(machine, write, 'IDEMPOTENCY_KEY_REUSED');
-  const renamed = machine.copies.rename(op);
+  const renamed = machine.duplicates.resolveAliases(op);
   const receipt = values.promote(renamed === op ? write : { ...write, op: renamed });
-  receipts.settle({ dot, receipt, write: id }, key);
-  sessions.promoted(id.client, session, { sequence: id.sequence, superseded: receipt.state === 'superseded' });
+  receipts.add({ dot, receipt, write: id }, key);
+  sessions.recordPromotion(id.client, session, { sequence: id.sequence, superseded: receipt.state === 'superseded' });
   const result = { kind: 'promoted', stamp: receipt.stamp, dot } as const;
   if (idempotency !== undefined && earlier === null) machine.idempotency.add(idempotency, result, dot);
   outcome.results.push({ id, result });
@@ -63,13 +66,13 @@ function promote(machine: Machine, { id, write }: PromoteCommand): void {
 /**
  * Settles a duplicate of a write that has already taken effect under the dot `first`, which is null if it is not known.
  */
-function settleDuplicate({ copies, values }: Machine, write: Promotion, first: Dot | null): void {
+function settleDuplicate({ duplicates: copies, values }: Machine, write: Promotion, first: Dot | null): void {
   if (first !== null) copies.add(write.op, first, values.read(write.key)?.value ?? null);
-  if (first === null || !values.replaceFirst(write, first)) values.settle(write.op.dot);
+  if (first === null || !values.replaceOriginal(write, first)) values.settle(write.op.dot);
 }
 
 /** An earlier attempt with the same idempotency key has taken effect, so this one reports its outcome. */
-function settleRepeated(machine: Machine, write: Promotion, { dot, result }: FirstAttempt): void {
+function settleIdempotentRetry(machine: Machine, write: Promotion, { dot, result }: FirstAttempt): void {
   const { receipts } = machine;
   const { type } = write.op.body;
   settleDuplicate(machine, write, dot);
@@ -78,10 +81,10 @@ function settleRepeated(machine: Machine, write: Promotion, { dot, result }: Fir
     stamp: 'stamp' in result ? result.stamp : null,
     reason: null,
   };
-  receipts.settle({ dot: write.op.dot, receipt, write: null }, write.key);
+  receipts.add({ dot: write.op.dot, receipt, write: null }, write.key);
 }
 
 function reject({ values, receipts }: Machine, write: Promotion, reason: string): void {
   values.reject(write);
-  receipts.settle({ dot: write.op.dot, receipt: { state: 'rejected', stamp: null, reason }, write: null }, write.key);
+  receipts.add({ dot: write.op.dot, receipt: { state: 'rejected', stamp: null, reason }, write: null }, write.key);
 }

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '@skerry/base';
-import { noteFeature, safeEvictionFeature } from '../features.ts';
-import type { Changes } from '../machine.ts';
+import { recordFeature, safeEvictionFeature } from '../features.ts';
+import type { ChangeDefinitions } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text } from '../record.ts';
 import type { LogSegment, NextLog, RegionChange, Reports } from '../regions/region-changes.ts';
 import { nodesLayout, reportLayout } from '../regions/region-record.ts';
@@ -22,12 +22,12 @@ export type RegionCommand =
   /** Like `nextLog`, but the leases continue. It needs a finalized cluster. */
   | ({ readonly kind: 'nextLogKeepingLeases' } & NextLog);
 
-export const regions: Changes<RegionCommand> = {
+export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
   remote: {
     code: 15,
     fields: { region, origin: replica, first: count, entries: list(bytes) },
-    apply({ regions: all, outcome }, piece) {
-      for (const settled of all.applyRemote(piece)) outcome.settled.push(settled);
+    apply({ regions: replication, outcome }, segment) {
+      for (const settled of replication.applyRemote(segment)) outcome.settled.push(settled);
     },
   },
   regionSet: {
@@ -39,8 +39,8 @@ export const regions: Changes<RegionCommand> = {
       evicted: bool,
       changedAt: optional(stamp),
     },
-    apply({ regions: all, outcome }, change) {
-      if (all.set(change)) outcome.regionsChanged = true;
+    apply({ regions: replication, outcome }, change) {
+      if (replication.set(change)) outcome.regionsChanged = true;
     },
   },
   retain: {
@@ -49,21 +49,21 @@ export const regions: Changes<RegionCommand> = {
       reports: list(record<Reports['reports'][number]>({ region, report: reportLayout })),
       cuts: list(record<Reports['cuts'][number]>({ origin: replica, until: count })),
     },
-    apply: ({ regions: all }, reports) => all.retain(reports),
+    apply: ({ regions: replication }, reports) => replication.recordReports(reports),
   },
   enableCausalMerge: {
     code: 46,
     fields: {},
-    apply({ regions: all, outcome }) {
-      all.enableCausalMerge();
+    apply({ regions: replication, outcome }) {
+      replication.enableCausalMerge();
       outcome.regionsChanged = true;
     },
   },
-  safeEviction: { code: 70, fields: {}, apply: ({ header }) => noteFeature(safeEvictionFeature, header) },
+  safeEviction: { code: 70, fields: {}, apply: ({ header }) => recordFeature(safeEvictionFeature, header) },
   discardHeld: {
     code: 71,
     fields: { origin: replica },
-    apply: ({ regions: all }, { origin }) => all.arrivals.discard(origin),
+    apply: ({ regions: replication }, { origin }) => replication.arrivals.discard(origin),
   },
   voterRecord: {
     code: 121,
@@ -75,16 +75,16 @@ export const regions: Changes<RegionCommand> = {
   nextLog: {
     code: 49,
     fields: { ended: replica, at: stamp, keptDots: count },
-    apply({ regions: all, leases, header }, log) {
+    apply({ regions: replication, leases, header }, log) {
       // All regions delete the keys that are attached to leases of an ended log, so the clients must learn that these
       // leases have expired.
-      if (log.ended === header.origin) leases.endAll(header.clusterMs);
-      all.beginLog(log);
+      if (log.ended === header.origin) leases.expireAll(header.clusterMs);
+      replication.beginLog(log);
     },
   },
   nextLogKeepingLeases: {
     code: 125,
     fields: { ended: replica, at: stamp, keptDots: count },
-    apply: ({ regions: all }, log) => all.beginLog(log),
+    apply: ({ regions: replication }, log) => replication.beginLog(log),
   },
 };

@@ -8,7 +8,7 @@ import {
   type Operation,
 } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
-import { valueAt, type Machine, type Writes } from '../machine.ts';
+import { valueAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { list, text } from '../record.ts';
 
 /**
@@ -23,14 +23,14 @@ export interface RemoveRemoteCommand {
   readonly ops: readonly Operation[];
 }
 
-export const remoteRemovals: Writes<RemoveRemoteCommand> = {
+export const removeRemoteCommands: WriteDefinitions<RemoveRemoteCommand> = {
   removeRemote: {
     code: 66,
     fields: { id: commandId, key: text, ops: list<Operation>({ write: encodeOperation, read: decodeOperation }) },
     answer(machine, { key, ops }) {
       for (const prepared of ops) {
         const op = { ...prepared, dot: machine.values.own.nextDot() };
-        if (isStillDue(machine, key, op)) machine.values.writePrepared(key, op);
+        if (isStillApplicable(machine, key, op)) machine.values.writePrepared(key, op);
       }
       return { kind: 'applied', stamp: null };
     },
@@ -38,7 +38,7 @@ export const remoteRemovals: Writes<RemoveRemoteCommand> = {
 };
 
 /** False if a write since the preparation has deleted or replaced the value, or has changed the document that `op` would end. */
-function isStillDue(machine: Machine, key: string, op: Operation): boolean {
+function isStillApplicable(machine: Machine, key: string, op: Operation): boolean {
   const value = valueAt(machine, key);
   if (value === null || isTombstone(value)) return false;
   const lost = applyOperation(value, op).discarded.flatMap(({ loser }) => valueDots({ parts: [loser] }));

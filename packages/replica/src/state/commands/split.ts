@@ -1,6 +1,6 @@
-import { remoteTxnFeature, noteFeature, crossPartitionTxnFeature, splitFeature } from '../features.ts';
+import { remoteTxnFeature, recordFeature, crossPartitionTxnFeature, splitFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
-import type { Changes } from '../machine.ts';
+import type { ChangeDefinitions } from '../machine.ts';
 import { count } from '../record.ts';
 
 /**
@@ -17,12 +17,12 @@ export type SplitCommand =
    */
   | { readonly kind: 'splitClose'; readonly modulus: number };
 
-export const splits: Changes<SplitCommand> = {
+export const splitCommands: ChangeDefinitions<SplitCommand> = {
   partitionsWanted: {
     code: 43,
     fields: { count },
     apply({ header }, { count: wanted }) {
-      noteSplit(header);
+      recordSplitFeatures(header);
       header.split = { ...header.split, wanted: Math.max(wanted, header.split.wanted) };
     },
   },
@@ -32,7 +32,7 @@ export const splits: Changes<SplitCommand> = {
     apply({ header }, { modulus }) {
       const { split } = header;
       if (split.stage !== 'none' || split.modulus > modulus) return;
-      noteSplit(header);
+      recordSplitFeatures(header);
       header.split = { ...split, modulus, stage: 'copies' };
     },
   },
@@ -50,6 +50,6 @@ export const splits: Changes<SplitCommand> = {
  * After a split, a transaction within one partition can become a cross-partition one. Every release that can split
  * supports those too.
  */
-function noteSplit(header: StateHeader): void {
-  for (const feature of [crossPartitionTxnFeature, remoteTxnFeature, splitFeature]) noteFeature(feature, header);
+function recordSplitFeatures(header: StateHeader): void {
+  for (const feature of [crossPartitionTxnFeature, remoteTxnFeature, splitFeature]) recordFeature(feature, header);
 }

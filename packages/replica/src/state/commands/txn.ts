@@ -1,9 +1,9 @@
 import type { Compare, TxnOperation } from '@skerry/api';
 import { commandId, type CommandId } from '../command-id.ts';
-import type { Writes } from '../machine.ts';
+import type { WriteDefinitions } from '../machine.ts';
 import { NativeTxn } from '../program/native.ts';
 import { list } from '../record.ts';
-import { readBytes, type UnstoredResult } from '../result.ts';
+import { readValueBytes, type UnstoredResult } from '../result.ts';
 import { compareLayout, operationLayout } from '../transactions/txn-layout.ts';
 
 export interface TxnCommand {
@@ -15,14 +15,14 @@ export interface TxnCommand {
 }
 
 /** The largest result of a read-only transaction that is stored for a retry. A retry of a larger one reads again. */
-const keptBytesMax = 64 * 1_024;
+const storedResultBytesMax = 64 * 1_024;
 
 /** True if neither branch of the transaction writes. */
-export function isRead({ then, otherwise }: Pick<TxnCommand, 'then' | 'otherwise'>): boolean {
+export function isReadOnly({ then, otherwise }: Pick<TxnCommand, 'then' | 'otherwise'>): boolean {
   return [...then, ...otherwise].every(({ kind }) => kind === 'get');
 }
 
-export const transactions: Writes<TxnCommand> = {
+export const txnCommands: WriteDefinitions<TxnCommand> = {
   txn: {
     code: 4,
     fields: {
@@ -35,7 +35,7 @@ export const transactions: Writes<TxnCommand> = {
       const txn = new NativeTxn(machine, command);
       if (txn.refusal !== null) return { kind: 'error', code: txn.refusal };
       const result = { kind: 'txn', succeeded: txn.succeeded, results: txn.commit() } as const;
-      if (!isRead(command) || readBytes(result) <= keptBytesMax) return result;
+      if (!isReadOnly(command) || readValueBytes(result) <= storedResultBytesMax) return result;
       return { ...result, isPassing: true } satisfies UnstoredResult;
     },
   },

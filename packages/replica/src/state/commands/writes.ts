@@ -1,7 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import { decodeRequest, encodeRequest, registerValue, valueType, type UpdateRequest } from '@skerry/crdt';
 import { commandId, type CommandId } from '../command-id.ts';
-import { deleteKey, valueAt, registerAt, type Machine, type Writes } from '../machine.ts';
+import { deleteKey, valueAt, registerAt, type Machine, type WriteDefinitions } from '../machine.ts';
 import { bytes, optional, text } from '../record.ts';
 import type { CommandResult } from '../result.ts';
 import type { WriteResult } from '../values/values.ts';
@@ -31,7 +31,7 @@ export type WriteCommand =
   /** Ensures that the write `id` is never applied, unless it already was. */
   | { readonly kind: 'fence'; readonly id: CommandId };
 
-export const writes: Writes<WriteCommand> = {
+export const writeCommands: WriteDefinitions<WriteCommand> = {
   set: {
     code: 1,
     fields: { id: commandId, key: text, value: bytes, lease: optional(text) },
@@ -74,15 +74,15 @@ export const writes: Writes<WriteCommand> = {
     fields: { id: commandId, key: text, request: { write: encodeRequest, read: decodeRequest } },
     answer(machine, { key, request }) {
       const isDeclined = machine.values.declines(key, request);
-      const end = machine.values.write(key, machine.copies.renameContext(request), null);
-      if ('error' in end) return ended(end);
+      const written = machine.values.write(key, machine.duplicates.resolveContext(request), null);
+      if ('error' in written) return toCommandResult(written);
       if (isDeclined) {
         const value = valueAt(machine, key);
-        return { kind: 'declined', stamp: value === null ? null : end.stamp, value };
+        return { kind: 'declined', stamp: value === null ? null : written.stamp, value };
       }
       // A set or a document may be large, so the result omits it. A client that needs the value reads it.
       const isLarge = request.type === 'set' || request.type === 'document';
-      return { kind: 'updated', stamp: end.stamp, value: isLarge ? null : valueAt(machine, key) };
+      return { kind: 'updated', stamp: written.stamp, value: isLarge ? null : valueAt(machine, key) };
     },
   },
 
@@ -94,11 +94,11 @@ function setKey(
   { key, value, lease }: { readonly key: string; readonly value: Uint8Array; readonly lease: string | null },
 ): CommandResult {
   if (lease !== null && leases.find(lease) === null) return { kind: 'error', code: 'LEASE_NOT_FOUND' };
-  return ended(values.write(key, { type: 'register', value }, lease));
+  return toCommandResult(values.write(key, { type: 'register', value }, lease));
 }
 
-function ended(end: WriteResult): CommandResult {
-  return 'error' in end ? { kind: 'error', code: end.error } : end;
+function toCommandResult(written: WriteResult): CommandResult {
+  return 'error' in written ? { kind: 'error', code: written.error } : written;
 }
 
 export function sameValue(a: Uint8Array | null, b: Uint8Array | null): boolean {

@@ -4,10 +4,10 @@ import { hex } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { changeOverheadBytes, ChunkWriter, decodeChunkHead, type ChunkHead, type LoggedChange } from './chunk.ts';
-import type { HistoryFacts } from './facts.ts';
+import type { HistoryMeta } from './facts.ts';
 
 /** Reading one change decodes its whole chunk, so chunks are small. With its head, a full one just fits four pages of the storage. */
-const chunkBytes = 16 * 1_024 - 128;
+const chunkBytesMax = 16 * 1_024 - 128;
 /**
  * The size that is counted for a record in addition to its value and user key: its storage key and the storage's own
  * overhead.
@@ -22,7 +22,7 @@ export interface StoredChunk {
 }
 
 /** Sorts before the names of all chunks that begin at or after `revision`, and after all others. */
-export function nameFrom(revision: number): string {
+export function chunkNamePrefix(revision: number): string {
   return hex(revision, 12);
 }
 
@@ -33,94 +33,97 @@ export function firstRevisionOf(name: string): number {
 /** The stored history of one partition: chunks of changes in the order of their revisions, and a sparse index by key. */
 export class ChangeLog {
   readonly #store: StagedStore;
-  readonly #facts: HistoryFacts;
-  readonly #chunks: { readonly from: string; readonly to: string };
-  readonly #index: { readonly from: string; readonly to: string };
-  #open: ChunkWriter | null = null;
+  readonly #meta: HistoryMeta;
+  readonly #chunkRange: { readonly from: string; readonly to: string };
+  readonly #indexRange: { readonly from: string; readonly to: string };
+  #openChunk: ChunkWriter | null = null;
   /** The first revision of the latest chunk, and how many chunks before it began in the same revision. */
-  #first = 0;
-  #part = 0;
+  #chunkRevision = 0;
+  #chunkNumber = 0;
   /** The clocks of the Raft entry that is being applied. */
   time: Pick<ChunkHead, 'wallMs' | 'clusterMs'> = { wallMs: 0, clusterMs: 0 };
 
   constructor({ store, keys, header }: MachineParts) {
     this.#store = store;
-    this.#facts = header.history;
-    this.#chunks = keys.range('H');
-    this.#index = keys.range('K');
+    this.#meta = header.history;
+    this.#chunkRange = keys.range('H');
+    this.#indexRange = keys.range('K');
     // Chunks reach the disk before the state that counts them. Replaying the Raft log writes these again, if it still has their entries.
-    const ahead = { from: this.#chunks.from + nameFrom(this.#facts.revision + 1), to: this.#chunks.to };
+    const ahead = { from: this.#chunkRange.from + chunkNamePrefix(this.#meta.revision + 1), to: this.#chunkRange.to };
     for (const name of Array.from(store.scan(ahead), ({ key }) => key)) store.deferDelete(name);
   }
 
   append(change: LoggedChange): void {
     const size = changeOverheadBytes + change.key.length + (change.previous?.value?.length ?? 0);
-    if (this.#open !== null && this.#open.bytes + size > chunkBytes) this.flush();
-    if (this.#open === null) {
-      this.#open = new ChunkWriter();
-      this.#part = change.revision === this.#first ? this.#part + 1 : 0;
-      this.#first = change.revision;
+    if (this.#openChunk !== null && this.#openChunk.bytes + size > chunkBytesMax) this.flush();
+    if (this.#openChunk === null) {
+      this.#openChunk = new ChunkWriter();
+      this.#chunkNumber = change.revision === this.#chunkRevision ? this.#chunkNumber + 1 : 0;
+      this.#chunkRevision = change.revision;
     }
-    this.#open.add(change);
+    this.#openChunk.add(change);
   }
 
   flush(): void {
-    if (this.#open === null) return;
-    if (this.#facts.bytes === 0) {
-      this.#facts.firstStored = this.#first;
-      this.#facts.firstStoredClusterMs = this.time.clusterMs;
+    if (this.#openChunk === null) return;
+    if (this.#meta.bytes === 0) {
+      this.#meta.firstStored = this.#chunkRevision;
+      this.#meta.firstStoredClusterMs = this.time.clusterMs;
     }
-    const { head, bytes } = this.#open.finish(this.time);
-    this.#store.deferEarly(this.#chunks.from + nameFrom(this.#first) + hex(this.#part, 6), bytes);
-    this.#register(head, bytes.length);
-    this.#open = null;
+    const { head, bytes } = this.#openChunk.finish(this.time);
+    this.#store.deferEarly(
+      this.#chunkRange.from + chunkNamePrefix(this.#chunkRevision) + hex(this.#chunkNumber, 6),
+      bytes,
+    );
+    this.#indexChunk(head, bytes.length);
+    this.#openChunk = null;
   }
 
   /** Stores a rewritten chunk. */
   put(name: string, { head, bytes }: { readonly head: ChunkHead; readonly bytes: Uint8Array }): void {
-    this.#store.defer(this.#chunks.from + name, bytes);
-    this.#register(head, bytes.length);
+    this.#store.defer(this.#chunkRange.from + name, bytes);
+    this.#indexChunk(head, bytes.length);
   }
 
   delete(name: string, head: ChunkHead, length: number): void {
-    this.#store.deferDelete(this.#chunks.from + name);
-    for (const { key, revision } of head.indexed) this.#store.deferDelete(this.#indexName(key, revision));
-    this.#facts.bytes -= storedSize(head, length);
+    this.#store.deferDelete(this.#chunkRange.from + name);
+    for (const { key, revision } of head.indexed) this.#store.deferDelete(this.#indexKey(key, revision));
+    this.#meta.bytes -= storedSize(head, length);
   }
 
   /** The chunks whose names sort after `name`, oldest first. Do not write to the store while iterating. */
   *chunksAfter(name: string): Generator<StoredChunk, void, undefined> {
-    const { from, to } = this.#chunks;
+    const { from, to } = this.#chunkRange;
     for (const stored of this.#store.scan({ from: `${from}${name}\0`, to })) yield this.#chunkOf(stored);
   }
 
   /** The last chunk whose name sorts before `name`. */
   chunkBefore(name: string): StoredChunk | null {
-    const { from } = this.#chunks;
-    const range = { from: from + nameFrom(this.#facts.firstStored), to: from + name, limit: 1, reverse: true };
+    const { from } = this.#chunkRange;
+    const range = { from: from + chunkNamePrefix(this.#meta.firstStored), to: from + name, limit: 1, reverse: true };
     for (const stored of range.from < range.to ? this.#store.scan(range) : []) return this.#chunkOf(stored);
     return null;
   }
 
   /** The wall-clock time of the latest change at or before `revision`, or 0 if none is stored. */
   timeOf(revision: number): number {
-    const chunk = this.chunkBefore(nameFrom(revision + 1));
+    const chunk = this.chunkBefore(chunkNamePrefix(revision + 1));
     return chunk === null ? 0 : decodeChunkHead(chunk.bytes).wallMs;
   }
 
   /** The key's first indexed revision after `revision`. */
   indexedAfter(key: string, revision: number): number | null {
-    return this.#indexed({ from: this.#indexName(key, revision + 1), to: `${this.#index.from}${key}\u0001` });
+    return this.#findIndexed({ from: this.#indexKey(key, revision + 1), to: `${this.#indexRange.from}${key}\u0001` });
   }
 
   /** The key's last indexed revision at or before `revision`. */
   indexedUpTo(key: string, revision: number): number | null {
-    return this.#indexed({ from: this.#indexName(key, 0), to: this.#indexName(key, revision + 1), reverse: true });
+    return this.#findIndexed({ from: this.#indexKey(key, 0), to: this.#indexKey(key, revision + 1), reverse: true });
   }
 
   /** The first key under `prefix` that sorts after `after` and has an index record. */
   indexedKeyAfter(prefix: string, after: string): string | null {
-    const { from, to } = this.#index;
+    const { from, to } = this.#indexRange;
     // No indexed key contains U+0000, so none lies between `after` and its part before that character.
     const start = compareText(after, prefix) < 0 ? prefix : `${after.split('\0')[0]}\u0001`;
     for (const { key: name } of this.#store.scan({ from: from + start, to, limit: 1 })) {
@@ -132,7 +135,7 @@ export class ChangeLog {
 
   /** The keys from `first` to below `end` ('': no bound) that have an index record. Do not write to the store while iterating. */
   *indexedKeys(first: string, end: string): Generator<string, void, undefined> {
-    const { from, to } = this.#index;
+    const { from, to } = this.#indexRange;
     const range = { from: from + indexBound(first), to: end === '' ? to : from + indexBound(end), limit: 1 };
     while (compareText(range.from, range.to) < 0) {
       const [stored] = this.#store.scan(range);
@@ -143,22 +146,22 @@ export class ChangeLog {
     }
   }
 
-  #register(head: ChunkHead, length: number): void {
-    for (const { key, revision } of head.indexed) this.#store.defer(this.#indexName(key, revision), emptyBytes);
-    this.#facts.bytes += storedSize(head, length);
+  #indexChunk(head: ChunkHead, length: number): void {
+    for (const { key, revision } of head.indexed) this.#store.defer(this.#indexKey(key, revision), emptyBytes);
+    this.#meta.bytes += storedSize(head, length);
   }
 
-  #indexed(range: { from: string; to: string; reverse?: boolean }): number | null {
+  #findIndexed(range: { from: string; to: string; reverse?: boolean }): number | null {
     for (const { key } of this.#store.scan({ ...range, limit: 1 })) return Number.parseInt(key.slice(-12), 16);
     return null;
   }
 
-  #indexName(key: string, revision: number): string {
-    return `${this.#index.from}${key}\0${hex(revision, 12)}`;
+  #indexKey(key: string, revision: number): string {
+    return `${this.#indexRange.from}${key}\0${hex(revision, 12)}`;
   }
 
   #chunkOf({ key, value }: StorageRecord): StoredChunk {
-    return { name: key.slice(this.#chunks.from.length), bytes: value };
+    return { name: key.slice(this.#chunkRange.from.length), bytes: value };
   }
 }
 

@@ -6,7 +6,7 @@ import type { KeyRevisions } from '../values/key-record.ts';
 import { noteLayout, type Note } from './note.ts';
 
 /** A value that a register had. */
-export interface Version extends KeyRevisions {
+export interface RegisterVersion extends KeyRevisions {
   readonly stamp: Stamp;
   /** Null if the value was purged. */
   readonly value: Uint8Array | null;
@@ -36,7 +36,7 @@ export interface LoggedChange {
   /** The timestamp of the deletion, or null if the change wrote a value. */
   readonly deletedAs: Stamp | null;
   /** The value that the change replaced, or null if the change created the key. */
-  readonly previous: Version | null;
+  readonly previous: RegisterVersion | null;
 }
 
 /** The part of a chunk that trimming and searching by time need. */
@@ -54,11 +54,11 @@ export interface Chunk extends ChunkHead {
 }
 
 /** Every nth write of a key gets an index record, which bounds the walk from there to any older revision. */
-export const indexEvery = 128;
+export const indexInterval = 128;
 
 /** Deletions are indexed as well, because the key's record, where its chain of changes begins, may be gone later. */
 function isIndexed({ deletedAs, previous }: LoggedChange): boolean {
-  return deletedAs !== null || (previous !== null && previous.changeCount % indexEvery === 0);
+  return deletedAs !== null || (previous !== null && previous.changeCount % indexInterval === 0);
 }
 
 const headLayout = record<ChunkHead>({
@@ -103,11 +103,11 @@ export class ChunkWriter {
   add(change: LoggedChange): void {
     const { key, revision, writer, deletedAs, previous } = change;
     const last = this.#last;
-    const set = flagsOf(change, last);
-    const shared = sharedLength(last?.key ?? '', key);
-    const w = this.#body.u8(set).varint(revision - (last?.revision ?? 0));
-    w.varint(shared).text(key.slice(shared));
-    if ((set & flags.newSource) !== 0) {
+    const bits = flagsOf(change, last);
+    const prefixLength = commonPrefixLength(last?.key ?? '', key);
+    const w = this.#body.u8(bits).varint(revision - (last?.revision ?? 0));
+    w.varint(prefixLength).text(key.slice(prefixLength));
+    if ((bits & flags.newSource) !== 0) {
       regionOrNull.write(w, change.region);
       noteOrNull.write(w, change.note);
     }
@@ -117,10 +117,10 @@ export class ChunkWriter {
       w.varint(revision - previous.modRevision)
         .varint(previous.createRevision)
         .varint(previous.changeCount);
-      writeStampAfter(w, previous.stamp, this.#lastStamp);
+      writeStampDelta(w, previous.stamp, this.#lastStamp);
       this.#lastStamp = previous.stamp;
       if (previous.value !== null) w.bytes(previous.value);
-      if ((set & flags.hasHolding) !== 0)
+      if ((bits & flags.hasHolding) !== 0)
         w.text(previous.lease ?? '')
           .text(previous.flags ?? '')
           .varint(previous.lockIndex ?? 0);
@@ -142,18 +142,18 @@ export class ChunkWriter {
 function flagsOf({ region: from, note, writer, deletedAs, previous }: LoggedChange, last: LoggedChange | null): number {
   const isSameSource =
     last !== null && last.region === from && last.note?.author === note?.author && last.note?.message === note?.message;
-  let set = isSameSource ? 0 : flags.newSource;
-  if (writer !== null) set |= flags.hasWriter;
-  if (deletedAs !== null) set |= flags.deleted;
-  if (previous === null) return set;
-  if ((previous.lease ?? previous.flags ?? previous.lockIndex) !== undefined) set |= flags.hasHolding;
+  let bits = isSameSource ? 0 : flags.newSource;
+  if (writer !== null) bits |= flags.hasWriter;
+  if (deletedAs !== null) bits |= flags.deleted;
+  if (previous === null) return bits;
+  if ((previous.lease ?? previous.flags ?? previous.lockIndex) !== undefined) bits |= flags.hasHolding;
   return (
-    set | flags.hasPrevious | (previous.value === null ? flags.purged : 0) | (previous.isLeased ? flags.leased : 0)
+    bits | flags.hasPrevious | (previous.value === null ? flags.purged : 0) | (previous.isLeased ? flags.leased : 0)
   );
 }
 
 /** The length of the common prefix, which ends before any surrogate so that the rest is well-formed. */
-function sharedLength(a: string, b: string): number {
+function commonPrefixLength(a: string, b: string): number {
   let length = 0;
   while (length < a.length && a.charCodeAt(length) === b.charCodeAt(length) && a.charCodeAt(length) < 0xd800) length++;
   return length;
@@ -163,14 +163,14 @@ function sharedLength(a: string, b: string): number {
  * Encodes a timestamp relative to `last`. The two lowest bits of the time difference hold its sign and whether the
  * replica differs.
  */
-function writeStampAfter(w: ByteWriter, stamp: Stamp, last: Stamp): void {
-  const isOther = stamp.replica !== last.replica;
-  w.varint(4 * Math.abs(stamp.wallMs - last.wallMs) + (stamp.wallMs < last.wallMs ? 2 : 0) + (isOther ? 1 : 0));
+function writeStampDelta(w: ByteWriter, stamp: Stamp, last: Stamp): void {
+  const hasOtherReplica = stamp.replica !== last.replica;
+  w.varint(4 * Math.abs(stamp.wallMs - last.wallMs) + (stamp.wallMs < last.wallMs ? 2 : 0) + (hasOtherReplica ? 1 : 0));
   w.varint(stamp.counter);
-  if (isOther) replica.write(w, stamp.replica);
+  if (hasOtherReplica) replica.write(w, stamp.replica);
 }
 
-function readStampAfter(r: ByteReader, last: Stamp): Stamp {
+function readStampDelta(r: ByteReader, last: Stamp): Stamp {
   const first = r.varint();
   const wallMs = last.wallMs + Math.floor(first / 4) * (first % 4 >= 2 ? -1 : 1);
   return { wallMs, counter: r.varint(), replica: first % 2 === 1 ? replica.read(r) : last.replica };
@@ -195,33 +195,33 @@ export function decodeChunk(stored: Uint8Array): Chunk {
 }
 
 function decodeChange(r: ByteReader, last: LoggedChange | null, lastStamp: Stamp): LoggedChange {
-  const set = r.u8();
+  const bits = r.u8();
   const revision = (last?.revision ?? 0) + r.varint();
-  const shared = r.varint();
-  const key = (last?.key.slice(0, shared) ?? '') + r.text();
-  const sameSource = (set & flags.newSource) === 0 ? last : null;
+  const prefixLength = r.varint();
+  const key = (last?.key.slice(0, prefixLength) ?? '') + r.text();
+  const sameSource = (bits & flags.newSource) === 0 ? last : null;
   return {
     key,
     revision,
     region: sameSource === null ? regionOrNull.read(r) : sameSource.region,
     note: sameSource === null ? noteOrNull.read(r) : sameSource.note,
-    writer: (set & flags.hasWriter) === 0 ? null : replica.read(r),
-    deletedAs: (set & flags.deleted) === 0 ? null : decodeStamp(r),
+    writer: (bits & flags.hasWriter) === 0 ? null : replica.read(r),
+    deletedAs: (bits & flags.deleted) === 0 ? null : decodeStamp(r),
     previous:
-      (set & flags.hasPrevious) === 0
+      (bits & flags.hasPrevious) === 0
         ? null
         : {
             modRevision: revision - r.varint(),
             createRevision: r.varint(),
             changeCount: r.varint(),
-            stamp: readStampAfter(r, lastStamp),
-            value: (set & flags.purged) === 0 ? r.bytes() : null,
-            isLeased: (set & flags.leased) !== 0,
-            ...((set & flags.hasHolding) !== 0 && readHolding(r)),
+            stamp: readStampDelta(r, lastStamp),
+            value: (bits & flags.purged) === 0 ? r.bytes() : null,
+            isLeased: (bits & flags.leased) !== 0,
+            ...((bits & flags.hasHolding) !== 0 && readLeaseAndFlags(r)),
           },
   };
 }
 
-function readHolding(r: ByteReader): Pick<Version, 'lease' | 'flags' | 'lockIndex'> {
+function readLeaseAndFlags(r: ByteReader): Pick<RegisterVersion, 'lease' | 'flags' | 'lockIndex'> {
   return { lease: r.text() || undefined, flags: r.text() || undefined, lockIndex: r.varint() || undefined };
 }

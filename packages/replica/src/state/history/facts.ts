@@ -1,7 +1,7 @@
 import { bool, count, record, text, type Field } from '../record.ts';
 
 /** The part of the state header that describes a partition's history. */
-export interface HistoryFacts {
+export interface HistoryMeta {
   /** Counts how often history was switched on or off in this region, so that a late command cannot undo a newer one. */
   generation: number;
   isEnabled: boolean;
@@ -54,17 +54,17 @@ export function revisionByClock(wallMs: number): number {
   return Math.min((wallMs - clockBaseMs) * revisionsPerMsMax, clockRevisionMax);
 }
 
-type LaterFacts = Pick<HistoryFacts, 'baseMs' | 'restoredRevision' | 'lastRemoval'>;
-type FirstFacts = Omit<HistoryFacts, keyof LaterFacts>;
+type ExtendedMeta = Pick<HistoryMeta, 'baseMs' | 'restoredRevision' | 'lastRemoval'>;
+type BaseMeta = Omit<HistoryMeta, keyof ExtendedMeta>;
 
-/** The header stores these after {@link historyFactsLayout}, depending on its version. */
-export const laterFactsLayout: Field<LaterFacts> = record<LaterFacts>({
+/** The header stores these after {@link historyMetaLayout}, depending on its version. */
+export const extendedMetaLayout: Field<ExtendedMeta> = record<ExtendedMeta>({
   baseMs: count,
   restoredRevision: count,
   lastRemoval: count,
 });
 
-export const historyFactsLayout: Field<FirstFacts> = record<FirstFacts>({
+export const historyMetaLayout: Field<BaseMeta> = record<BaseMeta>({
   generation: count,
   isEnabled: bool,
   revision: count,
@@ -82,7 +82,7 @@ export const historyFactsLayout: Field<FirstFacts> = record<FirstFacts>({
   scrubUntil: count,
 });
 
-export function noHistory(): HistoryFacts {
+export function emptyHistoryMeta(): HistoryMeta {
   return {
     generation: 0,
     isEnabled: false,
@@ -106,7 +106,7 @@ export function noHistory(): HistoryFacts {
 }
 
 /** Requests a scrub of the whole log, and returns its number. A running one has already passed some chunks, so it does not count. */
-export function requestScrub(facts: HistoryFacts): number {
-  facts.scrubsWanted = facts.scrubsDone + (facts.scrubbedTo === '' ? 1 : 2);
-  return facts.scrubsWanted;
+export function requestScrub(meta: HistoryMeta): number {
+  meta.scrubsWanted = meta.scrubsDone + (meta.scrubbedTo === '' ? 1 : 2);
+  return meta.scrubsWanted;
 }

@@ -1,17 +1,17 @@
 import { equalBytes, type RegionId } from '@skerry/base';
 import { equalStamps, partOf, registerValue, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
 import { isFinalized } from '../cluster-version.ts';
-import { leasedBy } from '../leases/lease-owner.ts';
+import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { Change } from '../values/feed.ts';
 import type { KeyRecord, KeyRevisions } from '../values/key-record.ts';
 import { ChangeLog } from './change-log.ts';
-import type { LoggedChange, Version } from './chunk.ts';
-import type { HistoryFacts } from './facts.ts';
+import type { LoggedChange, RegisterVersion } from './chunk.ts';
+import type { HistoryMeta } from './facts.ts';
 import { FeedPurges } from '../values/feed-purges.ts';
 import type { Note } from './note.ts';
 import { Purges } from './purges.ts';
-import { Removals } from './removals.ts';
+import { RemovalMarkers } from './removals.ts';
 import { trim } from './trimming.ts';
 
 type OpenChange = { -readonly [Name in keyof LoggedChange]: LoggedChange[Name] };
@@ -23,35 +23,35 @@ export function hasHistory(key: string): boolean {
 
 /** Assigns revisions to the changes of one partition's registers, and appends them to the log. */
 export class History {
-  readonly facts: HistoryFacts;
+  readonly meta: HistoryMeta;
   readonly log: ChangeLog;
   readonly purges: Purges;
   readonly feedPurges: FeedPurges;
-  readonly removals: Removals;
+  readonly removals: RemovalMarkers;
   /** The author and message of the write that is being applied. */
   note: Note | null = null;
   /** The changes of the latest Raft entry, for watches. */
   appended: LoggedChange[] = [];
   /** The changes of the open revision, one per key. Most revisions have only one, which needs no map. */
-  #first: OpenChange | null = null;
-  readonly #others: Map<string, OpenChange> = new Map();
+  #firstChange: OpenChange | null = null;
+  readonly #otherChanges: Map<string, OpenChange> = new Map();
   readonly #header: MachineParts['header'];
-  #isKept = false;
+  #keepsRevision = false;
   #bytesBefore = 0;
 
   constructor(parts: MachineParts) {
     this.#header = parts.header;
-    this.facts = parts.header.history;
+    this.meta = parts.header.history;
     this.log = new ChangeLog(parts);
     this.purges = new Purges(parts);
     this.feedPurges = new FeedPurges(parts);
-    this.removals = new Removals(parts);
+    this.removals = new RemovalMarkers(parts);
   }
 
   /** Call before a Raft entry is applied. */
   begin(wallMs: number, clusterMs: number): void {
     this.log.time = { wallMs, clusterMs };
-    this.#bytesBefore = this.facts.bytes;
+    this.#bytesBefore = this.meta.bytes;
     if (this.appended.length > 0) this.appended = [];
   }
 
@@ -59,16 +59,16 @@ export class History {
    * Call after a Raft entry is applied. Trimming here keeps the history within its limit however fast writes arrive.
    */
   end(): void {
-    const { facts, log } = this;
+    const { meta, log } = this;
     this.endRevision();
     log.flush();
     this.removals.flush();
-    if (facts.bytes > facts.bytesMax) trim(facts, log, { addedBytes: Math.max(0, facts.bytes - this.#bytesBefore) });
+    if (meta.bytes > meta.bytesMax) trim(meta, log, { addedBytes: Math.max(0, meta.bytes - this.#bytesBefore) });
   }
 
   /** Erases the key's values that have a timestamp below `below`, and hides them from watches. */
   purge(key: string, below: Stamp): void {
-    if (this.facts.isEnabled) this.purges.add(key, below);
+    if (this.meta.isEnabled) this.purges.add(key, below);
     this.feedPurges.add(key, below);
   }
 
@@ -78,21 +78,21 @@ export class History {
   }
 
   /** The register version that is visible in a key's record, or null if there is none. */
-  versionOf(key: string, record: KeyRecord | null): Version | null {
+  versionOf(key: string, record: KeyRecord | null): RegisterVersion | null {
     const part = record === null ? null : visiblePart(record.value);
     if (record === null || part?.type !== 'register') return null;
     const { value } = part;
     const { revisions } = record;
-    const { baseRevision } = this.facts;
+    const { baseRevision } = this.meta;
     const stamp = valueStamp(record.value);
     // Only the region that wrote the value has its lease.
     const isLeased =
-      record.lease !== null || (part.dot.replica !== this.#header.origin && leasedBy(key, record) !== null);
-    const isCounted = revisions !== undefined && revisions.modRevision >= baseRevision;
+      record.lease !== null || (part.dot.replica !== this.#header.origin && leaseOriginOf(key, record) !== null);
+    const hasRevisions = revisions !== undefined && revisions.modRevision >= baseRevision;
     return {
-      modRevision: isCounted ? revisions.modRevision : baseRevision,
-      createRevision: isCounted ? revisions.createRevision : baseRevision,
-      changeCount: isCounted ? revisions.changeCount : 1,
+      modRevision: hasRevisions ? revisions.modRevision : baseRevision,
+      createRevision: hasRevisions ? revisions.createRevision : baseRevision,
+      changeCount: hasRevisions ? revisions.changeCount : 1,
       stamp,
       value,
       isLeased,
@@ -103,30 +103,34 @@ export class History {
   }
 
   /** Records that a write from `region` gives the key `value`. Returns the revisions for its new record; a tombstone keeps its deletion's. */
-  put(key: string, value: Value, current: KeyRecord | null, region: RegionId | null): KeyRevisions | undefined {
-    if (!this.facts.isEnabled || !hasHistory(key)) return undefined;
+  recordPut(key: string, value: Value, current: KeyRecord | null, region: RegionId | null): KeyRevisions | undefined {
+    if (!this.meta.isEnabled || !hasHistory(key)) return undefined;
     const before = this.versionOf(key, current);
     const bytes = registerValue(value);
     if (bytes === null) {
       if (before === null) return current?.revisions;
-      const deletion = this.#change(key, before, { region, value });
+      const deletion = this.#openChange(key, before, { region, value });
       deletion.deletedAs = valueStamp(value);
       return { modRevision: deletion.revision, createRevision: 0, changeCount: 0 };
     }
     // A merge can rewrite hidden parts of the value without changing the register that readers see.
     if (before?.value != null && equalStamps(before.stamp, valueStamp(value)) && equalBytes(before.value, bytes))
       return current?.revisions;
-    return this.#write(key, before, { region, value });
+    return this.#recordWrite(key, before, { region, value });
   }
 
   /** Records that a register keeps its value and timestamp but loses its session. Returns its new revisions. */
-  touch(key: string, current: KeyRecord, region: RegionId): KeyRevisions | undefined {
-    if (!this.facts.isEnabled || !hasHistory(key)) return undefined;
-    return this.#write(key, this.versionOf(key, current), { region, value: current.value });
+  recordTouch(key: string, current: KeyRecord, region: RegionId): KeyRevisions | undefined {
+    if (!this.meta.isEnabled || !hasHistory(key)) return undefined;
+    return this.#recordWrite(key, this.versionOf(key, current), { region, value: current.value });
   }
 
-  #write(key: string, before: Version | null, source: { region: RegionId | null; value: Value }): KeyRevisions {
-    const change = this.#change(key, before, source);
+  #recordWrite(
+    key: string,
+    before: RegisterVersion | null,
+    source: { region: RegionId | null; value: Value },
+  ): KeyRevisions {
+    const change = this.#openChange(key, before, source);
     change.deletedAs = null;
     const { revision, previous } = change;
     return {
@@ -139,47 +143,47 @@ export class History {
   }
 
   /** Records that the key's record is removed without a tombstone. */
-  remove(key: string, current: KeyRecord, stamp: Stamp): void {
-    const before = this.facts.isEnabled && hasHistory(key) ? this.versionOf(key, current) : null;
-    if (before === null) return this.collected(key, current);
-    const deletion = this.#change(key, before, { region: null, value: null });
+  recordRemove(key: string, current: KeyRecord, stamp: Stamp): void {
+    const before = this.meta.isEnabled && hasHistory(key) ? this.versionOf(key, current) : null;
+    if (before === null) return this.onCollected(key, current);
+    const deletion = this.#openChange(key, before, { region: null, value: null });
     deletion.deletedAs = stamp;
-    this.#forget(key, deletion.revision);
+    this.#recordRemoval(key, deletion.revision);
   }
 
   /**
    * Call when a record without a visible register is dropped, because the revision of its deletion is dropped with it.
    */
-  collected(key: string, { revisions }: KeyRecord): void {
-    this.#forget(key, revisions?.modRevision ?? 0);
+  onCollected(key: string, { revisions }: KeyRecord): void {
+    this.#recordRemoval(key, revisions?.modRevision ?? 0);
   }
 
   /**
    * Remembers the revision of a dropped deletion. Release 0.3 keeps one revision for all keys, which also suffices
    * where no front end can run: without history, and after a split.
    */
-  #forget(key: string, revision: number): void {
+  #recordRemoval(key: string, revision: number): void {
     const { clusterVersion, split } = this.#header;
-    if (isFinalized(clusterVersion) && this.facts.isEnabled && split.modulus <= 1) this.removals.add(key, revision);
-    else this.facts.lastRemoval = Math.max(this.facts.lastRemoval, revision);
+    if (isFinalized(clusterVersion) && this.meta.isEnabled && split.modulus <= 1) this.removals.add(key, revision);
+    else this.meta.lastRemoval = Math.max(this.meta.lastRemoval, revision);
   }
 
   /** Makes the open revision take its number, even if its writes cancel each other. */
   keepRevision(): void {
-    this.#isKept = this.#first !== null;
+    this.#keepsRevision = this.#firstChange !== null;
   }
 
   /** Ends the open revision. It takes a number only if it changed a register, or is kept. */
   endRevision(): void {
     this.note = null;
-    if (this.#first === null) return;
-    if (this.#isKept) this.facts.revision = this.#first.revision;
-    this.#isKept = false;
-    this.#append(this.#first);
-    this.#first = null;
-    if (this.#others.size === 0) return;
-    for (const change of this.#others.values()) this.#append(change);
-    this.#others.clear();
+    if (this.#firstChange === null) return;
+    if (this.#keepsRevision) this.meta.revision = this.#firstChange.revision;
+    this.#keepsRevision = false;
+    this.#append(this.#firstChange);
+    this.#firstChange = null;
+    if (this.#otherChanges.size === 0) return;
+    for (const change of this.#otherChanges.values()) this.#append(change);
+    this.#otherChanges.clear();
   }
 
   #append(change: LoggedChange): void {
@@ -187,30 +191,30 @@ export class History {
     if (change.previous === null && change.deletedAs !== null) return;
     this.log.append(change);
     this.appended.push(change);
-    this.facts.revision = change.revision;
+    this.meta.revision = change.revision;
   }
 
-  #change(
+  #openChange(
     key: string,
-    before: Version | null,
+    before: RegisterVersion | null,
     { region, value }: { region: RegionId | null; value: Value | null },
   ): OpenChange {
-    const first = this.#first;
-    const open = first === null || first.key === key ? first : (this.#others.get(key) ?? null);
+    const first = this.#firstChange;
+    const open = first === null || first.key === key ? first : (this.#otherChanges.get(key) ?? null);
     if (open !== null) return open;
     const previous = this.purges.redact(key, before);
     const writer = region === null ? (partOf(value, 'register')?.dot.replica ?? null) : null;
     const change = {
       key,
-      revision: this.facts.revision + 1,
+      revision: this.meta.revision + 1,
       region,
       writer,
       note: this.note,
       deletedAs: null,
       previous,
     };
-    if (first === null) this.#first = change;
-    else this.#others.set(key, change);
+    if (first === null) this.#firstChange = change;
+    else this.#otherChanges.set(key, change);
     return change;
   }
 }

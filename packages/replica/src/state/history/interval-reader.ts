@@ -4,22 +4,22 @@ import type { StorageRange, StorageRecord } from '../../ports/storage.ts';
 import type { Machine } from '../machine.ts';
 import type { ScannedRecord } from '../values/deleted-ranges.ts';
 import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
-import type { Version } from './chunk.ts';
-import type { HistoryFacts } from './facts.ts';
+import type { RegisterVersion } from './chunk.ts';
+import type { HistoryMeta } from './facts.ts';
 import { hasHistory } from './history.ts';
 import { HistoryReader } from './reader.ts';
 
 /** The maximum number of records and bytes that one step reads. */
-const stepRecords = 128;
-const stepBytes = 64 * 1_024;
+const stepRecordsMax = 128;
+const stepBytesMax = 64 * 1_024;
 
 /**
  * Yields keys in ascending order, and undefined as a pause between two steps. The state machine may continue after any
  * item.
  */
-export type States = Generator<KeyState | void, void, undefined>;
+export type KeyStateScan = Generator<KeyState | void, void, undefined>;
 
-export function stateOf(key: string, version: Version, value: Uint8Array | null = version.value): KeyState {
+export function stateOf(key: string, version: RegisterVersion, value: Uint8Array | null = version.value): KeyState {
   const { createRevision, modRevision, changeCount, lease, flags, lockIndex } = version;
   const state: { -readonly [Name in keyof KeyState]: KeyState[Name] } = {
     key,
@@ -41,16 +41,16 @@ export function currentState({ values }: Machine, key: string): KeyState | null 
 }
 
 /** Why the front ends cannot read at `revision`, or null if they can. */
-export function unreadable(facts: HistoryFacts, revision: number): 'compacted' | 'futureRevision' | null {
-  if (revision > facts.revision) return 'futureRevision';
-  return revision < Math.max(facts.compactedRevision, facts.oldestRevision) ? 'compacted' : null;
+export function revisionErrorOf(meta: HistoryMeta, revision: number): 'compacted' | 'futureRevision' | null {
+  if (revision > meta.revision) return 'futureRevision';
+  return revision < Math.max(meta.compactedRevision, meta.oldestRevision) ? 'compacted' : null;
 }
 
 /**
  * The registers of an interval as of a readable revision (null: the latest one). A purged value is null. All replicas
  * yield the same states, but may pause at different points.
  */
-export function statesIn(machine: Machine, interval: KeyInterval, revision: number | null): States {
+export function statesIn(machine: Machine, interval: KeyInterval, revision: number | null): KeyStateScan {
   return scanInterval(machine, interval, { revision: revision ?? machine.header.history.revision });
 }
 
@@ -69,25 +69,29 @@ export interface IntervalScan {
   readonly wantedCount?: number | undefined;
 }
 
-export function* scanInterval(machine: Machine, interval: KeyInterval, scan: IntervalScan): States {
+export function* scanInterval(machine: Machine, interval: KeyInterval, scan: IntervalScan): KeyStateScan {
   const { revision, onDeletion, onKey, isWithoutValues = false } = scan;
   const { history } = machine.values;
   // Within a Raft entry, the changes of its earlier commands are not stored yet.
-  if (revision < history.facts.revision) history.log.flush();
+  if (revision < history.meta.revision) history.log.flush();
   const reader = new HistoryReader(machine);
   const withTombstones = (onDeletion ?? onKey) !== undefined;
   let size = firstStepSize(scan);
-  for (let rest = isEmptyInterval(interval) ? null : interval; rest !== null; size = Math.min(stepRecords, 2 * size)) {
+  for (
+    let rest = isEmptyInterval(interval) ? null : interval;
+    rest !== null;
+    size = Math.min(stepRecordsMax, 2 * size)
+  ) {
     const step = readStep(machine, rest, { size, withTombstones, isWithoutValues });
-    if (revision < history.facts.revision) addRemoved(machine, rest, step);
+    if (revision < history.meta.revision) addRemovedKeys(machine, rest, step);
     for (const [key, record] of step.records) {
       let version = history.versionOf(key, record);
       if (version === null && record?.revisions !== undefined) onDeletion?.(record.revisions.modRevision);
-      const isUnchanged = version === null ? revision === history.facts.revision : version.modRevision <= revision;
+      const isUnchanged = version === null ? revision === history.meta.revision : version.modRevision <= revision;
       onKey?.(isUnchanged);
       if (!isUnchanged) version = yield* reader.versionAt(key, revision);
       if (version === null) continue;
-      yield stateOf(key, version, isWithoutValues ? null : isUnchanged ? version.value : copyOf(version));
+      yield stateOf(key, version, isWithoutValues ? null : isUnchanged ? version.value : copyValue(version));
     }
     rest = step.next === null ? null : { ...rest, key: step.next };
     if (rest !== null) yield;
@@ -95,9 +99,13 @@ export function* scanInterval(machine: Machine, interval: KeyInterval, scan: Int
 }
 
 /** Like {@link scanInterval}, in descending order of the keys. */
-export function* scanIntervalDown(machine: Machine, interval: Required<KeyInterval>, scan: IntervalScan): States {
+export function* scanIntervalDescending(
+  machine: Machine,
+  interval: Required<KeyInterval>,
+  scan: IntervalScan,
+): KeyStateScan {
   let { end } = interval;
-  for (let size = firstStepSize(scan); ; size = Math.min(stepRecords, 2 * size)) {
+  for (let size = firstStepSize(scan); ; size = Math.min(stepRecordsMax, 2 * size)) {
     const key = startOfLastStep(machine, { key: interval.key, end }, size);
     const states: KeyState[] = [];
     for (const state of scanInterval(machine, { key, end }, { ...scan, wantedCount: undefined })) {
@@ -111,8 +119,8 @@ export function* scanIntervalDown(machine: Machine, interval: Required<KeyInterv
   }
 }
 
-function firstStepSize({ wantedCount = stepRecords }: IntervalScan): number {
-  return Math.min(stepRecords, wantedCount);
+function firstStepSize({ wantedCount = stepRecordsMax }: IntervalScan): number {
+  return Math.min(stepRecordsMax, wantedCount);
 }
 
 function startOfLastStep({ keys, store }: Machine, interval: Required<KeyInterval>, size: number): string {
@@ -120,7 +128,7 @@ function startOfLastStep({ keys, store }: Machine, interval: Required<KeyInterva
   let [count, bytes] = [0, 0];
   for (const { key, value } of store.scan({ ...storageRangeOf(keys, interval), reverse: true })) {
     bytes += value.length;
-    if (++count === size || bytes >= stepBytes) return key.slice(keys.userFrom.length);
+    if (++count === size || bytes >= stepBytesMax) return key.slice(keys.userFrom.length);
   }
   return interval.key;
 }
@@ -130,7 +138,7 @@ export function storageRangeOf(keys: Machine['keys'], { key, end }: Required<Key
 }
 
 /** Copies the value, because a view would keep its whole chunk in memory. */
-function copyOf({ value }: Version): Uint8Array | null {
+function copyValue({ value }: RegisterVersion): Uint8Array | null {
   return value?.slice() ?? null;
 }
 
@@ -155,12 +163,12 @@ function readStep({ values, keys, store }: Machine, { key: from, end }: KeyInter
   const scan = (part: StorageRange): Iterable<StorageRecord> => store.scan(part);
   const all: Iterable<StorageRecord & Partial<ScannedRecord>> = withTombstones
     ? scan(range)
-    : values.records.deleted.scan(range, scan);
+    : values.records.deletedRanges.scan(range, scan);
   const records: Step['records'] = [];
   let [count, bytes] = [0, 0];
   for (const stored of all) {
     const key = stored.key.slice(keys.userFrom.length);
-    if (count++ === size || bytes >= stepBytes) return { records, next: key };
+    if (count++ === size || bytes >= stepBytesMax) return { records, next: key };
     if (!hasHistory(key)) continue;
     bytes += stored.value.length;
     records.push([key, stored.record?.(isWithoutValues) ?? decode(stored.value)]);
@@ -169,12 +177,12 @@ function readStep({ values, keys, store }: Machine, { key: from, end }: KeyInter
 }
 
 /** Adds the keys that the history's index has and the scan did not find. There can be many, so this may shorten the step. */
-function addRemoved({ values }: Machine, { key: from, end }: KeyInterval, step: Step): void {
+function addRemovedKeys({ values }: Machine, { key: from, end }: KeyInterval, step: Step): void {
   if (end === undefined) return;
   const records = new Map(step.records);
   let count = 0;
   for (const key of values.history.log.indexedKeys(from, step.next ?? end)) {
-    if (count++ === stepRecords) {
+    if (count++ === stepRecordsMax) {
       step.next = key;
       break;
     }

@@ -2,7 +2,7 @@ import { compareText } from '@skerry/base';
 import { compareStamps, stampMax, type Stamp } from '@skerry/crdt';
 import type { MachineParts } from '../machine-parts.ts';
 import { count, decoded, encoded, record, stamp } from '../record.ts';
-import type { Version } from './chunk.ts';
+import type { RegisterVersion } from './chunk.ts';
 import { requestScrub } from './facts.ts';
 import type { PurgedKey } from './purged-key.ts';
 
@@ -16,7 +16,7 @@ interface Purge {
 const layout = record<Purge>({ below: stamp, scrub: count });
 
 /** The most purges that are kept after their scrub. */
-const keptMax = 4_096;
+const scrubbedPurgesMax = 4_096;
 
 /**
  * A purge hides its values immediately, and a scrub then erases them. The latest purges are kept after that, for two reasons: a purge can
@@ -46,14 +46,14 @@ export class Purges {
   }
 
   /** Returns a past version of the key, without its value if that is purged. */
-  redact(key: string, version: Version | null): Version | null {
+  redact(key: string, version: RegisterVersion | null): RegisterVersion | null {
     return version?.value != null && this.hides(key, version.stamp) ? { ...version, value: null } : version;
   }
 
   /** True if the key's value with this timestamp is purged. */
-  hides(key: string, written: Stamp): boolean {
+  hides(key: string, writtenAt: Stamp): boolean {
     const purge = this.#byKey.size === 0 ? undefined : this.#byKey.get(key);
-    return purge !== undefined && compareStamps(written, purge.below) < 0;
+    return purge !== undefined && compareStamps(writtenAt, purge.below) < 0;
   }
 
   /** True if the key's values below `below` are purged already. */
@@ -63,13 +63,13 @@ export class Purges {
   }
 
   /** The purges of the keys above `after`, in key order. */
-  after(after: string): PurgedKey[] {
+  listAfter(after: string): PurgedKey[] {
     const all = Array.from(this.#byKey, ([key, { below }]) => ({ key, below }));
     return all.filter(({ key }) => compareText(key, after) > 0).sort((a, b) => compareText(a.key, b.key));
   }
 
   /**
-   * Call when a scrub has ended. Drops the scrubbed purges beyond the latest `keptMax`, and those of keys that a split
+   * Call when a scrub has ended. Drops the scrubbed purges beyond the latest `scrubbedPurgesMax`, and those of keys that a split
    * has moved.
    */
   dropOldest(): void {
@@ -81,7 +81,7 @@ export class Purges {
       else this.#drop(key);
     }
     finished.sort((a, b) => compareStamps(b.below, a.below) || compareText(a.key, b.key));
-    for (const { key } of finished.slice(keptMax)) this.#drop(key);
+    for (const { key } of finished.slice(scrubbedPurgesMax)) this.#drop(key);
   }
 
   #drop(key: string): void {

@@ -1,8 +1,8 @@
 import { assertPresent, compareText } from '@skerry/base';
 import type { Machine } from '../machine.ts';
 import { userRange } from '../stored.ts';
-import { firstRevisionOf, nameFrom } from './change-log.ts';
-import { decodeChunk, type Chunk, type LoggedChange, type Version } from './chunk.ts';
+import { firstRevisionOf, chunkNamePrefix } from './change-log.ts';
+import { decodeChunk, type Chunk, type LoggedChange, type RegisterVersion } from './chunk.ts';
 import { hasHistory, type History } from './history.ts';
 
 /** A read in steps. It yields between pieces of work, where its caller may let the state machine continue. */
@@ -16,7 +16,7 @@ export interface TimedChange extends LoggedChange {
 /** A change and the version that it wrote, which is null if it deleted the key. */
 export interface HistoryEvent {
   readonly change: TimedChange;
-  readonly version: Version | null;
+  readonly version: RegisterVersion | null;
 }
 
 /** Trimming has removed a change between two steps of a read. The caller starts the read again. */
@@ -31,26 +31,26 @@ export class HistoryReader {
   readonly #machine: Machine;
   readonly #history: History;
   /** Consecutive lookups often need the same chunk. */
-  #last: { readonly name: string; readonly chunk: Chunk } | null = null;
+  #cachedChunk: { readonly name: string; readonly chunk: Chunk } | null = null;
 
   constructor(machine: Machine) {
     this.#machine = machine;
     this.#history = machine.values.history;
   }
 
-  current(key: string): Version | null {
+  current(key: string): RegisterVersion | null {
     return hasHistory(key) ? this.#history.versionOf(key, this.#machine.values.read(key)) : null;
   }
 
   /** The key's version at `revision`, or null if it held no register then. */
-  *versionAt(key: string, revision: number): Steps<Version | null> {
+  *versionAt(key: string, revision: number): Steps<RegisterVersion | null> {
     const next = yield* this.changeAfter(key, revision);
     return next === null ? this.current(key) : next.previous;
   }
 
   /** The key's first change after `revision`, or null if it has none. */
   *changeAfter(key: string, revision: number): Steps<TimedChange | null> {
-    this.#require(revision + 1);
+    this.#throwIfTrimmed(revision + 1);
     const current = this.current(key);
     if (!hasHistory(key) || (current !== null && current.modRevision <= revision)) return null;
     // Deletions are indexed, so the key was not deleted between `revision` and this change.
@@ -67,13 +67,13 @@ export class HistoryReader {
 
   /** The key's change in `revision`, which must exist. */
   change(key: string, revision: number): TimedChange {
-    this.#require(revision);
+    this.#throwIfTrimmed(revision);
     let found: TimedChange | null = null;
-    for (let name = nameFrom(revision + 1); found === null && firstRevisionOf(name) >= revision;) {
+    for (let name = chunkNamePrefix(revision + 1); found === null && firstRevisionOf(name) >= revision;) {
       const before = this.#chunkBefore(name);
       if (before === null) break;
       const change = before.chunk.changes.find((one) => one.revision === revision && one.key === key);
-      if (change !== undefined) found = this.#timed(change, before.chunk);
+      if (change !== undefined) found = this.#toTimedChange(change, before.chunk);
       name = before.name;
     }
     return assertPresent(found, `the history has the change of revision ${revision}`);
@@ -82,17 +82,17 @@ export class HistoryReader {
   /** The latest deletion of a key that did not exist at `revision`, or null if none is kept. */
   deletionBefore(key: string, revision: number): TimedChange | null {
     const at = hasHistory(key) ? this.#history.log.indexedUpTo(key, revision) : null;
-    return at === null || at <= this.#history.facts.oldestRevision ? null : this.change(key, at);
+    return at === null || at <= this.#history.meta.oldestRevision ? null : this.change(key, at);
   }
 
   /** Yields the kept changes of the listed keys from `revision` down to the time `sinceMs`, one chunk at a time. */
-  *changesDown(
+  *changesDescending(
     isListed: (key: string) => boolean,
     revision: number,
     sinceMs: number,
   ): Generator<readonly TimedChange[], void, undefined> {
-    for (let at = this.#chunkBefore(nameFrom(revision + 1)); at !== null; at = this.#chunkBefore(at.name)) {
-      if (at.chunk.wallMs < sinceMs || at.chunk.lastRevision <= this.#history.facts.oldestRevision) return;
+    for (let at = this.#chunkBefore(chunkNamePrefix(revision + 1)); at !== null; at = this.#chunkBefore(at.name)) {
+      if (at.chunk.wallMs < sinceMs || at.chunk.lastRevision <= this.#history.meta.oldestRevision) return;
       const changes = this.#changesIn(at.chunk, isListed).filter((change) => change.revision <= revision);
       yield changes.reverse();
     }
@@ -100,8 +100,8 @@ export class HistoryReader {
 
   /** The latest revision that was committed at or before `timeMs`. */
   revisionAt(timeMs: number): number {
-    const { facts, log } = this.#history;
-    let [low, high] = [facts.oldestRevision, facts.revision];
+    const { meta, log } = this.#history;
+    let [low, high] = [meta.oldestRevision, meta.revision];
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
       if (log.timeOf(middle) <= timeMs) low = middle;
@@ -126,24 +126,25 @@ export class HistoryReader {
   }
 
   #changesIn(chunk: Chunk, isListed: (key: string) => boolean): TimedChange[] {
-    const { oldestRevision } = this.#history.facts;
+    const { oldestRevision } = this.#history.meta;
     return chunk.changes
       .filter(({ key, revision }) => isListed(key) && revision > oldestRevision && this.#machine.owns(key))
-      .map((change) => this.#timed(change, chunk));
+      .map((change) => this.#toTimedChange(change, chunk));
   }
 
-  #timed(change: LoggedChange, { wallMs }: Chunk): TimedChange {
+  #toTimedChange(change: LoggedChange, { wallMs }: Chunk): TimedChange {
     return { ...change, wallMs, previous: this.#history.purges.redact(change.key, change.previous) };
   }
 
   #chunkBefore(name: string): { readonly name: string; readonly chunk: Chunk } | null {
     const stored = this.#history.log.chunkBefore(name);
     if (stored === null) return null;
-    if (this.#last?.name !== stored.name) this.#last = { name: stored.name, chunk: decodeChunk(stored.bytes) };
-    return this.#last;
+    if (this.#cachedChunk?.name !== stored.name)
+      this.#cachedChunk = { name: stored.name, chunk: decodeChunk(stored.bytes) };
+    return this.#cachedChunk;
   }
 
-  #require(revision: number): void {
-    if (revision <= this.#history.facts.oldestRevision) throw new TrimmedMeanwhile();
+  #throwIfTrimmed(revision: number): void {
+    if (revision <= this.#history.meta.oldestRevision) throw new TrimmedMeanwhile();
   }
 }

@@ -15,15 +15,15 @@ const markersPerStep = 256;
  * the key shares with a remaining record, together with the markers that only this key needed. Every marker therefore has a record under
  * it, which bounds their number. A prefix that has a record contains the markers of all its deletions, and no others.
  */
-export class Removals {
+export class RemovalMarkers {
   readonly #parts: MachineParts;
-  readonly #markers: { readonly from: string; readonly to: string };
+  readonly #markerRange: { readonly from: string; readonly to: string };
   /** The records that the current Raft entry has dropped, with the revisions of their deletions (0: none). */
   readonly #dropped = new Map<string, number>();
 
   constructor(parts: MachineParts) {
     this.#parts = parts;
-    this.#markers = parts.keys.range('D');
+    this.#markerRange = parts.keys.range('D');
   }
 
   add(key: string, revision: number): void {
@@ -35,10 +35,11 @@ export class Removals {
     if (this.#dropped.size === 0) return;
     const revisions = new Map<string, number>();
     const emptied = new Map<string, string>();
-    let gap: readonly [before: string | null, after: string | null] | null = null;
+    let neighbors: readonly [before: string | null, after: string | null] | null = null;
     for (const [key, revision] of [...this.#dropped].sort(([a], [b]) => compareText(a, b))) {
-      if (gap === null || (gap[1] !== null && compareText(key, gap[1]) > 0)) gap = this.#neighborsOf(key);
-      const length = Math.max(sharedLength(key, gap[0] ?? ''), sharedLength(key, gap[1] ?? ''));
+      if (neighbors === null || (neighbors[1] !== null && compareText(key, neighbors[1]) > 0))
+        neighbors = this.#neighborsOf(key);
+      const length = Math.max(commonPrefixLength(key, neighbors[0] ?? ''), commonPrefixLength(key, neighbors[1] ?? ''));
       const prefix = key.slice(0, length);
       revisions.set(prefix, Math.max(revision, revisions.get(prefix) ?? 0));
       const [next] = key.slice(length);
@@ -47,13 +48,13 @@ export class Removals {
     this.#dropped.clear();
     const { store } = this.#parts;
     for (const [child, prefix] of emptied) {
-      for (const [name, revision] of this.#read(this.#rangeOf(prefixInterval(child)))) {
+      for (const [name, revision] of this.#scanMarkers(this.#rangeOf(prefixInterval(child)))) {
         revisions.set(prefix, Math.max(revision, revisions.get(prefix) ?? 0));
         store.deferDelete(name);
       }
     }
     for (const [prefix, revision] of revisions)
-      if (revision > this.#at(prefix)) store.defer(this.#markers.from + prefix, encoded(count, revision));
+      if (revision > this.#markerAt(prefix)) store.defer(this.#markerRange.from + prefix, encoded(count, revision));
   }
 
   /**
@@ -63,7 +64,7 @@ export class Removals {
   *latestIn(interval: KeyInterval, hasRecord: boolean): Generator<void, number, undefined> {
     let latest = 0;
     for (let range = this.#rangeOf(interval); ; yield) {
-      const markers = this.#read({ ...range, reverse: true, limit: markersPerStep });
+      const markers = this.#scanMarkers({ ...range, reverse: true, limit: markersPerStep });
       for (const [, revision] of markers) latest = Math.max(latest, revision);
       const last = markers[markersPerStep - 1];
       if (last === undefined) break;
@@ -72,7 +73,7 @@ export class Removals {
     if (hasRecord && interval.end === prefixInterval(interval.key).end) return latest;
     let prefix = '';
     for (const character of interval.key) {
-      latest = Math.max(latest, this.#at(prefix));
+      latest = Math.max(latest, this.#markerAt(prefix));
       prefix += character;
     }
     return latest;
@@ -89,22 +90,22 @@ export class Removals {
     return [first({ from: keys.userFrom, to: name, reverse: true }), first({ from: name, to: keys.userTo })];
   }
 
-  #at(prefix: string): number {
-    return decoded(count, this.#parts.store.get(this.#markers.from + prefix)) ?? 0;
+  #markerAt(prefix: string): number {
+    return decoded(count, this.#parts.store.get(this.#markerRange.from + prefix)) ?? 0;
   }
 
-  #read(range: StorageRange): (readonly [name: string, revision: number])[] {
+  #scanMarkers(range: StorageRange): (readonly [name: string, revision: number])[] {
     return Array.from(this.#parts.store.scan(range), ({ key, value }) => [key, decoded(count, value)]);
   }
 
   #rangeOf({ key, end = '' }: KeyInterval): StorageRange {
-    const { from, to } = this.#markers;
+    const { from, to } = this.#markerRange;
     return { from: from + key, to: end === '' ? to : from + end };
   }
 }
 
 /** The length of the common prefix, which never ends inside a surrogate pair. */
-function sharedLength(a: string, b: string): number {
+function commonPrefixLength(a: string, b: string): number {
   let length = 0;
   while (length < a.length && a.codePointAt(length) === b.codePointAt(length)) length++;
   return length;

@@ -2,15 +2,15 @@ import { assertPresent } from '@skerry/base';
 import { intervalBytesMax } from '@skerry/api';
 import type { Machine } from '../machine.ts';
 import { QuietSpans } from '../quiet-spans.ts';
-import { nameFrom } from './change-log.ts';
-import { decodeChunk, type LoggedChange, type Version } from './chunk.ts';
+import { chunkNamePrefix } from './change-log.ts';
+import { decodeChunk, type LoggedChange, type RegisterVersion } from './chunk.ts';
 import { HistoryReader, TrimmedMeanwhile, type Steps } from './reader.ts';
 import { stateBytes } from './selection.ts';
 
 /** A change and the version that it wrote, which is null if it deleted the key. */
 export interface RevisionEvent {
   readonly change: LoggedChange;
-  readonly version: Version | null;
+  readonly version: RegisterVersion | null;
 }
 
 export interface ReplayRequest {
@@ -49,24 +49,24 @@ export function* replayPage(machine: Machine, request: ReplayRequest): Steps<Rep
   const { room } = request;
   const reader = new HistoryReader(machine);
   const page = new PendingPage(machine, request);
-  const revision = yield* page.gather();
+  const revision = yield* page.collectChanges();
   let quietAfter = request.after;
   for (const { change } of page.events) {
     request.quiet.add(quietAfter, change.revision - 1);
     quietAfter = change.revision;
   }
   request.quiet.add(quietAfter, revision);
-  yield* page.lookAhead(yield* page.readCurrent(reader));
+  yield* page.resolveFromLog(yield* page.resolveFromCurrent(reader));
   const events: RevisionEvent[] = [];
   let bytes = 0;
   for (const { change, version } of page.events) {
-    const isNext = change.revision !== (events.at(-1)?.change.revision ?? change.revision);
-    if (isNext && bytes >= room.bytes) return { events, revision: change.revision - 1 };
+    const isNewRevision = change.revision !== (events.at(-1)?.change.revision ?? change.revision);
+    if (isNewRevision && bytes >= room.bytes) return { events, revision: change.revision - 1 };
     const written = version === undefined ? yield* reader.versionAt(change.key, change.revision) : version;
     const event = { change, version: written };
     events.push(event);
     bytes += eventSize(event);
-    if (bytes > intervalBytesMax) return before(events, change.revision);
+    if (bytes > intervalBytesMax) return pageBefore(events, change.revision);
     if (version === undefined) yield;
   }
   return { events, revision };
@@ -90,7 +90,7 @@ export function* replayAll(machine: Machine, revision: number): Generator<Revisi
   }
 }
 
-function before(all: readonly RevisionEvent[], revision: number): ReplayPage | null {
+function pageBefore(all: readonly RevisionEvent[], revision: number): ReplayPage | null {
   const events = all.filter(({ change }) => change.revision < revision);
   return events.length === 0 ? null : { events, revision: revision - 1 };
 }
@@ -98,7 +98,7 @@ function before(all: readonly RevisionEvent[], revision: number): ReplayPage | n
 interface PendingEvent {
   readonly change: LoggedChange;
   /** Undefined until the version has been found. */
-  version: Version | null | undefined;
+  version: RegisterVersion | null | undefined;
 }
 
 class PendingPage {
@@ -107,7 +107,7 @@ class PendingPage {
   readonly #request: ReplayRequest;
   readonly #changes: Generator<LoggedChange, void, undefined>;
   /** The last event of each key, while its version is unknown. */
-  readonly #open: Map<string, PendingEvent> = new Map();
+  readonly #unresolved: Map<string, PendingEvent> = new Map();
 
   constructor(machine: Machine, request: ReplayRequest) {
     this.#machine = machine;
@@ -116,23 +116,26 @@ class PendingPage {
   }
 
   /** Collects the page's changes, and returns the last revision that it covers. */
-  *gather(): Steps<number> {
+  *collectChanges(): Steps<number> {
     const { isWatched, withPrevious, room, after } = this.#request;
-    const { facts, purges } = this.#machine.values.history;
+    const { meta, purges } = this.#machine.values.history;
     let [bytes, last] = [0, after];
     for (let scanned = 1; ; scanned++) {
       const { value: logged } = this.#changes.next();
-      if (logged === undefined) return Math.max(after, facts.revision);
+      if (logged === undefined) return Math.max(after, meta.revision);
       const { key, revision } = logged;
       this.#resolve(logged);
       const isFull = this.events.length >= room.events || bytes >= room.bytes || scanned > scannedMax;
       if (isFull && revision > last) return revision - 1;
       last = revision;
       if (isWatched(key)) {
-        const change = { ...logged, previous: withPrevious ? detached(purges.redact(key, logged.previous)) : null };
+        const change = {
+          ...logged,
+          previous: withPrevious ? withCopiedValue(purges.redact(key, logged.previous)) : null,
+        };
         const event: PendingEvent = { change, version: change.deletedAs === null ? undefined : null };
         this.events.push(event);
-        if (event.version === undefined) this.#open.set(key, event);
+        if (event.version === undefined) this.#unresolved.set(key, event);
         bytes += eventSize({ change, version: null });
         // The page cannot include this revision, so its other changes do not matter.
         if (bytes > intervalBytesMax) return revision - 1;
@@ -145,15 +148,15 @@ class PendingPage {
    * Resolves the events whose keys have not changed since, until their values fill the page. Returns the number of
    * changed keys that it met.
    */
-  *readCurrent(reader: HistoryReader): Steps<number> {
+  *resolveFromCurrent(reader: HistoryReader): Steps<number> {
     let [bytes, count, changed] = [0, 0, 0];
-    for (const [key, event] of this.#open) {
+    for (const [key, event] of this.#unresolved) {
       if (bytes >= this.#request.room.bytes) break;
       const current = reader.current(key);
       bytes += current?.value?.length ?? 0;
       if (current?.modRevision === event.change.revision) {
         event.version = current;
-        this.#open.delete(key);
+        this.#unresolved.delete(key);
       } else changed++;
       if (++count % changesPerStep === 0) yield;
     }
@@ -164,27 +167,27 @@ class PendingPage {
    * Reads ahead in the log while that is likely to find the next changes of `keyCount` keys sooner than following their
    * chains would.
    */
-  *lookAhead(keyCount: number): Steps<void> {
-    let [left, bytes] = [keyCount, 0];
-    for (let scanned = 1; scanned <= left * lookAheadPerKey && bytes < 4 * this.#request.room.bytes; scanned++) {
+  *resolveFromLog(keyCount: number): Steps<void> {
+    let [remaining, bytes] = [keyCount, 0];
+    for (let scanned = 1; scanned <= remaining * lookAheadPerKey && bytes < 4 * this.#request.room.bytes; scanned++) {
       const { value: logged } = this.#changes.next();
       if (logged === undefined) return;
       const size = logged.previous?.value?.length ?? 0;
-      if (this.#resolve(logged)) [left, bytes] = [left - 1, bytes + size];
+      if (this.#resolve(logged)) [remaining, bytes] = [remaining - 1, bytes + size];
       if (scanned % changesPerStep === 0 || size > this.#request.room.bytes / 16) yield;
     }
   }
 
   #resolve({ key, previous }: LoggedChange): boolean {
-    const event = this.#open.get(key);
+    const event = this.#unresolved.get(key);
     if (event === undefined) return false;
-    event.version = detached(this.#machine.values.history.purges.redact(key, previous));
-    return this.#open.delete(key);
+    event.version = withCopiedValue(this.#machine.values.history.purges.redact(key, previous));
+    return this.#unresolved.delete(key);
   }
 }
 
 /** Copies the value, because a view would keep its whole chunk in memory. */
-function detached(version: Version | null): Version | null {
+function withCopiedValue(version: RegisterVersion | null): RegisterVersion | null {
   return version?.value == null ? version : { ...version, value: version.value.slice() };
 }
 
@@ -197,20 +200,20 @@ export function* changesAfter(
   revision: number,
   quiet?: QuietSpans,
 ): Generator<LoggedChange, void, undefined> {
-  const { log, facts } = values.history;
+  const { log, meta } = values.history;
   const nameBefore = (position: number): string =>
-    log.chunkBefore(nameFrom(position + 1))?.name.slice(0, 12) ?? nameFrom(facts.firstStored);
-  let after = quiet?.skip(revision) ?? revision;
+    log.chunkBefore(chunkNamePrefix(position + 1))?.name.slice(0, 12) ?? chunkNamePrefix(meta.firstStored);
+  let after = quiet?.quietUntil(revision) ?? revision;
   let name = nameBefore(after);
   for (;;) {
-    if (revision < facts.oldestRevision) throw new TrimmedMeanwhile();
+    if (revision < meta.oldestRevision) throw new TrimmedMeanwhile();
     const [next] = log.chunksAfter(name);
     if (next === undefined) return;
     name = next.name;
     const { changes, lastRevision } = decodeChunk(next.bytes);
     for (const change of changes) if (change.revision > after) yield change;
     // The next chunk can continue the last revision, so that revision must be quiet too.
-    const quietUntil = quiet?.skip(lastRevision - 1) ?? 0;
+    const quietUntil = quiet?.quietUntil(lastRevision - 1) ?? 0;
     if (quietUntil <= Math.max(after, lastRevision)) continue;
     after = quietUntil;
     name = nameBefore(after);
@@ -221,7 +224,7 @@ export function* changesAfter(
 export function latestEvents(machine: Machine, isWatched: (key: string) => boolean): RevisionEvent[] {
   const { history } = machine.values;
   const changes = history.appended.filter(({ key }) => isWatched(key));
-  const following: Map<string, Version | null> = new Map();
+  const following: Map<string, RegisterVersion | null> = new Map();
   const events = changes.reverse().map((change): RevisionEvent => {
     const { key, previous } = change;
     const known = following.get(key);

@@ -1,24 +1,25 @@
 import type { Machine } from '../machine.ts';
-import { firstRevisionOf, nameFrom } from './change-log.ts';
+import { firstRevisionOf, chunkNamePrefix } from './change-log.ts';
 import { ChunkWriter, decodeChunk, type Chunk } from './chunk.ts';
-import { stepBytes, stepChunks } from './trimming.ts';
+import { upkeepStepBytes, upkeepStepChunks } from './trimming.ts';
 
 /** Continues the pass that erases purged values, and the changes of keys that a split has moved to another partition. */
 export function scrub(machine: Machine): void {
-  const { facts, log, purges } = machine.values.history;
-  if (facts.scrubsDone >= facts.scrubsWanted) return;
-  if (facts.scrubbedTo === '') facts.scrubUntil = facts.revision;
-  const step: { name: string; chunk: Chunk; length: number }[] = [];
-  let read = 0;
-  for (const { name, bytes } of log.chunksAfter(facts.scrubbedTo || nameFrom(facts.firstStored))) {
-    if (firstRevisionOf(name) > facts.scrubUntil || read >= stepBytes || step.length >= stepChunks) break;
-    step.push({ name, chunk: decodeChunk(bytes), length: bytes.length });
-    read += bytes.length;
+  const { meta, log, purges } = machine.values.history;
+  if (meta.scrubsDone >= meta.scrubsWanted) return;
+  if (meta.scrubbedTo === '') meta.scrubUntil = meta.revision;
+  const chunks: { name: string; chunk: Chunk; length: number }[] = [];
+  let bytesRead = 0;
+  for (const { name, bytes } of log.chunksAfter(meta.scrubbedTo || chunkNamePrefix(meta.firstStored))) {
+    if (firstRevisionOf(name) > meta.scrubUntil || bytesRead >= upkeepStepBytes || chunks.length >= upkeepStepChunks)
+      break;
+    chunks.push({ name, chunk: decodeChunk(bytes), length: bytes.length });
+    bytesRead += bytes.length;
   }
-  for (const one of step) scrubChunk(machine, one);
-  facts.scrubbedTo = step.at(-1)?.name ?? '';
-  if (step.length > 0) return;
-  facts.scrubsDone++;
+  for (const one of chunks) scrubChunk(machine, one);
+  meta.scrubbedTo = chunks.at(-1)?.name ?? '';
+  if (chunks.length > 0) return;
+  meta.scrubsDone++;
   purges.dropOldest();
 }
 

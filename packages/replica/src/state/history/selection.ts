@@ -23,10 +23,10 @@ export class Selector {
   readonly #isInKeyOrder: boolean;
   #entries: KeyState[] = [];
   /** The number of keys added, including those that the filters reject. */
-  #count = 0;
+  #scannedCount = 0;
   /** The number of keys that passed the filters, including those beyond the limit. */
-  #matches = 0;
-  #bytesAfterCut = 0;
+  #matchCount = 0;
+  #bytesAfterTruncate = 0;
 
   constructor(selection: Selection) {
     this.#selection = selection;
@@ -44,37 +44,37 @@ export class Selector {
    * keys cannot enter the result.
    */
   get isFull(): boolean {
-    return this.#matches > this.#limit;
+    return this.#matchCount > this.#limit;
   }
 
   /** The keys must arrive in ascending order, unless the selection is in descending order of keys. */
   add(state: KeyState): void {
     const { countOnly, keysOnly, sortBy } = this.#selection;
-    this.#count++;
-    if (countOnly === true || !matches(state, this.#selection)) return;
-    if (++this.#matches > this.#limit && this.#isInKeyOrder) return;
+    this.#scannedCount++;
+    if (countOnly === true || !passesFilters(state, this.#selection)) return;
+    if (++this.#matchCount > this.#limit && this.#isInKeyOrder) return;
     const entry = keysOnly === true && sortBy !== 'value' && state.value !== null ? withoutValue(state) : state;
     this.#entries.push(entry);
     this.bytes += stateBytes(entry);
     const surplus = this.#entries.length - this.#limit;
-    const isLarge = this.bytes - this.#bytesAfterCut >= Math.max(this.#bytesAfterCut, surplusMin.bytes);
-    if (surplus > 0 && (isLarge || surplus >= Math.max(this.#limit, surplusMin.entries))) this.#cut();
+    const hasDoubled = this.bytes - this.#bytesAfterTruncate >= Math.max(this.#bytesAfterTruncate, surplusMin.bytes);
+    if (surplus > 0 && (hasDoubled || surplus >= Math.max(this.#limit, surplusMin.entries))) this.#sortAndTruncate();
   }
 
   result(): IntervalResult {
     const { keysOnly, sortBy } = this.#selection;
-    if (!this.#isInKeyOrder) this.#cut();
+    if (!this.#isInKeyOrder) this.#sortAndTruncate();
     const entries = keysOnly === true && sortBy === 'value' ? this.#entries.map(withoutValue) : this.#entries;
-    return { entries, count: this.#count, more: this.#matches > entries.length };
+    return { entries, count: this.#scannedCount, more: this.#matchCount > entries.length };
   }
 
-  #cut(): void {
+  #sortAndTruncate(): void {
     const { sortBy = 'key', descending } = this.#selection;
     const sign = descending === true ? -1 : 1;
     // The sort is stable, so entries that tie stay in the order of their keys.
     this.#entries = this.#entries.sort((a, b) => sign * compareBy(sortBy, a, b)).slice(0, this.#limit);
     this.bytes = this.#entries.reduce((sum, entry) => sum + stateBytes(entry), 0);
-    this.#bytesAfterCut = this.bytes;
+    this.#bytesAfterTruncate = this.bytes;
   }
 }
 
@@ -86,7 +86,7 @@ export function withoutValue(state: KeyState): KeyState {
   return { ...state, value: null };
 }
 
-function matches({ modRevision, createRevision }: KeyState, selection: Selection): boolean {
+function passesFilters({ modRevision, createRevision }: KeyState, selection: Selection): boolean {
   return (
     modRevision >= (selection.minModRevision ?? 0) &&
     modRevision <= (selection.maxModRevision ?? modRevision) &&

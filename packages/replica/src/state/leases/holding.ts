@@ -15,7 +15,7 @@ export type { LeaseAttachment };
 
 type State = Pick<Machine, 'leases' | 'header'>;
 
-export function holdingOf({ lease, lockIndex = 0 }: Pick<KeyRecord, 'lease' | 'lockIndex'>): LeaseAttachment {
+export function attachmentOf({ lease, lockIndex = 0 }: Pick<KeyRecord, 'lease' | 'lockIndex'>): LeaseAttachment {
   return { lease, lockIndex };
 }
 
@@ -32,7 +32,7 @@ export function holderOf(
  * A put without a lease keeps a session and detaches any other lease. A put with a lease must not replace a session, because another
  * session could then acquire the key. As in Consul, every put resets the lock index.
  */
-export function afterPut(
+export function attachmentAfterPut(
   state: State,
   current: LeaseAttachment | null,
   lease: string | null,
@@ -44,7 +44,7 @@ export function afterPut(
 }
 
 /** The checks are in Consul's order, which decides the reason that a client sees. */
-export function afterLock(
+export function attachmentAfterLock(
   state: State,
   { key, session }: { readonly key: string; readonly session: string },
   current: LeaseAttachment | null,
@@ -60,7 +60,7 @@ export function afterLock(
 }
 
 /** An unlock starts no lock delay. */
-export function afterUnlock(current: LeaseAttachment | null, session: string): LeaseAttachment | 'notHolder' {
+export function attachmentAfterUnlock(current: LeaseAttachment | null, session: string): LeaseAttachment | 'notHolder' {
   return current?.lease === session ? { lease: null, lockIndex: current.lockIndex } : 'notHolder';
 }
 
@@ -72,9 +72,9 @@ export function putRegister(
   key: string,
   { value, flags, lease, lockIndex }: LeaseAttachment & { readonly value: Uint8Array; readonly flags: bigint },
 ): Stamp {
-  const isMarked = !isFinalized(header.clusterVersion) && lease !== null && !leases.releases(lease);
+  const isMarked = !isFinalized(header.clusterVersion) && lease !== null && !leases.releasesKeys(lease);
   const stamp = isMarked ? { ...values.nextStamp(), replica: leaseMark(header.origin, { key: null }) } : null;
-  const end = values.write(key, { type: 'register', value, flags }, { lease, lockIndex }, stamp);
-  assert('stamp' in end, 'a checked write of a register cannot fail', { key });
-  return end.stamp;
+  const result = values.write(key, { type: 'register', value, flags }, { lease, lockIndex }, stamp);
+  assert('stamp' in result, 'a checked write of a register cannot fail', { key });
+  return result.stamp;
 }

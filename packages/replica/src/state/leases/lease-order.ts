@@ -16,18 +16,26 @@ export interface LeaseOrder {
   readonly atMs: number;
 }
 
-const mark = 'f'.repeat(20);
+const syntheticClientSuffix = 'f'.repeat(20);
 const minuteMs = 60_000;
 
 /**
  * The command ID under which an order is forwarded. Its client ID is synthetic and carries the order's time, so its
  * session is recent however old the real client is.
  */
-export function orderId({ order, atMs }: LeaseOrder): { client: ClientId; sequence: number; answeredBelow: number } {
-  return { client: clientId(`${hex(atMs - (atMs % minuteMs), 12)}${mark}`), sequence: order, answeredBelow: 0 };
+export function leaseOrderId({ order, atMs }: LeaseOrder): {
+  client: ClientId;
+  sequence: number;
+  answeredBelow: number;
+} {
+  return {
+    client: clientId(`${hex(atMs - (atMs % minuteMs), 12)}${syntheticClientSuffix}`),
+    sequence: order,
+    answeredBelow: 0,
+  };
 }
 
-/** The order number in an ID from {@link orderId}, or 0 for the ID of a real client. */
-export function orderIn({ client, sequence }: { readonly client: ClientId; readonly sequence: number }): number {
-  return client.endsWith(mark) ? sequence : 0;
+/** The order number in an ID from {@link leaseOrderId}, or 0 for the ID of a real client. */
+export function orderNumberOf({ client, sequence }: { readonly client: ClientId; readonly sequence: number }): number {
+  return client.endsWith(syntheticClientSuffix) ? sequence : 0;
 }

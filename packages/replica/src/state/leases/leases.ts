@@ -3,14 +3,14 @@ import { ByteReader, ByteWriter, compareText } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { count, decoded, encoded, oneOf, optional, record, text, type Fields } from '../record.ts';
-import { FirstKeys } from './first-keys.ts';
+import { LeaseKeyCache } from './first-keys.ts';
 import { LockDelays } from './lock-delays.ts';
 
 /**
  * The prefix of the internal leases that a leader uses as notes (`writes/lease-expiry.ts`). Clients may not use it in
  * lease names.
  */
-export const noteMark = '~';
+export const internalLeasePrefix = '~';
 
 /** The prefix of Skerry's own keys. */
 const systemPrefix = '\u0000skerry/';
@@ -26,11 +26,11 @@ export interface Lease {
   /** The order number of the grant (see `lease-order.ts`), or 0 if it had none. */
   readonly order: number;
   /** Null if the lease was granted with a key. */
-  readonly keyless: Keyless | null;
+  readonly keyless: KeylessLease | null;
 }
 
 /** The extra fields of a lease that was granted without a key. They need the feature `revisions`. */
-export interface Keyless {
+export interface KeylessLease {
   /** The name of the token that granted the lease, if there was one. */
   readonly owner: string | null;
   readonly session: SessionInfo | null;
@@ -42,7 +42,7 @@ export const sessionFields: Fields<SessionSettings> = {
   description: text,
 };
 
-const keylessLayout = record<Keyless>({
+const keylessLayout = record<KeylessLease>({
   owner: optional(text),
   session: optional(record<SessionInfo>({ ...sessionFields, createIndex: count })),
 });
@@ -67,7 +67,7 @@ export class Leases {
   readonly #store: StagedStore;
   readonly #owns: (key: string) => boolean;
   /** The first keys of the large leases that are being ended. This cache affects no result. */
-  readonly #firstKeys: Map<string, FirstKeys> = new Map();
+  readonly #keyCaches: Map<string, LeaseKeyCache> = new Map();
   /** No lease expires before this cluster time. It is recomputed once that time has passed. */
   #nextExpiryMs: number | null = null;
   #sessionIndex: number;
@@ -108,7 +108,7 @@ export class Leases {
   }
 
   /** True if the lease is a session whose keys outlive it. */
-  releases(lease: string): boolean {
+  releasesKeys(lease: string): boolean {
     return this.find(lease)?.keyless?.session?.behavior === 'release';
   }
 
@@ -128,12 +128,12 @@ export class Leases {
 
   attach(lease: string, key: string): void {
     this.#store.defer(this.#keys.leaseKey(lease, key), new Uint8Array(0));
-    if (this.#owns(key)) this.#firstKeys.get(lease)?.attached(key);
+    if (this.#owns(key)) this.#keyCaches.get(lease)?.onAttach(key);
   }
 
   detach(lease: string, key: string): void {
     this.#store.deferDelete(this.#keys.leaseKey(lease, key));
-    this.#firstKeys.get(lease)?.detached(key);
+    this.#keyCaches.get(lease)?.onDetach(key);
   }
 
   hasKey(lease: string, key: string): boolean {
@@ -143,11 +143,11 @@ export class Leases {
   /** At most `limit` of the lease's keys under `prefix`. */
   keysOf(lease: string, limit: number = Number.POSITIVE_INFINITY, prefix = ''): string[] {
     if (prefix !== '') return this.#keysBetween(lease, { from: prefix, to: prefixEnd(prefix) }, limit);
-    const scan = (from: string, most: number): string[] => this.#keysBetween(lease, { from, to: null }, most);
-    const cached = this.#firstKeys.get(lease);
-    if (cached !== undefined) return cached.take(limit, scan);
+    const scan = (from: string, maxCount: number): string[] => this.#keysBetween(lease, { from, to: null }, maxCount);
+    const cached = this.#keyCaches.get(lease);
+    if (cached !== undefined) return cached.first(limit, scan);
     const keys = scan('', limit);
-    if (keys.length === limit && limit >= cachedKeysMin) this.#firstKeys.set(lease, new FirstKeys(keys));
+    if (keys.length === limit && limit >= cachedKeysMin) this.#keyCaches.set(lease, new LeaseKeyCache(keys));
     return keys;
   }
 
@@ -186,7 +186,7 @@ export class Leases {
   /** At most `limit` names of clients' leases that begin with `prefix` and sort after `after`. */
   names(prefix: string, after: string, limit: number): string[] {
     const first = compareText(after, prefix) < 0 ? prefix : `${after}\0`;
-    const end = prefix + noteMark;
+    const end = prefix + internalLeasePrefix;
     if (compareText(first, end) >= 0) return [];
     const start = this.#keys.lease('').length;
     const range = { from: this.#keys.lease(first), to: this.#keys.lease(end), limit };
@@ -194,12 +194,12 @@ export class Leases {
   }
 
   /**
-   * The lease names that sort at or after `mark`. `noteMark` sorts after all other characters of names, so it selects
+   * The lease names that sort at or after `firstName`. `internalLeasePrefix` sorts after all other characters of names, so it selects
    * exactly the notes.
    */
-  namesFrom(mark: string): string[] {
+  namesFrom(firstName: string): string[] {
     const { from, to } = this.#keys.range('e');
-    return Array.from(this.#store.scan({ from: this.#keys.lease(mark), to }), ({ key }) => key.slice(from.length));
+    return Array.from(this.#store.scan({ from: this.#keys.lease(firstName), to }), ({ key }) => key.slice(from.length));
   }
 
   /** The longest TTL of a client's lease, among those of at most `limitMs`; 0 if there is none. */
@@ -209,15 +209,15 @@ export class Leases {
   }
 
   /** Expires all leases except the leader's notes. A renewal cannot extend them afterwards. */
-  endAll(clusterMs: number): void {
-    const notes = new Set(this.namesFrom(noteMark));
+  expireAll(clusterMs: number): void {
+    const notes = new Set(this.namesFrom(internalLeasePrefix));
     for (const lease of this.namesFrom(''))
       if (!notes.has(lease)) this.extend(lease, { ttlMs: 0, order: this.find(lease)?.order ?? 0 }, clusterMs);
   }
 
   /** Removes the lease itself; the caller deletes its keys first. */
   remove(lease: string): void {
-    this.#firstKeys.delete(lease);
+    this.#keyCaches.delete(lease);
     const old = this.find(lease);
     if (old === null) return;
     this.#store.deferDelete(this.#keys.leaseExpiry(old.expiresMs, lease));
@@ -228,7 +228,7 @@ export class Leases {
    * At most `limit` leases that have expired by `clusterMs`, in order of expiry. The caller knows that none expired
    * before `sinceMs`.
    */
-  due(clusterMs: number, limit: number, sinceMs = 0): string[] {
+  listExpired(clusterMs: number, limit: number, sinceMs = 0): string[] {
     const { from } = this.#keys.range('y');
     const found: string[] = [];
     for (const { key } of this.#store.scan({
@@ -245,7 +245,7 @@ export class Leases {
    * True if a lease has expired. This is cheap enough for every tick, because it reads storage only when a lease may
    * have expired.
    */
-  isAnyDue(clusterMs: number): boolean {
+  hasExpired(clusterMs: number): boolean {
     if (this.#nextExpiryMs !== null && clusterMs < this.#nextExpiryMs) return false;
     const { from, to } = this.#keys.range('y');
     this.#nextExpiryMs = Number.POSITIVE_INFINITY;
@@ -255,8 +255,8 @@ export class Leases {
     return clusterMs >= this.#nextExpiryMs;
   }
 
-  /** {@link isAnyDue} is false before this cluster time, unless the leases change. */
-  get noneDueBeforeMs(): number {
+  /** {@link hasExpired} is false before this cluster time, unless the leases change. */
+  get earliestExpiryMs(): number {
     return this.#nextExpiryMs ?? 0;
   }
 }

@@ -25,25 +25,25 @@ export class LockDelays {
 
   set(key: string, untilMs: number): void {
     const oldMs = this.#untilMs(key);
-    if (oldMs !== null) this.#store.deferDelete(this.#timeName(oldMs, key));
+    if (oldMs !== null) this.#store.deferDelete(this.#timeIndexKey(oldMs, key));
     this.#store.defer(this.#byKey + key, encoded(uint48, untilMs));
-    this.#store.defer(this.#timeName(untilMs, key), new Uint8Array(0));
+    this.#store.defer(this.#timeIndexKey(untilMs, key), new Uint8Array(0));
   }
 
-  isAnyOver(clusterMs: number): boolean {
-    return this.#over(clusterMs, 1).length > 0;
+  hasExpired(clusterMs: number): boolean {
+    return this.#expiredKeys(clusterMs, 1).length > 0;
   }
 
   /** Deletes at most `limit` expired delays. */
   collect(clusterMs: number, limit: number): void {
-    for (const name of this.#over(clusterMs, limit)) {
-      this.#store.deferDelete(name);
-      this.#store.deferDelete(this.#byKey + name.slice(this.#byTime.length + timeDigits + 1));
+    for (const storageKey of this.#expiredKeys(clusterMs, limit)) {
+      this.#store.deferDelete(storageKey);
+      this.#store.deferDelete(this.#byKey + storageKey.slice(this.#byTime.length + timeDigits + 1));
     }
   }
 
-  #over(clusterMs: number, limit: number): string[] {
-    const range = { from: this.#byTime, to: this.#timeName(clusterMs + 1, ''), limit };
+  #expiredKeys(clusterMs: number, limit: number): string[] {
+    const range = { from: this.#byTime, to: this.#timeIndexKey(clusterMs + 1, ''), limit };
     return Array.from(this.#store.scan(range), ({ key }) => key);
   }
 
@@ -51,7 +51,7 @@ export class LockDelays {
     return decoded(uint48, this.#store.get(this.#byKey + key));
   }
 
-  #timeName(untilMs: number, key: string): string {
+  #timeIndexKey(untilMs: number, key: string): string {
     return `${this.#byTime}${hex(untilMs, timeDigits)}/${key}`;
   }
 }

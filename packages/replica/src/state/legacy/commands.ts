@@ -10,7 +10,7 @@
  */
 
 import { replicaId, type ReplicaId } from '@skerry/base';
-import type { Changes } from '../machine.ts';
+import type { ChangeDefinitions } from '../machine.ts';
 import {
   bool,
   bytes,
@@ -33,7 +33,7 @@ import {
   reseed,
   readmitReseeded,
   recordSeedingRequest,
-  takeOffer,
+  acceptOffer,
   type OwnEviction,
   type ReseededRegion,
   type SeedingRegion,
@@ -53,7 +53,7 @@ const logOrNone: Field<ReplicaId | null> = {
   read: (r) => replicaId(r.u48()) || null,
 };
 
-export const legacy: Changes<LegacyCommand> = {
+export const legacy: ChangeDefinitions<LegacyCommand> = {
   reseed: {
     code: 21,
     fields: { from: region, ended: replica, yields: bool, outSince: stamp },
@@ -62,15 +62,15 @@ export const legacy: Changes<LegacyCommand> = {
   offer: {
     code: 22,
     fields: { region, origin: replica, first: count, entries: list(bytes) },
-    apply(machine, piece) {
-      machine.outcome.settled.push(...takeOffer(machine, piece));
+    apply(machine, segment) {
+      machine.outcome.settled.push(...acceptOffer(machine, segment));
     },
   },
   reseeded: {
     code: 24,
     fields: { region, outSince: stamp, origin: replica },
-    apply(machine, one) {
-      if (readmitReseeded(machine, one)) machine.outcome.regionsChanged = true;
+    apply(machine, reseededRegion) {
+      if (readmitReseeded(machine, reseededRegion)) machine.outcome.regionsChanged = true;
     },
   },
   seeding: {

@@ -36,10 +36,10 @@ const marksMax = 1_024;
 
 /** History checks every value that it replaces, so the parts of the marks that depend only on the log are computed once. */
 function marksOf(origin: ReplicaId): { readonly mark: ReplicaId; readonly keyPrefix: string } {
-  let known = marks.get(origin);
-  if (known === undefined) {
+  let cached = marks.get(origin);
+  if (cached === undefined) {
     if (marks.size >= marksMax) marks.clear();
-    marks.set(origin, (known = { mark: leaseMark(origin, { key: null }), keyPrefix: `on ${origin}/` }));
+    marks.set(origin, (cached = { mark: leaseMark(origin, { key: null }), keyPrefix: `on ${origin}/` }));
   }
-  return known;
+  return cached;
 }

@@ -10,13 +10,13 @@ import { removesUnseenWrite } from '../values/unseen-removals.ts';
 
 /**
  * Applies an offered write like a promotion, but without a receipt. The timestamp is not clamped again, because a third
- * region may hold the write under that timestamp (I9). `isOld` is true if the write's log had ended before this
+ * region may hold the write under that timestamp (I9). `hadLogEnded` is true if the write's log had ended before this
  * eviction.
  */
-export function applyOffer({ header, values }: Machine, { key, op: offered }: Effect, isOld: boolean): void {
+export function applyOffer({ header, values }: Machine, { key, op: offered }: Effect, hadLogEnded: boolean): void {
   const op = values.remainderOf(offered, { key, current: values.read(key) });
   if (op === null) return values.settle(offered.dot);
-  const deletedUpTo = isOld ? header.collected : values.legacyTombstones.stampOf(key);
+  const deletedUpTo = hadLogEnded ? header.collected : values.legacyTombstones.deletedUpTo(key);
   values.mergePending({ key, op, base: stampZero }, op.stamp, ({ op: one }, _, known) =>
     offeredStamp(one, { ...known, deletedUpTo }),
   );
@@ -24,11 +24,11 @@ export function applyOffer({ header, values }: Machine, { key, op: offered }: Ef
 
 /** If a legacy tombstone supersedes the write, records the write in the conflict ledger and returns true (I11). */
 export function discardIfDeleted({ header, values }: Machine, key: string, op: Operation): boolean {
-  const deletedUpTo = values.legacyTombstones.stampOf(key);
+  const deletedUpTo = values.legacyTombstones.deletedUpTo(key);
   if (!isDeleted(op, values.read(key), deletedUpTo)) return false;
-  header.takenAway.note(key, op.body, header.context);
+  header.takenAway.record(key, op.body, header.context);
   header.context.add(op.dot);
-  values.losers.write(op, { key, reason: 'superseded', winnerStamp: deletedUpTo });
+  values.conflicts.recordLostWrite(op, { key, reason: 'superseded', winnerStamp: deletedUpTo });
   return true;
 }
 
@@ -59,8 +59,6 @@ function offeredStamp(
  */
 function isDeleted(op: Operation, current: KeyRecord | null, deletedUpTo: Stamp): boolean {
   const register = current?.value.parts.find(({ type }) => type === 'register');
-  const isLiving = register?.type === 'register' && register.value !== null;
-  return (
-    op.body.type === 'register' && op.body.value !== null && !isLiving && compareStamps(op.stamp, deletedUpTo) <= 0
-  );
+  const isLive = register?.type === 'register' && register.value !== null;
+  return op.body.type === 'register' && op.body.value !== null && !isLive && compareStamps(op.stamp, deletedUpTo) <= 0;
 }

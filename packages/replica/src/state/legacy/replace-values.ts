@@ -25,7 +25,7 @@ export interface ReplacedValues {
 }
 
 /** The value that replaces a local one, or null, and the dots that its region has applied. */
-interface Given {
+interface SourceValue {
   readonly value: Value | null;
   readonly context: CausalContext;
 }
@@ -55,7 +55,7 @@ export function replaceValues(
         clusterMs: header.clusterMs,
       });
   }
-  values.legacyTombstones.take(legacyTombstones);
+  values.legacyTombstones.addAll(legacyTombstones);
 }
 
 /**
@@ -65,7 +65,7 @@ export function replaceValues(
 function recordUnsent(
   { header, values, regions }: Machine,
   { key, current }: { key: string; current: Value },
-  given: Given,
+  given: SourceValue,
 ): void {
   const { reseeding, replicaRegions } = header;
   if (reseeding === null || !holdsUnseen(key, current, given)) return;
@@ -73,21 +73,21 @@ function recordUnsent(
   // A lost delete counts too, because the value that it removed comes back.
   const loser = visiblePart(current) ?? current.parts[0];
   if (loser === undefined || (incoming === null ? isTombstone(current) : sameDigest(key, current, incoming))) return;
-  const shown = incoming === null ? null : visiblePart(incoming);
-  values.losers.add({
+  const visible = incoming === null ? null : visiblePart(incoming);
+  values.conflicts.add({
     key,
     reason: 'overwrote',
     loser: { parts: [loser] },
     loserStamp: valueStamp(current),
     loserRegion: (loser.type === 'register' ? replicaRegions.get(loser.dot.replica) : null) ?? regions.own,
-    winner: shown === null || shown.type === 'document' ? null : { parts: [shown] },
+    winner: visible === null || visible.type === 'document' ? null : { parts: [visible] },
     winnerStamp: incoming === null ? reseeding.outSince : valueStamp(incoming),
     winnerRegion: reseeding.from,
   });
 }
 
 /** True if `value` holds a write or a removal that the other region never had. */
-function holdsUnseen(key: string, value: Value, { value: incoming, context }: Given): boolean {
+function holdsUnseen(key: string, value: Value, { value: incoming, context }: SourceValue): boolean {
   // A removal has no dot of its own, and counters fold their increments into totals, so only a merge of both values
   // reveals them.
   if (incoming !== null && !sameDigest(key, mergeValues(incoming, value).state, incoming)) return true;

@@ -89,12 +89,12 @@ export function recordSeedingRequest({ header, regions }: Machine, { region, out
   const known = header.regions.get(region);
   if (known === undefined) return;
   const { report } = known;
-  const isMeant =
+  const matchesEviction =
     ended === null
       ? known.outSince !== null && compareStamps(outSince, known.outSince) === 0
       : known.outSince === null && report?.origin === ended;
   // Only the first request counts, because the region may still adopt the state that it was sent then.
-  if (!isMeant || regions.isSeeding(region)) return;
+  if (!matchesEviction || regions.isSeeding(region)) return;
   const origin = report?.origin ?? unknownOrigin;
   header.regions.set(region, { ...known, outSince, report: { origin, head: 0, positions: regions.positions() } });
 }
@@ -148,7 +148,7 @@ export function reseed({ header, regions, values }: Machine, { from, ended, outS
  * Applies late writes from an evicted region's ended log, once each and in order. They are merged like promotions, so
  * that they cannot restore a key whose tombstone was collected, and they enter this region's own log.
  */
-export function takeOffer(
+export function acceptOffer(
   machine: Machine,
   { region, origin, first, entries }: LogSegment,
 ): { dot: Dot; key: string }[] {
@@ -187,8 +187,8 @@ function reapplyOwnLog(machine: Machine, from: number): void {
   values.log.read(origin, first, Number.POSITIVE_INFINITY).forEach((bytes, index) => {
     const at = { origin, sequence: first + index };
     const { effects, settled } = decodeRegionEntry(bytes);
-    const left = effects.flatMap((effect) => missingEffects(machine, effect));
-    values.applyRemote({ effects: left, settled }, at, { region: regions.own, isEnded: false });
+    const remaining = effects.flatMap((effect) => missingEffects(machine, effect));
+    values.applyRemote({ effects: remaining, settled }, at, { region: regions.own, isEnded: false });
   });
 }
 
@@ -200,7 +200,7 @@ function missingEffects(machine: Machine, { key, op }: Effect): Effect[] {
   const { header, values, owns } = machine;
   const { context } = header;
   if (context.has(op.dot)) return [];
-  const left = owns(key) ? values.remainderOf(op, { key, current: values.read(key) }) : null;
-  if (left === null) context.add(op.dot);
-  return left === null || discardIfDeleted(machine, key, left) ? [] : [{ key, op: left }];
+  const remaining = owns(key) ? values.remainderOf(op, { key, current: values.read(key) }) : null;
+  if (remaining === null) context.add(op.dot);
+  return remaining === null || discardIfDeleted(machine, key, remaining) ? [] : [{ key, op: remaining }];
 }

@@ -32,20 +32,20 @@ it('keeps the last delete of each register', () => {
   legacyTombstones.add('a', deleted(5));
   legacyTombstones.add('a', deleted(3));
   legacyTombstones.add('b', deleted(1));
-  expect([legacyTombstones.stampOf('a'), legacyTombstones.stampOf('b'), legacyTombstones.stampOf('c')]).toEqual([
-    stamp(5),
-    stamp(1),
-    stampZero,
-  ]);
+  expect([
+    legacyTombstones.deletedUpTo('a'),
+    legacyTombstones.deletedUpTo('b'),
+    legacyTombstones.deletedUpTo('c'),
+  ]).toEqual([stamp(5), stamp(1), stampZero]);
   expect(facts.count).toBe(2);
-  expect([legacyTombstones.names('', 1), legacyTombstones.names('a', 9)]).toEqual([['a'], ['b']]);
+  expect([legacyTombstones.keysAfter('', 1), legacyTombstones.keysAfter('a', 9)]).toEqual([['a'], ['b']]);
 });
 
 it('keeps nothing of a deleted set, which no stamp decides on', () => {
   const { legacyTombstones, facts } = start();
   const adds = { entries: new Map(), context: undefined as never };
   legacyTombstones.add('a', { parts: [{ type: 'set', adds, writtenAt: stamp(1), deletedAt: stamp(2) } as never] });
-  expect([facts.count, legacyTombstones.isAny]).toEqual([0, false]);
+  expect([facts.count, legacyTombstones.canDrop]).toEqual([0, false]);
 });
 
 it('keeps so many, and of those beyond that none may be older; all go when no region is out', () => {
@@ -55,11 +55,11 @@ it('keeps so many, and of those beyond that none may be older; all go when no re
   legacyTombstones.add('one more', deleted(7));
   legacyTombstones.add('k1', deleted(9));
   expect(facts).toEqual({ count: legacyTombstonesMax, floor: stamp(7) });
-  expect(['one more', 'never deleted', 'k2', 'k1', 'k8'].map((key) => legacyTombstones.stampOf(key).wallMs)).toEqual([
-    7, 7, 7, 9, 8,
-  ]);
+  expect(
+    ['one more', 'never deleted', 'k2', 'k1', 'k8'].map((key) => legacyTombstones.deletedUpTo(key).wallMs),
+  ).toEqual([7, 7, 7, 9, 8]);
   legacyTombstones.drop(legacyTombstonesMax - 1);
-  expect([facts, legacyTombstones.isAny]).toEqual([{ count: 1, floor: stampZero }, true]);
+  expect([facts, legacyTombstones.canDrop]).toEqual([{ count: 1, floor: stampZero }, true]);
   legacyTombstones.drop(legacyTombstonesMax);
-  expect([facts.count, legacyTombstones.isAny, legacyTombstones.names('', 1)]).toEqual([0, false, []]);
+  expect([facts.count, legacyTombstones.canDrop, legacyTombstones.keysAfter('', 1)]).toEqual([0, false, []]);
 });

@@ -55,7 +55,7 @@ export class LegacyTombstones {
   }
 
   /** Adds the legacy tombstones of another region. */
-  take(legacyTombstones: readonly { readonly key: string; readonly value: Uint8Array }[]): void {
+  addAll(legacyTombstones: readonly { readonly key: string; readonly value: Uint8Array }[]): void {
     for (const { key, value } of legacyTombstones) this.add(key, decodeValue(new ByteReader(value.slice())));
   }
 
@@ -70,14 +70,14 @@ export class LegacyTombstones {
    * A write of the register with a timestamp up to this one may have been removed by a delete whose tombstone was
    * collected.
    */
-  stampOf(key: string): Stamp {
+  deletedUpTo(key: string): Stamp {
     const stored = this.read(key);
     const { floor } = this.#header.legacyTombstones;
     return stored === null ? floor : stampMax(floor, valueStamp(stored));
   }
 
   /** At most `limit` keys after `after` that have a legacy tombstone. */
-  names(after: string, limit: number): string[] {
+  keysAfter(after: string, limit: number): string[] {
     if (this.#header.legacyTombstones.count === 0) return [];
     const { from, to } = this.#keys.range('d');
     const range = { from: after === '' ? from : `${this.#keys.legacyTombstone(after)}\0`, to, limit };
@@ -89,14 +89,14 @@ export class LegacyTombstones {
    */
   drop(limit: number): void {
     const { legacyTombstones } = this.#header;
-    const names = this.names('', limit);
+    const names = this.keysAfter('', limit);
     for (const key of names) this.#store.deferDelete(this.#keys.legacyTombstone(key));
     legacyTombstones.count -= names.length;
     legacyTombstones.floor = stampZero;
   }
 
   /** True if {@link drop} would change anything. */
-  get isAny(): boolean {
+  get canDrop(): boolean {
     return this.#header.legacyTombstones.count > 0 || compareStamps(this.#header.legacyTombstones.floor, stampZero) > 0;
   }
 }

@@ -1,12 +1,12 @@
 import { nodeId } from '@skerry/base';
-import type { MemberTraits, Placement } from '../cluster/placement.ts';
+import type { MemberPlacement, Placement } from '../cluster/placement.ts';
 import type { VoterRecord } from '../regions/voter-record.ts';
 
 /* Until the cluster is finalized, partition 0 stores the voter record as 0.3 does: as JSON in the zone of a reserved member name. */
 
-export const voterRecordSlot: MemberTraits['node'] = nodeId('skerry.voting-regions');
+export const voterRecordSlot: MemberPlacement['node'] = nodeId('skerry.voting-regions');
 
-export function voterRecordTraits(stored: VoterRecord): MemberTraits {
+export function voterRecordTraits(stored: VoterRecord): MemberPlacement {
   return { node: voterRecordSlot, zone: JSON.stringify(stored), weight: 0, copies: 0 };
 }
 

@@ -44,7 +44,7 @@ interface Step {
   /** The records of the peers. A region that was rebuilt has two until it deletes the earlier one. */
   readonly others: readonly LockRecord[];
   /** The records in `others` that have the same rules as `own`. */
-  readonly level: readonly LockRecord[];
+  readonly inAgreement: readonly LockRecord[];
   /** Every peer has the same rules, and knows the same incarnations. */
   readonly isUnanimous: boolean;
 }
@@ -60,12 +60,18 @@ export function nextRecord(own: LockRecord, view: ClaimView): LockRecord {
   const knows = [own, ...others]
     .map(({ region, origin }) => ({ region, origin }))
     .sort((a, b) => compareText(a.region, b.region) || a.origin - b.origin);
-  const isKnown =
+  const isMembershipAgreed =
     view.peers.every((peer) => others.some(({ region }) => region === peer)) &&
-    others.every((other) => namesOf(other.knows, view) === namesOf(knows, view));
-  const level = others.filter((other) => sameRules(other.rules, rules));
-  const next = { ...own, rules, knows, isAdmitted: own.isAdmitted || isKnown };
-  const step = { own: next, view, others, level, isUnanimous: isKnown && level.length === others.length };
+    others.every((other) => incarnationsText(other.knows, view) === incarnationsText(knows, view));
+  const inAgreement = others.filter((other) => sameRules(other.rules, rules));
+  const next = { ...own, rules, knows, isAdmitted: own.isAdmitted || isMembershipAgreed };
+  const step = {
+    own: next,
+    view,
+    others,
+    inAgreement,
+    isUnanimous: isMembershipAgreed && inAgreement.length === others.length,
+  };
   return { ...next, rules: rules.map((rule) => ({ ...rule, claim: nextClaim(rule, step) })) };
 }
 
@@ -101,29 +107,29 @@ function withRules(own: LockRecord, rules: readonly LockRule[], view: ClaimView)
 }
 
 function nextClaim({ prefix, claim }: ClaimedRule, step: Step): Claim {
-  const { own, view, level, isUnanimous } = step;
+  const { own, view, inAgreement, isUnanimous } = step;
   const region = lockRegionOf(own.rules, prefix);
   const wanted = region === own.region ? 'exclusive' : region === anyRegion ? 'shared' : 'none';
   const leases = { rules: own.rules, view };
   if (isAccepting(claim) && wanted !== 'exclusive') {
     // Only the eviction of a live region leads to conflicting claims. The region that the rule does not name yields
     // immediately.
-    if (level.some((other) => isConflict(claim, claimOn(other, prefix)))) return 'draining';
+    if (inAgreement.some((other) => isConflict(claim, claimOn(other, prefix)))) return 'draining';
     // The region keeps serving until the rule can take effect, and until no lock that it granted is held.
-    const hasTaker = region === null || wanted === 'shared' || view.peers.includes(region);
-    return claim !== wanted && isUnanimous && hasTaker && !hasLeases('all', prefix, leases) ? wanted : claim;
+    const hasNextOwner = region === null || wanted === 'shared' || view.peers.includes(region);
+    return claim !== wanted && isUnanimous && hasNextOwner && !hasLeases('all', prefix, leases) ? wanted : claim;
   }
-  if (wanted !== 'none' && wanted !== claim && mayTake(wanted, prefix, step)) return wanted;
+  if (wanted !== 'none' && wanted !== claim && mayClaim(wanted, prefix, step)) return wanted;
   return claim === 'draining' && !hasLeases('frontEnd', prefix, leases) ? 'none' : claim;
 }
 
-function mayTake(wanted: Claim, prefix: string, { own, view, others, level, isUnanimous }: Step): boolean {
+function mayClaim(wanted: Claim, prefix: string, { own, view, others, inAgreement, isUnanimous }: Step): boolean {
   // Anti-entropy transfers keys in key order, so a record can arrive before the writes that preceded it.
   const isCaughtUp = ({ positions }: LockRecord): boolean => view.hasApplied(positions);
   const isFree = (claim: Claim): boolean => (wanted === 'exclusive' ? claim === 'none' : claim !== 'exclusive');
   if (isUnanimous && others.every((other) => isFree(claimOn(other, prefix)) && isCaughtUp(other))) return true;
   // The predecessor had the only claim, so its record suffices, unless that region has been rebuilt since.
-  const predecessor = level.find((other) => longestMatch(other.rules, prefix)?.successor === own.origin);
+  const predecessor = inAgreement.find((other) => longestMatch(other.rules, prefix)?.successor === own.origin);
   if (predecessor === undefined || wanted !== 'exclusive' || !own.isAdmitted) return false;
   return (
     others.every((other) => other === predecessor || other.region !== predecessor.region) && isCaughtUp(predecessor)
@@ -146,6 +152,6 @@ function hasLeases(
  * The incarnations as a comparable string, without evicted regions. Eviction is unilateral, so another region may still
  * list a region that this one has evicted.
  */
-function namesOf(incarnations: readonly Incarnation[], { isEvicted }: ClaimView): string {
+function incarnationsText(incarnations: readonly Incarnation[], { isEvicted }: ClaimView): string {
   return incarnations.flatMap(({ region, origin }) => (isEvicted(region) ? [] : [`${region}/${origin}`])).join();
 }

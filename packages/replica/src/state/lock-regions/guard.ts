@@ -11,26 +11,26 @@ import { otherRecords, ownRecord, peersOf } from './stored.ts';
 export function refusalOfGuardedWrite(machine: Machine, intervals: readonly KeyInterval[]): Rejection | null {
   if (intervals.length === 0 || machine.header.regions.size === 0) return null;
   const own = ownRecord(machine) ?? { rules: [] };
-  const unclaimed = samplesOf(intervals, own.rules).filter((key) => !isAccepting(claimOn(own, key)));
+  const unclaimed = sampleKeys(intervals, own.rules).filter((key) => !isAccepting(claimOn(own, key)));
   if (unclaimed.length === 0) return null;
   const others = otherRecords(machine);
   const rules = mergeRules([own.rules, ...others.map((other) => other.rules)]);
-  const isAlone = peersOf(machine).length === 0;
-  const key = unclaimed.find((one) => !isAlone || lockRegionOf(rules, one) !== null);
+  const isOnlyRegion = peersOf(machine).length === 0;
+  const key = unclaimed.find((one) => !isOnlyRegion || lockRegionOf(rules, one) !== null);
   if (key === undefined) return null;
-  return { kind: 'rejected', code: 'WRONG_LOCK_REGION', detail: explain(machine, key, { rules, others }) };
+  return { kind: 'rejected', code: 'WRONG_LOCK_REGION', detail: rejectionDetail(machine, key, { rules, others }) };
 }
 
 /** A key from each stretch of the intervals in which the longest matching prefix does not change. */
-function samplesOf(intervals: readonly KeyInterval[], rules: readonly LockRule[]): string[] {
+function sampleKeys(intervals: readonly KeyInterval[], rules: readonly LockRule[]): string[] {
   const starts = intervals.flatMap((interval) => (isEmptyInterval(interval) ? [] : [interval.key]));
   const ranges = intervals.filter(({ end }) => end !== undefined);
   if (ranges.length === 0) return starts;
-  const borders = rules.flatMap(({ prefix }) => [prefix, prefixEnd(prefix) ?? prefix]);
-  return [...starts, ...borders.filter((border) => ranges.some((range) => inInterval(border, range)))];
+  const boundaries = rules.flatMap(({ prefix }) => [prefix, prefixEnd(prefix) ?? prefix]);
+  return [...starts, ...boundaries.filter((border) => ranges.some((range) => inInterval(border, range)))];
 }
 
-function explain(
+function rejectionDetail(
   machine: Machine,
   key: string,
   { rules, others }: { readonly rules: readonly LockRule[]; readonly others: readonly LockRecord[] },

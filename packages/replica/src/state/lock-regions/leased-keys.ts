@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { prefixEnd } from '@skerry/api';
-import { leasedBy } from '../leases/lease-owner.ts';
+import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { Machine } from '../machine.ts';
 import { isGone } from '../regions/ended-logs.ts';
 import { bytesToDecode, mayBeLeased, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
@@ -15,7 +15,7 @@ const frontEndLease = /^(?:etcd|consul)\./;
 /** A leased key, or `unknown` if there are too many keys to rule one out. */
 export type LeasedKey = { readonly key: string } | 'unknown' | null;
 
-interface Keys {
+interface KeyFilter {
   readonly prefix: string;
   readonly includes: (key: string) => boolean;
 }
@@ -32,21 +32,23 @@ export class LeasedKeys {
   }
 
   /** A key that is attached to a lease of this region. */
-  local(kind: 'all' | 'frontEnd', keys: Keys): LeasedKey {
-    const counts = (lease: string | null): boolean => lease !== null && (kind === 'all' || frontEndLease.test(lease));
+  findLocal(kind: 'all' | 'frontEnd', keys: KeyFilter): LeasedKey {
+    const isRelevant = (lease: string | null): boolean =>
+      lease !== null && (kind === 'all' || frontEndLease.test(lease));
     if (this.#index === undefined) this.#index = this.#readIndex();
-    if (this.#index === null) return this.#scan(keys, (_, { lease }) => counts(lease));
+    if (this.#index === null) return this.#scan(keys, (_, { lease }) => isRelevant(lease));
     return (
-      this.#index.find(({ key, lease }) => key.startsWith(keys.prefix) && counts(lease) && keys.includes(key)) ?? null
+      this.#index.find(({ key, lease }) => key.startsWith(keys.prefix) && isRelevant(lease) && keys.includes(key)) ??
+      null
     );
   }
 
   /** A key that one of `regions` wrote with a lease, as far as this region has replicated it. */
-  remote(regions: readonly RegionId[], keys: Keys): LeasedKey {
+  findRemote(regions: readonly RegionId[], keys: KeyFilter): LeasedKey {
     if (regions.length === 0) return null;
     const { header, regions: known } = this.#machine;
     return this.#scan(keys, (key, record) => {
-      const origin = leasedBy(key, record);
+      const origin = leaseOriginOf(key, record);
       if (origin === null || isGone(origin, { header, region: known.own })) return false;
       return regions.some((region) => region === header.origins.get(origin)?.region);
     });
@@ -62,7 +64,7 @@ export class LeasedKeys {
     return index.length > leaseScanMax ? null : index;
   }
 
-  #scan({ prefix, includes }: Keys, isLeased: (key: string, record: KeyRecord) => boolean): LeasedKey {
+  #scan({ prefix, includes }: KeyFilter, isLeased: (key: string, record: KeyRecord) => boolean): LeasedKey {
     const { store, keys, header } = this.#machine;
     const end = prefixEnd(prefix);
     const range = { from: keys.user(prefix), to: end === null ? keys.userTo : keys.user(end) };

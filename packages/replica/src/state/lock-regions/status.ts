@@ -23,19 +23,20 @@ function statusOf(rule: LockRule, { stored, next, view }: LockState): LockRegion
   const acceptedIn = regionsWhere((record) => isAccepting(claimOn(record, prefix)));
   const region = lockRegionOf(next.rules, prefix);
   const wanted = region === anyRegion ? all : region === null ? [] : [region];
-  const settled = regionsWhere((record) => {
+  const inEffect = regionsWhere((record) => {
     const known = longestMatch(record.rules, prefix);
     const isCurrent = known?.prefix === prefix && compareRules(known, rule) === 0;
     return isCurrent && known.claim === (region === anyRegion ? 'shared' : 'exclusive');
   });
   const status = { prefix, region: rule.region, acceptedIn };
-  if (wanted.length === 0 ? acceptedIn.length === 0 : wanted.every((one) => settled.includes(one)))
+  if (wanted.length === 0 ? acceptedIn.length === 0 : wanted.every((one) => inEffect.includes(one)))
     return { ...status, pending: null };
   if (region !== null && region !== anyRegion && !all.includes(region))
     return { ...status, pending: `${region} is evicted; assign the prefix to another region` };
-  const level = regionsWhere((record) => sameRules(record.rules, next.rules));
-  const lacking = all.filter((one) => !level.includes(one));
-  if (lacking.length > 0) return { ...status, pending: `waiting for ${lacking.join(', ')} to confirm the rule` };
+  const confirmed = regionsWhere((record) => sameRules(record.rules, next.rules));
+  const unconfirmed = all.filter((one) => !confirmed.includes(one));
+  if (unconfirmed.length > 0)
+    return { ...status, pending: `waiting for ${unconfirmed.join(', ')} to confirm the rule` };
   const holders = regionsWhere((record) =>
     region === anyRegion
       ? claimOn(record, prefix) === 'exclusive'
@@ -44,6 +45,6 @@ function statusOf(rule: LockRule, { stored, next, view }: LockState): LockRegion
   const pending =
     holders.length > 0
       ? `waiting for ${holders.join(', ')} to give up the prefix, which requires that no key under it has a lease there`
-      : `waiting for ${wanted.filter((one) => !settled.includes(one)).join(', ')} to catch up with the other regions`;
+      : `waiting for ${wanted.filter((one) => !inEffect.includes(one)).join(', ')} to catch up with the other regions`;
   return { ...status, pending };
 }

@@ -3,7 +3,7 @@ import { equalStamps, registerValue, valueStamp, type Stamp } from '@skerry/crdt
 import { prefixEnd } from '@skerry/api';
 import type { StorageReader } from '../../ports/storage.ts';
 import { hex, type StateKeys } from '../../store/keys.ts';
-import { lockRegionsFeature, noteFeature } from '../features.ts';
+import { lockRegionsFeature, recordFeature } from '../features.ts';
 import { deleteKey, valueAt, type Machine } from '../machine.ts';
 import { decoded, encoded, list, node } from '../record.ts';
 import { decodeKeyRecord } from '../values/key-record.ts';
@@ -20,7 +20,7 @@ const frontEndPrefix = '\u0000skerry/front-ends/';
 const nodesLayout = list(node);
 
 /** The region's own record is read for every guarded write, and changes rarely. */
-const decodedOwn: WeakMap<Machine, { readonly stamp: Stamp; readonly record: LockRecord }> = new WeakMap();
+const ownRecordCache: WeakMap<Machine, { readonly stamp: Stamp; readonly record: LockRecord }> = new WeakMap();
 
 function keyOf({ region, origin }: Incarnation): string {
   return `${recordPrefix}${region}/${hex(origin, 12)}`;
@@ -41,10 +41,10 @@ export function ownRecord(machine: Machine): LockRecord | null {
   const bytes = registerValue(value);
   if (value === null || bytes === null) return null;
   const stamp = valueStamp(value);
-  const known = decodedOwn.get(machine);
-  if (known !== undefined && equalStamps(known.stamp, stamp)) return known.record;
+  const cached = ownRecordCache.get(machine);
+  if (cached !== undefined && equalStamps(cached.stamp, stamp)) return cached.record;
   const record = decoded(lockRecordLayout, bytes);
-  decodedOwn.set(machine, { stamp, record });
+  ownRecordCache.set(machine, { stamp, record });
   return record;
 }
 
@@ -82,14 +82,14 @@ export function readLockState(machine: Machine): LockState {
     isEvicted: (region) => header.regions.get(region)?.evicted === true,
     hasApplied: (positions) =>
       [...positions].every(([origin, sequence]) => origin === header.origin || regions.taken(origin) >= sequence),
-    hasLeases: (kind, prefix, includes) => leasedKeys.local(kind, { prefix, includes }) !== null,
+    hasLeases: (kind, prefix, includes) => leasedKeys.findLocal(kind, { prefix, includes }) !== null,
   };
   const stored = ownRecord(machine);
   return { stored, next: nextRecord(stored ?? blankRecord(incarnationOf(machine)), view), view, leasedKeys };
 }
 
 /** True if {@link saveLockState} has something to write. A cluster without rules stores nothing. */
-export function isLockStateDue({ stored, next, view }: LockState): boolean {
+export function hasUnsavedLockState({ stored, next, view }: LockState): boolean {
   if (next.rules.length === 0) return false;
   if (stored === null || view.records.some(({ region }) => region === next.region)) return true;
   const [before, after] = [encoded(lockRecordLayout, stored), encoded(lockRecordLayout, next)];
@@ -98,7 +98,7 @@ export function isLockStateDue({ stored, next, view }: LockState): boolean {
 
 /** Writes the next record. It has the rules of the region's earlier incarnations, whose claims have ended with them. */
 export function saveLockState(machine: Machine, state: LockState): void {
-  if (!isLockStateDue(state)) return;
+  if (!hasUnsavedLockState(state)) return;
   const { next, view } = state;
   write(machine, keyOf(next), encoded(lockRecordLayout, { ...next, positions: machine.values.own.positions() }));
   for (const earlier of view.records) if (earlier.region === next.region) deleteKey(machine, keyOf(earlier));
@@ -122,6 +122,6 @@ function write({ values }: Machine, key: string, value: Uint8Array): void {
 
 /** Notes that the log holds a lock-region command. Returns false if the partition has split, since the records need a single log. */
 export function beginLockCommand({ header }: Machine): boolean {
-  noteFeature(lockRegionsFeature, header);
+  recordFeature(lockRegionsFeature, header);
   return header.split.modulus === 0;
 }

@@ -23,7 +23,7 @@ export class Budget {
     this.#resultBytesMax = resultBytesMax;
   }
 
-  scan(keys = 1): void {
+  chargeScan(keys = 1): void {
     this.#scannedKeys += keys;
     if (this.#scannedKeys > scannedKeysMax)
       throw new BudgetExceeded(
@@ -31,7 +31,7 @@ export class Budget {
       );
   }
 
-  delete(key: string): void {
+  chargeDelete(key: string): void {
     this.#deletedKeyBytes += utf8Length(key);
     if (++this.#deletedKeys > deletedKeysMax)
       throw new BudgetExceeded(`the request deletes more than ${deletedKeysMax} keys at once; delete smaller ranges`);
@@ -41,7 +41,7 @@ export class Budget {
       );
   }
 
-  report(entry: KeyState): KeyState {
+  chargeResult(entry: KeyState): KeyState {
     this.#resultBytes += keyStateBytes(entry);
     this.requireRoom(0);
     return entry;

@@ -10,7 +10,7 @@ const absent: KeyState = { key: '', value: null, createRevision: 0, modRevision:
 /** Whether a condition holds for one register of its interval, or for an empty interval if `state` is null. */
 export function holdsFor(machine: Machine, { relation, operand, ifEmpty }: Condition, state: KeyState | null): boolean {
   if (state === null && (ifEmpty !== undefined || operand.kind === 'value')) return ifEmpty === true;
-  return isRelated(orderOf(machine, state ?? absent, operand), relation);
+  return satisfies(compareToOperand(machine, state ?? absent, operand), relation);
 }
 
 /** Whether a compare of a native transaction holds in the committed state. It sees values of every type. */
@@ -22,11 +22,11 @@ export function compareHolds(machine: Machine, compare: Compare): boolean {
     return (type === null || type === 'register') && sameValue(registerValue(current), compare.equals);
   }
   const version = current === null || isTombstone(current) ? '' : stampToText(valueStamp(current));
-  return isRelated(compareText(version, compare.version ?? ''), compare.relation);
+  return satisfies(compareText(version, compare.version ?? ''), compare.relation);
 }
 
 /** Negative if the key's field is below the operand, 0 if it is equal, and positive if it is above. */
-function orderOf(machine: Machine, state: KeyState, operand: Operand): number {
+function compareToOperand(machine: Machine, state: KeyState, operand: Operand): number {
   switch (operand.kind) {
     case 'value':
       return compareBytes(state.value ?? emptyBytes, operand.value);
@@ -41,7 +41,7 @@ function orderOf(machine: Machine, state: KeyState, operand: Operand): number {
   }
 }
 
-function isRelated(order: number, relation: Relation): boolean {
+function satisfies(order: number, relation: Relation): boolean {
   switch (relation) {
     case '=':
       return order === 0;

@@ -12,9 +12,9 @@ import type {
   StepFailureReason,
   StepResult,
 } from '@skerry/api';
-import { scanInterval, statesIn, unreadable, type States } from '../history/interval-reader.ts';
+import { scanInterval, statesIn, revisionErrorOf, type KeyStateScan } from '../history/interval-reader.ts';
 import { Selector } from '../history/selection.ts';
-import { afterLock, afterPut, afterUnlock } from '../leases/holding.ts';
+import { attachmentAfterLock, attachmentAfterPut, attachmentAfterUnlock } from '../leases/holding.ts';
 import type { Machine } from '../machine.ts';
 import type { Budget } from './budget.ts';
 import { compareHolds, holdsFor } from './conditions.ts';
@@ -49,7 +49,7 @@ const noEntries: StepResult = { kind: 'entries', entries: [], count: 0, more: fa
 /** Each step through a key's history decodes a chunk, which takes as long as scanning this many keys. */
 const pastValueCost = 16;
 
-const holdingFailures = {
+const attachmentFailures = {
   noLease: 'leaseNotFound',
   noSession: 'sessionNotFound',
   lockDelay: 'lockDelay',
@@ -80,14 +80,14 @@ export class Evaluation {
   run(steps: readonly Step[]): this {
     for (const step of steps) {
       if (step.kind === 'branch') {
-        const succeeded = step.conditions.every((condition) => this.#heldInitially(condition));
+        const succeeded = step.conditions.every((condition) => this.#wasTrueInitially(condition));
         this.results.push({ kind: 'branch', succeeded });
         this.run(succeeded ? step.then : step.otherwise);
         continue;
       }
-      const end = this.#runStep(step);
-      if ('reason' in end) this.failures.push({ step: this.results.length + this.failures.length, ...end });
-      else this.results.push(end);
+      const outcome = this.#runStep(step);
+      if ('reason' in outcome) this.failures.push({ step: this.results.length + this.failures.length, ...outcome });
+      else this.results.push(outcome);
     }
     return this;
   }
@@ -102,7 +102,7 @@ export class Evaluation {
         return this.#read(step.read);
       case 'assert': {
         const { holds, state } = this.#check(step.condition, this.overlay.statesIn(step.condition.interval));
-        return holds ? this.#report(withoutValue(state)) : this.#violation(state);
+        return holds ? this.#resultOf(withoutValue(state)) : this.#violation(state);
       }
       case 'lock':
         return this.#lock(step);
@@ -119,38 +119,43 @@ export class Evaluation {
   #put(step: PutStep & { readonly isNative?: true }): Result | Failure {
     const { key, report, isNative = false } = step;
     const before = this.overlay.contentsOf(key);
-    const holding = this.#holdingAfter(step, before);
-    if (typeof holding === 'string') return failure(holdingFailures[holding]);
+    const attachment = this.#attachmentAfter(step, before);
+    if (typeof attachment === 'string') return failure(attachmentFailures[attachment]);
     const refusal = this.#refusalOfWrite(before, step.value);
     if (refusal !== null) return refusal;
     const value = step.value ?? before.value;
     if (value === null || (step.keepLease === true && before.type === null)) return failure('keyNotFound');
     const previous = report === 'previous' ? this.overlay.stateOf(key) : null;
     const flags = step.value === null ? before.flags : flagsOf(step);
-    const write = this.overlay.put(key, before, { value, flags, holding, namedLease: step.lease ?? null, isNative });
+    const write = this.overlay.put(key, before, { value, flags, attachment, namedLease: step.lease ?? null, isNative });
     if (isNative) return { kind: 'native', key, isRead: false, write };
-    return this.#report(report === 'written' ? withoutValue(this.overlay.stateOf(key)) : previous);
+    return this.#resultOf(report === 'written' ? withoutValue(this.overlay.stateOf(key)) : previous);
   }
 
-  #holdingAfter(step: PutStep & { readonly isNative?: true }, before: Contents): ReturnType<typeof afterPut> {
+  #attachmentAfter(
+    step: PutStep & { readonly isNative?: true },
+    before: Contents,
+  ): ReturnType<typeof attachmentAfterPut> {
     const { lease = null } = step;
     if (step.keepLease === true) return { lease: before.lease, lockIndex: 0 };
     // Logs of earlier versions attach keys to a lease that has expired but is not yet removed.
     if (step.isNative === true && lease !== null)
       return this.#machine.leases.find(lease) === null ? 'noLease' : { lease, lockIndex: 0 };
-    return afterPut(this.#machine, before, lease);
+    return attachmentAfterPut(this.#machine, before, lease);
   }
 
   #lock(step: LockStep): Result | Failure {
     const { key, value } = step;
     const before = this.overlay.contentsOf(key);
-    const holding =
-      step.action === 'acquire' ? afterLock(this.#machine, step, before) : afterUnlock(before, step.session);
-    if (typeof holding === 'string') return failure(holdingFailures[holding]);
+    const attachment =
+      step.action === 'acquire'
+        ? attachmentAfterLock(this.#machine, step, before)
+        : attachmentAfterUnlock(before, step.session);
+    if (typeof attachment === 'string') return failure(attachmentFailures[attachment]);
     const refusal = this.#refusalOfWrite(before, value);
     if (refusal !== null) return refusal;
-    this.overlay.put(key, before, { value, flags: flagsOf(step), holding, namedLease: null, isNative: false });
-    return this.#report(withoutValue(this.overlay.stateOf(key)));
+    this.overlay.put(key, before, { value, flags: flagsOf(step), attachment, namedLease: null, isNative: false });
+    return this.#resultOf(withoutValue(this.overlay.stateOf(key)));
   }
 
   /** The node that received the request checked the size too, but the leader's limit can differ. */
@@ -166,10 +171,10 @@ export class Evaluation {
     const entries: KeyState[] = [];
     for (const state of this.overlay.statesIn(interval)) {
       if (state === undefined) continue;
-      this.#budget.scan();
-      this.#budget.delete(state.key);
+      this.#budget.chargeScan();
+      this.#budget.chargeDelete(state.key);
       keys.push(state.key);
-      if (report === 'previous') entries.push(this.#budget.report(state));
+      if (report === 'previous') entries.push(this.#budget.chargeResult(state));
     }
     for (const key of keys) this.overlay.delete(key);
     return { kind: 'entries', entries, count: keys.length, more: false };
@@ -177,30 +182,30 @@ export class Evaluation {
 
   #read(read: IntervalRead): Result | Failure {
     const { revision = null } = read;
-    const problem = revision === null ? null : unreadable(this.#machine.header.history, revision);
+    const problem = revision === null ? null : revisionErrorOf(this.#machine.header.history, revision);
     if (problem !== null) return failure(problem);
     const selector = new Selector(read);
     for (const state of revision === null ? this.overlay.statesIn(read) : this.#pastStates(read, revision)) {
       if (state === undefined) continue;
-      this.#budget.scan();
+      this.#budget.chargeScan();
       // A purge has erased the value.
       if (state.value === null && read.keysOnly !== true && read.countOnly !== true) return failure('compacted');
       selector.add(state);
       this.#budget.requireRoom(selector.bytes);
     }
     const { entries, count, more } = selector.result();
-    return { kind: 'entries', entries: entries.map((entry) => this.#budget.report(entry)), count, more };
+    return { kind: 'entries', entries: entries.map((entry) => this.#budget.chargeResult(entry)), count, more };
   }
 
-  *#pastStates(read: IntervalRead, revision: number): States {
-    const onKey = (isUnchanged: boolean): void => this.#budget.scan(isUnchanged ? 1 : pastValueCost);
+  *#pastStates(read: IntervalRead, revision: number): KeyStateScan {
+    const onKey = (isUnchanged: boolean): void => this.#budget.chargeScan(isUnchanged ? 1 : pastValueCost);
     for (const state of scanInterval(this.#machine, read, { revision, onKey })) {
-      if (state === undefined) this.#budget.scan(pastValueCost);
+      if (state === undefined) this.#budget.chargeScan(pastValueCost);
       yield state;
     }
   }
 
-  #heldInitially(condition: Condition | Compare): boolean {
+  #wasTrueInitially(condition: Condition | Compare): boolean {
     if ('kind' in condition) return compareHolds(this.#machine, condition);
     return this.#check(condition, statesIn(this.#machine, condition.interval, null)).holds;
   }
@@ -213,25 +218,25 @@ export class Evaluation {
 
   #violation(state: KeyState | null): Failure {
     const found = withoutValue(state);
-    return { reason: 'condition', found: found && this.#budget.report(found) };
+    return { reason: 'condition', found: found && this.#budget.chargeResult(found) };
   }
 
   /** `state` is the first register that violates the condition, or else the first one of the interval. */
-  #check(condition: Condition, states: States): { holds: boolean; state: KeyState | null } {
+  #check(condition: Condition, states: KeyStateScan): { holds: boolean; state: KeyState | null } {
     let first: KeyState | null = null;
     for (const state of states) {
       if (state === undefined) continue;
-      this.#budget.scan();
+      this.#budget.chargeScan();
       if (!holdsFor(this.#machine, condition, state)) return { holds: false, state };
       first ??= state;
     }
     return { holds: first !== null || holdsFor(this.#machine, condition, null), state: first };
   }
 
-  #report(entry: KeyState | null): StepResult {
+  #resultOf(entry: KeyState | null): StepResult {
     return entry === null
       ? noEntries
-      : { kind: 'entries', entries: [this.#budget.report(entry)], count: 1, more: false };
+      : { kind: 'entries', entries: [this.#budget.chargeResult(entry)], count: 1, more: false };
   }
 }
 

@@ -1,12 +1,12 @@
 import { allSteps, conditionsOf, type KeyInterval, type ProgramStep } from '@skerry/api';
-import { lonePutKeyOf } from './shape.ts';
+import { singlePutKeyOf } from './shape.ts';
 
 /**
  * The intervals that only their lock region may write. A condition guards the writes of every branch, so that a client in another region
  * is refused whichever branch the local copy would choose. Without conditions, only writes that name a lease or session are guarded.
  */
 export function guardedIntervals(steps: readonly ProgramStep[]): KeyInterval[] {
-  if (lonePutKeyOf(steps) !== null) return [];
+  if (singlePutKeyOf(steps) !== null) return [];
   const all = allSteps(steps);
   const isConditional = all.some((step) => conditionsOf(step).length > 0);
   const intervals: KeyInterval[] = [];

@@ -12,7 +12,7 @@ import {
   type StepResult,
 } from '@skerry/api';
 import {
-  absentable,
+  undefinable,
   bool,
   bytes,
   count,
@@ -38,21 +38,21 @@ const signed: Field<number> = {
   read: (r) => (r.bool() ? -r.varint() : r.varint()),
 };
 
-const intervalFields: Fields<KeyInterval> = { key: text, end: absentable(text) };
+const intervalFields: Fields<KeyInterval> = { key: text, end: undefinable(text) };
 const interval = record<KeyInterval>(intervalFields);
 
 const read = record<IntervalRead>({
   ...intervalFields,
-  revision: absentable(count),
-  limit: absentable(count),
+  revision: undefinable(count),
+  limit: undefinable(count),
   keysOnly: flag,
   countOnly: flag,
-  sortBy: absentable(oneOf('sort target', sortTargets)),
+  sortBy: undefinable(oneOf('sort target', sortTargets)),
   descending: flag,
-  minModRevision: absentable(count),
-  maxModRevision: absentable(count),
-  minCreateRevision: absentable(count),
-  maxCreateRevision: absentable(count),
+  minModRevision: undefinable(count),
+  maxModRevision: undefinable(count),
+  minCreateRevision: undefinable(count),
+  maxCreateRevision: undefinable(count),
 });
 
 const condition = record<Condition>({
@@ -66,7 +66,7 @@ const condition = record<Condition>({
     leaseNumber: [4, { decimal: text }],
     session: [5, { session: text }],
   }),
-  ifEmpty: absentable(bool),
+  ifEmpty: undefinable(bool),
 });
 
 /** A put without options is the most common step, and has a short form under this tag. */
@@ -87,14 +87,17 @@ const anyStep: Field<ProgramStep> = union<ProgramStep>('step', {
     {
       key: text,
       value: optional(bytes),
-      lease: absentable(text),
+      lease: undefinable(text),
       keepLease: flag,
-      flags: absentable(text),
-      onlyIf: absentable(condition),
-      report: absentable(oneOf('report', ['previous', 'written'] as const)),
+      flags: undefinable(text),
+      onlyIf: undefinable(condition),
+      report: undefinable(oneOf('report', ['previous', 'written'] as const)),
     },
   ],
-  delete: [2, { interval, onlyIf: absentable(condition), report: absentable(oneOf('report', ['previous'] as const)) }],
+  delete: [
+    2,
+    { interval, onlyIf: undefinable(condition), report: undefinable(oneOf('report', ['previous'] as const)) },
+  ],
   branch: [3, { conditions: list(condition), then: stepsLayout, otherwise: stepsLayout }],
   assert: [4, { condition }],
   lock: [
@@ -103,7 +106,7 @@ const anyStep: Field<ProgramStep> = union<ProgramStep>('step', {
       action: oneOf('action', ['acquire', 'release']),
       key: text,
       value: bytes,
-      flags: absentable(text),
+      flags: undefinable(text),
       session: text,
     },
   ],
@@ -115,9 +118,9 @@ const keyState = record<KeyState>({
   createRevision: count,
   modRevision: count,
   changeCount: count,
-  lease: absentable(text),
-  flags: absentable(text),
-  lockIndex: absentable(count),
+  lease: undefinable(text),
+  flags: undefinable(text),
+  lockIndex: undefinable(count),
 });
 
 /** How a program ended. It has written nothing if there are failures. */

@@ -1,7 +1,7 @@
 import { inInterval, type KeyInterval, type KeyState } from '@skerry/api';
 import { assert, compareText } from '@skerry/base';
 import { registerFlags, registerValue, valueType, type Stamp, type ValueType } from '@skerry/crdt';
-import { currentState, statesIn, type States } from '../history/interval-reader.ts';
+import { currentState, statesIn, type KeyStateScan } from '../history/interval-reader.ts';
 import { putRegister, type LeaseAttachment } from '../leases/holding.ts';
 import { deleteKey, type Machine } from '../machine.ts';
 import type { Budget } from './budget.ts';
@@ -31,7 +31,7 @@ export interface Write extends Contents {
 export interface Put {
   readonly value: Uint8Array;
   readonly flags: bigint;
-  readonly holding: LeaseAttachment;
+  readonly attachment: LeaseAttachment;
   readonly namedLease: string | null;
   readonly isNative: boolean;
 }
@@ -45,9 +45,9 @@ export class Overlay {
   readonly #machine: Machine;
   readonly #budget: Budget;
   readonly #writes: Write[] = [];
-  /** The latest write of each key among the first `#indexed` writes. It is built on demand, so a single put never needs it. */
+  /** The latest write of each key among the first `#indexedCount` writes. It is built on demand, so a single put never needs it. */
   #latest: Map<string, Write> | null = null;
-  #indexed = 0;
+  #indexedCount = 0;
 
   constructor(machine: Machine, budget: Budget) {
     this.#budget = budget;
@@ -79,29 +79,33 @@ export class Overlay {
   }
 
   /** The registers of the interval in key order. The caller skips items that are undefined. */
-  *statesIn(interval: KeyInterval): States {
+  *statesIn(interval: KeyInterval): KeyStateScan {
     if (interval.end === undefined) return yield this.stateOf(interval.key) ?? undefined;
-    this.#budget.scan(this.#latestWrites().size);
+    this.#budget.chargeScan(this.#latestWrites().size);
     const written = [...this.#latestWrites().values()]
       .filter(({ key }) => inInterval(key, interval))
       .sort((a, b) => compareText(a.key, b.key))
       .map((write) => ({ key: write.key, state: this.#stateAfter(write) ?? undefined }));
-    let at = 0;
+    let position = 0;
     for (const state of statesIn(this.#machine, interval, null)) {
       if (state === undefined) continue;
       let isReplaced = false;
-      for (let next = written[at]; next !== undefined && compareText(next.key, state.key) <= 0; next = written[++at]) {
+      for (
+        let next = written[position];
+        next !== undefined && compareText(next.key, state.key) <= 0;
+        next = written[++position]
+      ) {
         isReplaced = next.key === state.key;
         yield next.state;
       }
       if (!isReplaced) yield state;
     }
-    for (const { state } of written.slice(at)) yield state;
+    for (const { state } of written.slice(position)) yield state;
   }
 
   /** `before` is the result of {@link contentsOf}. */
-  put(key: string, before: Contents | Write, { value, flags, holding, namedLease, isNative }: Put): Write {
-    const { lease, lockIndex } = holding;
+  put(key: string, before: Contents | Write, { value, flags, attachment, namedLease, isNative }: Put): Write {
+    const { lease, lockIndex } = attachment;
     const isNew = before.type === null || ('isNew' in before && before.isNew);
     const write: Write = {
       key,
@@ -143,8 +147,8 @@ export class Overlay {
 
   #latestWrites(): Map<string, Write> {
     this.#latest ??= new Map();
-    for (; this.#indexed < this.#writes.length; this.#indexed++) {
-      const write = this.#writes[this.#indexed] as Write;
+    for (; this.#indexedCount < this.#writes.length; this.#indexedCount++) {
+      const write = this.#writes[this.#indexedCount] as Write;
       this.#latest.set(write.key, write);
     }
     return this.#latest;

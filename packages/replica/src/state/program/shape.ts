@@ -7,14 +7,14 @@ export function isPlainPut(step: ProgramStep): step is PutStep & { readonly valu
 }
 
 /** The key of a program that is one plain put, or else null. Most programs are, and need no further analysis. */
-export function lonePutKeyOf(steps: readonly ProgramStep[]): string | null {
+export function singlePutKeyOf(steps: readonly ProgramStep[]): string | null {
   const first = steps[0];
   return steps.length === 1 && first !== undefined && isPlainPut(first) ? first.key : null;
 }
 
 /** The keys that a program names; null if it has a range, whose keys depend on the state. */
 export function singleKeysOf(steps: readonly ProgramStep[]): string[] | null {
-  const key = lonePutKeyOf(steps);
+  const key = singlePutKeyOf(steps);
   if (key !== null) return [key];
   const accesses = programAccesses(steps);
   return accesses.some(({ interval }) => interval.end !== undefined)
@@ -23,7 +23,7 @@ export function singleKeysOf(steps: readonly ProgramStep[]): string[] | null {
 }
 
 /** True if a program can take much longer than its number of steps suggests: it has a range, or reads a past revision. */
-export function scans(steps: readonly ProgramStep[]): boolean {
+export function needsScan(steps: readonly ProgramStep[]): boolean {
   return (
     singleKeysOf(steps) === null ||
     allSteps(steps).some((step) => step.kind === 'read' && step.read.revision !== undefined)
@@ -31,5 +31,5 @@ export function scans(steps: readonly ProgramStep[]): boolean {
 }
 
 export function setsFlags(steps: readonly ProgramStep[]): boolean {
-  return lonePutKeyOf(steps) === null && allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
+  return singlePutKeyOf(steps) === null && allSteps(steps).some((step) => 'flags' in step && step.flags !== '0');
 }

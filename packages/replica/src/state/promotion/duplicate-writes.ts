@@ -15,17 +15,17 @@ import type { Promotion } from './promotion.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { WriteRequest } from '@skerry/crdt';
 import { record, count, optional, encoded, decoded, dot as dotField } from '../record.ts';
-import type { Receipts, WriteName } from './receipts.ts';
+import type { Receipts, ClientWriteId } from './receipts.ts';
 import { mayDropRepeated, type FirstAttempt, type IdempotencyRecords } from '../idempotency.ts';
 import type { Sessions } from '../sessions.ts';
 
-interface Pending extends WriteName {
+interface Pending extends ClientWriteId {
   readonly write: Promotion;
   readonly idempotency?: Idempotency | undefined;
 }
 
 /** The deduplication key of a pending write. Among the writes with the same key, only one takes effect. */
-export function nameOf(pending: Pending): string {
+export function deduplicationKey(pending: Pending): string {
   return deduplicatedBy(pending)?.name ?? `${pending.client}:${pending.sequence}`;
 }
 
@@ -72,13 +72,13 @@ export class DuplicateWrites {
   }
 
   /**
-   * Records that `second` duplicates the write that was promoted under the dot `first`. `committed` is the key's
+   * Records that `duplicate` duplicates the write that was promoted under the dot `first`. `committed` is the key's
    * committed value.
    */
-  add(second: Operation, first: Dot, committed: Value | null): void {
-    const alias = aliasOf(second, first, generationOf(committed, first));
+  add(duplicate: Operation, first: Dot, committed: Value | null): void {
+    const alias = aliasOf(duplicate, first, generationOf(committed, first));
     this.#aliases.add(alias);
-    this.#store.defer(this.#keys.alias(second.dot.replica, second.dot.sequence), encoded(aliasLayout, alias));
+    this.#store.defer(this.#keys.alias(duplicate.dot.replica, duplicate.dot.sequence), encoded(aliasLayout, alias));
   }
 
   /** Drops the alias of a dot whose receipt is being dropped. */
@@ -88,11 +88,11 @@ export class DuplicateWrites {
     this.#store.deferDelete(this.#keys.alias(dot.replica, dot.sequence));
   }
 
-  rename(op: Operation): Operation {
+  resolveAliases(op: Operation): Operation {
     return this.#aliases.rename(op);
   }
 
-  renameContext<R extends WriteRequest>(request: R): R {
+  resolveContext<R extends WriteRequest>(request: R): R {
     if (this.#aliases.isEmpty || !('context' in request) || request.context === null) return request;
     const context: CausalContext = this.#aliases.renameContext(request.context);
     return { ...request, context };
@@ -111,34 +111,35 @@ export class DuplicateWrites {
   /**
    * The operations to apply on top of `committed` for the pending writes of one key, in order and without duplicates.
    */
-  distinct(held: readonly Pending[], committed: Value | null): readonly Operation[] {
-    if (held.length === 0) return [];
-    const here: Map<string, Operation> = new Map();
+  distinctOperations(pendingWrites: readonly Pending[], committed: Value | null): readonly Operation[] {
+    if (pendingWrites.length === 0) return [];
+    const firstByKey: Map<string, Operation> = new Map();
     const aliases = new DotAliases();
     const ops: Operation[] = [];
-    for (const pending of held) {
+    for (const pending of pendingWrites) {
       const { write } = pending;
-      const name = nameOf(pending);
+      const name = deduplicationKey(pending);
       const attempt = this.#firstAttempt(pending);
       const isDone = attempt !== null || this.#sessions.outcomeOf(pending) !== null;
-      const copy = here.get(name);
-      const first = copy?.dot ?? attempt?.dot ?? (isDone ? (this.#receipts.firstOf(pending)?.dot ?? null) : null);
+      const original = firstByKey.get(name);
+      const first =
+        original?.dot ?? attempt?.dot ?? (isDone ? (this.#receipts.findByWriteId(pending)?.dot ?? null) : null);
       if (first !== null && !equalDots(first, write.op.dot)) {
-        const to = copy === undefined ? generationOf(committed, first) : incrementOf(copy).generation;
+        const to = original === undefined ? generationOf(committed, first) : incrementOf(original).generation;
         aliases.add(aliasOf(write.op, first, to));
       }
       // This also skips writes that were fenced.
       if (first !== null || isDone) continue;
-      here.set(name, write.op);
+      firstByKey.set(name, write.op);
       ops.push(write.op);
     }
-    return ops.map((op) => aliases.rename(this.rename(op)));
+    return ops.map((op) => aliases.rename(this.resolveAliases(op)));
   }
 }
 
-function aliasOf(second: Operation, first: Dot, generation: number | null): DotAlias {
-  const { amount, generation: from } = incrementOf(second);
-  return { from: second.dot, to: first, amount, generations: { from, to: generation } };
+function aliasOf(duplicate: Operation, first: Dot, generation: number | null): DotAlias {
+  const { amount, generation: from } = incrementOf(duplicate);
+  return { from: duplicate.dot, to: first, amount, generations: { from, to: generation } };
 }
 
 function incrementOf({ body }: Operation): { readonly amount: bigint; readonly generation: number } {

@@ -34,16 +34,16 @@ it('finds every receipt by its dot and by its write, before and after it is open
   const numbers = { first: 0, next: 0 };
   const receipts = new Receipts(keys, store, numbers);
   const settled = all(3 * receiptsPerPage + 40);
-  for (const one of settled) receipts.settle(one, keyOf(one));
+  for (const one of settled) receipts.add(one, keyOf(one));
   receipts.save();
   for (const opened of [receipts, new Receipts(keys, store, numbers)]) {
     for (const one of settled) {
       expect(opened.find(one.dot)).toEqual(one.receipt);
       expect(opened.keyOf(one.dot)).toBe(keyOf(one));
-      if (one.write !== null) expect(opened.firstOf(one.write)).toEqual(one);
+      if (one.write !== null) expect(opened.findByWriteId(one.write)).toEqual(one);
     }
     expect(opened.find({ replica: replicaId(1), sequence: 100_000 })).toBeNull();
-    expect(opened.firstOf({ client: client(1), sequence: 1 })).toBeNull();
+    expect(opened.findByWriteId({ client: client(1), sequence: 1 })).toBeNull();
   }
 });
 
@@ -52,7 +52,7 @@ it('forgets the oldest by whole pages, never so many that fewer than wanted are 
   const numbers = { first: 0, next: 0 };
   const receipts = new Receipts(keys, store, numbers);
   const settled = all(3 * receiptsPerPage + 40);
-  for (const one of settled) receipts.settle(one, keyOf(one));
+  for (const one of settled) receipts.add(one, keyOf(one));
   const countMax = receiptsPerPage + 10;
   expect([...receipts.trim(countMax, 100_000)]).toEqual(settled.slice(0, 2 * receiptsPerPage));
   expect(receipts.count).toBe(receiptsPerPage + 40);
@@ -66,7 +66,7 @@ it('continues a page that version 0.2 stored without keys', () => {
   store.defer(keys.receipts(0), encodeReceipts(all(3)));
   const numbers = { first: 0, next: 3 };
   const receipts = new Receipts(keys, store, numbers);
-  receipts.settle(receiptOf(3), 'new');
+  receipts.add(receiptOf(3), 'new');
   receipts.save();
   const opened = new Receipts(keys, store, numbers);
   expect(all(4).map(({ dot }) => opened.keyOf(dot))).toEqual([null, null, null, 'new']);

@@ -19,7 +19,7 @@ export interface ReceiptRecord {
 /**
  * Identifies a client's write. If the client retries it at several nodes, each copy has its own dot but the same ID.
  */
-export interface WriteName {
+export interface ClientWriteId {
   readonly client: ClientId;
   readonly sequence: number;
 }
@@ -30,7 +30,7 @@ export interface SettledReceipt {
   readonly dot: Dot;
   readonly receipt: ReceiptRecord;
   /** The client's write that was promoted under this dot. Null for a duplicate and for a rejected write. */
-  readonly write: WriteName | null;
+  readonly write: ClientWriteId | null;
 }
 
 const stampOrNone = optional(stamp);
@@ -78,9 +78,9 @@ export class Receipts {
   readonly #numbers: { first: number; next: number };
   readonly #index: Map<number, PageIndex> = new Map();
   /** The last page, which is not full yet. */
-  #last: SettledReceipt[] = [];
-  #lastKeys: (string | null)[];
-  #lastDirty = false;
+  #lastPage: SettledReceipt[] = [];
+  #lastPageKeys: (string | null)[];
+  #isLastPageDirty = false;
 
   constructor(keys: StateKeys, store: StagedStore, numbers: { first: number; next: number }) {
     this.#keys = keys;
@@ -89,34 +89,34 @@ export class Receipts {
     const lastPage = pageOf(numbers.next);
     for (let page = pageOf(numbers.first); page <= lastPage; page++) {
       const receipts = this.#read(page);
-      for (const one of receipts) this.#note(page, one);
-      if (page === lastPage) this.#last = receipts;
+      for (const entry of receipts) this.#addToIndex(page, entry);
+      if (page === lastPage) this.#lastPage = receipts;
     }
     const known = this.#readKeys(lastPage);
-    this.#lastKeys = this.#last.map((_, position) => known[position] ?? null);
+    this.#lastPageKeys = this.#lastPage.map((_, position) => known[position] ?? null);
   }
 
   get count(): number {
     return this.#numbers.next - this.#numbers.first;
   }
 
-  settle(settled: SettledReceipt, key: string): void {
+  add(settled: SettledReceipt, key: string): void {
     const page = pageOf(this.#numbers.next++);
-    this.#note(page, settled);
-    this.#lastKeys.push(key);
-    this.#last.push(settled);
-    this.#lastDirty = true;
-    if (this.#last.length < receiptsPerPage) return;
+    this.#addToIndex(page, settled);
+    this.#lastPageKeys.push(key);
+    this.#lastPage.push(settled);
+    this.#isLastPageDirty = true;
+    if (this.#lastPage.length < receiptsPerPage) return;
     this.save();
-    this.#last = [];
-    this.#lastKeys = [];
+    this.#lastPage = [];
+    this.#lastPageKeys = [];
   }
 
   /** The key that was written, which access control needs. Null if the receipt is unknown, or version 0.2 settled it. */
   keyOf(dot: Dot): string | null {
     const found = this.#searchDot(dot);
     if (found === null) return null;
-    const keys = found.page === pageOf(this.#numbers.next) ? this.#lastKeys : this.#readKeys(found.page);
+    const keys = found.page === pageOf(this.#numbers.next) ? this.#lastPageKeys : this.#readKeys(found.page);
     return keys[found.position] ?? null;
   }
 
@@ -125,7 +125,7 @@ export class Receipts {
   }
 
   /** The receipt of the copy of a retried write that was promoted first, or null if it is no longer retained. */
-  firstOf({ client, sequence }: WriteName): SettledReceipt | null {
+  findByWriteId({ client, sequence }: ClientWriteId): SettledReceipt | null {
     const found = this.#search(
       ({ clients }) => isWithin(clients.get(client), sequence),
       ({ write }) => write !== null && write.sequence === sequence && write.client === client,
@@ -155,18 +155,21 @@ export class Receipts {
 
   /** Stages the changed page in the store. Call it before the deferred writes enter a batch. */
   save(): void {
-    if (!this.#lastDirty) return;
-    this.#lastDirty = false;
+    if (!this.#isLastPageDirty) return;
+    this.#isLastPageDirty = false;
     const page = pageOf(this.#numbers.next - 1);
-    this.#store.defer(this.#keys.receipts(page), encodeReceipts(this.#last));
-    this.#store.defer(this.#keys.receiptKeys(page), encoded(keysLayout, this.#lastKeys, 32 * this.#lastKeys.length));
+    this.#store.defer(this.#keys.receipts(page), encodeReceipts(this.#lastPage));
+    this.#store.defer(
+      this.#keys.receiptKeys(page),
+      encoded(keysLayout, this.#lastPageKeys, 32 * this.#lastPageKeys.length),
+    );
   }
 
-  #note(page: number, { dot, write }: SettledReceipt): void {
+  #addToIndex(page: number, { dot, write }: SettledReceipt): void {
     let index = this.#index.get(page);
     if (index === undefined) this.#index.set(page, (index = { replicas: new Map(), clients: new Map() }));
-    widen(index.replicas, dot.replica, dot.sequence);
-    if (write !== null) widen(index.clients, write.client, write.sequence);
+    extendRange(index.replicas, dot.replica, dot.sequence);
+    if (write !== null) extendRange(index.clients, write.client, write.sequence);
   }
 
   #searchDot({ replica, sequence }: Dot): Found | null {
@@ -177,13 +180,13 @@ export class Receipts {
   }
 
   /** Searches the pages, newest first. */
-  #search(mayBeOn: (index: PageIndex) => boolean, isIt: (one: SettledReceipt) => boolean): Found | null {
+  #search(mayContain: (index: PageIndex) => boolean, matches: (entry: SettledReceipt) => boolean): Found | null {
     const lastPage = pageOf(this.#numbers.next);
     for (let page = lastPage; page >= pageOf(this.#numbers.first); page--) {
       const index = this.#index.get(page);
-      if (index === undefined || !mayBeOn(index)) continue;
-      const receipts = page === lastPage ? this.#last : this.#read(page);
-      const position = receipts.findIndex(isIt);
+      if (index === undefined || !mayContain(index)) continue;
+      const receipts = page === lastPage ? this.#lastPage : this.#read(page);
+      const position = receipts.findIndex(matches);
       if (position >= 0) return { settled: receipts[position] as SettledReceipt, page, position };
     }
     return null;
@@ -236,20 +239,20 @@ export function decodeReceipts(bytes: Uint8Array): SettledReceipt[] {
   const clients: ClientId[] = [];
   const receipts: SettledReceipt[] = [];
   while (reader.remaining > 0) {
-    const replica = recurring(reader, replicas, () => replicaId(reader.u48()));
+    const replica = readInterned(reader, replicas, () => replicaId(reader.u48()));
     const dot = { replica, sequence: reader.varint() };
     const state = states[reader.u8()];
     if (state === undefined) throw new DecodeError('unknown state of a receipt');
     const receipt = { state, stamp: stampOrNone.read(reader), reason: reasonOrNone.read(reader) };
     const write = reader.bool()
-      ? { client: recurring(reader, clients, () => client.read(reader)), sequence: reader.varint() }
+      ? { client: readInterned(reader, clients, () => client.read(reader)), sequence: reader.varint() }
       : null;
     receipts.push({ dot, receipt, write });
   }
   return receipts;
 }
 
-function recurring<T>(reader: ByteReader, known: T[], read: () => T): T {
+function readInterned<T>(reader: ByteReader, known: T[], read: () => T): T {
   const number = reader.varint();
   if (number > known.length) throw new DecodeError(`number ${number} of ${known.length} names`);
   if (number === known.length) known.push(read());
@@ -260,7 +263,7 @@ function pageOf(number: number): number {
   return Math.floor(number / receiptsPerPage);
 }
 
-function widen<K>(ranges: Map<K, Range>, name: K, sequence: number): void {
+function extendRange<K>(ranges: Map<K, Range>, name: K, sequence: number): void {
   const range = ranges.get(name);
   if (range === undefined) ranges.set(name, { from: sequence, to: sequence });
   else if (sequence > range.to) range.to = sequence;

@@ -6,7 +6,7 @@ import type { MachineParts } from '../machine-parts.ts';
 import type { EntryPosition } from './own-log.ts';
 import { decodeRegionEntry, type RegionEntry } from './region-entry.ts';
 import type { Values } from '../values/values.ts';
-import { isAsNew, type TxnWriteSet, type TxnWrite } from './write-set.ts';
+import { isAtLeastAsNew, type TxnWriteSet, type TxnWrite } from './write-set.ts';
 import { ownPartOf } from './own-part.ts';
 
 /** A log entry that is held back. */
@@ -39,7 +39,7 @@ export class Arrivals {
   readonly #logs: Map<ReplicaId, Map<number, HeldEntry>> = new Map();
   /** For each log and key, the sequence numbers of the held-back entries that write the key, in order. */
   readonly #queuesByKey: Map<string, number[]> = new Map();
-  readonly #byName: Map<string, HeldEntry> = new Map();
+  readonly #byTxnName: Map<string, HeldEntry> = new Map();
   readonly #freed: HeldEntry[];
   #newlyUnblocked: TxnWriteSet[] = [];
   #settled: { dot: Dot; key: string }[] = [];
@@ -49,11 +49,11 @@ export class Arrivals {
     const range = parts.keys.range('w');
     for (const { key, value } of parts.store.scan(range)) {
       const [origin = '', sequence = ''] = key.slice(range.from.length).split('/');
-      const place = { origin: Number.parseInt(origin, 16) as ReplicaId, sequence: Number.parseInt(sequence, 16) };
-      this.#holdBack(place, this.#entryOf(place, value.slice()));
+      const position = { origin: Number.parseInt(origin, 16) as ReplicaId, sequence: Number.parseInt(sequence, 16) };
+      this.#holdBack(position, this.#decode(position, value.slice()));
     }
     const all = [...this.#logs.values()].flatMap((log) => [...log.values()]);
-    this.#freed = all.filter((kept) => kept.whole === undefined && this.#isFirst(kept));
+    this.#freed = all.filter((held) => held.whole === undefined && this.#isAtFront(held));
   }
 
   /** True if some entries were held back only because of keys that a split has since moved to another partition. */
@@ -74,25 +74,25 @@ export class Arrivals {
    * for their other parts.
    */
   takeNewlyUnblocked(): readonly TxnWriteSet[] {
-    const news = this.#newlyUnblocked;
-    if (news.length > 0) this.#newlyUnblocked = [];
-    return news;
+    const unblocked = this.#newlyUnblocked;
+    if (unblocked.length > 0) this.#newlyUnblocked = [];
+    return unblocked;
   }
 
   /** All transactions whose part is at the front of its keys' queues. */
   unblockedTransactions(): readonly TxnWriteSet[] {
-    return Array.from(this.#byName.values()).flatMap((kept) =>
-      kept.whole !== undefined && this.#isFirst(kept) ? [kept.whole] : [],
+    return Array.from(this.#byTxnName.values()).flatMap((held) =>
+      held.whole !== undefined && this.#isAtFront(held) ? [held.whole] : [],
     );
   }
 
   /** The log position of this transaction's held-back part, or null. */
-  placeOf(name: string): EntryPosition | null {
-    return this.#byName.get(name) ?? null;
+  positionOf(name: string): EntryPosition | null {
+    return this.#byTxnName.get(name) ?? null;
   }
 
   isHeldBack(name: string): boolean {
-    return this.#byName.has(name);
+    return this.#byTxnName.has(name);
   }
 
   /**
@@ -110,21 +110,22 @@ export class Arrivals {
   holdsBack(key: string | null, seen: readonly EntryPosition[]): boolean {
     if (this.isEmpty) return false;
     return seen.some(({ origin, sequence }) => {
-      const kept = key === null ? this.#logs.get(origin)?.keys() : this.#queuesByKey.get(queueNameOf(origin, key));
-      const [first = Number.POSITIVE_INFINITY] = kept ?? [];
+      const held = key === null ? this.#logs.get(origin)?.keys() : this.#queuesByKey.get(queueNameOf(origin, key));
+      const [first = Number.POSITIVE_INFINITY] = held ?? [];
       return first <= sequence;
     });
   }
 
   /** Applies the next entry of a log, or holds it back. */
-  take(at: EntryPosition, bytes: Uint8Array, isEnded: boolean): void {
-    const entry = this.#entryOf(at, bytes);
-    const isForced = isEnded && !this.#holdsEnded;
+  receive(at: EntryPosition, bytes: Uint8Array, isEnded: boolean): void {
+    const entry = this.#decode(at, bytes);
+    const isForced = isEnded && !this.#holdsBackEndedLogs;
     if (isForced && !this.isEmpty) this.releaseAll(at.origin);
-    const isBehind = (): boolean => entry.effects.some(({ key }) => this.#queuesByKey.has(queueNameOf(at.origin, key)));
-    if (isForced || (entry.whole === undefined && (this.isEmpty || !isBehind())))
+    const isBlocked = (): boolean =>
+      entry.effects.some(({ key }) => this.#queuesByKey.has(queueNameOf(at.origin, key)));
+    if (isForced || (entry.whole === undefined && (this.isEmpty || !isBlocked())))
       return this.#apply(at, entry, isEnded);
-    this.#parts.store.defer(this.#key(at), bytes.slice());
+    this.#parts.store.defer(this.#storageKey(at), bytes.slice());
     this.#holdBack(at, entry);
   }
 
@@ -136,36 +137,41 @@ export class Arrivals {
    * With `isLate`, a missing key also satisfies a delete. The caller sets it only after a delay, because until then the
    * deleted value may still be in flight.
    */
-  has(name: string, written: TxnWrite, isLate: boolean): boolean {
-    const kept = this.#byName.get(name);
-    if (kept !== undefined) return this.#isFirst(kept);
+  hasWrite(name: string, written: TxnWrite, isLate: boolean): boolean {
+    const held = this.#byTxnName.get(name);
+    if (held !== undefined) return this.#isAtFront(held);
     const { values, header } = this.#parts;
     const current = values.read(written.key)?.value ?? null;
     if (isLate && written.deleted && (current === null || isTombstone(current))) return true;
-    return isAsNew(current === null ? header.collected : valueStamp(current), written);
+    return isAtLeastAsNew(current === null ? header.collected : valueStamp(current), written);
   }
 
   /** Applies this partition's part of a transaction whose parts have all arrived. */
   release(name: string): void {
-    const kept = this.#byName.get(name);
-    if (kept !== undefined) this.#release([kept]);
+    const held = this.#byTxnName.get(name);
+    if (held !== undefined) this.#release([held]);
   }
 
   releaseAll(origin: ReplicaId): void {
-    for (let next = this.#next(origin); next !== undefined; next = this.#next(origin)) this.#release([next]);
+    for (let next = this.#oldestHeld(origin); next !== undefined; next = this.#oldestHeld(origin))
+      this.#release([next]);
   }
 
   releaseEndedLogs(): void {
-    if (this.#holdsEnded) return;
+    if (this.#holdsBackEndedLogs) return;
     for (const origin of [...this.#logs.keys()]) if (this.#parts.isEnded(origin)) this.releaseAll(origin);
   }
 
   /** Drops the held-back entries of a log up to `upTo`, because anti-entropy has delivered their writes. */
   drop(origin: ReplicaId, upTo: number): void {
     const freed = new Set<HeldEntry>();
-    for (let next = this.#next(origin); next !== undefined && next.sequence <= upTo; next = this.#next(origin))
+    for (
+      let next = this.#oldestHeld(origin);
+      next !== undefined && next.sequence <= upTo;
+      next = this.#oldestHeld(origin)
+    )
       for (const one of this.#remove(next)) freed.add(one);
-    this.#release([...freed].filter((one) => this.#isDue(one)));
+    this.#release([...freed].filter((one) => this.#unblock(one)));
   }
 
   /**
@@ -174,16 +180,17 @@ export class Arrivals {
    */
   discard(origin: ReplicaId): void {
     const { store, values } = this.#parts;
-    for (let next = this.#next(origin); next !== undefined; next = this.#next(origin)) {
-      const bytes = store.get(this.#key(next));
-      const effects = bytes === undefined ? [] : this.#entryOf(next, bytes.slice()).effects;
-      for (const { key, op } of effects) values.losers.write(op, { key, reason: 'rejected', winnerStamp: op.stamp });
+    for (let next = this.#oldestHeld(origin); next !== undefined; next = this.#oldestHeld(origin)) {
+      const bytes = store.get(this.#storageKey(next));
+      const effects = bytes === undefined ? [] : this.#decode(next, bytes.slice()).effects;
+      for (const { key, op } of effects)
+        values.conflicts.recordLostWrite(op, { key, reason: 'rejected', winnerStamp: op.stamp });
       this.#remove(next);
     }
   }
 
   clear(): void {
-    for (const log of [...this.#logs.values()]) for (const kept of [...log.values()]) this.#remove(kept);
+    for (const log of [...this.#logs.values()]) for (const held of [...log.values()]) this.#remove(held);
     this.#newlyUnblocked = [];
   }
 
@@ -194,17 +201,17 @@ export class Arrivals {
     return settled;
   }
 
-  get #holdsEnded(): boolean {
+  get #holdsBackEndedLogs(): boolean {
     return this.#parts.header.features.has(safeEvictionFeature);
   }
 
-  #release(due: HeldEntry[]): void {
-    for (let one = due.shift(); one !== undefined; one = due.shift()) {
-      const bytes = this.#parts.store.get(this.#key(one));
+  #release(ready: HeldEntry[]): void {
+    for (let one = ready.shift(); one !== undefined; one = ready.shift()) {
+      const bytes = this.#parts.store.get(this.#storageKey(one));
       if (bytes === undefined || this.#logs.get(one.origin)?.get(one.sequence) !== one) continue;
       const freed = this.#remove(one);
-      this.#apply(one, this.#entryOf(one, bytes.slice()), this.#parts.isEnded(one.origin));
-      due.push(...freed.filter((next) => this.#isDue(next)));
+      this.#apply(one, this.#decode(one, bytes.slice()), this.#parts.isEnded(one.origin));
+      ready.push(...freed.filter((next) => this.#unblock(next)));
     }
   }
 
@@ -215,17 +222,17 @@ export class Arrivals {
     for (const dot of values.applyRemote(entry, at, { region, isEnded })) this.#settled.push(dot);
   }
 
-  #entryOf(at: EntryPosition, bytes: Uint8Array): RegionEntry {
+  #decode(at: EntryPosition, bytes: Uint8Array): RegionEntry {
     const { header, owns } = this.#parts;
     const entry = decodeRegionEntry(bytes);
     return header.split.modulus === 0 ? entry : ownPartOf(entry, at, owns);
   }
 
-  #next(origin: ReplicaId): HeldEntry | undefined {
+  #oldestHeld(origin: ReplicaId): HeldEntry | undefined {
     return this.#logs.get(origin)?.values().next().value;
   }
 
-  #isFirst({ origin, sequence, keys }: HeldEntry): boolean {
+  #isAtFront({ origin, sequence, keys }: HeldEntry): boolean {
     return keys.every((key) => this.#queuesByKey.get(queueNameOf(origin, key))?.[0] === sequence);
   }
 
@@ -233,47 +240,47 @@ export class Arrivals {
    * True if the entry can be applied because no earlier entry blocks it. An unblocked transaction part is instead
    * queued for {@link takeNewlyUnblocked}.
    */
-  #isDue(kept: HeldEntry): boolean {
-    if (!this.#isFirst(kept)) return false;
-    if (kept.whole !== undefined) this.#newlyUnblocked.push(kept.whole);
-    return kept.whole === undefined;
+  #unblock(held: HeldEntry): boolean {
+    if (!this.#isAtFront(held)) return false;
+    if (held.whole !== undefined) this.#newlyUnblocked.push(held.whole);
+    return held.whole === undefined;
   }
 
-  #holdBack({ origin, sequence }: EntryPosition, { effects, whole }: RegionEntry): void {
-    const kept = { origin, sequence, keys: [...new Set(effects.map(({ key }) => key))], whole };
+  #holdBack({ origin, sequence }: EntryPosition, { effects, whole: writeSet }: RegionEntry): void {
+    const held = { origin, sequence, keys: [...new Set(effects.map(({ key }) => key))], whole: writeSet };
     const log = this.#logs.get(origin) ?? new Map<number, HeldEntry>();
-    this.#logs.set(origin, log.set(sequence, kept));
-    for (const key of kept.keys) {
-      const line = this.#queuesByKey.get(queueNameOf(origin, key));
-      if (line === undefined) this.#queuesByKey.set(queueNameOf(origin, key), [sequence]);
-      else line.push(sequence);
+    this.#logs.set(origin, log.set(sequence, held));
+    for (const key of held.keys) {
+      const queue = this.#queuesByKey.get(queueNameOf(origin, key));
+      if (queue === undefined) this.#queuesByKey.set(queueNameOf(origin, key), [sequence]);
+      else queue.push(sequence);
     }
-    if (whole === undefined) return;
-    this.#byName.set(whole.name, kept);
-    if (this.#isFirst(kept)) this.#newlyUnblocked.push(whole);
+    if (writeSet === undefined) return;
+    this.#byTxnName.set(writeSet.name, held);
+    if (this.#isAtFront(held)) this.#newlyUnblocked.push(writeSet);
   }
 
   /** Removes a held-back entry, and returns the entries that are next in the queues of its keys. */
-  #remove(kept: HeldEntry): readonly HeldEntry[] {
-    const { origin, sequence, keys, whole } = kept;
-    this.#parts.store.deferDelete(this.#key(kept));
-    if (whole !== undefined) this.#byName.delete(whole.name);
+  #remove(held: HeldEntry): readonly HeldEntry[] {
+    const { origin, sequence, keys, whole: writeSet } = held;
+    this.#parts.store.deferDelete(this.#storageKey(held));
+    if (writeSet !== undefined) this.#byTxnName.delete(writeSet.name);
     const log = this.#logs.get(origin);
     log?.delete(sequence);
     const freed = new Set<HeldEntry>();
     for (const key of keys) {
       const name = queueNameOf(origin, key);
-      const left = (this.#queuesByKey.get(name) ?? []).filter((one) => one !== sequence);
-      const next = log?.get(left[0] ?? -1);
+      const remaining = (this.#queuesByKey.get(name) ?? []).filter((one) => one !== sequence);
+      const next = log?.get(remaining[0] ?? -1);
       if (next !== undefined) freed.add(next);
-      if (left.length === 0) this.#queuesByKey.delete(name);
-      else this.#queuesByKey.set(name, left);
+      if (remaining.length === 0) this.#queuesByKey.delete(name);
+      else this.#queuesByKey.set(name, remaining);
     }
     if (log?.size === 0) this.#logs.delete(origin);
     return [...freed];
   }
 
-  #key({ origin, sequence }: EntryPosition): string {
+  #storageKey({ origin, sequence }: EntryPosition): string {
     return `${this.#parts.keys.range('w').from}${hex(origin, 12)}/${hex(sequence, 12)}`;
   }
 }

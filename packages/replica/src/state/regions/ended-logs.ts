@@ -15,34 +15,34 @@ export function fullyReplicatedLogs(
   origins: ReadonlyMap<ReplicaId, Pick<OriginState, 'applied' | 'endedAt'>>,
   common: Positions,
 ): ReadonlySet<ReplicaId> {
-  const whole: Map<ReplicaId, Positions> = new Map();
+  const candidates: Map<ReplicaId, Positions> = new Map();
   for (const [origin, { applied, endedAt }] of origins)
-    if (endedAt !== null && common.get(origin) === applied) whole.set(origin, endedAt);
-  for (let before = -1; before !== whole.size;) {
-    before = whole.size;
-    for (const [origin, endedAt] of whole) {
+    if (endedAt !== null && common.get(origin) === applied) candidates.set(origin, endedAt);
+  for (let before = -1; before !== candidates.size;) {
+    before = candidates.size;
+    for (const [origin, endedAt] of candidates) {
       const isMissing = ([log, sequence]: readonly [ReplicaId, number]): boolean =>
-        (common.get(log) ?? 0) < sequence && !whole.has(log);
-      if (Array.from(endedAt).some(isMissing)) whole.delete(origin);
+        (common.get(log) ?? 0) < sequence && !candidates.has(log);
+      if (Array.from(endedAt).some(isMissing)) candidates.delete(origin);
     }
   }
-  return new Set(whole.keys());
+  return new Set(candidates.keys());
 }
 
-interface Known {
+interface LocalRegion {
   readonly header: StateHeader;
   readonly region: RegionId;
 }
 
 /** True if the log's region has started another log, and so will never write to this one again. */
-export function isReplaced(log: ReplicaId, { header, region }: Known): boolean {
+export function isReplaced(log: ReplicaId, { header, region }: LocalRegion): boolean {
   const known = header.origins.get(log);
   if (known === undefined) return false;
   return known.region === region ? log !== header.origin : known.ended || known.endedAt !== null;
 }
 
 /** True if no further entries of the log are awaited, because it was replaced or its region is evicted. */
-export function isGone(log: ReplicaId, known: Known): boolean {
+export function isGone(log: ReplicaId, known: LocalRegion): boolean {
   const { origins, regions } = known.header;
   const region = origins.get(log)?.region;
   return region !== undefined && (isReplaced(log, known) || (regions.get(region)?.outSince ?? null) !== null);

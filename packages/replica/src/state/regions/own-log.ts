@@ -34,10 +34,10 @@ export class OwnLog {
   #effects: Effect[] = [];
   #settled: RegionEntry['settled'][number][] = [];
   #isEmpty = true;
-  #whole: TxnWriteSet | undefined;
+  #writeSet: TxnWriteSet | undefined;
   #purge: PurgedKey | undefined;
-  #leased: number[] | undefined;
-  #skipped: SequenceRange | undefined;
+  #leasedDots: number[] | undefined;
+  #skippedDots: SequenceRange | undefined;
 
   constructor(log: RegionLog, { header, region, partition }: MachineParts) {
     this.#log = log;
@@ -75,8 +75,8 @@ export class OwnLog {
     const header = this.#header;
     const count = dotsToSkip(header);
     if (count === 0) return;
-    this.#skipped = { from: header.lastDot + 1, to: header.lastDot + count };
-    header.context.addRange(header.origin, this.#skipped.from, this.#skipped.to);
+    this.#skippedDots = { from: header.lastDot + 1, to: header.lastDot + count };
+    header.context.addRange(header.origin, this.#skippedDots.from, this.#skippedDots.to);
     header.lastDot += count;
     header.dotTerm = header.term;
   }
@@ -84,7 +84,7 @@ export class OwnLog {
   /** Adds an effect to the current entry. With `isLeased`, other regions delete the value if they evict this region. */
   add(key: string, op: Operation, isLeased = false): void {
     this.#isEmpty = false;
-    if (isLeased) (this.#leased ??= []).push(op.dot.sequence);
+    if (isLeased) (this.#leasedDots ??= []).push(op.dot.sequence);
     if (this.#header.regions.size > 0) this.#effects.push({ key, op });
   }
 
@@ -98,8 +98,8 @@ export class OwnLog {
    * Marks the current command as a part of a cross-partition transaction. It then makes an entry even without effects,
    * because other regions wait for every part.
    */
-  markAsTxnPart(whole: TxnWriteSet): void {
-    this.#whole = whole;
+  markAsTxnPart(writeSet: TxnWriteSet): void {
+    this.#writeSet = writeSet;
   }
 
   purge(purge: PurgedKey): void {
@@ -112,29 +112,29 @@ export class OwnLog {
    * regions.
    */
   endCommand(note: Note | null): void {
-    const whole = this.#whole;
-    if (this.#isEmpty && whole === undefined) return;
+    const writeSet = this.#writeSet;
+    if (this.#isEmpty && writeSet === undefined) return;
     // The range goes into the term's first entry even if that has no dot. A survivor with stale writes is past that position, so it
     // learns of the range only by anti-entropy, which also undoes those writes.
     this.#skipDots();
-    if (this.#header.regions.size > 0) this.#entries.add(this.#entry(note));
+    if (this.#header.regions.size > 0) this.#entries.add(this.#buildEntry(note));
     this.#entryCount++;
-    this.#whole = this.#purge = this.#leased = this.#skipped = undefined;
+    this.#writeSet = this.#purge = this.#leasedDots = this.#skippedDots = undefined;
     this.#isEmpty = true;
     if (this.#effects.length > 0) this.#effects = [];
     if (this.#settled.length > 0) this.#settled = [];
   }
 
-  #entry(note: Note | null): RegionEntry {
-    const entry = { effects: this.#effects, settled: this.#settled, whole: this.#whole };
-    const isNoted = note !== null && this.#effects.length > 0;
-    if (!isNoted && this.#purge === undefined && this.#leased === undefined && this.#skipped === undefined)
+  #buildEntry(note: Note | null): RegionEntry {
+    const entry = { effects: this.#effects, settled: this.#settled, whole: this.#writeSet };
+    const hasNote = note !== null && this.#effects.length > 0;
+    if (!hasNote && this.#purge === undefined && this.#leasedDots === undefined && this.#skippedDots === undefined)
       return entry;
     const fields = {
-      note: isNoted ? note : undefined,
+      note: hasNote ? note : undefined,
       purge: this.#purge,
-      leased: this.#leased,
-      skipped: this.#skipped,
+      leased: this.#leasedDots,
+      skipped: this.#skippedDots,
     };
     if (isFinalized(this.#header.clusterVersion)) return { ...entry, fields };
     return { ...entry, settled: [...entry.settled, ...attachmentDots(fields)] };
@@ -143,11 +143,11 @@ export class OwnLog {
   end(): void {
     const header = this.#header;
     if (header.regions.size > 0 && isFinalized(header.clusterVersion)) header.dotTerm ??= header.term;
-    const own = this.#own();
+    const own = this.#ownState();
     // Entries from before this region knew another region are counted but not stored. One batch can have both kinds.
-    const unlogged = this.#entryCount - this.#entries.count;
-    if (unlogged > 0) {
-      own.applied += unlogged;
+    const unstoredCount = this.#entryCount - this.#entries.count;
+    if (unstoredCount > 0) {
+      own.applied += unstoredCount;
       own.first = own.applied + 1;
     }
     if (this.#entries.count === 0) return;
@@ -158,7 +158,7 @@ export class OwnLog {
 
   /** The position that the current command's entry will have. */
   nextPosition(): EntryPosition {
-    return { origin: this.#header.origin, sequence: this.#own().applied + this.#entryCount + 1 };
+    return { origin: this.#header.origin, sequence: this.#ownState().applied + this.#entryCount + 1 };
   }
 
   /** The applied positions of all logs, including the entries that this batch has made so far. */
@@ -168,7 +168,7 @@ export class OwnLog {
     return positions.set(origin, this.nextPosition().sequence - 1);
   }
 
-  #own(): OriginState {
+  #ownState(): OriginState {
     const { origin, origins } = this.#header;
     let own = origins.get(origin);
     if (own === undefined) {

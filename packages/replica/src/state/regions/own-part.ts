@@ -9,18 +9,18 @@ import type { TxnWriteSet } from './write-set.ts';
  */
 export function ownPartOf(entry: RegionEntry, at: EntryPosition, owns: (key: string) => boolean): RegionEntry {
   const effects = entry.effects.filter(({ key }) => owns(key));
-  const isConcerned = entry.whole?.writes.some(({ key }) => owns(key)) ?? effects.length > 0;
-  if (effects.length === entry.effects.length && (isConcerned || entry.whole === undefined)) return entry;
-  const others = entry.effects.flatMap(({ key, op }) => (owns(key) ? [] : [op.dot]));
+  const isParticipant = entry.whole?.writes.some(({ key }) => owns(key)) ?? effects.length > 0;
+  if (effects.length === entry.effects.length && (isParticipant || entry.whole === undefined)) return entry;
+  const otherDots = entry.effects.flatMap(({ key, op }) => (owns(key) ? [] : [op.dot]));
   return {
     effects,
     fields: entry.fields,
-    settled: [...entry.settled, ...others],
-    whole: isConcerned ? (entry.whole ?? wholeOf(entry, at)) : undefined,
+    settled: [...entry.settled, ...otherDots],
+    whole: isParticipant ? (entry.whole ?? writeSetOfEntry(entry, at)) : undefined,
   };
 }
 
-function wholeOf({ effects }: RegionEntry, { origin, sequence }: EntryPosition): TxnWriteSet {
+function writeSetOfEntry({ effects }: RegionEntry, { origin, sequence }: EntryPosition): TxnWriteSet {
   const writes = effects.map(
     ({ key, op }) => [key, { key, deleted: op.body.type === 'delete', stamp: op.stamp }] as const,
   );

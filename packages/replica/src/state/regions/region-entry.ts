@@ -61,7 +61,7 @@ export interface RegionEntry {
 }
 
 export function encodeRegionEntry(entry: RegionEntry): Uint8Array {
-  return writerOf(entry).finish();
+  return writeEntry(entry).finish();
 }
 
 /** Encodes entries one at a time, in the format of {@link encodeEntryList}. */
@@ -74,7 +74,7 @@ export class EntryListWriter {
   }
 
   add(entry: RegionEntry): void {
-    writerOf(entry).finishInto(this.#body, 'bytes');
+    writeEntry(entry).finishInto(this.#body, 'bytes');
     this.#count++;
   }
 
@@ -89,7 +89,7 @@ export class EntryListWriter {
   }
 }
 
-function writerOf(entry: RegionEntry): ByteWriter {
+function writeEntry(entry: RegionEntry): ByteWriter {
   const writer = new ByteWriter(128);
   writer.varint(entry.effects.length);
   for (const { key, op } of entry.effects) {
@@ -110,9 +110,9 @@ export function decodeRegionEntry(bytes: Uint8Array): RegionEntry {
   const settled = readList(reader, decodeDot);
   if (reader.remaining === 0) return { effects, settled };
   const fields = reader.skipU8(fieldsMark) ? entryFields.read(reader.skip(1)) : undefined;
-  const whole = trailingWriteSet.read(reader);
+  const writeSet = trailingWriteSet.read(reader);
   reader.end();
-  return { effects, settled, ...(whole && { whole }), ...(fields && { fields }) };
+  return { effects, settled, ...(writeSet && { whole: writeSet }), ...(fields && { fields }) };
 }
 
 /** Encodes consecutive entries of a log, for links and storage. */

@@ -87,7 +87,7 @@ export class RegionLog {
     const first = state.applied + 1;
     this.#store.defer(this.#keys.regionLog(origin, first), record);
     state.bytes += record.length;
-    this.#remember(origin, { first, last: first + count - 1, record });
+    this.#cacheInTail(origin, { first, last: first + count - 1, record });
   }
 
   /**
@@ -146,7 +146,7 @@ export class RegionLog {
     }
   }
 
-  #remember(origin: ReplicaId, appended: TailRecord): void {
+  #cacheInTail(origin: ReplicaId, appended: TailRecord): void {
     let tail = this.#tails.get(origin);
     if (tail === undefined || tail.records.at(-1)?.last !== appended.first - 1) {
       tail = { records: [], bytes: 0 };
@@ -155,10 +155,10 @@ export class RegionLog {
     tail.records.push(appended);
     tail.bytes += appended.record.length;
     if (tail.bytes <= 2 * tailBytes) return;
-    let drop = 0;
-    while (tail.bytes > tailBytes && drop < tail.records.length - 1)
-      tail.bytes -= (tail.records[drop++] as TailRecord).record.length;
-    tail.records.splice(0, drop);
+    let dropCount = 0;
+    while (tail.bytes > tailBytes && dropCount < tail.records.length - 1)
+      tail.bytes -= (tail.records[dropCount++] as TailRecord).record.length;
+    tail.records.splice(0, dropCount);
   }
 
   /** The record that holds entry `sequence`, and the later ones. */

@@ -4,7 +4,7 @@ import { Arrivals } from './arrivals.ts';
 import { isGone, fullyReplicatedLogs } from './ended-logs.ts';
 import { requestComparisons } from './uncompared.ts';
 import { isFinalized } from '../cluster-version.ts';
-import { remoteTxnFeature, usesCausalMerge, causalMergeFeature, noteFeature } from '../features.ts';
+import { remoteTxnFeature, usesCausalMerge, causalMergeFeature, recordFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { AdoptedState, LogSegment, NextLog, RegionChange, Reports } from './region-changes.ts';
@@ -99,14 +99,14 @@ export class Regions {
    * The positions that some values reflect although {@link positions} is lower. Such values came by anti-entropy, or
    * overtook a held-back entry.
    */
-  beyondPositions(): Positions {
+  positionsAhead(): Positions {
     const received = Array.from(this.#header.origins, ([origin, { applied }]) => [origin, applied] as const);
     const all = laterPositions(new Map(received), this.#header.ahead?.positions ?? new Map());
     return new Map([...all].filter(([origin, sequence]) => this.applied(origin) < sequence));
   }
 
   /** Records that anti-entropy has merged a value from a region that had applied `positions`. */
-  mergedFrom(positions: Positions): void {
+  recordMergeFrom(positions: Positions): void {
     const header = this.#header;
     if (!isFinalized(header.clusterVersion) || this.unreached(positions).size === 0) return;
     const all = laterPositions(header.ahead?.positions ?? new Map(), positions);
@@ -136,7 +136,7 @@ export class Regions {
   }
 
   /** True if `positions` has reached all positions in the region's recorded report. */
-  isCovered(region: RegionId, positions: Positions): boolean {
+  coversReportOf(region: RegionId, positions: Positions): boolean {
     const wanted = this.#header.regions.get(region)?.report?.positions ?? new Map<ReplicaId, number>();
     return Array.from(wanted).every(([origin, sequence]) => (positions.get(origin) ?? 0) >= sequence);
   }
@@ -186,14 +186,14 @@ export class Regions {
     if (known < 0 || known >= entries.length || state.region !== region) return [];
     header.origins.set(origin, state);
     header.replicaRegions.set(origin, region);
-    const fresh = entries.slice(known);
+    const newEntries = entries.slice(known);
     const isEnded = this.isEnded(origin, region);
-    fresh.forEach((bytes, index) =>
-      this.arrivals.take({ origin, sequence: state.applied + 1 + index }, bytes, isEnded),
+    newEntries.forEach((bytes, index) =>
+      this.arrivals.receive({ origin, sequence: state.applied + 1 + index }, bytes, isEnded),
     );
-    if (!this.arrivals.isEmpty) noteFeature(remoteTxnFeature, header);
-    this.#values.log.append(origin, state, { count: fresh.length, record: encodeEntryList(fresh) });
-    state.applied += fresh.length;
+    if (!this.arrivals.isEmpty) recordFeature(remoteTxnFeature, header);
+    this.#values.log.append(origin, state, { count: newEntries.length, record: encodeEntryList(newEntries) });
+    state.applied += newEntries.length;
     return this.arrivals.takeSettled();
   }
 
@@ -230,14 +230,14 @@ export class Regions {
    * Records the positions that other regions have reported, and trims the log entries that all regions have or that
    * `cuts` names.
    */
-  retain({ reports, cuts }: Reports): void {
+  recordReports({ reports, cuts }: Reports): void {
     const { ahead } = this.#header;
     if (ahead !== undefined && this.unreached(ahead.positions).size === 0) this.#header.ahead = undefined;
     for (const { region, report } of reports) {
       const known = this.#header.regions.get(region);
-      if (known === undefined || known.outSince !== null || this.#wasOffered(report.origin)) continue;
+      if (known === undefined || known.outSince !== null || this.#isObsoleteLog(report.origin)) continue;
       if (known.report !== null && known.report.origin === report.origin && known.report.head > report.head) continue;
-      this.#header.regions.set(region, { ...known, report: laterOf(known.report, report) });
+      this.#header.regions.set(region, { ...known, report: mergeReports(known.report, report) });
       if (!usesCausalMerge(this.#header)) this.#endEarlierLogs(region, report);
       else if (known.report?.origin !== report.origin) {
         this.#endEarlierLogs(region, report);
@@ -290,7 +290,7 @@ export class Regions {
   enableCausalMerge(): void {
     const header = this.#header;
     if (usesCausalMerge(header)) return;
-    noteFeature(causalMergeFeature, header);
+    recordFeature(causalMergeFeature, header);
     const { reseeding } = header;
     if (reseeding !== null && !this.isReplacing()) this.#forgetDots(reseeding.ended);
     else if (reseeding?.stage === 'replaces') this.#forgetOtherRegions();
@@ -366,7 +366,8 @@ export class Regions {
       const known = { header: this.#header, region: this.own };
       // Do not wait for a log from which nothing has arrived, or for the rest of a log that was replaced or whose
       // region is evicted.
-      for (const origin of this.#values.tombstones.awaited()) if (!stable.has(origin)) stable.set(origin, positionMax);
+      for (const origin of this.#values.tombstones.awaitedOrigins())
+        if (!stable.has(origin)) stable.set(origin, positionMax);
       for (const [origin, sequence] of stable)
         if (sequence === this.applied(origin) && isGone(origin, known)) stable.set(origin, positionMax);
       return stable;
@@ -384,14 +385,14 @@ export class Regions {
     for (const [origin, state] of this.#header.origins)
       if (state.endedAt !== null && stable.get(origin) === positionMax) state.endedAt = new Map();
     const { legacyTombstones } = this.#values;
-    const isAnyOut = this.#retainsForEvicted();
-    if (!isAnyOut && legacyTombstones.isAny) legacyTombstones.drop(limit);
+    const retainsForEvicted = this.#retainsForEvicted();
+    if (!retainsForEvicted && legacyTombstones.canDrop) legacyTombstones.drop(limit);
     const highest = this.#values.tombstones.collect(
       stable,
       { untilMs: this.#header.clusterMs - keepMs, limit },
       (key, record) => {
-        this.#values.history.collected(key, record);
-        if (isAnyOut) legacyTombstones.add(key, record.value);
+        this.#values.history.onCollected(key, record);
+        if (retainsForEvicted) legacyTombstones.add(key, record.value);
       },
     );
     if (highest !== null) this.#header.collected = stampMax(this.#header.collected, highest);
@@ -401,11 +402,12 @@ export class Regions {
   canCollect(untilMs: number): boolean {
     const { tombstones, legacyTombstones } = this.#values;
     return (
-      tombstones.isAnyDue(this.stablePositions(), untilMs) || (legacyTombstones.isAny && !this.#retainsForEvicted())
+      tombstones.hasCollectable(this.stablePositions(), untilMs) ||
+      (legacyTombstones.canDrop && !this.#retainsForEvicted())
     );
   }
 
-  /** True if {@link retain} would drop entries that every region has. */
+  /** True if {@link recordReports} would drop entries that every region has. */
   canTrim(): boolean {
     return Array.from(this.#header.origins).some(
       ([origin, state]) => state.bytes > 0 && this.#firstUnacknowledged(origin, state) > state.first,
@@ -422,7 +424,7 @@ export class Regions {
    * entries of such a log.
    */
   isEnded(origin: ReplicaId, region: RegionId): boolean {
-    if (region === this.own || this.isEvicted(region) || this.#wasOffered(origin)) return true;
+    if (region === this.own || this.isEvicted(region) || this.#isObsoleteLog(origin)) return true;
     const report = this.#header.regions.get(region)?.report ?? null;
     return report !== null && report.origin !== origin;
   }
@@ -452,7 +454,7 @@ export class Regions {
    * True if the log has ended or was offered. Its region starts a new log before it is readmitted, so late messages
    * about this log are outdated.
    */
-  #wasOffered(origin: ReplicaId): boolean {
+  #isObsoleteLog(origin: ReplicaId): boolean {
     const state = this.#header.origins.get(origin);
     return state !== undefined && (state.ended || state.offered > 0);
   }
@@ -475,7 +477,7 @@ export class Regions {
 }
 
 /** Merges two reports of a region so that positions never decrease, in whatever order the reports arrive. */
-function laterOf(known: RegionReport | null, report: RegionReport): RegionReport {
+function mergeReports(known: RegionReport | null, report: RegionReport): RegionReport {
   if (known === null || known.origin !== report.origin) return report;
   return { ...report, positions: laterPositions(known.positions, report.positions) };
 }

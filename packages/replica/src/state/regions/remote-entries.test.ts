@@ -428,7 +428,7 @@ describe('what was taken as an offer', () => {
     const context = CausalContext.of([{ replica: origin, sequence: 1 }]);
     const takenAway = UnseenRemovals.empty();
     const observed = [{ replica: origin, sequence: 2 }];
-    takenAway.note('k2', { type: 'delete', parts: [{ type: 'set', observed }] }, context);
+    takenAway.record('k2', { type: 'delete', parts: [{ type: 'set', observed }] }, context);
     const values = ['k1', 'k2', 'k3'].map((key) => ({ key, value: null }));
     machine.apply(
       { kind: 'replaceValues', positions: new Map(), context, values, legacyTombstones: [] },

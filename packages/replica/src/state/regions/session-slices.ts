@@ -11,10 +11,10 @@ export function causalityForSlice(after: Causality, slice: Slice, roots: number)
   if (marks.every((mark) => fromClientForm.rank(mark) === 0)) return after;
   const sliceOf = (mark: (typeof marks)[number]): Slice => fromClientForm.slice(mark, slice.id % roots, roots);
   if (marks.some((mark) => overlaps(sliceOf(mark), slice) && !covers(sliceOf(mark), slice))) return null;
-  const isMeant = (mark: (typeof marks)[number]): boolean => covers(sliceOf(mark), slice);
+  const coversSlice = (mark: (typeof marks)[number]): boolean => covers(sliceOf(mark), slice);
   return {
-    positions: after.positions.filter(isMeant).map((position) => fromClientForm.position(position)),
-    dots: after.dots.filter(isMeant).map((dot) => fromClientForm.dot(dot)),
+    positions: after.positions.filter(coversSlice).map((position) => fromClientForm.position(position)),
+    dots: after.dots.filter(coversSlice).map((dot) => fromClientForm.dot(dot)),
   };
 }
 
@@ -26,7 +26,7 @@ export function isSeenIn({ positions, dots }: Causality, slice: Slice, roots: nu
 /**
  * True if a session's position or dot for the initial partition of `key` belongs to a hash range that contains the key.
  */
-export function isOfKey(mark: { readonly sequence: number }, key: string, roots: number): boolean {
+export function coversKey(mark: { readonly sequence: number }, key: string, roots: number): boolean {
   return hasKey(fromClientForm.slice(mark, partitionOf(key, roots), roots), key);
 }
 
@@ -35,7 +35,7 @@ export function isOfKey(mark: { readonly sequence: number }, key: string, roots:
  * contains the key.
  */
 export function positionsOfKey(positions: Causality['positions'], key: string, roots: number): Causality['positions'] {
-  const own = positions.filter((position) => isOfKey(position, key, roots));
+  const own = positions.filter((position) => coversKey(position, key, roots));
   const rank = Math.max(...own.map((position) => fromClientForm.rank(position)));
   return own.filter((position) => fromClientForm.rank(position) === rank);
 }

@@ -17,12 +17,12 @@ export function requestComparisons(header: StateHeader): void {
 /** Clears the request that was made at Raft index `index`. A later request remains. */
 export function endComparison(header: StateHeader, region: RegionId, index: number): void {
   if (header.uncompared?.get(region) !== index) return;
-  const left = new Map([...header.uncompared].filter(([other]) => other !== region));
-  header.uncompared = left.size === 0 ? undefined : left;
+  const remaining = new Map([...header.uncompared].filter(([other]) => other !== region));
+  header.uncompared = remaining.size === 0 ? undefined : remaining;
 }
 
 /** True if a live part of the value is no later than a collected tombstone. */
 export function predates({ parts }: Value, collected: Stamp): boolean {
-  const alone = parts.map((part) => ({ parts: [part] }));
-  return alone.some((one) => !isTombstone(one) && compareStamps(valueStamp(one), collected) <= 0);
+  const singleParts = parts.map((part) => ({ parts: [part] }));
+  return singleParts.some((one) => !isTombstone(one) && compareStamps(valueStamp(one), collected) <= 0);
 }

@@ -48,6 +48,6 @@ export const trailingWriteSet: Field<TxnWriteSet | undefined> = {
  * True if a value with the timestamp `candidate` is the transaction's write or a later one. The `replica` field is
  * ignored, because a leased write may have a lease mark there.
  */
-export function isAsNew(candidate: Stamp, { stamp: written }: TxnWrite): boolean {
+export function isAtLeastAsNew(candidate: Stamp, { stamp: written }: TxnWrite): boolean {
   return compareStamps({ ...candidate, replica: written.replica }, written) >= 0;
 }

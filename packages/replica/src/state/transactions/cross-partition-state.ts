@@ -9,7 +9,7 @@ import {
   nameLayout,
   partition,
   preparationFields,
-  textOfName,
+  attemptKey,
   type Ending,
   type Preparation,
   type TxnAttemptName,
@@ -49,10 +49,10 @@ export interface WaitingCommand {
   readonly speaker: ReplicaId;
 }
 
-const touch: Field<LockSet> = record<LockSet>({ writes: list(text), reads: list(text) });
+const lockSetLayout: Field<LockSet> = record<LockSet>({ writes: list(text), reads: list(text) });
 export const preparedLayout: Field<PreparedPart> = record<PreparedPart>({
   preparation: record<Preparation>(preparationFields),
-  touch,
+  touch: lockSetLayout,
 });
 export const decisionLayout: Field<Decision> = record<Decision>({
   name: nameLayout,
@@ -63,7 +63,7 @@ export const decisionLayout: Field<Decision> = record<Decision>({
 export const waitingLayout: Field<WaitingCommand> = record<WaitingCommand>({
   name: text,
   command: bytes,
-  touch,
+  touch: lockSetLayout,
   speaker: replica,
 });
 
@@ -72,88 +72,88 @@ export const waitingLayout: Field<WaitingCommand> = record<WaitingCommand>({
  * that wait for those locks, and the unconfirmed decisions.
  */
 export class CrossPartitionState {
-  /** Both maps are keyed by {@link textOfName}. */
+  /** Both maps are keyed by {@link attemptKey}. */
   readonly prepared: Map<string, PreparedPart> = new Map();
   readonly decisions: Map<string, Decision> = new Map();
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
-  readonly #held: Locks = new Locks();
+  readonly #heldLocks: Locks = new Locks();
   /** The waiting commands in arrival order. */
   #waiting: { readonly number: number; readonly one: WaitingCommand }[] = [];
   readonly #waitingNames: Set<string> = new Set();
-  #waitedFor: Locks = new Locks();
+  #awaitedLocks: Locks = new Locks();
   #hasReleased = false;
-  #changes = 0;
+  #changeCount = 0;
 
   constructor(keys: StateKeys, store: StagedStore) {
     this.#keys = keys;
     this.#store = store;
-    for (const one of this.#stored('l', preparedLayout)) this.#hold(one.value);
-    for (const { value } of this.#stored('i', decisionLayout)) this.decisions.set(textOfName(value.name), value);
-    for (const { rest, value } of this.#stored('u', waitingLayout)) this.#enqueue(Number.parseInt(rest, 16), value);
+    for (const one of this.#readAll('l', preparedLayout)) this.#addPrepared(one.value);
+    for (const { value } of this.#readAll('i', decisionLayout)) this.decisions.set(attemptKey(value.name), value);
+    for (const { rest, value } of this.#readAll('u', waitingLayout)) this.#enqueue(Number.parseInt(rest, 16), value);
   }
 
   /** True if no lock is held or awaited, so that commands need no conflict check. */
   get isIdle(): boolean {
-    return this.#held.isEmpty && this.#waiting.length === 0;
+    return this.#heldLocks.isEmpty && this.#waiting.length === 0;
   }
 
   /** True if there is nothing to send to other partitions. */
-  get isSettled(): boolean {
+  get hasNoOpenTxns(): boolean {
     return this.prepared.size === 0 && this.decisions.size === 0;
   }
 
-  /** True if locks were released since the last call of {@link ready}. */
+  /** True if locks were released since the last call of {@link takeUnblocked}. */
   get hasReleased(): boolean {
     return this.#hasReleased;
   }
 
   /** A counter that rises with each prepare, release and decision. */
-  get changes(): number {
-    return this.#changes;
+  get changeCount(): number {
+    return this.#changeCount;
   }
 
   conflictsWith(wanted: LockSet): boolean {
-    return this.#held.conflictsWith(wanted) || this.#waitedFor.conflictsWith(wanted);
+    return this.#heldLocks.conflictsWith(wanted) || this.#awaitedLocks.conflictsWith(wanted);
   }
 
   /** The keys that are locked or waited for. A write to any of them must wait. */
   lockedKeys(): string[] {
-    return [...this.#held.keys(), ...this.#waitedFor.keys()];
+    return [...this.#heldLocks.keys(), ...this.#awaitedLocks.keys()];
   }
 
-  /** The names of the prepared transactions that may write a key for which `isMeant` is true. */
-  writersOf(isMeant: (key: string) => boolean): string[] {
+  /** The names of the prepared transactions that may write a key for which `matches` is true. */
+  writersOf(matches: (key: string) => boolean): string[] {
     return Array.from(this.prepared).flatMap(
       ([
         text,
         {
           touch: { writes },
         },
-      ]) => (writes.some(isMeant) ? [text] : []),
+      ]) => (writes.some(matches) ? [text] : []),
     );
   }
 
   prepare(one: PreparedPart): void {
-    this.#changes++;
-    this.#hold(one);
-    this.#store.defer(this.#key('l', textOfName(one.preparation.txn)), encode(preparedLayout, one));
+    this.#changeCount++;
+    this.#addPrepared(one);
+    this.#store.defer(this.#key('l', attemptKey(one.preparation.txn)), encode(preparedLayout, one));
   }
 
   release(text: string): void {
     const one = this.prepared.get(text);
     if (one === undefined) return;
     this.prepared.delete(text);
-    this.#held.remove(one.touch);
+    this.#heldLocks.remove(one.touch);
     this.#store.deferDelete(this.#key('l', text));
     this.#hasReleased = true;
-    this.#changes++;
+    this.#changeCount++;
   }
 
   /** Stores a decision, or deletes it once `left` is empty. */
   decide(decision: Decision): void {
-    this.#changes++;
-    const text = textOfName(decision.name);
+    this.#changeCount++;
+    const text = attemptKey(decision.name);
     if (decision.left.length > 0) {
       this.decisions.set(text, decision);
       this.#store.defer(this.#key('i', text), encode(decisionLayout, decision));
@@ -171,41 +171,41 @@ export class CrossPartitionState {
    * Dequeues the commands that are no longer blocked, in order. The caller must apply each one before it takes the
    * next.
    */
-  *ready(): Generator<WaitingCommand, void, undefined> {
+  *takeUnblocked(): Generator<WaitingCommand, void, undefined> {
     this.#hasReleased = false;
     const all = this.#waiting;
-    const still: typeof all = [];
-    const ahead = new Locks();
+    const stillBlocked: typeof all = [];
+    const earlierWaiters = new Locks();
     for (const { number, one } of all) {
-      if (this.#held.conflictsWith(one.touch) || ahead.conflictsWith(one.touch)) {
-        ahead.add(one.touch);
-        still.push({ number, one });
+      if (this.#heldLocks.conflictsWith(one.touch) || earlierWaiters.conflictsWith(one.touch)) {
+        earlierWaiters.add(one.touch);
+        stillBlocked.push({ number, one });
         continue;
       }
       this.#store.deferDelete(this.#key('u', hex(number, 12)));
       this.#waitingNames.delete(one.name);
       yield one;
     }
-    this.#waiting = still;
-    this.#waitedFor = ahead;
+    this.#waiting = stillBlocked;
+    this.#awaitedLocks = earlierWaiters;
   }
 
-  #hold(one: PreparedPart): void {
-    this.prepared.set(textOfName(one.preparation.txn), one);
-    this.#held.add(one.touch);
+  #addPrepared(one: PreparedPart): void {
+    this.prepared.set(attemptKey(one.preparation.txn), one);
+    this.#heldLocks.add(one.touch);
   }
 
   #enqueue(number: number, one: WaitingCommand): void {
     this.#waiting.push({ number, one });
     this.#waitingNames.add(one.name);
-    this.#waitedFor.add(one.touch);
+    this.#awaitedLocks.add(one.touch);
   }
 
   #key(letter: string, rest: string): string {
     return `${this.#keys.range(letter).from}${rest}`;
   }
 
-  #stored<T>(letter: string, layout: Field<T>): { readonly rest: string; readonly value: T }[] {
+  #readAll<T>(letter: string, layout: Field<T>): { readonly rest: string; readonly value: T }[] {
     const range = this.#keys.range(letter);
     return Array.from(this.#store.scan(range), ({ key, value }) => ({
       rest: key.slice(range.from.length),

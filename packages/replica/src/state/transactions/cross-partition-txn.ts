@@ -91,8 +91,8 @@ export const nameLayout: Field<TxnAttemptName> = {
   },
   read(r) {
     const id = commandId.read(r);
-    const both = r.varint();
-    return { id, home: partitionId(both % planUnit), plan: Math.floor(both / planUnit) };
+    const packed = r.varint();
+    return { id, home: partitionId(packed % planUnit), plan: Math.floor(packed / planUnit) };
   },
 };
 
@@ -136,11 +136,11 @@ export function partOf(
   { compares, then, otherwise, places }: CrossPartitionTxn,
   at: PartitionId,
 ): Pick<CrossPartitionTxn, 'compares' | 'then' | 'otherwise'> {
-  const isHere = (index: number): boolean => places[index] === at;
+  const isLocal = (index: number): boolean => places[index] === at;
   return {
-    compares: compares.filter((_, i) => isHere(i)),
-    then: then.filter((_, i) => isHere(compares.length + i)),
-    otherwise: otherwise.filter((_, i) => isHere(compares.length + then.length + i)),
+    compares: compares.filter((_, i) => isLocal(i)),
+    then: then.filter((_, i) => isLocal(compares.length + i)),
+    otherwise: otherwise.filter((_, i) => isLocal(compares.length + then.length + i)),
   };
 }
 
@@ -168,8 +168,8 @@ export function resultsOf(
 ): TxnResult[] {
   const first = compares.length + (branch === 'then' ? 0 : then.length);
   const length = branch === 'then' ? then.length : otherwise.length;
-  const left = new Map(votes.map((vote) => [vote.partition, vote[branch].results.values()] as const));
-  return places.slice(first, first + length).flatMap((place) => left.get(place)?.next().value ?? []);
+  const resultsByPartition = new Map(votes.map((vote) => [vote.partition, vote[branch].results.values()] as const));
+  return places.slice(first, first + length).flatMap((place) => resultsByPartition.get(place)?.next().value ?? []);
 }
 
 /**
@@ -187,15 +187,15 @@ export function writeSetOf(
   const written: Set<PartitionId> = new Set();
   for (const [i, { kind, key }] of txn[branch].entries()) {
     const at = places[first + i] as PartitionId;
-    const promised = stamps.get(at);
-    if ((kind !== 'set' && kind !== 'delete') || promised === undefined) continue;
+    const reservedStamp = stamps.get(at);
+    if ((kind !== 'set' && kind !== 'delete') || reservedStamp === undefined) continue;
     written.add(at);
-    writes.set(key, { key, deleted: kind === 'delete', stamp: promised });
+    writes.set(key, { key, deleted: kind === 'delete', stamp: reservedStamp });
   }
-  return written.size < 2 ? undefined : { name: textOfName(txn), writes: [...writes.values()] };
+  return written.size < 2 ? undefined : { name: attemptKey(txn), writes: [...writes.values()] };
 }
 
-export function textOfName({ id, home, plan }: TxnAttemptName): string {
+export function attemptKey({ id, home, plan }: TxnAttemptName): string {
   return `${hex(home + plan * planUnit, 4)}/${id.client}/${hex(id.sequence, 12)}`;
 }
 

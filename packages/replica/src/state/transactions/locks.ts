@@ -19,15 +19,15 @@ export class Locks {
   }
 
   add({ writes, reads }: LockSet): void {
-    for (const key of writes) this.#at(key).writers++;
-    for (const key of reads) this.#at(key).readers++;
+    for (const key of writes) this.#countsOf(key).writers++;
+    for (const key of reads) this.#countsOf(key).readers++;
   }
 
   remove({ writes, reads }: LockSet): void {
-    for (const key of writes) this.#at(key).writers--;
-    for (const key of reads) this.#at(key).readers--;
+    for (const key of writes) this.#countsOf(key).writers--;
+    for (const key of reads) this.#countsOf(key).readers--;
     for (const key of [...writes, ...reads]) {
-      const { writers, readers } = this.#at(key);
+      const { writers, readers } = this.#countsOf(key);
       if (writers + readers === 0) this.#byKey.delete(key);
     }
   }
@@ -36,16 +36,16 @@ export class Locks {
     return this.#byKey.keys();
   }
 
-  isWritten(key: string): boolean {
+  isWriteLocked(key: string): boolean {
     return (this.#byKey.get(key)?.writers ?? 0) > 0;
   }
 
   /** True if the given locks conflict with a lock in this table. */
   conflictsWith({ writes, reads }: LockSet): boolean {
-    return writes.some((key) => this.#byKey.has(key)) || reads.some((key) => this.isWritten(key));
+    return writes.some((key) => this.#byKey.has(key)) || reads.some((key) => this.isWriteLocked(key));
   }
 
-  #at(key: string): { writers: number; readers: number } {
+  #countsOf(key: string): { writers: number; readers: number } {
     let found = this.#byKey.get(key);
     if (found === undefined) this.#byKey.set(key, (found = { writers: 0, readers: 0 }));
     return found;

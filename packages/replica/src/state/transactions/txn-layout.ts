@@ -1,7 +1,7 @@
 import { DecodeError } from '@skerry/base';
 import { isFlags, type Compare, type TxnOperation } from '@skerry/api';
 import { stampFromText } from '@skerry/crdt';
-import { absentable, bool, bytes, oneOf, optional, text, union, type Alternatives, type Field } from '../record.ts';
+import { undefinable, bool, bytes, oneOf, optional, text, union, type Alternatives, type Field } from '../record.ts';
 import { txnWriteFields, type TxnWrite } from '../regions/write-set.ts';
 
 const version: Field<string> = {
@@ -34,7 +34,7 @@ const flags: Field<string | undefined> = {
 
 const operations: Alternatives<TxnOperation> = {
   get: [0, { key: text }],
-  set: [1, { key: text, value: bytes, flags: flags as Field<string>, lease: absentable(text) }],
+  set: [1, { key: text, value: bytes, flags: flags as Field<string>, lease: undefinable(text) }],
   delete: [2, { key: text }],
 };
 
@@ -47,7 +47,7 @@ export const operationLayout: Field<TxnOperation> = union<TxnOperation>('operati
 export interface ReleaseHeldWrite extends TxnWrite {
   readonly kind: 'letIn';
   readonly name: string;
-  /** See `Arrivals.has`. */
+  /** See `Arrivals.hasWrite`. */
   readonly isLate: boolean;
 }
 

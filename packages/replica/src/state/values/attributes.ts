@@ -32,8 +32,8 @@ export function attributesOfWrite(
   value: Value,
   { dot, note, isLeased }: { readonly dot: Dot; readonly note: Note | null; readonly isLeased: boolean },
 ): Attributes | undefined {
-  const held = note === null && !isLeased ? null : registerDot(value);
-  return held !== null && equalDots(held, dot)
+  const currentDot = note === null && !isLeased ? null : registerDot(value);
+  return currentDot !== null && equalDots(currentDot, dot)
     ? { note: note ?? undefined, isLeased: isLeased || undefined }
     : undefined;
 }
@@ -41,8 +41,8 @@ export function attributesOfWrite(
 /** The attributes of `source`, if `merged` holds the same write. */
 export function keptAttributes(merged: Value, source: AttributedValue | null): Attributes | undefined {
   if (source?.attributes === undefined) return undefined;
-  const [kept, given] = [registerDot(merged), registerDot(source.value)];
-  return kept !== null && given !== null && equalDots(kept, given) ? source.attributes : undefined;
+  const [mergedDot, sourceDot] = [registerDot(merged), registerDot(source.value)];
+  return mergedDot !== null && sourceDot !== null && equalDots(mergedDot, sourceDot) ? source.attributes : undefined;
 }
 
 /** A value as anti-entropy carries it. */

@@ -44,16 +44,16 @@ export class ConflictRecorder {
    * Records the values that a merge discarded. `own` is true if the merge applied the operation `op`, and false if it
    * merged a state from anti-entropy.
    */
-  record(
+  recordDiscarded(
     discarded: readonly Discarded[],
     { key, value, region, own, op }: { key: string; value: Value; region: RegionId; own: boolean; op?: Operation },
   ): void {
     for (const { reason, loser, stamp, winnerStamp } of discarded) {
-      const shown = visiblePart(value);
+      const visible = visiblePart(value);
       const isIncoming = own && op !== undefined && isWrittenBy(loser, op);
       const regions = this.#regionsOf(
         loser,
-        reason === 'otherType' ? shown : value.parts.find(({ type }) => type === 'register'),
+        reason === 'otherType' ? visible : value.parts.find(({ type }) => type === 'register'),
         { region, isIncoming },
       );
       this.add({
@@ -62,7 +62,7 @@ export class ConflictRecorder {
         loserStamp: stamp,
         winnerStamp,
         ...regions,
-        winner: shown === null || shown.type === 'document' ? null : { parts: [shown] },
+        winner: visible === null || visible.type === 'document' ? null : { parts: [visible] },
         reason: reason === 'laterStamp' ? (isIncoming ? 'superseded' : 'overwrote') : reason,
       });
     }
@@ -75,14 +75,14 @@ export class ConflictRecorder {
     { region, isIncoming }: { region: RegionId; isIncoming: boolean },
   ): Pick<ConflictRecord, 'loserRegion' | 'winnerRegion'> {
     const { replicaRegions } = this.#parts.header;
-    const of = (part: typeof winner): RegionId | null =>
+    const regionOf = (part: typeof winner): RegionId | null =>
       part?.type === 'register' ? (replicaRegions.get(part.dot.replica) ?? null) : null;
-    if (isIncoming) return { loserRegion: region, winnerRegion: of(winner) };
-    return { loserRegion: of(loser), winnerRegion: of(winner) ?? region };
+    if (isIncoming) return { loserRegion: region, winnerRegion: regionOf(winner) };
+    return { loserRegion: regionOf(loser), winnerRegion: regionOf(winner) ?? region };
   }
 
   /** Records a write that has no effect at all. */
-  write(
+  recordLostWrite(
     op: Operation,
     { key, reason, winnerStamp }: { key: string; reason: ConflictReason; winnerStamp: Stamp },
   ): void {

@@ -32,10 +32,10 @@ export interface ScannedRecord extends StorageRecord {
 export class DeletedRanges {
   /** In key order, and disjoint. */
   readonly #ranges: Range[] = [];
-  #uses = 0;
+  #useCount = 0;
 
   /** Must be called for every record that is stored. */
-  written(key: string, value: Value): void {
+  onWrite(key: string, value: Value): void {
     const at = this.#firstEndingAfter(key);
     const range = this.#ranges[at];
     if (range === undefined || compareText(key, range.from) < 0 || isTombstone(value)) return;
@@ -61,8 +61,8 @@ export class DeletedRanges {
     try {
       while (compareText(position, to) < 0) {
         const known = this.#ranges[this.#firstEndingAfter(position)];
-        const isInReach = known !== undefined && compareText(known.from, to) < 0;
-        const end = isInReach ? known.from : to;
+        const overlapsScan = known !== undefined && compareText(known.from, to) < 0;
+        const end = overlapsScan ? known.from : to;
         for (const { key, value } of compareText(position, end) < 0 ? read({ from: position, to: end }) : []) {
           const seen = { isDeleted: false };
           const record = (isBorrowed = false): KeyRecord => {
@@ -79,8 +79,8 @@ export class DeletedRanges {
             count = 0;
           }
         }
-        position = isInReach ? known.to : to;
-        if (isInReach) count += tombstonesMin;
+        position = overlapsScan ? known.to : to;
+        if (overlapsScan) count += tombstonesMin;
       }
     } finally {
       if (count >= tombstonesMin) this.#add(start, position);
@@ -91,7 +91,7 @@ export class DeletedRanges {
   #add(from: string, to: string): void {
     let first = this.#firstEndingAfter(from);
     if (this.#ranges[first - 1]?.to === from) first--;
-    const merged = { from, to, usedAt: ++this.#uses };
+    const merged = { from, to, usedAt: ++this.#useCount };
     let end = first;
     for (let next = this.#ranges[end]; next !== undefined; next = this.#ranges[++end]) {
       if (compareText(next.from, to) > 0) break;

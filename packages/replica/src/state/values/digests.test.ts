@@ -32,9 +32,9 @@ it('equal contents have equal sums, in whatever order they came about', () => {
   b.replace('x', null, value(3));
   b.replace('y', null, value(2));
   expect(a.root).toEqual(b.root);
-  expect(a.differing(b.encode())).toEqual([]);
+  expect(a.differingBuckets(b.encode())).toEqual([]);
   a.replace('y', value(2), null);
-  expect(a.differing(b.encode())).toEqual([bucketOf('y')]);
+  expect(a.differingBuckets(b.encode())).toEqual([bucketOf('y')]);
   expect(a.root).not.toEqual(b.root);
 });
 
@@ -48,7 +48,7 @@ it('are there again after a restart', () => {
   expect(again.encode()).toEqual(digests.encode());
   again.replace('k7', value(7), value(1_000));
   again.save();
-  expect(new Digests(keys, kept).differing(digests.encode())).toEqual([bucketOf('k7')]);
+  expect(new Digests(keys, kept).differingBuckets(digests.encode())).toEqual([bucketOf('k7')]);
 });
 
 it('spread keys over all buckets', () => {
@@ -57,5 +57,5 @@ it('spread keys over all buckets', () => {
 });
 
 it('refuse what is not an encoding of sums', () => {
-  expect(new Digests(keys, store()).differing(new Uint8Array(10))).toBeNull();
+  expect(new Digests(keys, store()).differingBuckets(new Uint8Array(10))).toBeNull();
 });

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, hashText, Slab } from '@skerry/base';
-import { addDigest, type Digest, type Value } from '@skerry/crdt';
+import { digestAccumulator, type Digest, type Value } from '@skerry/crdt';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 
@@ -27,14 +27,14 @@ export class Digests {
   readonly #keys: StateKeys;
   readonly #store: StagedStore;
   /** The high and low 32 bits of each bucket's digest. */
-  readonly #sums: Uint32Array = new Uint32Array(bucketCount * 2);
-  readonly #dirty: Set<number> = new Set();
+  readonly #buckets: Uint32Array = new Uint32Array(bucketCount * 2);
+  readonly #dirtyPages: Set<number> = new Set();
   /** Caches the storage keys of the pages, because under load most pages are written in every save. */
-  readonly #names: string[] = [];
+  readonly #pageKeys: string[] = [];
   /** A scratch buffer for the change in one key's digest: the high and the low 32 bits. */
   readonly #change: Uint32Array = new Uint32Array(2);
-  readonly #add = addDigest(this.#change, 1);
-  readonly #subtract = addDigest(this.#change, -1);
+  readonly #add = digestAccumulator(this.#change, 1);
+  readonly #subtract = digestAccumulator(this.#change, -1);
   #rootHigh = 0;
   #rootLow = 0;
 
@@ -45,11 +45,11 @@ export class Digests {
       const record = store.get(keys.digestPage(page));
       if (record === undefined) continue;
       const reader = new ByteReader(record);
-      for (let i = 0; i < pageBuckets * 2; i++) this.#sums[page * pageBuckets * 2 + i] = reader.u32();
+      for (let i = 0; i < pageBuckets * 2; i++) this.#buckets[page * pageBuckets * 2 + i] = reader.u32();
     }
     for (let bucket = 0; bucket < bucketCount; bucket++) {
-      this.#rootHigh = (this.#rootHigh + (this.#sums[bucket * 2] as number)) >>> 0;
-      this.#rootLow = (this.#rootLow + (this.#sums[bucket * 2 + 1] as number)) >>> 0;
+      this.#rootHigh = (this.#rootHigh + (this.#buckets[bucket * 2] as number)) >>> 0;
+      this.#rootLow = (this.#rootLow + (this.#buckets[bucket * 2 + 1] as number)) >>> 0;
     }
   }
 
@@ -66,56 +66,56 @@ export class Digests {
     if (high === 0 && low === 0) return;
     const bucket = bucketOf(key);
     // The array stores the results modulo 2^32.
-    this.#sums[bucket * 2] = (this.#sums[bucket * 2] as number) + high;
-    this.#sums[bucket * 2 + 1] = (this.#sums[bucket * 2 + 1] as number) + low;
+    this.#buckets[bucket * 2] = (this.#buckets[bucket * 2] as number) + high;
+    this.#buckets[bucket * 2 + 1] = (this.#buckets[bucket * 2 + 1] as number) + low;
     this.#rootHigh = (this.#rootHigh + high) >>> 0;
     this.#rootLow = (this.#rootLow + low) >>> 0;
-    this.#dirty.add(Math.floor(bucket / pageBuckets));
+    this.#dirtyPages.add(Math.floor(bucket / pageBuckets));
   }
 
   /** Removes the contribution of the values that `part` covers, which have left this partition. */
   subtract(part: Digests): void {
-    part.#sums.forEach((half, at) => {
+    part.#buckets.forEach((half, at) => {
       if (half === 0) return;
-      this.#sums[at] = (this.#sums[at] as number) - half;
-      this.#dirty.add(Math.floor(at / 2 / pageBuckets));
+      this.#buckets[at] = (this.#buckets[at] as number) - half;
+      this.#dirtyPages.add(Math.floor(at / 2 / pageBuckets));
     });
     this.#rootHigh = (this.#rootHigh - part.#rootHigh) >>> 0;
     this.#rootLow = (this.#rootLow - part.#rootLow) >>> 0;
   }
 
-  /** Encodes the digests of all buckets, for {@link differing}. */
+  /** Encodes the digests of all buckets, for {@link differingBuckets}. */
   encode(): Uint8Array {
     const writer = new ByteWriter(bucketCount * 8);
-    for (const half of this.#sums) writer.u32(half);
+    for (const half of this.#buckets) writer.u32(half);
     return writer.finish();
   }
 
   /** The buckets whose digests differ from those in `other`, or null if `other` is not a valid encoding. */
-  differing(other: Uint8Array): number[] | null {
+  differingBuckets(other: Uint8Array): number[] | null {
     if (other.length !== bucketCount * 8) return null;
     const reader = new ByteReader(other);
     const buckets: number[] = [];
     for (let bucket = 0; bucket < bucketCount; bucket++) {
       const high = reader.u32();
       const low = reader.u32();
-      if (high !== this.#sums[bucket * 2] || low !== this.#sums[bucket * 2 + 1]) buckets.push(bucket);
+      if (high !== this.#buckets[bucket * 2] || low !== this.#buckets[bucket * 2 + 1]) buckets.push(bucket);
     }
     return buckets;
   }
 
   /** Stages the changed pages in the store. With `isNew`, nothing is stored yet, so pages of only zeros are skipped. */
   save({ isNew }: { readonly isNew: boolean } = { isNew: false }): void {
-    for (const page of this.#dirty) {
+    for (const page of this.#dirtyPages) {
       if (
         isNew &&
-        this.#sums.subarray(page * pageBuckets * 2, (page + 1) * pageBuckets * 2).every((half) => half === 0)
+        this.#buckets.subarray(page * pageBuckets * 2, (page + 1) * pageBuckets * 2).every((half) => half === 0)
       )
         continue;
       const writer = new ByteWriter(pageBuckets * 8, slab);
-      for (let i = 0; i < pageBuckets * 2; i++) writer.u32((this.#sums[page * pageBuckets * 2 + i] as number) | 0);
-      this.#store.defer((this.#names[page] ??= this.#keys.digestPage(page)), writer.finish());
+      for (let i = 0; i < pageBuckets * 2; i++) writer.u32((this.#buckets[page * pageBuckets * 2 + i] as number) | 0);
+      this.#store.defer((this.#pageKeys[page] ??= this.#keys.digestPage(page)), writer.finish());
     }
-    this.#dirty.clear();
+    this.#dirtyPages.clear();
   }
 }

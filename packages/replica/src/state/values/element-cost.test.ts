@@ -64,7 +64,7 @@ describe('a change of a value that consists of many', () => {
     const { store, apply } = made();
     for (let entry = 0; entry < 4; entry++) apply(Array.from({ length: 200 }, (__, i) => requestOf(entry * 200 + i)));
     expect(store.encodings).toBe(0);
-    store.promoteDeferred();
+    store.saveDeferred();
     expect(store.encodings).toBe(1);
   });
 

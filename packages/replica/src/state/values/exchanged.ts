@@ -33,18 +33,18 @@ type State = Pick<Machine, 'header' | 'values' | 'regions' | 'owns'>;
  * Merges a page of another region's values by causal context. Either side may have collected tombstones that the other
  * side never received.
  */
-export function join(machine: State, given: JoinedValues): void {
+export function join(machine: State, page: JoinedValues): void {
   const { header, values, owns } = machine;
-  const seenHere = header.takenAway.seenWith(header.context);
-  const seenThere = given.takenAway.seenWith(given.context);
-  for (const { key, value: bytes } of given.values) {
+  const localContextOf = header.takenAway.seenWith(header.context);
+  const remoteContextOf = page.takenAway.seenWith(page.context);
+  for (const { key, value: bytes } of page.values) {
     if (!owns(key)) continue;
     const current = values.read(key);
     const theirs = bytes === null ? null : decodeExchanged(bytes);
-    const sides = withoutStaleEffects(header, given, { own: current?.value ?? null, other: theirs?.value ?? null });
+    const sides = withoutStaleEffects(header, page, { own: current?.value ?? null, other: theirs?.value ?? null });
     const { state, discarded } = joinValues(
-      { value: sides.own, seen: seenHere(key), collected: header.collected },
-      { value: sides.other, seen: seenThere(key), collected: given.collected },
+      { value: sides.own, seen: localContextOf(key), collected: header.collected },
+      { value: sides.other, seen: remoteContextOf(key), collected: page.collected },
     );
     const joined = { state, discarded: [...sides.discarded, ...discarded] };
     const register = partOf(current?.value ?? null, 'register');
@@ -61,17 +61,17 @@ export function join(machine: State, given: JoinedValues): void {
           reason: 'laterStamp',
           loser: register,
           stamp: register.stamp,
-          winnerStamp: given.collected,
+          winnerStamp: page.collected,
         } as const;
-        values.losers.record([loss], {
+        values.conflicts.recordDiscarded([loss], {
           key,
           value: { parts: [{ ...register, value: null }] },
-          region: given.region,
+          region: page.region,
           own: false,
         });
       }
     }
-    storeMerged(machine, { key, current, theirs, joined }, given);
+    storeMerged(machine, { key, current, theirs, joined }, page);
   }
 }
 
@@ -99,9 +99,9 @@ function withoutStaleEffects(
  * Merges a page of another region's values by the legacy rule, which requires that each side has applied every delete
  * whose tombstone the other side has collected.
  */
-export function merge(machine: State, given: MergedValues): void {
+export function merge(machine: State, page: MergedValues): void {
   const { header, values, owns } = machine;
-  for (const { key, value: bytes } of given.values) {
+  for (const { key, value: bytes } of page.values) {
     if (!owns(key)) continue;
     const current = values.read(key);
     const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
@@ -110,11 +110,11 @@ export function merge(machine: State, given: MergedValues): void {
     const theirs = decodeExchanged(bytes);
     const incoming = header.reseeding === null ? withoutSeen(theirs.value, known) : theirs.value;
     const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
-    storeMerged(machine, { key, current, theirs, joined }, given);
+    storeMerged(machine, { key, current, theirs, joined }, page);
   }
 }
 
-interface Taken {
+interface MergedKey {
   readonly key: string;
   readonly current: KeyRecord | null;
   readonly theirs: AttributedValue | null;
@@ -123,27 +123,27 @@ interface Taken {
 
 function storeMerged(
   { header, values, regions }: State,
-  { key, current, theirs, joined: { state, discarded } }: Taken,
+  { key, current, theirs, joined: { state, discarded } }: MergedKey,
   { region, positions }: { readonly region: RegionId; readonly positions: Positions },
 ): void {
   if (state === null) {
     if (current === null) return;
-    regions.mergedFrom(positions);
+    regions.recordMergeFrom(positions);
     // The delete's timestamp was collected with its tombstone, so use the lowest one that it can have had.
     return values.remove(key, current, stampAfter(valueStamp(current.value), 0, replicaId(0)));
   }
-  values.losers.record(discarded, { key, value: state, region, own: false });
+  values.conflicts.recordDiscarded(discarded, { key, value: state, region, own: false });
   if (current !== null && sameParts(current.value, state)) return;
-  regions.mergedFrom(positions);
+  regions.recordMergeFrom(positions);
   if (predates(state, header.collected)) requestComparisons(header);
-  const stays = current !== null && sameRegister(current.value, state);
-  const lease = stays ? current.lease : values.keptSession(current, state);
-  const lockIndex = stays ? current.lockIndex : undefined;
+  const isSameRegister = current !== null && sameRegister(current.value, state);
+  const lease = isSameRegister ? current.lease : values.keptSession(current, state);
+  const lockIndex = isSameRegister ? current.lockIndex : undefined;
   const attributes = keptAttributes(state, current) ?? keptAttributes(state, theirs);
   values.history.note = attributes?.note ?? null;
   values.put(key, { value: state, lease, given: null, lockIndex, attributes }, current);
   values.history.note = null;
-  if (!isTombstone(state)) return values.react(key, state);
+  if (!isTombstone(state)) return values.applyFollowUp(key, state);
   // The tombstone also covers earlier local removals, so it waits for this region's positions too.
   values.tombstones.addExchanged(key, state, {
     positions: laterPositions(positions, values.own.positions()),

@@ -41,7 +41,7 @@ export class FeedPurges {
   }
 
   /** A purged value can arrive from another region after its purge, which must then stay as long as that change. */
-  changed(changes: readonly Change[]): void {
+  onChanges(changes: readonly Change[]): void {
     if (this.#byKey.size === 0) return;
     for (const { key, stamp: written } of changes) if (this.hides(key, written)) this.add(key, written);
   }

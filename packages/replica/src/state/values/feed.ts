@@ -23,9 +23,9 @@ export interface AppliedChange extends Change {
 
 /** Describes the change of `key` from `before` to `value`. */
 export function changeTo(key: string, value: Value, before: Value | null): AppliedChange {
-  const shown = visiblePart(value);
-  const typed = shown !== null && shown.type !== 'register';
-  return { key, stamp: valueStamp(value), typed, value: shown?.type === 'register' ? shown.value : null, before };
+  const visible = visiblePart(value);
+  const typed = visible !== null && visible.type !== 'register';
+  return { key, stamp: valueStamp(value), typed, value: visible?.type === 'register' ? visible.value : null, before };
 }
 
 /**
@@ -37,9 +37,9 @@ export function isVisible({ stamp, typed, value, before }: AppliedChange, collec
   if (typed) return true;
   if (before === null) return value !== null || compareStamps(stamp, collected) > 0;
   if (compareStamps(valueStamp(before), stamp) !== 0) return true;
-  const shown = visiblePart(before);
-  if (shown === null) return value !== null;
-  return shown.type !== 'register' || shown.value === null || value === null || !equalBytes(shown.value, value);
+  const visible = visiblePart(before);
+  if (visible === null) return value !== null;
+  return visible.type !== 'register' || visible.value === null || value === null || !equalBytes(visible.value, value);
 }
 
 /** How a change stores its value: not at all, inline, or as an offset and length in the Raft entry that contains it. */

@@ -142,6 +142,6 @@ export function givenStampIfChanged(op: Operation, given: Stamp): Stamp | null {
 }
 
 /** {@link KeyRecord.given} after an older write was merged into `current`. */
-export function keptGiven(value: Value, current: KeyRecord | null): Stamp | null {
+export function retainedGivenStamp(value: Value, current: KeyRecord | null): Stamp | null {
   return current !== null && equalStamps(valueStamp(value), valueStamp(current.value)) ? current.given : null;
 }

@@ -50,12 +50,12 @@ function made(): { memory: Memory; records: KeyRecords; save: () => void } {
   const memory = new Memory();
   const store = new StagedStore(memory);
   const save = (): void => {
-    store.promoteDeferred();
+    store.saveDeferred();
     const batch = store.takeBatch();
     if (batch === null) return;
     memory.enqueue(batch.writes);
     memory.flushOne();
-    store.durable(batch.id);
+    store.onDurable(batch.id);
   };
   return { memory, records: new KeyRecords(keys, store, () => true), save };
 }

@@ -6,7 +6,7 @@ import { bytesToDecode, encodeKeyRecord, viewKeyRecord, writeKeyRecord, type Key
 
 /** The records of the keys of one partition. The store caches registers, and values of the other types are cached here, decoded. */
 export class KeyRecords {
-  readonly deleted: DeletedRanges = new DeletedRanges();
+  readonly deletedRanges: DeletedRanges = new DeletedRanges();
   /** Called for every record that is written or deleted. */
   onChange: ((key: string) => void) | null = null;
   readonly #keys: StateKeys;
@@ -14,23 +14,23 @@ export class KeyRecords {
   readonly #owns: (key: string) => boolean;
   readonly #decoded = new DecodedRecords();
   /** The most recently used key and its storage key, cached because a command uses a key several times in a row. */
-  #key = '';
-  #name: string;
-  /** True if `#key` is known to have no record. */
+  #lastKey = '';
+  #lastStorageKey: string;
+  /** True if `#lastKey` is known to have no record. */
   #isAbsent = false;
 
   constructor(keys: StateKeys, store: StagedStore, owns: (key: string) => boolean) {
     this.#owns = owns;
     this.#keys = keys;
     this.#store = store;
-    this.#name = keys.user('');
+    this.#lastStorageKey = keys.user('');
   }
 
   read(key: string): KeyRecord | null {
     const decoded = this.#decoded.get(key);
     if (decoded !== undefined) return decoded;
-    const name = this.#storageKeyOf(key);
-    const bytes = this.#isAbsent || !this.#owns(key) ? undefined : this.#store.getCached(name, isRegister);
+    const storageKey = this.#storageKeyOf(key);
+    const bytes = this.#isAbsent || !this.#owns(key) ? undefined : this.#store.getCached(storageKey, isRegister);
     this.#isAbsent = bytes === undefined;
     if (bytes === undefined) return null;
     const record = viewKeyRecord(bytes);
@@ -40,23 +40,23 @@ export class KeyRecords {
 
   /** The number of bytes that {@link read} would have to decode: 0 for a register or an already decoded value. */
   bytesToDecode(key: string): number {
-    const bytes = this.#decoded.has(key) ? undefined : this.#stored(key);
+    const bytes = this.#decoded.has(key) ? undefined : this.#readBytes(key);
     return bytes === undefined ? 0 : bytesToDecode(bytes);
   }
 
   /** The size of the stored record, or 0 if there is none. */
   storedBytes(key: string): number {
-    return this.#stored(key)?.length ?? 0;
+    return this.#readBytes(key)?.length ?? 0;
   }
 
   put(key: string, record: KeyRecord): void {
-    const name = this.#storageKeyOf(key);
+    const storageKey = this.#storageKeyOf(key);
     this.#isAbsent = false;
     this.onChange?.(key);
-    this.deleted.written(name, record.value);
+    this.deletedRanges.onWrite(storageKey, record.value);
     if (!isLoneRegister(record)) return this.#putTyped(key, record);
     this.#decoded.delete(key);
-    this.#store.deferRegister(name, writeKeyRecord(record).borrow());
+    this.#store.deferRegister(storageKey, writeKeyRecord(record).borrow());
   }
 
   delete(key: string): void {
@@ -71,15 +71,15 @@ export class KeyRecords {
     this.#store.deferLazy(this.#storageKeyOf(key), () => encodeKeyRecord(record));
   }
 
-  #stored(key: string): Uint8Array | undefined {
+  #readBytes(key: string): Uint8Array | undefined {
     return this.#owns(key) ? this.#store.get(this.#storageKeyOf(key)) : undefined;
   }
 
   #storageKeyOf(key: string): string {
-    if (key === this.#key) return this.#name;
-    this.#key = key;
+    if (key === this.#lastKey) return this.#lastStorageKey;
+    this.#lastKey = key;
     this.#isAbsent = false;
-    return (this.#name = this.#keys.user(key));
+    return (this.#lastStorageKey = this.#keys.user(key));
   }
 }
 

@@ -76,9 +76,9 @@ export function lateEffect(
   const { body } = op;
   if (body.type === 'delete' || compareStamps(op.stamp, known.collected) > 0) return op;
   if (known.takenAway.has(key, op) && !knowsWrite(current?.value ?? null, body.type, op.dot)) {
-    const left = remainingDelete(op, { current, known });
-    if (left === null) known.takenAway.note(key, body, known.context);
-    return left;
+    const residual = remainingDelete(op, { current, known });
+    if (residual === null) known.takenAway.record(key, body, known.context);
+    return residual;
   }
   if (current !== null || removesUnseenWrite(body, known.context)) return op;
   const { dots, sums = [] } = removedWrites(body);
@@ -93,15 +93,15 @@ export function remainingDelete(
   op: Operation,
   { current, known }: { readonly current: KeyRecord | null; readonly known: LateWriteContext },
 ): Operation | null {
-  const left = residualOperation(op);
-  if (left === null) return null;
-  const isUnseen = removesUnseenWrite(left.body, known.context);
-  if (current === null) return isUnseen ? left : null;
-  if (!isRegister(left) || replacesRegister(left, current.value)) return left;
+  const residual = residualOperation(op);
+  if (residual === null) return null;
+  const isUnseen = removesUnseenWrite(residual.body, known.context);
+  if (current === null) return isUnseen ? residual : null;
+  if (!isRegister(residual) || replacesRegister(residual, current.value)) return residual;
   // A register with a later timestamp is not a conflict: it replaced this write, directly or indirectly.
   const register = current.value.parts.find(({ type }) => type === 'register');
-  const isLater = register?.type !== 'register' || compareStamps(left.stamp, register.stamp) > 0;
-  return isUnseen && isLater ? left : null;
+  const isLater = register?.type !== 'register' || compareStamps(residual.stamp, register.stamp) > 0;
+  return isUnseen && isLater ? residual : null;
 }
 
 /**
@@ -141,7 +141,7 @@ export function effectToReplicate(
     known,
   }: { readonly current: KeyRecord | null; readonly value: Value; readonly known: LateWriteContext },
 ): Operation | null {
-  const isDead = (current === null || isTombstone(current.value)) && isTombstone(value);
-  if (!isDead || op.body.type === 'delete') return op;
+  const staysDeleted = (current === null || isTombstone(current.value)) && isTombstone(value);
+  if (!staysDeleted || op.body.type === 'delete') return op;
   return removesUnseenWrite(op.body, known.context) ? { ...op, body: forCollectedKey(op.body) } : null;
 }

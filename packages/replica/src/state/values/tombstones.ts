@@ -11,7 +11,7 @@ import { positionsLayout, type Positions } from '../regions/region-record.ts';
  * The pseudo-origin of tombstones that arrived through anti-entropy. Their records hold the log positions that they
  * wait for.
  */
-const exchanged = replicaId(0);
+const antiEntropyOrigin = replicaId(0);
 
 /** Consecutive tombstones from anti-entropy that wait for the same positions. */
 interface Run {
@@ -73,36 +73,36 @@ export class Tombstones {
     at: { readonly positions: Positions; readonly number: number; readonly clusterMs: number },
   ): void {
     const record = encodeRecord(value, at.clusterMs, at.positions);
-    this.#store.defer(this.#keys.tombstone(exchanged, at.number, key), record);
+    this.#store.defer(this.#keys.tombstone(antiEntropyOrigin, at.number, key), record);
     if (this.#runs !== null) extendRuns(this.#runs, at.number, at.positions);
   }
 
   /**
-   * Deletes the tombstones that are stable and older than `untilMs`, and passes each to `dropped`. Examines at most
+   * Deletes the tombstones that are stable and older than `untilMs`, and passes each to `onDropped`. Examines at most
    * `limit` records per origin. Returns the highest timestamp among the deleted tombstones, or null if there were none.
    */
   collect(
     stable: Positions,
     { untilMs, limit }: { readonly untilMs: number; readonly limit: number },
-    dropped: (key: string, record: KeyRecord) => void,
+    onDropped: (key: string, record: KeyRecord) => void,
   ): Stamp | null {
     let highest: Stamp | null = null;
     let exchangedLeft = limit;
-    for (const { from, to, run } of this.#ranges(stable)) {
+    for (const { from, to, run } of this.#stableRanges(stable)) {
       const range = { from, to, limit: run === null ? limit : exchangedLeft };
       for (const { key: indexKey, value: record } of range.limit === 0 ? [] : [...this.#store.scan(range)]) {
         const tombstone = decoded(recordLayout, record);
         // The later records in this range wait at least as long.
-        if (!isDue(tombstone, stable, untilMs)) break;
+        if (!isCollectable(tombstone, stable, untilMs)) break;
         this.#store.deferDelete(indexKey);
         if (run !== null) {
           exchangedLeft--;
           run.first = numberOf(indexKey, from) + 1;
         }
         const key = indexKey.slice(from.length);
-        const gone = this.#drop(key, tombstone);
-        if (gone === null) continue;
-        dropped(key, gone);
+        const removed = this.#drop(key, tombstone);
+        if (removed === null) continue;
+        onDropped(key, removed);
         highest = stampMax(highest ?? tombstone.stamp, tombstone.stamp);
       }
     }
@@ -111,15 +111,15 @@ export class Tombstones {
   }
 
   /** The origins of the logs that tombstones from anti-entropy are waiting for. */
-  awaited(): readonly ReplicaId[] {
+  awaitedOrigins(): readonly ReplicaId[] {
     return this.#exchangedRuns().flatMap(({ positions }) => [...positions.keys()]);
   }
 
   /** True if there is a record that {@link collect} may drop. */
-  isAnyDue(stable: Positions, untilMs: number): boolean {
-    for (const { from, to } of this.#ranges(stable))
+  hasCollectable(stable: Positions, untilMs: number): boolean {
+    for (const { from, to } of this.#stableRanges(stable))
       for (const { value: record } of this.#store.scan({ from, to, limit: 1 }))
-        if (isDue(decoded(recordLayout, record), stable, untilMs)) return true;
+        if (isCollectable(decoded(recordLayout, record), stable, untilMs)) return true;
     return false;
   }
 
@@ -127,11 +127,17 @@ export class Tombstones {
    * Yields the storage ranges of stable records, each ordered from oldest to newest. Records that still wait are never
    * scanned.
    */
-  *#ranges(stable: Positions): Generator<{ readonly from: string; readonly to: string; readonly run: Run | null }> {
+  *#stableRanges(
+    stable: Positions,
+  ): Generator<{ readonly from: string; readonly to: string; readonly run: Run | null }> {
     const { tombstone } = this.#keys;
     for (const run of this.#exchangedRuns()) {
       if (isReached(run.positions, stable))
-        yield { from: tombstone(exchanged, run.first, ''), to: tombstone(exchanged, run.last + 1, ''), run };
+        yield {
+          from: tombstone(antiEntropyOrigin, run.first, ''),
+          to: tombstone(antiEntropyOrigin, run.last + 1, ''),
+          run,
+        };
     }
     for (const [origin, sequence] of stable)
       yield { from: tombstone(origin, 0, ''), to: tombstone(origin, sequence + 1, ''), run: null };
@@ -140,8 +146,8 @@ export class Tombstones {
   #exchangedRuns(): readonly Run[] {
     if (this.#runs !== null) return this.#runs;
     const runs: Run[] = [];
-    const from = this.#keys.tombstone(exchanged, 0, '');
-    for (const { key, value } of this.#store.scan({ from, to: this.#keys.tombstone(exchanged, 2 ** 47, '') })) {
+    const from = this.#keys.tombstone(antiEntropyOrigin, 0, '');
+    for (const { key, value } of this.#store.scan({ from, to: this.#keys.tombstone(antiEntropyOrigin, 2 ** 47, '') })) {
       const { positions } = decoded(recordLayout, value);
       extendRuns(runs, numberOf(key, from), positions);
     }
@@ -187,7 +193,7 @@ function encodeRecord(value: Value, clusterMs: number, positions: Positions): Ui
  * this region has since been re-seeded by a region without that log, so the log's removals were discarded with the old
  * state.
  */
-function isDue({ clusterMs, positions }: TombstoneRecord, stable: Positions, untilMs: number): boolean {
+function isCollectable({ clusterMs, positions }: TombstoneRecord, stable: Positions, untilMs: number): boolean {
   if (clusterMs > untilMs) return false;
   return Array.from(positions).every(([origin, sequence]) => (stable.get(origin) ?? sequence) >= sequence);
 }
@@ -217,10 +223,10 @@ function numberOf(indexKey: string, from: string): number {
 
 function extendRuns(runs: Run[], number: number, positions: Positions): void {
   const run = runs.at(-1);
-  if (run !== undefined && (run.positions === positions || isSame(run.positions, positions))) run.last = number;
+  if (run !== undefined && (run.positions === positions || samePositions(run.positions, positions))) run.last = number;
   else runs.push({ first: number, last: number, positions });
 }
 
-function isSame(a: Positions, b: Positions): boolean {
+function samePositions(a: Positions, b: Positions): boolean {
   return a.size === b.size && Array.from(a).every(([origin, sequence]) => b.get(origin) === sequence);
 }

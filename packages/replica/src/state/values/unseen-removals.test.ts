@@ -125,7 +125,7 @@ describe('increments of which a delete names the sum', () => {
 
   const noted = (context = CausalContext.empty(), key = 'k'): UnseenRemovals => {
     const taken = UnseenRemovals.empty();
-    taken.note(key, deletes.body, context);
+    taken.record(key, deletes.body, context);
     return taken;
   };
 

@@ -26,7 +26,7 @@ export class UnseenRemovals {
   /**
    * Records the writes that an applied write of `key` removes. Skips those in `context`, which have already arrived.
    */
-  note(key: string, body: OperationBody, context: CausalContext): void {
+  record(key: string, body: OperationBody, context: CausalContext): void {
     if (body.type === 'register' && (body.replaces === null || context.has(body.replaces))) return;
     const { dots, sums = [] } = removedWrites(body);
     for (const dot of dots) if (!context.has(dot)) this.#dots.add(dot);
@@ -37,7 +37,7 @@ export class UnseenRemovals {
   has(key: string, { dot, body }: Operation): boolean {
     if (this.#dots.has(dot)) return true;
     if (body.type !== 'counter' || body.action !== 'add') return false;
-    const sum = this.#sums.get(key)?.get(nameOf({ replica: dot.replica, generation: body.generation }));
+    const sum = this.#sums.get(key)?.get(sumKey({ replica: dot.replica, generation: body.generation }));
     return (sum?.upTo ?? 0) >= dot.sequence;
   }
 
@@ -100,21 +100,21 @@ export class UnseenRemovals {
   }
 
   static decode(reader: ByteReader): UnseenRemovals {
-    const taken = new UnseenRemovals(CausalContext.decode(reader), new Map());
+    const removals = new UnseenRemovals(CausalContext.decode(reader), new Map());
     for (let keys = reader.count(); keys > 0; keys--) {
       const key = reader.text();
       const count = reader.count();
-      if (count === 0 || taken.#sums.has(key)) throw new DecodeError('a key without increments, or named twice');
+      if (count === 0 || removals.#sums.has(key)) throw new DecodeError('a key without increments, or named twice');
       for (let left = count; left > 0; left--)
-        taken.#addSum(key, { replica: replicaId(reader.u48()), generation: reader.varint(), upTo: reader.varint() });
+        removals.#addSum(key, { replica: replicaId(reader.u48()), generation: reader.varint(), upTo: reader.varint() });
     }
-    return taken;
+    return removals;
   }
 
   #addSum(key: string, sum: IncrementSum): void {
     const ofKey = this.#sums.get(key) ?? new Map<string, IncrementSum>();
     this.#sums.set(key, ofKey);
-    const name = nameOf(sum);
+    const name = sumKey(sum);
     if ((ofKey.get(name)?.upTo ?? 0) < sum.upTo) ofKey.set(name, sum);
   }
 
@@ -128,7 +128,7 @@ export class UnseenRemovals {
 }
 
 export const unseenRemovalsLayout: Field<UnseenRemovals> = {
-  write: (w, taken) => taken.encode(w),
+  write: (w, removals) => removals.encode(w),
   read: (r) => UnseenRemovals.decode(r),
 };
 
@@ -145,6 +145,6 @@ function isSeen({ replica, generation, upTo }: IncrementSum, context: CausalCont
   return context.hasRange(replica, generation, upTo);
 }
 
-function nameOf({ replica, generation }: Pick<IncrementSum, 'replica' | 'generation'>): string {
+function sumKey({ replica, generation }: Pick<IncrementSum, 'replica' | 'generation'>): string {
   return `${replica}/${generation}`;
 }

@@ -4,7 +4,7 @@ import {
   clampStamp,
   compactValue,
   compareStamps,
-  confirmOperation,
+  adjustForPromotion,
   equalStamps,
   isOrphan,
   isRefused,
@@ -33,14 +33,14 @@ import {
 import type { Promotion } from '../promotion/promotion.ts';
 import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
-import { usesCausalMerge, noteFeaturesOf, safeEvictionFeature } from '../features.ts';
+import { usesCausalMerge, recordFeaturesOf, safeEvictionFeature } from '../features.ts';
 import { History } from '../history/history.ts';
 import { isFinalized } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from './attributes.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
 import { LegacyTombstones } from '../legacy/tombstones.ts';
-import { keptGiven, givenStampIfChanged, type LeaseAttachment, type KeyRecord } from './key-record.ts';
+import { retainedGivenStamp, givenStampIfChanged, type LeaseAttachment, type KeyRecord } from './key-record.ts';
 import { KeyRecords } from './key-records.ts';
 import { effectToReplicate, finalStamp, lateEffect, remainingDelete, removalOfOriginal } from './late-writes.ts';
 import type { Leases } from '../leases/leases.ts';
@@ -86,25 +86,25 @@ export class Values {
   readonly tombstones: Tombstones;
   readonly records: KeyRecords;
   readonly legacyTombstones: LegacyTombstones;
-  readonly losers: ConflictRecorder;
+  readonly conflicts: ConflictRecorder;
   readonly history: History;
-  readonly #home: WriterRegion;
+  readonly #writerRegion: WriterRegion;
   readonly #parts: ValuesParts;
   // Collected while one batch is applied.
   #changes: AppliedChange[] = [];
   #stampsAhead = 0;
   #batch: BatchHeader = { wallMs: 0, clampMs: 0, clusterMs: 0, replica: replicaId(0), valueBytesMax: 0 };
   /** Counts the writes of keys under the reserved prefix. It is not stored, and serves to skip scans of them. */
-  reservedWrites = 0;
+  reservedWriteCount = 0;
   readonly own: OwnLog;
   /** The value limits of the current batch. */
   #limits: typeof defaultLimits = defaultLimits;
 
   constructor(parts: ValuesParts) {
     this.#parts = parts;
-    this.losers = new ConflictRecorder(parts);
+    this.conflicts = new ConflictRecorder(parts);
     this.history = new History(parts);
-    this.#home = {
+    this.#writerRegion = {
       region: parts.region,
       isGone: (log) => isGone(log, parts),
       mayReturn: (log) => parts.header.features.has(safeEvictionFeature) && !isReplaced(log, parts),
@@ -122,15 +122,15 @@ export class Values {
     return this.records.read(key);
   }
 
-  begin(reading: BatchHeader): void {
-    this.#batch = reading;
-    if (this.#limits.valueBytesMax !== reading.valueBytesMax)
-      this.#limits = { ...defaultLimits, valueBytesMax: reading.valueBytesMax };
+  begin(batchHeader: BatchHeader): void {
+    this.#batch = batchHeader;
+    if (this.#limits.valueBytesMax !== batchHeader.valueBytesMax)
+      this.#limits = { ...defaultLimits, valueBytesMax: batchHeader.valueBytesMax };
     this.#changes = [];
-    this.losers.begin(reading.wallMs);
+    this.conflicts.begin(batchHeader.wallMs);
     this.#stampsAhead = 0;
-    this.own.begin(reading.replica);
-    this.history.begin(reading.wallMs, this.#parts.header.clusterMs);
+    this.own.begin(batchHeader.replica);
+    this.history.begin(batchHeader.wallMs, this.#parts.header.clusterMs);
   }
 
   /** Ends a command. Its effects become one entry of the region log. */
@@ -143,9 +143,9 @@ export class Values {
     this.own.end();
     this.history.end();
     const { collected } = this.#parts.header;
-    const isShown = (change: AppliedChange): boolean => isVisible(change, collected);
-    const changes = this.#changes.every(isShown) ? this.#changes : this.#changes.filter(isShown);
-    return { changes, conflicts: this.losers.counts, stampsAhead: this.#stampsAhead };
+    const isReported = (change: AppliedChange): boolean => isVisible(change, collected);
+    const changes = this.#changes.every(isReported) ? this.#changes : this.#changes.filter(isReported);
+    return { changes, conflicts: this.conflicts.counts, stampsAhead: this.#stampsAhead };
   }
 
   /** True if `value` is within the batch's size limit for a register. */
@@ -159,7 +159,7 @@ export class Values {
     const type = valueType(value);
     return (
       (type === null || type === request.type) &&
-      isRefused(value, request, { dot: this.own.nextDot(), home: this.#home })
+      isRefused(value, request, { dot: this.own.nextDot(), home: this.#writerRegion })
     );
   }
 
@@ -176,7 +176,7 @@ export class Values {
   }
 
   /**
-   * Applies a consistent write, with a timestamp above every timestamp in the partition. `promised` is a timestamp that
+   * Applies a consistent write, with a timestamp above every timestamp in the partition. `reservedStamp` is a timestamp that
    * was fixed for the write while the key was locked in this region. It is used unless another region has since written
    * a later value. The value size limit does not apply to such a write.
    */
@@ -184,18 +184,19 @@ export class Values {
     key: string,
     request: WriteRequest,
     lease: string | LeaseAttachment | null,
-    promised: Stamp | null = null,
+    reservedStamp: Stamp | null = null,
   ): WriteResult {
     const current = this.read(key);
-    const isLate = promised !== null && current !== null && compareStamps(valueStamp(current.value), promised) >= 0;
-    const stamp = promised === null || isLate ? this.nextStamp() : promised;
+    const isLate =
+      reservedStamp !== null && current !== null && compareStamps(valueStamp(current.value), reservedStamp) >= 0;
+    const stamp = reservedStamp === null || isLate ? this.nextStamp() : reservedStamp;
     let op: Operation | null;
     try {
       op = prepareOperation(current?.value ?? null, request, {
         dot: this.own.nextDot(),
         stamp,
-        limits: promised === null ? this.#limits : { ...this.#limits, valueBytesMax: Number.MAX_SAFE_INTEGER },
-        home: this.#home,
+        limits: reservedStamp === null ? this.#limits : { ...this.#limits, valueBytesMax: Number.MAX_SAFE_INTEGER },
+        home: this.#writerRegion,
       });
     } catch (error) {
       if (error instanceof WrongTypeError) return { error: 'WRONG_TYPE' };
@@ -221,7 +222,7 @@ export class Values {
     const { header, leases } = this.#parts;
     const kept = lease === null && current !== null ? this.keptSession(current, current.value) : null;
     const name = lease === null ? kept : typeof lease === 'string' ? lease : lease.lease;
-    return name !== null && isFinalized(header.clusterVersion) && !leases.releases(name);
+    return name !== null && isFinalized(header.clusterVersion) && !leases.releasesKeys(name);
   }
 
   /** Promotes a pending write whose dot is new: assigns its final timestamp, merges it and returns its receipt. */
@@ -229,8 +230,8 @@ export class Values {
     const given = this.#clamp(write.op.stamp);
     const { key, op } = write;
     // If the key has a record, a register write is decided by timestamps and by whether it saw that record.
-    const isTaken = this.#parts.header.takenAway.has(key, op) && !(isRegister(op) && this.read(key) !== null);
-    return isTaken ? this.#promoteRemoved(write, given) : this.mergePending(write, given, finalStamp);
+    const wasRemoved = this.#parts.header.takenAway.has(key, op) && !(isRegister(op) && this.read(key) !== null);
+    return wasRemoved ? this.#promoteRemoved(write, given) : this.mergePending(write, given, finalStamp);
   }
 
   /**
@@ -242,41 +243,41 @@ export class Values {
     const { header } = this.#parts;
     const { key } = write;
     const current = this.read(key);
-    const left = this.remainderOf(write.op, { key, current });
-    const stamp = left && finalStamp({ ...write, op: left }, given, { current, known: header });
-    header.takenAway.note(key, write.op.body, header.context);
-    const op = left === null || stamp === null ? null : { ...left, stamp };
+    const remainder = this.remainderOf(write.op, { key, current });
+    const stamp = remainder && finalStamp({ ...write, op: remainder }, given, { current, known: header });
+    header.takenAway.record(key, write.op.body, header.context);
+    const op = remainder === null || stamp === null ? null : { ...remainder, stamp };
     if (op !== null && this.#apply(key, op, { current }).changed) this.own.add(key, op);
     else this.settle(write.op.dot);
     const winnerStamp = current === null ? header.collected : valueStamp(current.value);
     if (write.op.body.type === 'delete') return { state: 'promoted', stamp: op?.stamp ?? null, reason: null };
-    this.losers.write(write.op, { key, reason: 'superseded', winnerStamp });
+    this.conflicts.recordLostWrite(write.op, { key, reason: 'superseded', winnerStamp });
     return { state: 'superseded', stamp: current === null ? null : winnerStamp, reason: null };
   }
 
   /** Merges a pending write. `given` is its clamped timestamp, and `stampOf` chooses the final one. */
-  mergePending(late: Promotion, given: Stamp, stampOf: typeof finalStamp): ReceiptRecord {
+  mergePending(promotion: Promotion, given: Stamp, stampOf: typeof finalStamp): ReceiptRecord {
     const { header, region } = this.#parts;
-    const { key } = late;
-    const { dot } = late.op;
+    const { key } = promotion;
+    const { dot } = promotion.op;
     if (!header.replicaRegions.has(dot.replica)) header.replicaRegions.set(dot.replica, region);
     const current = this.read(key);
-    const { base, baseDeleted = false } = late;
-    const isForgotten = current === null && compareStamps(given, header.collected) <= 0;
+    const { base, baseDeleted = false } = promotion;
+    const mayBeCollected = current === null && compareStamps(given, header.collected) <= 0;
     const write =
-      isForgotten && base !== null && !baseDeleted
-        ? { ...late, op: { ...late.op, body: forCollectedKey(late.op.body) } }
-        : late;
+      mayBeCollected && base !== null && !baseDeleted
+        ? { ...promotion, op: { ...promotion.op, body: forCollectedKey(promotion.op.body) } }
+        : promotion;
     const stamp = stampOf(write, given, { current, known: header });
     if (stamp === null) {
-      header.takenAway.note(key, write.op.body, header.context);
+      header.takenAway.record(key, write.op.body, header.context);
       header.context.add(dot);
       this.own.settle(dot);
       if (write.op.body.type === 'delete') return { state: 'promoted', stamp: null, reason: null };
-      this.losers.write(write.op, { key, reason: 'superseded', winnerStamp: header.collected });
+      this.conflicts.recordLostWrite(write.op, { key, reason: 'superseded', winnerStamp: header.collected });
       return { state: 'superseded', stamp: null, reason: null };
     }
-    const op = { dot, stamp, body: confirmOperation(write.op, current?.value ?? null).body };
+    const op = { dot, stamp, body: adjustForPromotion(write.op, current?.value ?? null).body };
     const { value, changed, discarded } = this.#apply(key, op, { current, given: write.op.stamp });
     // A write that lost here is not replicated: other regions may have collected the tombstone that beat it.
     const effect = changed ? effectToReplicate(op, { current, value, known: header }) : null;
@@ -284,7 +285,8 @@ export class Values {
     else this.own.add(key, effect);
     const lost = discarded.length > 0 && wasDiscarded(op, discarded);
     // A successor that saw this write was promoted first. That is no conflict, but `superseded` needs a record.
-    if (!changed && !lost) this.losers.write(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
+    if (!changed && !lost)
+      this.conflicts.recordLostWrite(op, { key, reason: 'superseded', winnerStamp: valueStamp(value) });
     if (lost || !changed) return { state: 'superseded', stamp: valueStamp(value), reason: null };
     return { state: isRegister(op) ? 'promoted' : 'merged', stamp: valueStamp(value), reason: null };
   }
@@ -293,7 +295,7 @@ export class Values {
    * Handles a duplicate of a write that was promoted with the dot `first`, by applying {@link removalOfOriginal}.
    * Returns false, without settling the dot, if there is nothing to apply.
    */
-  replaceFirst({ key, op }: Promotion, first: Dot): boolean {
+  replaceOriginal({ key, op }: Promotion, first: Dot): boolean {
     const current = this.read(key);
     const removal = current && removalOfOriginal({ key, op }, first, { current, known: this.#parts.header });
     if (removal === null) return false;
@@ -307,11 +309,11 @@ export class Values {
   reject(write: Promotion): void {
     this.#parts.header.context.add(write.op.dot);
     this.own.settle(write.op.dot);
-    this.losers.write(write.op, { key: write.key, reason: 'rejected', winnerStamp: write.op.stamp });
+    this.conflicts.recordLostWrite(write.op, { key: write.key, reason: 'rejected', winnerStamp: write.op.stamp });
   }
 
   /** Makes the follow-up write, if any, that the value's type requires after a write from another region. */
-  react(key: string, value: Value): void {
+  applyFollowUp(key: string, value: Value): void {
     const request = this.#parts.header.reseeding === null ? reactionTo(value) : null;
     if (request !== null) this.write(key, request, null);
   }
@@ -343,30 +345,30 @@ export class Values {
       // The write already arrived by another route, and may have been deleted and collected since.
       if ((isEnded || usesCausalContext) && header.context.has(op.dot)) continue;
       const current = this.read(key);
-      let left: Operation | null = op;
-      if (usesCausalContext) left = lateEffect({ key, op }, { current, known: header });
-      else if (isEnded) left = this.remainderOf(op, { key, current });
-      if (left === null) header.context.add(op.dot);
+      let remainder: Operation | null = op;
+      if (usesCausalContext) remainder = lateEffect({ key, op }, { current, known: header });
+      else if (isEnded) remainder = this.remainderOf(op, { key, current });
+      if (remainder === null) header.context.add(op.dot);
       else if (
         usesCausalContext &&
         current !== null &&
-        isOrphan(left, { value: current.value, seen: header.context })
+        isOrphan(remainder, { value: current.value, seen: header.context })
       ) {
         header.context.add(op.dot);
-        this.losers.write(op, { key, reason: 'documentDeleted', winnerStamp: valueStamp(current.value) });
+        this.conflicts.recordLostWrite(op, { key, reason: 'documentDeleted', winnerStamp: valueStamp(current.value) });
       } else if (
         isEnded &&
         !usesCausalContext &&
         (current === null || isTombstone(current.value)) &&
-        this.#mayBeDeleted(left)
+        this.#mayBeDeleted(remainder)
       ) {
-        header.takenAway.note(key, op.body, header.context);
-        this.losers.write(op, { key, reason: 'superseded', winnerStamp: header.collected });
+        header.takenAway.record(key, op.body, header.context);
+        this.conflicts.recordLostWrite(op, { key, reason: 'superseded', winnerStamp: header.collected });
       } else {
         const isLeased = leasedDots?.has(op.dot.sequence) === true;
-        const { value } = this.#apply(key, left, { current, at, region, isLeased });
+        const { value } = this.#apply(key, remainder, { current, at, region, isLeased });
         if (compareStamps(op.stamp, header.collected) <= 0 && !isTombstone(value)) requestComparisons(header);
-        if (region !== this.#parts.region) this.react(key, value);
+        if (region !== this.#parts.region) this.applyFollowUp(key, value);
       }
     }
     this.history.endRevision();
@@ -378,16 +380,16 @@ export class Values {
   remainderOf(op: Operation, { key, current }: { key: string; current: KeyRecord | null }): Operation | null {
     const { header } = this.#parts;
     if (!header.takenAway.has(key, op)) return op;
-    const left = remainingDelete(op, { current, known: header });
-    if (left === null) header.takenAway.note(key, op.body, header.context);
-    return left;
+    const remainder = remainingDelete(op, { current, known: header });
+    if (remainder === null) header.takenAway.record(key, op.body, header.context);
+    return remainder;
   }
 
   /** Deletes the key's record without leaving a tombstone. Watchers see the deletion with the version `stamp`. */
   remove(key: string, current: KeyRecord, stamp: Stamp): void {
     if (current.lease !== null) this.#parts.leases.detach(current.lease, key);
     this.digests.replace(key, current.value, null);
-    this.history.remove(key, current, stamp);
+    this.history.recordRemove(key, current, stamp);
     this.records.delete(key);
     this.#changes.push({ key, stamp, typed: false, value: null, before: current.value });
   }
@@ -395,7 +397,7 @@ export class Values {
   /** Detaches the key from its session, in a new revision. The value is unchanged, so nothing is replicated. */
   release(key: string, current: KeyRecord): void {
     if (current.lease !== null) this.#parts.leases.detach(current.lease, key);
-    const revisions = this.history.touch(key, current, this.#parts.region);
+    const revisions = this.history.recordTouch(key, current, this.#parts.region);
     this.records.put(key, { ...current, lease: null, revisions });
   }
 
@@ -421,26 +423,27 @@ export class Values {
     { current, lease = null, at, region = this.#parts.region, given = op.stamp, isLeased = false }: ApplyContext,
   ): { value: Value; changed: boolean; discarded: readonly Discarded[] } {
     const { header } = this.#parts;
-    header.takenAway.note(key, op.body, header.context);
+    header.takenAway.record(key, op.body, header.context);
     const merged = applyOperation(current?.value ?? null, withOwnBytes(op), header.context);
     header.context.add(op.dot);
     header.clock = stampMax(header.clock, op.stamp);
     if (merged.discarded.length > 0)
-      this.losers.record(merged.discarded, { key, value: merged.state, region, own: true, op });
+      this.conflicts.recordDiscarded(merged.discarded, { key, value: merged.state, region, own: true, op });
     if (current !== null && sameParts(current.value, merged.state))
       return { value: current.value, changed: false, discarded: merged.discarded };
     const value =
       isRegister(op) && merged.state.parts.length === 1 ? merged.state : compactValue(merged.state, header.context);
     const isNewest = equalStamps(valueStamp(value), op.stamp);
-    const stays = current !== null && sameRegister(current.value, value);
-    const exact = stays ? current : typeof lease === 'object' ? lease : null;
+    const isSameRegister = current !== null && sameRegister(current.value, value);
+    const attachment = isSameRegister ? current : typeof lease === 'object' ? lease : null;
     this.put(
       key,
       {
         value,
-        lease: exact !== null ? exact.lease : typeof lease === 'string' ? lease : this.keptSession(current, value),
-        lockIndex: exact?.lockIndex,
-        given: isNewest ? givenStampIfChanged(op, given) : keptGiven(value, current),
+        lease:
+          attachment !== null ? attachment.lease : typeof lease === 'string' ? lease : this.keptSession(current, value),
+        lockIndex: attachment?.lockIndex,
+        given: isNewest ? givenStampIfChanged(op, given) : retainedGivenStamp(value, current),
         attributes:
           keptAttributes(value, current) ??
           (isFinalized(header.clusterVersion)
@@ -466,11 +469,11 @@ export class Values {
     if (before !== null && before !== record.lease) leases.detach(before, key);
     if (record.lease !== null && before !== record.lease) leases.attach(record.lease, key);
     header.clock = stampMax(header.clock, valueStamp(record.value));
-    noteFeaturesOf(record.value, header);
-    if (key.charCodeAt(0) === 0) this.reservedWrites++;
+    recordFeaturesOf(record.value, header);
+    if (key.charCodeAt(0) === 0) this.reservedWriteCount++;
     this.digests.replace(key, previous?.value ?? null, record.value);
     const { value, lease, given, lockIndex, attributes } = record;
-    const revisions = this.history.put(key, value, previous, region);
+    const revisions = this.history.recordPut(key, value, previous, region);
     this.records.put(key, { value, lease, given, revisions, lockIndex, attributes });
     this.#changes.push(changeTo(key, record.value, previous?.value ?? null));
   }

@@ -6,7 +6,7 @@ import type { IssuerRecord, SigningKey } from './records.ts';
 export interface KeysHost {
   readonly nowMs: () => number;
   readonly fetchKeys: (issuer: IssuerRecord, signal: AbortSignal) => Promise<readonly SigningKey[]>;
-  readonly kept: Pick<SigningKeyCache, 'read' | 'save'>;
+  readonly cache: Pick<SigningKeyCache, 'read' | 'save'>;
   /** Called when fetching begins to fail, fails in another way, or works again (`failure` is null). */
   readonly onFailure: (issuer: string, failure: string | null) => void;
 }
@@ -35,8 +35,8 @@ export class IssuerKeys {
   #fetch: Promise<void> | null = null;
   #timer: NodeJS.Timeout | undefined;
   /** The time at which the whole burst of fetches is available again. */
-  #demandPaidMs = 0;
-  #isDemandPending = false;
+  #burstRefilledAtMs = 0;
+  #isFetchDeferred = false;
   /** Why the last fetch failed; null if it succeeded. */
   failure: string | null = null;
 
@@ -45,13 +45,13 @@ export class IssuerKeys {
     this.#record = record;
     this.#host = host;
     if (record.jwks !== undefined) {
-      this.#use(record.jwks.keys);
+      this.#setKeys(record.jwks.keys);
       return;
     }
-    const kept = host.kept.read(name);
-    if (kept?.url === record.url) {
-      this.#use(kept.jwks.keys);
-      this.#fetchedMs = kept.fetchedMs;
+    const cached = host.cache.read(name);
+    if (cached?.url === record.url) {
+      this.#setKeys(cached.jwks.keys);
+      this.#fetchedMs = cached.fetchedMs;
     }
     void this.#refresh();
   }
@@ -80,24 +80,24 @@ export class IssuerKeys {
    * Fetches the keys unless they include `keyId`. Above the rate limit it resolves immediately, and fetches as soon as
    * the limit allows.
    */
-  async lookFor(keyId: string | undefined): Promise<void> {
+  async fetchIfUnknown(keyId: string | undefined): Promise<void> {
     // A fetch that is in progress may have begun before the key was published.
-    if (!this.#knows(keyId)) await this.#fetch;
-    if (this.#knows(keyId) || this.#record.jwks !== undefined) return;
+    if (!this.#hasKeyId(keyId)) await this.#fetch;
+    if (this.#hasKeyId(keyId) || this.#record.jwks !== undefined) return;
     if (this.#fetch !== null) return this.#fetch;
-    if (this.#isDemandPending) return;
+    if (this.#isFetchDeferred) return;
     const nowMs = this.#host.nowMs();
     // The upper bound keeps a clock that was set back from blocking fetches.
-    const paidMs = Math.min(Math.max(this.#demandPaidMs, nowMs), nowMs + demandBurst * demandEveryMs);
-    this.#demandPaidMs = paidMs + demandEveryMs;
-    const waitMs = this.#demandPaidMs - demandBurst * demandEveryMs - nowMs;
+    const refilledAtMs = Math.min(Math.max(this.#burstRefilledAtMs, nowMs), nowMs + demandBurst * demandEveryMs);
+    this.#burstRefilledAtMs = refilledAtMs + demandEveryMs;
+    const waitMs = this.#burstRefilledAtMs - demandBurst * demandEveryMs - nowMs;
     if (waitMs <= 0) return this.#refresh();
-    this.#isDemandPending = true;
+    this.#isFetchDeferred = true;
     this.#refreshAfter(waitMs);
   }
 
   /** Resolves when no fetch is in progress. */
-  async settled(): Promise<void> {
+  async untilFetched(): Promise<void> {
     await this.#fetch;
   }
 
@@ -106,13 +106,13 @@ export class IssuerKeys {
     clearTimeout(this.#timer);
   }
 
-  #knows(keyId: string | undefined): boolean {
+  #hasKeyId(keyId: string | undefined): boolean {
     return (
       keyId !== undefined && [...this.#keys].some(([fingerprint, { id }]) => id === keyId && this.has(fingerprint))
     );
   }
 
-  #use(keys: readonly SigningKey[]): void {
+  #setKeys(keys: readonly SigningKey[]): void {
     this.#keys = new Map(
       keys.map((key) => [JSON.stringify(key), { id: key.kid, resolve: createLocalJWKSet({ keys: [key] }) }]),
     );
@@ -120,20 +120,20 @@ export class IssuerKeys {
 
   #refresh(): Promise<void> {
     clearTimeout(this.#timer);
-    this.#isDemandPending = false;
+    this.#isFetchDeferred = false;
     return (this.#fetch ??= this.#host.fetchKeys(this.#record, this.#stopped.signal).then(
-      (keys) => this.#fetched(keys, null),
-      (error: unknown) => this.#fetched(null, (error as Error).message),
+      (keys) => this.#onFetched(keys, null),
+      (error: unknown) => this.#onFetched(null, (error as Error).message),
     ));
   }
 
-  #fetched(keys: readonly SigningKey[] | null, failure: string | null): void {
+  #onFetched(keys: readonly SigningKey[] | null, failure: string | null): void {
     this.#fetch = null;
     if (this.#stopped.signal.aborted) return;
     if (keys !== null) {
-      this.#use(keys);
+      this.#setKeys(keys);
       this.#fetchedMs = this.#host.nowMs();
-      this.#host.kept.save(this.#name, { url: this.#record.url, fetchedMs: this.#fetchedMs, jwks: { keys } });
+      this.#host.cache.save(this.#name, { url: this.#record.url, fetchedMs: this.#fetchedMs, jwks: { keys } });
     }
     if (failure !== this.failure) this.#host.onFailure(this.#name, failure);
     this.failure = failure;

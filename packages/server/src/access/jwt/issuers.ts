@@ -60,7 +60,7 @@ export class Issuers {
     } else if (kind === 'issuer') {
       this.#issuers.get(name)?.keys.stop();
       if (record !== null) this.#issuers.set(name, { name, record, keys: new IssuerKeys(name, record, this.#host) });
-      else if (this.#issuers.delete(name)) this.#host.kept.save(name, null);
+      else if (this.#issuers.delete(name)) this.#host.cache.save(name, null);
     }
   }
 
@@ -74,8 +74,8 @@ export class Issuers {
     if ('reason' in issuers) return issuers;
     const known = await signatureOf(jwt, issuers);
     if (known !== null) return known;
-    await Promise.all(issuers.map(({ keys }) => keys.lookFor(jwt.keyId)));
-    return (await signatureOf(jwt, issuers)) ?? this.#unverified(jwt, issuers);
+    await Promise.all(issuers.map(({ keys }) => keys.fetchIfUnknown(jwt.keyId)));
+    return (await signatureOf(jwt, issuers)) ?? this.#signatureRefusal(jwt, issuers);
   }
 
   /** The login of a verified token under the current records. Its roles are empty if no binding matches. */
@@ -83,7 +83,7 @@ export class Issuers {
     const issuers = this.#issuersOf(jwt);
     if ('reason' in issuers) return issuers;
     const issuer = issuers.find(({ name, keys }) => name === signature.issuer && keys.has(signature.key));
-    if (issuer === undefined) return this.#unverified(jwt, issuers);
+    if (issuer === undefined) return this.#signatureRefusal(jwt, issuers);
     const { claims } = jwt;
     const { url, nameClaim = 'sub' } = issuer.record;
     const subject = claims['sub'];
@@ -124,7 +124,7 @@ export class Issuers {
     return { reason: 'audience', detail: `the audience is ${quote(claims['aud'])}, but ${expected.join(', and ')}` };
   }
 
-  #unverified({ keyId }: Jwt, issuers: readonly Issuer[]): Refusal {
+  #signatureRefusal({ keyId }: Jwt, issuers: readonly Issuer[]): Refusal {
     const names = issuers.map(({ name }) => name).join(' or ');
     const failure = issuers.find(({ keys }) => keys.failure !== null)?.keys.failure;
     const cause = failure == null ? '' : `; the last fetch of the keys failed: ${failure}`;

@@ -1,4 +1,4 @@
-import type { Meter } from '../rate-limit.ts';
+import type { RateLimiter } from '../rate-limit.ts';
 import type { Rights } from '../rights.ts';
 import type { AccessTable, Caller, Grant } from '../table.ts';
 import { quote } from './claims.ts';
@@ -24,7 +24,7 @@ export class JwtCaller implements Caller {
   readonly #jwt: Jwt | Refusal;
   readonly #host: JwtCallerHost;
   /** The anonymous caller, which is used while access control is off. */
-  readonly #open: Caller;
+  readonly #anonymous: Caller;
   #signature: Signature | Refusal = unverified;
   #verification: Promise<void> | null = null;
   #grant: LoginGrant | Refusal = unverified;
@@ -36,12 +36,12 @@ export class JwtCaller implements Caller {
   constructor(jwt: Jwt | Refusal, host: JwtCallerHost) {
     this.#jwt = jwt;
     this.#host = host;
-    this.#open = host.table.callerOf(null);
+    this.#anonymous = host.table.callerOf(null);
   }
 
   get name(): string {
     const { login } = this;
-    if (login === null) return this.#open.name;
+    if (login === null) return this.#anonymous.name;
     return login.author === `${login.issuer}:${login.subject}` ? login.author : `${login.author} (${login.subject})`;
   }
 
@@ -51,13 +51,13 @@ export class JwtCaller implements Caller {
 
   get login(): Login | null {
     if (!this.#host.table.isOn) return null;
-    this.#current();
+    this.#currentGrant();
     return this.#login;
   }
 
   /** Why the token is refused at present; null if it is accepted. */
   get refusal(): Refusal | null {
-    const grant = this.#current();
+    const grant = this.#currentGrant();
     return 'reason' in grant ? grant : null;
   }
 
@@ -70,8 +70,8 @@ export class JwtCaller implements Caller {
   }
 
   rights(): Rights | null {
-    if (!this.#host.table.isOn) return this.#open.rights();
-    const grant = this.#current();
+    if (!this.#host.table.isOn) return this.#anonymous.rights();
+    const grant = this.#currentGrant();
     return 'reason' in grant ? null : grant.rights;
   }
 
@@ -80,10 +80,10 @@ export class JwtCaller implements Caller {
     return refusal && problemOf(refusal.reason);
   }
 
-  meter(): Meter | null {
-    if (!this.#host.table.isOn) return this.#open.meter();
-    const grant = this.#current();
-    return 'reason' in grant ? null : grant.meter;
+  limiter(): RateLimiter | null {
+    if (!this.#host.table.isOn) return this.#anonymous.limiter();
+    const grant = this.#currentGrant();
+    return 'reason' in grant ? null : grant.limiter;
   }
 
   async #verify(): Promise<void> {
@@ -94,7 +94,7 @@ export class JwtCaller implements Caller {
     this.#host.onVerified(this.refusal);
   }
 
-  #current(): LoginGrant | Refusal {
+  #currentGrant(): LoginGrant | Refusal {
     const { table, nowMs } = this.#host;
     const grant = this.#grant;
     const hasLapsed = !('reason' in grant) && (grant.login.endMs <= nowMs() || !table.issuers.trusts(grant.signature));

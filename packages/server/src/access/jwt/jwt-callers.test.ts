@@ -97,10 +97,10 @@ describe('the identity', () => {
   test('is the same, with one rate limit, after a renewal and a change of name', async () => {
     const [before, after] = [await callerOf(sign()), await callerOf(sign({ email: 'b@x' }))];
     expect(callerKey(after)).toBe(callerKey(before));
-    expect(after.meter()).toBe(before.meter());
+    expect(after.limiter()).toBe(before.limiter());
     const namesake = await callerOf(sign({ sub: 'u2' }));
     expect(callerKey(namesake)).not.toBe(callerKey(before));
-    expect(namesake.meter()).not.toBe(before.meter());
+    expect(namesake.limiter()).not.toBe(before.limiter());
   });
 
   test('differs between two issuers with the same URL', async () => {

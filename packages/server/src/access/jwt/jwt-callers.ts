@@ -38,12 +38,12 @@ export class JwtCallers {
     if (cached !== undefined) return cached;
     const { table, nowMs } = this.#host;
     const onVerified = (refusal: Refusal | null): void =>
-      refusal === null ? this.#keep(text, caller) : this.#report(refusal);
+      refusal === null ? this.#addToCache(text, caller) : this.#report(refusal);
     const caller: JwtCaller = new JwtCaller(parseJwt(text), { table, nowMs, onVerified });
     return caller;
   }
 
-  #keep(text: string, caller: JwtCaller): void {
+  #addToCache(text: string, caller: JwtCaller): void {
     if (!this.#accepted.has(text)) this.#cacheLength += text.length;
     this.#accepted.set(text, caller);
     for (const oldest of this.#accepted.keys()) {

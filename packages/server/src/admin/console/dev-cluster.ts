@@ -61,15 +61,15 @@ export function addDevRoutes(
   });
   app.post('/chaos/nodes', async ({ headers, body }) => {
     const { control } = await requireDev('/chaos/nodes');
-    const order = readJson(headers['content-type'], body, commandSchema);
+    const command = readJson(headers['content-type'], body, commandSchema);
     const response = await request(control.url, {
       method: 'POST',
       headers: { authorization: `Bearer ${control.token}` },
-      body: JSON.stringify(order),
+      body: JSON.stringify(command),
       signal: AbortSignal.timeout(commandTimeoutMs),
     });
     if (!response.ok) throw new HttpError('BAD_REQUEST', await response.text());
-    return { status: 'ok', ...(order.action === 'add' ? startedSchema.parse(await response.json()) : {}) };
+    return { status: 'ok', ...(command.action === 'add' ? startedSchema.parse(await response.json()) : {}) };
   });
 }
 

@@ -20,15 +20,15 @@ const types: Readonly<Record<string, string>> = {
  * The directories that may contain the built console: the `console` package in this repository, or a directory next to
  * the bundled executable.
  */
-const places = ['../../../../console/dist/page/', './console/', '../console/'];
+const defaultDirectories = ['../../../../console/dist/page/', './console/', '../console/'];
 
 /** Reads the console's static files, which are stored only in gzipped form. */
 export class ConsoleFiles {
-  readonly #places: readonly URL[];
+  readonly #candidates: readonly URL[];
   #directory: URL | null = null;
 
-  constructor(from: readonly URL[] = places.map((place) => new URL(place, import.meta.url))) {
-    this.#places = from;
+  constructor(from: readonly URL[] = defaultDirectories.map((directory) => new URL(directory, import.meta.url))) {
+    this.#candidates = from;
   }
 
   /** Returns null if the file does not exist. With `compressed`, the bytes stay gzipped. */
@@ -51,8 +51,8 @@ export class ConsoleFiles {
    */
   async #find(): Promise<URL | null> {
     if (this.#directory !== null) return this.#directory;
-    for (const place of this.#places) {
-      if (await exists(new URL('index.html.gz', place))) return (this.#directory = place);
+    for (const directory of this.#candidates) {
+      if (await exists(new URL('index.html.gz', directory))) return (this.#directory = directory);
     }
     return null;
   }

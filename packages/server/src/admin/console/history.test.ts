@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Latencies } from '@skerry/base';
 import type { MetricSources } from '../metrics.ts';
-import { History } from './history.ts';
+import { MetricsHistory } from './history.ts';
 import { Percentiles } from './percentiles.ts';
 
 test('the time that calls took is told by kind, since the last time', () => {
@@ -32,7 +32,7 @@ test('a quarter of an hour is kept, and what is new is told alone', async () => 
     regions: () => [{ region: 'b', state: 'up', nodes: [], partitions, clockOffsetMs: 0 }],
     storage: async () => ({ bytesUsed: 1, fileBytes: 2, bytesWritten: 3, syncCount: 4, lastSyncMs: 5 }),
   } as unknown as MetricSources;
-  const history = new History(sources, new Percentiles(() => []));
+  const history = new MetricsHistory(sources, new Percentiles(() => []));
   for (let atMs = 1; atMs <= 200; atMs++) await history.sample(atMs);
   expect(history.since(0)).toHaveLength(181);
   expect(history.since(199)).toMatchObject([

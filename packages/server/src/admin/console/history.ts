@@ -37,7 +37,7 @@ export const sampleEveryMs = 5_000;
 const samplesMax = 181;
 
 /** The last 15 minutes of a node's main metrics, so that the console needs no Prometheus. */
-export class History {
+export class MetricsHistory {
   readonly #sources: MetricSources;
   readonly #percentiles: Percentiles;
   readonly #samples: Sample[] = [];

@@ -10,7 +10,7 @@ export interface LatencySummary {
  * The chart category of each operation. The other operations are omitted, because their duration depends on how long
  * the caller wants to wait.
  */
-const kinds: Readonly<Record<string, string>> = {
+const categories: Readonly<Record<string, string>> = {
   get: 'reads',
   read: 'reads',
   list: 'reads',
@@ -37,7 +37,7 @@ export class Percentiles {
   take(): Readonly<Record<string, LatencySummary>> {
     const now = new Map<string, readonly Bucket[]>();
     for (const [operation, latency] of this.#latencies()) {
-      const kind = kinds[operation];
+      const kind = categories[operation];
       if (kind === undefined) continue;
       const buckets = latency
         .read()
@@ -50,21 +50,21 @@ export class Percentiles {
     }
     const before = this.#before;
     this.#before = now;
-    const news = [...now].map(
+    const deltas = [...now].map(
       ([kind, buckets]) =>
         [kind, buckets.map(([bound, count], i): Bucket => [bound, count - (before.get(kind)?.[i]?.[1] ?? 0)])] as const,
     );
     return Object.fromEntries(
-      news
+      deltas
         .filter(([, buckets]) => (buckets.at(-1)?.[1] ?? 0) > 0)
         .map(([kind, buckets]) => [kind, { medianMs: quantile(buckets, 0.5), highMs: quantile(buckets, 0.99) }]),
     );
   }
 }
 
-/** Estimates the quantile `share` (0 to 1) by linear interpolation within a bucket. */
-function quantile(buckets: readonly Bucket[], share: number): number {
-  const wanted = share * (buckets.at(-1)?.[1] ?? 0);
+/** Estimates the quantile `fraction` (0 to 1) by linear interpolation within a bucket. */
+function quantile(buckets: readonly Bucket[], fraction: number): number {
+  const wanted = fraction * (buckets.at(-1)?.[1] ?? 0);
   const index = buckets.findIndex(([, count]) => count >= wanted);
   const [bound = 0, count = 0] = buckets[index] ?? [];
   const [lower = 0, below = 0] = buckets[index - 1] ?? [];

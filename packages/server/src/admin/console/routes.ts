@@ -6,7 +6,7 @@ import { readParameters } from '../../http/parameters.ts';
 import type { Metrics } from '../metrics.ts';
 import { EventLog, observeEveryMs, type Observation } from './events.ts';
 import { ConsoleFiles } from './files.ts';
-import { History, sampleEveryMs } from './history.ts';
+import { MetricsHistory, sampleEveryMs } from './history.ts';
 import { Percentiles } from './percentiles.ts';
 
 export interface PageOptions {
@@ -34,7 +34,7 @@ const contentSecurityPolicy = [
 /** Serves the console's page at `/`, its assets, and the samples for its charts. */
 export function addPageRoutes(app: FastifyInstance, options: PageOptions): void {
   const { metrics, requests, files = new ConsoleFiles() } = options;
-  const history = new History(metrics.sources, new Percentiles(() => requests.latencies.entries()));
+  const history = new MetricsHistory(metrics.sources, new Percentiles(() => requests.latencies.entries()));
   app.addHook('onListen', async () => history.start());
   app.addHook('preClose', async () => history.stop());
   app.get('/admin/history', async ({ url }) => {
@@ -44,15 +44,15 @@ export function addPageRoutes(app: FastifyInstance, options: PageOptions): void 
     return { everyMs: sampleEveryMs, samples: history.since(Number(after)) };
   });
   // The page is public because it contains no data. Its API requests carry the token.
-  const open = { config: { isPublic: true } };
-  app.get('/', open, async (request, reply) => {
+  const publicRoute = { config: { isPublic: true } };
+  app.get('/', publicRoute, async (request, reply) => {
     reply
       .header('content-security-policy', contentSecurityPolicy)
       .header('referrer-policy', 'no-referrer')
       .header('cross-origin-opener-policy', 'same-origin');
     return send(request, reply, { files, name: 'index.html' });
   });
-  app.get<{ Params: { name: string } }>('/assets/:name', open, async (request, reply) => {
+  app.get<{ Params: { name: string } }>('/assets/:name', publicRoute, async (request, reply) => {
     // An asset's name contains a hash of its content.
     reply.header('cache-control', 'public, max-age=31536000, immutable');
     return send(request, reply, { files, name: `assets/${request.params.name}` });

@@ -9,7 +9,7 @@ import { timedOut, type RunWithin } from './time-limit.ts';
 import { parseViolation, schemaViolations } from './violations.ts';
 
 /** A job starts no further value after this time. */
-const turnMs = 20;
+const jobBudgetMs = 20;
 /** A schema whose compilation timed out is not compiled again for this long, so that each of its values does not pay for that. */
 const retryMs = 30_000;
 
@@ -39,7 +39,7 @@ export class JobRunner {
   }
 
   validate(job: ValidateJob): ValidateResult {
-    const endMs = this.#options.nowMs() + turnMs;
+    const endMs = this.#options.nowMs() + jobBudgetMs;
     const violations: Violation[][] = [];
     for (const value of job.values) {
       const result = this.#validateOne(value, job);
@@ -73,7 +73,8 @@ export class JobRunner {
         violations.push(...schemaViolations(compilation, documents, { name, secret: value.secret }));
       }
     });
-    for (const compilation of compilations.values()) if (compilation.kind === 'compiled') compilation.schema.forget();
+    for (const compilation of compilations.values())
+      if (compilation.kind === 'compiled') compilation.schema.clearCache();
     return outcome === timedOut
       ? { kind: 'timedOut', limit: 'workMs', schema: current }
       : violations.slice(0, findingsMax);

@@ -24,9 +24,9 @@ export function schemaViolations(
   documents: readonly ParsedDocument[],
   { name, secret }: Subject,
 ): Violation[] {
-  const whole = { schema: name, path: '', line: null };
+  const rootLocation = { schema: name, path: '', line: null };
   if (compilation.kind === 'refused')
-    return [{ ...whole, rule: '$schema', message: `the schema cannot be used: ${compilation.problem}` }];
+    return [{ ...rootLocation, rule: '$schema', message: `the schema cannot be used: ${compilation.problem}` }];
   const { schema, propertyNames } = compilation;
   const isShown = (step: string | number): boolean => !secret || typeof step === 'number' || propertyNames.has(step);
   const violations: Violation[] = [];
@@ -46,7 +46,7 @@ export function schemaViolations(
     }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    return [{ ...whole, rule: 'limit', message: 'the value is too deeply nested or too large for this schema' }];
+    return [{ ...rootLocation, rule: 'limit', message: 'the value is too deeply nested or too large for this schema' }];
   }
   return violations.sort((a, b) => (a.line ?? 0) - (b.line ?? 0));
 }

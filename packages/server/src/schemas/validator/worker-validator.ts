@@ -25,7 +25,7 @@ const timerMsMax = 2 ** 31 - 1;
 
 type Verdicts = readonly (readonly Violation[])[];
 
-interface Lane {
+interface WorkerTier {
   readonly queue: WorkerQueue;
   readonly limits: TimeLimits;
 }
@@ -33,8 +33,8 @@ interface Lane {
 /** Validates in two worker processes, which start on demand. Small values never wait for a large or slow one. */
 export class WorkerValidator implements Validator {
   readonly #limits: ValidationLimits;
-  readonly #quick: Lane;
-  readonly #slow: Lane;
+  readonly #quick: WorkerTier;
+  readonly #slow: WorkerTier;
 
   constructor(limits: ValidationLimits) {
     const { validationWorkMsMax: workMs, validationParseMsMax: parseMs, validationMemoryBytesMax } = limits;
@@ -91,8 +91,12 @@ export class WorkerValidator implements Validator {
       bytes: text.length,
     });
     if (outcome.kind === 'done')
-      return outcome.result.kind === 'done' ? outcome.result : { kind: 'done', problem: this.#tooSlow('compileMs') };
-    return isOutOfMemory(outcome) ? { kind: 'done', problem: this.#tooLarge('the schema') } : unavailable(outcome);
+      return outcome.result.kind === 'done'
+        ? outcome.result
+        : { kind: 'done', problem: this.#timeLimitMessage('compileMs') };
+    return isOutOfMemory(outcome)
+      ? { kind: 'done', problem: this.#memoryLimitMessage('the schema') }
+      : unavailable(outcome);
   }
 
   stop(): void {
@@ -106,13 +110,14 @@ export class WorkerValidator implements Validator {
       { schema, path: '', line: null, rule: 'limit', message },
     ];
     if (outcome.kind !== 'done')
-      return isOutOfMemory(outcome) ? exceeded(this.#tooLarge('the value')) : unavailable(outcome);
+      return isOutOfMemory(outcome) ? exceeded(this.#memoryLimitMessage('the value')) : unavailable(outcome);
     const { violations, interruption } = outcome.result;
-    if (interruption?.kind === 'timedOut') return exceeded(this.#tooSlow(interruption.limit), interruption.schema);
+    if (interruption?.kind === 'timedOut')
+      return exceeded(this.#timeLimitMessage(interruption.limit), interruption.schema);
     return violations[0] ?? unavailable({ kind: 'crashed', cause: 'it returned no verdict' });
   }
 
-  #tooSlow(limit: keyof TimeLimits): string {
+  #timeLimitMessage(limit: keyof TimeLimits): string {
     const took = `took more than ${this.#slow.limits[limit]} ms`;
     if (limit === 'workMs')
       return `checking the value ${took}; look for a pattern that backtracks, or raise clientLimits.validationWorkMsMax on the nodes`;
@@ -120,7 +125,7 @@ export class WorkerValidator implements Validator {
     return `${work} ${took}; to allow more, raise clientLimits.validationParseMsMax on the nodes`;
   }
 
-  #tooLarge(subject: string): string {
+  #memoryLimitMessage(subject: string): string {
     return `${subject} needs more than ${this.#limits.validationMemoryBytesMax} bytes of memory; to allow more, raise clientLimits.validationMemoryBytesMax on the nodes`;
   }
 }
@@ -140,7 +145,7 @@ function quickBatch(candidates: readonly Candidate[], start: number): Candidate[
  * again.
  */
 function runIn(
-  { queue, limits }: Lane,
+  { queue, limits }: WorkerTier,
   candidates: readonly Candidate[],
   task: TaskOptions,
 ): Promise<WorkerOutcome<ValidateResult>> {

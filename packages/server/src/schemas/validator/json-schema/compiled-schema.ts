@@ -65,7 +65,7 @@ export class CompiledSchema implements Evaluator {
   }
 
   /** Clears the cached verdicts, which releases the current value. */
-  forget(): void {
+  clearCache(): void {
     this.#verdicts.clear();
   }
 

@@ -26,7 +26,7 @@ class Explainer {
   readonly #schema: CompiledSchema;
   readonly #secret: boolean;
   /** Cached findings, by unit and by part of the value, because several alternatives can lead to the same pair. */
-  readonly #known = new Map<number, Map<unknown, readonly Finding[]>>();
+  readonly #cache = new Map<number, Map<unknown, readonly Finding[]>>();
 
   constructor(schema: CompiledSchema, secret: boolean) {
     this.#schema = schema;
@@ -35,8 +35,8 @@ class Explainer {
 
   /** The returned paths are relative to `value`. */
   explain(unit: number, value: unknown): readonly Finding[] {
-    const known = this.#known.get(unit) ?? new Map<unknown, readonly Finding[]>();
-    this.#known.set(unit, known);
+    const known = this.#cache.get(unit) ?? new Map<unknown, readonly Finding[]>();
+    this.#cache.set(unit, known);
     const findings = known.get(value) ?? this.#collect(unit, value);
     known.set(value, findings);
     return findings;
@@ -47,7 +47,7 @@ class Explainer {
     for (const error of this.#schema.errorsOf(unit, value)) {
       // The keyword around a probe has an error of its own, and the error of `if` only repeats those of `then` or `else`.
       if (error.keyword === 'probe' || error.keyword === 'if') continue;
-      for (const finding of below(pathOf(error, value), this.#describe(error))) {
+      for (const finding of withPathPrefix(pathOf(error, value), this.#describe(error))) {
         findings.set(JSON.stringify([finding.path, finding.text]), finding);
         if (findings.size === findingsMax) return [...findings.values()];
       }
@@ -103,7 +103,7 @@ class Explainer {
       .flatMap((member) =>
         this.#schema.rulesOf(unit) === false
           ? [{ path: [member], rule, text }]
-          : below([member], this.explain(unit, childOf(data, member))),
+          : withPathPrefix([member], this.explain(unit, childOf(data, member))),
       );
   }
 
@@ -122,6 +122,6 @@ class Explainer {
   }
 }
 
-function below(path: Path, findings: readonly Finding[]): readonly Finding[] {
+function withPathPrefix(path: Path, findings: readonly Finding[]): readonly Finding[] {
   return path.length === 0 ? findings : findings.map((each) => ({ ...each, path: [...path, ...each.path] }));
 }

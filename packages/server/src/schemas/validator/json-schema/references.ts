@@ -34,7 +34,7 @@ export class References {
   readonly root: Subschema;
   /** The subschemas by their identifiers and anchors. Generators often repeat one, which matters only if a `$ref` names it. */
   readonly #named = new Map<string, Subschema[]>();
-  readonly #places = new Map<unknown, Subschema>();
+  readonly #subschemas = new Map<unknown, Subschema>();
 
   constructor(schema: unknown, draft: Draft) {
     this.root = this.#index({ schema, path: [], base: defaultBase, draft });
@@ -42,7 +42,7 @@ export class References {
 
   child(parent: Subschema, ...steps: Path): Subschema {
     const schema = steps.reduce(childOf, parent.schema);
-    return this.#places.get(schema) ?? { ...parent, schema, path: [...parent.path, ...steps] };
+    return this.#subschemas.get(schema) ?? { ...parent, schema, path: [...parent.path, ...steps] };
   }
 
   resolve(from: Subschema, reference: unknown): Subschema | MetaSchemaReference {
@@ -61,8 +61,8 @@ export class References {
     if (others.some(({ schema }) => canonical(schema) !== canonical(start?.schema)))
       throw refuse('but different subschemas have that identifier');
     const steps = isPointer ? stepsOf(fragment) : [];
-    const place = start && steps.reduce((parent, step) => this.child(parent, step), start);
-    if (place?.schema !== undefined) return place;
+    const subschema = start && steps.reduce((parent, step) => this.child(parent, step), start);
+    if (subschema?.schema !== undefined) return subschema;
     // Authors write `#/` for the root.
     if (start !== undefined && fragment === '/') return start;
     throw refuse('which does not exist');
@@ -70,18 +70,18 @@ export class References {
 
   #index(inherited: Subschema): Subschema {
     const { schema } = inherited;
-    if (!isRecord(schema) || this.#places.has(schema)) return inherited;
-    const place = this.#identify(inherited, schema);
-    this.#places.set(schema, place);
+    if (!isRecord(schema) || this.#subschemas.has(schema)) return inherited;
+    const subschema = this.#identify(inherited, schema);
+    this.#subschemas.set(schema, subschema);
     for (const keyword of Object.keys(schema)) {
       const value = schema[keyword];
       const isApplicator = applicators.includes(keyword);
       if (isApplicator ? Array.isArray(value) : mapsOfSchemas.includes(keyword) && isRecord(value))
         for (const step of Array.isArray(value) ? value.keys() : Object.keys(value as object))
-          this.#index(this.child(place, keyword, step));
-      else if (isApplicator) this.#index(this.child(place, keyword));
+          this.#index(this.child(subschema, keyword, step));
+      else if (isApplicator) this.#index(this.child(subschema, keyword));
     }
-    return place;
+    return subschema;
   }
 
   #identify(inherited: Subschema, schema: Record<string, unknown>): Subschema {
@@ -93,15 +93,15 @@ export class References {
     const base = own?.uri ?? inherited.base;
     const isResource = isRoot || base !== inherited.base;
     const draft = (isResource && inherited.draft > 7 ? draftOf(schema['$schema']) : undefined) ?? inherited.draft;
-    const place = { ...inherited, base, draft };
+    const subschema = { ...inherited, base, draft };
     const anchors = [own?.fragment, schema['$anchor'], schema['$dynamicAnchor']];
     const names = anchors.flatMap((anchor) => (typeof anchor === 'string' && anchor !== '' ? `${base}#${anchor}` : []));
     for (const name of isResource ? [base, ...names] : names) {
-      const places = this.#named.get(name) ?? [];
-      places.push(place);
-      this.#named.set(name, places);
+      const sameName = this.#named.get(name) ?? [];
+      sameName.push(subschema);
+      this.#named.set(name, sameName);
     }
-    return place;
+    return subschema;
   }
 }
 

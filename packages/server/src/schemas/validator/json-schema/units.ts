@@ -58,7 +58,7 @@ const bounds = [
   ['maximum', 'exclusiveMaximum'],
 ] as const;
 
-type Written = Subschema & { readonly schema: Record<string, unknown> };
+type ObjectSubschema = Subschema & { readonly schema: Record<string, unknown> };
 
 export interface Rewritten {
   /** The first unit is the root. */
@@ -68,42 +68,42 @@ export interface Rewritten {
 }
 
 /** `check` is called for each target of a `$ref`, which may be under a keyword that the meta-schema does not know. */
-export function rewrite(references: References, check: (place: Subschema) => void): Rewritten {
+export function rewrite(references: References, check: (subschema: Subschema) => void): Rewritten {
   const rewriter = new Rewriter(references, check);
   rewriter.unit(references.root);
   const units: Unit[] = [];
   // Rewriting a unit appends the units that it calls.
-  for (const place of rewriter.places) units.push({ rules: rewriter.rules(place), path: place.path });
+  for (const subschema of rewriter.subschemas) units.push({ rules: rewriter.rules(subschema), path: subschema.path });
   return { units, propertyNames: rewriter.propertyNames };
 }
 
 class Rewriter {
-  readonly places: Subschema[] = [];
+  readonly subschemas: Subschema[] = [];
   readonly propertyNames = new Set<string>();
   readonly #indices = new Map<unknown, number>();
   readonly #references: References;
-  readonly #check: (place: Subschema) => void;
+  readonly #check: (subschema: Subschema) => void;
 
-  constructor(references: References, check: (place: Subschema) => void) {
+  constructor(references: References, check: (subschema: Subschema) => void) {
     this.#references = references;
     this.#check = check;
   }
 
-  unit(place: Subschema): number {
-    const index = this.#indices.get(place.schema) ?? this.places.push(place) - 1;
-    this.#indices.set(place.schema, index);
+  unit(subschema: Subschema): number {
+    const index = this.#indices.get(subschema.schema) ?? this.subschemas.push(subschema) - 1;
+    this.#indices.set(subschema.schema, index);
     return index;
   }
 
-  rules(place: Subschema): Rules {
-    const { schema, path, draft } = place;
+  rules(subschema: Subschema): Rules {
+    const { schema, path, draft } = subschema;
     if (typeof schema === 'boolean') return schema;
     if (!isRecord(schema)) throw new SchemaError(path, 'must be an object or a boolean');
-    const reference = schema['$ref'] === undefined ? null : this.#reference(place, schema['$ref']);
+    const reference = schema['$ref'] === undefined ? null : this.#reference(subschema, schema['$ref']);
     if (reference !== null && draft <= 7) return reference;
     for (const keyword of ['$dynamicRef', '$recursiveRef'])
       if (keyword in schema) throw new SchemaError([...path, keyword], 'is not supported; use $ref');
-    const written = { ...place, schema };
+    const written = { ...subschema, schema };
     const rules = { ...reference, ...assertionsOf(written) };
     this.#addCombinations(written, rules);
     this.#addProperties(written, rules);
@@ -119,24 +119,25 @@ class Rewriter {
     return { unit: this.unit(target) };
   }
 
-  #addCombinations(place: Written, rules: Keywords): void {
-    const { schema } = place;
-    if ('allOf' in schema) rules.allOf = this.#list(place, 'allOf').map((each) => this.rules(each));
+  #addCombinations(subschema: ObjectSubschema, rules: Keywords): void {
+    const { schema } = subschema;
+    if ('allOf' in schema) rules.allOf = this.#list(subschema, 'allOf').map((each) => this.rules(each));
     for (const keyword of ['anyOf', 'oneOf'] as const)
-      if (keyword in schema) rules[keyword] = this.#list(place, keyword).map((each) => this.unit(each));
+      if (keyword in schema) rules[keyword] = this.#list(subschema, keyword).map((each) => this.unit(each));
     for (const keyword of ['not', 'if', 'contains', 'propertyNames'] as const)
-      if (keyword in schema) rules[keyword] = { probe: this.unit(this.#references.child(place, keyword)) };
+      if (keyword in schema) rules[keyword] = { probe: this.unit(this.#references.child(subschema, keyword)) };
     for (const keyword of ['then', 'else'] as const)
-      if (keyword in schema && 'if' in schema) rules[keyword] = this.rules(this.#references.child(place, keyword));
+      if (keyword in schema && 'if' in schema) rules[keyword] = this.rules(this.#references.child(subschema, keyword));
     for (const keyword of ['unevaluatedProperties', 'unevaluatedItems'] as const)
-      if (keyword in schema && place.draft > 7) rules[keyword] = this.unit(this.#references.child(place, keyword));
-    if ('contains' in schema && place.draft === 2020) rules.containsEvaluates = true;
+      if (keyword in schema && subschema.draft > 7)
+        rules[keyword] = this.unit(this.#references.child(subschema, keyword));
+    if ('contains' in schema && subschema.draft === 2020) rules.containsEvaluates = true;
   }
 
-  #addProperties(place: Written, rules: Keywords): void {
-    const named = this.#members(place, 'properties').map(([name, each]) => [name, this.rules(each)] as const);
-    const patterns = this.#members(place, 'patternProperties').map(([pattern, each]) => {
-      checkPattern(pattern, [...place.path, 'patternProperties', pattern]);
+  #addProperties(subschema: ObjectSubschema, rules: Keywords): void {
+    const named = this.#members(subschema, 'properties').map(([name, each]) => [name, this.rules(each)] as const);
+    const patterns = this.#members(subschema, 'patternProperties').map(([pattern, each]) => {
+      checkPattern(pattern, [...subschema.path, 'patternProperties', pattern]);
       return [pattern.includes('__proto__') ? `(?:${pattern})` : pattern, this.#repeated(each)] as const;
     });
     for (const [name] of named) this.propertyNames.add(name);
@@ -144,16 +145,16 @@ class Rewriter {
     for (const [name, each] of named) if (name === '__proto__') patterns.push(['^__proto__$', each]);
     if (named.length > 0) rules.properties = Object.fromEntries(named);
     if (patterns.length > 0) rules.patternProperties = Object.fromEntries(patterns);
-    if ('additionalProperties' in place.schema)
-      rules.additionalProperties = this.#repeated(this.#references.child(place, 'additionalProperties'));
+    if ('additionalProperties' in subschema.schema)
+      rules.additionalProperties = this.#repeated(this.#references.child(subschema, 'additionalProperties'));
   }
 
   /** 2019-09 split `dependencies` into two keywords, but its meta-schema still describes it. */
-  #addDependencies(place: Written, rules: Keywords): void {
-    const modern = place.draft > 7 ? this.#members(place, 'dependentSchemas') : [];
+  #addDependencies(subschema: ObjectSubschema, rules: Keywords): void {
+    const modern = subschema.draft > 7 ? this.#members(subschema, 'dependentSchemas') : [];
     if (modern.length > 0)
       rules.dependentSchemas = Object.fromEntries(modern.map(([name, each]) => [name, this.rules(each)]));
-    for (const [name, each] of this.#members(place, 'dependencies')) {
+    for (const [name, each] of this.#members(subschema, 'dependencies')) {
       (rules.allOf ??= []).push(
         Array.isArray(each.schema)
           ? { dependentRequired: { [name]: each.schema } }
@@ -162,34 +163,34 @@ class Rewriter {
     }
   }
 
-  #addItems(place: Written, rules: Keywords): void {
-    const { schema, draft } = place;
+  #addItems(subschema: ObjectSubschema, rules: Keywords): void {
+    const { schema, draft } = subschema;
     const isOldTuple = draft < 2020 && Array.isArray(schema['items']);
     const [prefix, rest] = isOldTuple ? ['items', 'additionalItems'] : ['prefixItems', 'items'];
     if (isOldTuple || (draft === 2020 && prefix in schema))
-      rules.prefixItems = this.#list(place, prefix).map((each) => this.rules(each));
-    if (rest in schema) rules.items = this.#repeated(this.#references.child(place, rest));
+      rules.prefixItems = this.#list(subschema, prefix).map((each) => this.rules(each));
+    if (rest in schema) rules.items = this.#repeated(this.#references.child(subschema, rest));
   }
 
   /** A schema that applies to any number of members is a unit, so that Ajv collects at most one error for each member. */
-  #repeated(place: Subschema): Rules {
-    return typeof place.schema === 'boolean' ? place.schema : { unit: this.unit(place) };
+  #repeated(subschema: Subschema): Rules {
+    return typeof subschema.schema === 'boolean' ? subschema.schema : { unit: this.unit(subschema) };
   }
 
-  #list(place: Written, keyword: string): Subschema[] {
-    const value = place.schema[keyword];
-    if (!Array.isArray(value)) throw new SchemaError([...place.path, keyword], 'must be an array');
-    return value.map((_, index) => this.#references.child(place, keyword, index));
+  #list(subschema: ObjectSubschema, keyword: string): Subschema[] {
+    const value = subschema.schema[keyword];
+    if (!Array.isArray(value)) throw new SchemaError([...subschema.path, keyword], 'must be an array');
+    return value.map((_, index) => this.#references.child(subschema, keyword, index));
   }
 
-  #members(place: Written, keyword: string): (readonly [string, Subschema])[] {
-    const value = place.schema[keyword] ?? {};
-    if (!isRecord(value)) throw new SchemaError([...place.path, keyword], 'must be an object');
-    return Object.keys(value).map((name) => [name, this.#references.child(place, keyword, name)]);
+  #members(subschema: ObjectSubschema, keyword: string): (readonly [string, Subschema])[] {
+    const value = subschema.schema[keyword] ?? {};
+    if (!isRecord(value)) throw new SchemaError([...subschema.path, keyword], 'must be an object');
+    return Object.keys(value).map((name) => [name, this.#references.child(subschema, keyword, name)]);
   }
 }
 
-function assertionsOf({ schema, path, draft }: Written): Keywords {
+function assertionsOf({ schema, path, draft }: ObjectSubschema): Keywords {
   const rules: Keywords = {};
   for (const keyword of draft > 7 ? assertionsSince2019 : assertions)
     if (keyword in schema) rules[keyword] = schema[keyword];
