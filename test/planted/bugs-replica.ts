@@ -174,7 +174,7 @@ export const replicaBugs: readonly PlantedBug[] = [
     what: 'A node serves a consistent call without first promoting the pending writes that it holds for the key.',
     edits: [
       {
-        file: 'packages/replica/src/offline/gates.ts',
+        file: 'packages/replica/src/offline/pending-write-barriers.ts',
         find: 'if (held.length === 0) {',
         replace: 'if (held.length >= 0) {',
       },

@@ -67,7 +67,7 @@ export const transactionBugs: readonly PlantedBug[] = [
     what: 'A consistent read does not wait for the end of a transaction whose caller may have been answered.',
     edits: [
       {
-        file: 'packages/replica/src/transactions/held-keys.ts',
+        file: 'packages/replica/src/transactions/locked-key-reads.ts',
         find: 'if (left.length === 0) run();',
         replace: 'if (left.length >= 0) run();',
       },

@@ -7,7 +7,7 @@ import { certificatesOf, watchCertificateFiles } from './certificates.ts';
 import type { ServerConfig } from './config.ts';
 import { intervalKeysMax } from './heap.ts';
 import type { Fatal } from './fatal.ts';
-import { claimDataDirectory, DataDirectoryMismatchError } from './folder/owner.ts';
+import { claimDataDirectory, DataDirectoryMismatchError } from './lifecycle/owner.ts';
 import {
   hasJoined,
   readDirectoryState,
@@ -18,7 +18,7 @@ import {
   markDataLost,
   markCaughtUp,
   type DirectoryState,
-} from './folder/directory-state.ts';
+} from './lifecycle/directory-state.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
 import { openLog } from './log.ts';
 import { NodeServer, type NodeStorage, type Urls } from './node-server.ts';

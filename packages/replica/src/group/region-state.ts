@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { StateHeader } from '../state/header.ts';
-import type { HistoryMeta } from '../state/history/facts.ts';
+import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';

@@ -3,7 +3,7 @@ import { dotToText } from '@skerry/crdt';
 import type { Causality, ClientRequest } from '@skerry/api';
 import { causalityForSlice } from '../state/regions/session-slices.ts';
 import type { OfflineCore } from './core.ts';
-import type { PendingWriteBarriers } from './gates.ts';
+import type { PendingWriteBarriers } from './pending-write-barriers.ts';
 import { neededPositions } from './session-marks.ts';
 
 /**

@@ -1,8 +1,8 @@
 import type { NodeId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import type { PendingWriteBarriers } from './gates.ts';
+import type { PendingWriteBarriers } from './pending-write-barriers.ts';
 import type { PendingWrites } from './pending.ts';
-import type { NewerRemoteValues } from './read-ahead.ts';
+import type { NewerRemoteValues } from './newer-remote-values.ts';
 
 /** Extends `PartitionCore` with the members that the components for quorum-less writes share. */
 export interface OfflineCore extends PartitionCore {

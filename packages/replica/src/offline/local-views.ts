@@ -1,6 +1,6 @@
 import { applyOperation, type Value } from '@skerry/crdt';
 import type { HeldWrite, PendingWrites } from './pending.ts';
-import type { NewerRemoteValues } from './read-ahead.ts';
+import type { NewerRemoteValues } from './newer-remote-values.ts';
 import { deduplicationKey } from '../state/promotion/duplicate-writes.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 

@@ -2,7 +2,7 @@ import { equalBytes } from '@skerry/base';
 import { equalStamps, stampToText, valueStamp, valueType } from '@skerry/crdt';
 import type { Answer, HistoryEntry, HistoryOperation, RangeEntry, RangeOperation } from '@skerry/api';
 import type { RegisterVersion } from '../state/history/chunk.ts';
-import { restoreGap, type HistoryMeta } from '../state/history/facts.ts';
+import { restoreGap, type HistoryMeta } from '../state/history/meta.ts';
 import { HistoryReader, type HistoryEvent, type Steps } from '../state/history/reader.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { conflictKey } from '../state/values/ledger.ts';

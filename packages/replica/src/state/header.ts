@@ -36,7 +36,7 @@ import type { OriginState } from './regions/region-log.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
 import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
 import { revisionsFeature } from './features.ts';
-import { historyMetaLayout, extendedMetaLayout, emptyHistoryMeta, type HistoryMeta } from './history/facts.ts';
+import { historyMetaLayout, extendedMetaLayout, emptyHistoryMeta, type HistoryMeta } from './history/meta.ts';
 import { hasKey } from './slice.ts';
 import {
   clusterVersionLayout,

@@ -1,7 +1,7 @@
 import type { StorageRecord } from '../ports/storage.ts';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
 import { Digests } from './values/digests.ts';
-import { requestScrub } from './history/facts.ts';
+import { requestScrub } from './history/meta.ts';
 import { encodeHeader } from './header.ts';
 import { decodeKeyRecord } from './values/key-record.ts';
 import { halvesOf, hasKey, type Slice } from './slice.ts';

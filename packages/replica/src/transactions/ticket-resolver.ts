@@ -2,7 +2,7 @@ import type { PartitionId } from '@skerry/base';
 import type { WaitingRead } from '../group/reads.ts';
 import type { CommandId } from '../state/command.ts';
 import { tell, type WriteWaiter, type WriteOutcome } from '../writes/waiting-writes.ts';
-import type { LockedKeyReads } from './held-keys.ts';
+import type { LockedKeyReads } from './locked-key-reads.ts';
 import type { PartitionLocator } from './transaction-relay.ts';
 import type { Participant } from './cross-partition-calls.ts';
 import { ProxyWaiter } from '../writes/proxy-waiter.ts';

@@ -1,7 +1,7 @@
 import { tokenReadings } from '@skerry/base';
 import type { OverLimit } from '@skerry/protocol';
 import type { Issuers, Login } from './jwt/issuers.ts';
-import { RateLimiters, type LimiterOwner } from './meters.ts';
+import { RateLimiters, type LimiterOwner } from './rate-limiters.ts';
 import { largestLimit, type RateLimiter, type RateLimit } from './rate-limit.ts';
 import {
   accessPrefix,

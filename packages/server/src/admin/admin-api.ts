@@ -9,7 +9,7 @@ import { auditRoutes, markAudited } from '../access/audit-routes.ts';
 import { callerOf, requireOperate } from '../access/callers.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import type { ServerConfig } from '../config.ts';
-import type { NotReadyReason } from '../folder/not-ready-reason.ts';
+import type { NotReadyReason } from '../lifecycle/not-ready-reason.ts';
 import { expectAnswer } from '../http/bodies.ts';
 import { makeApp } from '../http/app.ts';
 import { addLoginRoute } from '../http/issuer-routes.ts';

@@ -12,7 +12,7 @@ import {
 import type { RequestHandle } from '@skerry/replica';
 import { CallerView } from '../access/caller-view.ts';
 import { callerKey, type Caller } from '../access/table.ts';
-import { starting, type NotReadyReason } from '../folder/not-ready-reason.ts';
+import { starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
 import { untilDrained } from '../poll.ts';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
 import { SessionPool, type PooledWrite } from '../session-pool.ts';

@@ -3,8 +3,8 @@ import type { FrontEndHost, FrontEndRaft, RegionStatus, RunningFrontEnd } from '
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
 import type { ServerTls } from '@skerry/sockets';
 import type { NodeAccess } from '../access/node-access.ts';
-import type { NotReadyReason } from '../folder/not-ready-reason.ts';
-import type { ClientApi } from '../folder/readiness.ts';
+import type { NotReadyReason } from '../lifecycle/not-ready-reason.ts';
+import type { ClientApi } from '../lifecycle/readiness.ts';
 import type { NodeServerParts } from '../node-parts.ts';
 import { foreignOriginMessage, type OriginRequest, type Origins } from '../origins.ts';
 import { pollUntil, untilDrained } from '../poll.ts';

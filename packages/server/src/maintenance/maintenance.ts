@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { nodeId, type NodeId } from '@skerry/base';
 import type { DirectoryEntry, NodeStatus } from '@skerry/replica';
-import { untilCaughtUp } from '../folder/membership.ts';
+import { untilCaughtUp } from '../lifecycle/membership.ts';
 import type { NodeServerParts } from '../node-parts.ts';
 import type { PeerHello } from '../peers/handshake.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { OpenRequests } from '../requests.ts';
-import { AutoJoinAdmitter } from './admissions.ts';
+import { AutoJoinAdmitter } from './auto-join-admitter.ts';
 import { formatPresence, readPresence, type Presence } from './presence.ts';
 import {
   awaitedPromotions,

@@ -2,7 +2,7 @@ import { compareText } from '@skerry/base';
 import { noKey, sessionGrant } from '@skerry/api';
 import { describe, expect, it, vi } from 'vitest';
 import { RevisionWatcher } from '../../reads/revision-watcher.ts';
-import { restoreGap } from '../../state/history/facts.ts';
+import { restoreGap } from '../../state/history/meta.ts';
 import {
   allKeys,
   changes,

@@ -3,7 +3,7 @@ import type { ReplicaId } from '@skerry/base';
 import { isFinalized } from '../cluster-version.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { recordFeature, revisionsFeature } from '../features.ts';
-import { restoreGap, revisionByClock } from '../history/facts.ts';
+import { restoreGap, revisionByClock } from '../history/meta.ts';
 import { purgedKeysLayout, type PurgedKey } from '../history/purged-key.ts';
 import { scrub } from '../history/scrub.ts';
 import { trim } from '../history/trimming.ts';

@@ -4,7 +4,7 @@ import { hex } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import { changeOverheadBytes, ChunkWriter, decodeChunkHead, type ChunkHead, type LoggedChange } from './chunk.ts';
-import type { HistoryMeta } from './facts.ts';
+import type { HistoryMeta } from './meta.ts';
 
 /** Reading one change decodes its whole chunk, so chunks are small. With its head, a full one just fits four pages of the storage. */
 const chunkBytesMax = 16 * 1_024 - 128;

@@ -7,7 +7,7 @@ import type { Change } from '../values/feed.ts';
 import type { KeyRecord, KeyRevisions } from '../values/key-record.ts';
 import { ChangeLog } from './change-log.ts';
 import type { LoggedChange, RegisterVersion } from './chunk.ts';
-import type { HistoryMeta } from './facts.ts';
+import type { HistoryMeta } from './meta.ts';
 import { FeedPurges } from '../values/feed-purges.ts';
 import type { Note } from './note.ts';
 import { Purges } from './purges.ts';

@@ -5,7 +5,7 @@ import type { Machine } from '../machine.ts';
 import type { ScannedRecord } from '../values/deleted-ranges.ts';
 import { decodeKeyRecord, viewKeyRecord, type KeyRecord } from '../values/key-record.ts';
 import type { RegisterVersion } from './chunk.ts';
-import type { HistoryMeta } from './facts.ts';
+import type { HistoryMeta } from './meta.ts';
 import { hasHistory } from './history.ts';
 import { HistoryReader } from './reader.ts';
 

@@ -3,7 +3,7 @@ import { compareStamps, stampMax, type Stamp } from '@skerry/crdt';
 import type { MachineParts } from '../machine-parts.ts';
 import { count, decoded, encoded, record, stamp } from '../record.ts';
 import type { RegisterVersion } from './chunk.ts';
-import { requestScrub } from './facts.ts';
+import { requestScrub } from './meta.ts';
 import type { PurgedKey } from './purged-key.ts';
 
 interface Purge {

@@ -1,6 +1,6 @@
 import { firstRevisionOf, chunkNamePrefix, storedSize, type ChangeLog } from './change-log.ts';
 import { decodeChunkHead, type ChunkHead } from './chunk.ts';
-import type { HistoryMeta } from './facts.ts';
+import type { HistoryMeta } from './meta.ts';
 
 /** Every replica trims and scrubs in the same steps, at the same log positions. One step takes a few milliseconds. */
 export const upkeepStepBytes: number = 512 * 1_024;

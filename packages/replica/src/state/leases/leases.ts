@@ -3,7 +3,7 @@ import { ByteReader, ByteWriter, compareText } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
 import { count, decoded, encoded, oneOf, optional, record, text, type Fields } from '../record.ts';
-import { LeaseKeyCache } from './first-keys.ts';
+import { LeaseKeyCache } from './key-cache.ts';
 import { LockDelays } from './lock-delays.ts';
 
 /**
