@@ -113,9 +113,9 @@ export class Replica {
       saveState,
     });
     this.#gossipMembership = new GossipMembership(this.#turn, this.#places, () => this.#admin.topologyChanged());
-    const partitionsAndPlaces = { partitions: this.#partitions, places: this.#places };
+    const hosted = { partitions: this.#partitions, places: this.#places };
     this.#splits = new Splits(this.#turn, {
-      ...partitionsAndPlaces,
+      ...hosted,
       open: (id) => this.#open(id),
       saveState,
       onBeforeSplit: () => this.#router.updateWatches(),
@@ -131,24 +131,20 @@ export class Replica {
     this.#readCache = new ReadCache(this.#turn, this.#partitions);
     this.#watches = new Watches(this.#turn, this.#partitions, this.#readCache);
     const peerRequests = new PeerRequests(this.#turn);
-    this.#keyReads = new KeyReads(this.#turn, {
-      ...partitionsAndPlaces,
-      peerRequests,
-      onRepaired: () => this.#regions.applied(),
-    });
+    this.#keyReads = new KeyReads(this.#turn, { ...hosted, peerRequests, onRepaired: () => this.#regions.applied() });
     this.#lists = new Lists(this.#turn, this.#partitions, this.#readCache);
     this.#historyReads = new HistoryReads(this.#turn, this.#partitions, this.#readCache);
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
-    this.#splitPolicy = new SplitPolicy(this.#turn, { ...partitionsAndPlaces, admin: this.#admin });
-    this.#voters = new VotingRegions(this.#turn, partitionsAndPlaces);
+    this.#splitPolicy = new SplitPolicy(this.#turn, { ...hosted, admin: this.#admin });
+    this.#voters = new VotingRegions(this.#turn, hosted);
     const voters = (): VoterView['announced'] => this.#voters.view.announced;
     this.#regions = new RegionDirectory(this.#turn, {
-      ...partitionsAndPlaces,
+      ...hosted,
       admin: this.#admin,
       splitPolicy: this.#splitPolicy,
       voters,
     });
-    this.#upgrade = new Upgrade(this.#turn, { ...partitionsAndPlaces, onChange: () => this.#regions.changed() });
+    this.#upgrade = new Upgrade(this.#turn, { ...hosted, onChange: () => this.#regions.changed() });
     this.#router = this.#newRouter(peerRequests);
     this.#admin.membersChanged();
     for (const partition of this.#partitions) partition.replay();
