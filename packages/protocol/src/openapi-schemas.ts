@@ -79,8 +79,8 @@ export const schemaPaths: JsonObject = {
         200: { description: 'The result, also for an invalid value.', content: json('ValidationResponse') },
       }),
       requestBody: {
-        required: true,
-        description: 'The value. Any content type is accepted.',
+        required: false,
+        description: 'The value, which may be empty. Any content type is accepted.',
         content: { 'application/octet-stream': { schema: bytes } },
       },
     },
