@@ -36,7 +36,6 @@ import { ReadCache } from './reads/read-cache.ts';
 import { Watches } from './reads/watches.ts';
 import { SaveSchedule } from './store/save-schedule.ts';
 import { isVoterFrame } from './regions/link-message.ts';
-import type { VoterView } from './voters/voter-view.ts';
 import { VotingRegions } from './voters/voting-regions.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import { RegionState } from './group/region-state.ts';
@@ -137,12 +136,11 @@ export class Replica {
     this.#admin = new Admin(this.#turn, this.#partitions, this.#places);
     this.#splitPolicy = new SplitPolicy(this.#turn, { ...hosted, admin: this.#admin });
     this.#voters = new VotingRegions(this.#turn, hosted);
-    const voters = (): VoterView['announced'] => this.#voters.view.announced;
     this.#regions = new RegionDirectory(this.#turn, {
       ...hosted,
       admin: this.#admin,
       splitPolicy: this.#splitPolicy,
-      voters,
+      voters: () => this.#voters.view.announced,
     });
     this.#upgrade = new Upgrade(this.#turn, { ...hosted, onChange: () => this.#regions.changed() });
     this.#router = this.#newRouter(peerRequests);
