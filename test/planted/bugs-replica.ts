@@ -200,7 +200,8 @@ export const replicaBugs: readonly PlantedBug[] = [
       {
         file: 'packages/replica/src/state/values/values.ts',
         find: 'const stamp = stampAfter(header.clock, this.#batch.wallMs, this.#batch.replica);',
-        replace: 'const stamp = stampAfter(stampZero, this.#batch.wallMs, this.#batch.replica);',
+        replace:
+          'const stamp = stampAfter({ ...header.clock, wallMs: 0, counter: 0 }, this.#batch.wallMs, this.#batch.replica);',
       },
     ],
     bench: simulator,
