@@ -13,6 +13,7 @@ export type OperationBody = TypedWrite | DeleteOperation;
 
 /** A write in the form in which it is replicated. `prepareOperation` creates it from the state that the writer saw. */
 export interface Operation {
+  /** The write's unique ID: its writer and that writer's sequence number. */
   readonly dot: Dot;
   /** The body never contains the timestamp, so that a leader can replace it with `{ ...operation, stamp }`. */
   readonly stamp: Stamp;
@@ -55,7 +56,7 @@ export function operationDelta({ body, dot, stamp }: Operation): Value {
   return { parts: [crdtOf(body).delta(body, dot, stamp)] };
 }
 
-/** Removes from the delta whatever this replica has already deleted, as `applied` shows. Adds the losses to `dropped`. */
+/** Removes from the delta whatever `applied` shows this replica has already deleted. Adds the losses to `dropped`. */
 function withoutDeleted(
   delta: Value,
   { state, applied }: { readonly state: Value | null; readonly applied: CausalContext },
@@ -68,6 +69,10 @@ function withoutDeleted(
   return { parts };
 }
 
+/**
+ * The values that the write discarded, in addition to those that `mergeValues` reports. `partOf` selects a key's state
+ * for one value type, and `crdtOf` selects that type's implementation (`TypeDescription`).
+ */
 function lossesOf(body: TypedWrite, before: Value, after: Value): readonly Discarded[] {
   const type = crdtOf(body);
   if (type.losses === undefined) return [];
@@ -86,8 +91,8 @@ export function withOwnBytes(op: Operation): Operation {
 }
 
 /**
- * Adjusts a pending (quorum-less) write for its promotion, which commits it on top of the committed value `state`. Its
- * writer may have seen other pending writes that `state` lacks.
+ * Adjusts a pending write, which a node accepted without a quorum, for its *promotion*: the leader commits it through
+ * Raft on top of the committed value `state`. Its writer may have seen other pending writes that `state` lacks.
  */
 export function adjustForPromotion(op: Operation, state: Value | null): Operation {
   const { body } = op;
@@ -96,7 +101,10 @@ export function adjustForPromotion(op: Operation, state: Value | null): Operatio
   return adjusted === body ? op : { ...op, body: adjusted };
 }
 
-/** The generation of a counter increment in `value`; null if `value` no longer has the increment. */
+/**
+ * The generation of a counter increment in `value`; null if `value` no longer has the increment. A generation groups
+ * one writer's increments, so that those after a delete stay apart from the deleted ones (see `CounterEntry`).
+ */
 export function generationOf(value: Value | null, increment: Dot): number | null {
   return generationOfIncrement(partOf(value, 'counter'), increment);
 }
@@ -109,8 +117,9 @@ export function removedWrites(body: OperationBody): RemovedWrites {
 }
 
 /**
- * The remaining effect of a write that was removed before it arrived: a delete of the writes that it replaced. This is
- * needed because its remover lists only this write, not its predecessors. Returns null if no effect remains.
+ * The remaining effect of a write that was removed before it arrived. For example, B replaces A, and C removes B. If C
+ * arrives before B, then B must still delete A, because C lists only B. Returns that delete, the unchanged operation if
+ * it only removes, or null if no effect remains.
  */
 export function residualOperation(op: Operation): Operation | null {
   const { dot, body } = op;
@@ -130,8 +139,12 @@ export function forCollectedKey(body: OperationBody): OperationBody {
 }
 
 /**
- * True if a write has replaced this operation, the unapplied duplicate of a retried write, while the original `first`
- * is still live.
+ * True if a write has replaced the given duplicate, while the original `first` is still live.
+ *
+ * A *duplicate* arises when a client retries a quorum-less write and a second node accepts it under a new dot. Only the
+ * original is applied. A writer that saw only the duplicate removes it by its dot, which leaves the original live. This
+ * function detects that case, and {@link alsoReplacing} repairs it. Counters and documents use {@link deleteOfOriginal}
+ * instead.
  */
 export function duplicateWasReplaced(value: Value, { dot, body }: Operation, first: Dot): boolean {
   const part = body.type === 'delete' ? null : partOf(value, body.type);
@@ -139,17 +152,17 @@ export function duplicateWasReplaced(value: Value, { dot, body }: Operation, fir
 }
 
 /**
- * Returns the write, changed to replace `first` too. Returns null if writes of its type replace nothing, or replace by
- * timestamp.
+ * Returns a duplicate's body, changed to replace its original `first` too. Returns null if writes of its type replace
+ * nothing, or replace by timestamp.
  */
 export function alsoReplacing(body: OperationBody, first: Dot): OperationBody | null {
   return body.type === 'delete' ? null : (crdtOf(body).copies?.observing(body, first) ?? null);
 }
 
 /**
- * For the duplicate of a retried counter or document write that was removed before it arrived, returns the delete of the
- * original `first`. It removes what the removal would have removed if `DotAliases` had renamed it. Returns null if
- * `value` has nothing to remove.
+ * For a duplicate counter or document write that was removed before it arrived, returns the delete of the original
+ * `first`. The delete has the effect that the removal would have had if it had named the original's dot (see
+ * `DotAliases`). Returns null if `value` has nothing to remove.
  */
 export function deleteOfOriginal(value: Value, { dot, body }: Operation, first: Dot): DeleteOperation | null {
   if (body.type === 'delete') return null;
@@ -159,8 +172,8 @@ export function deleteOfOriginal(value: Value, { dot, body }: Operation, first: 
 }
 
 /**
- * A write's tag is the index of its type in `valueTypes`. Delete took tag 6 after the first six types, so later types
- * add 1.
+ * In the encoding, a write's tag is the index of its type in `valueTypes`. Delete took tag 6 after the first six types,
+ * so the tag of each later type is its index plus 1.
  */
 const deleteTag = 6;
 
@@ -174,6 +187,7 @@ export function encodeOperation(w: ByteWriter, { dot, stamp, body }: Operation):
 
 /** True if the encoded operation sets a register. Reads no further than its type. */
 export function isRegisterOperation(r: ByteReader): boolean {
+  // Skip the dot: a 6-byte replica ID and a varint sequence number.
   r.skip(6).varint();
   return valueTypes[r.skip(stampBytes).u8()] === 'register';
 }

@@ -22,18 +22,27 @@ interface Parts {
   readonly quorumless: QuorumlessWrites;
 }
 
-/** Applied positions, by the rank of a hash range (see `rankOf`) and then by log. */
+/**
+ * Applied positions, by hash range and then by the ID (`origin`) of a region log. A region log lists the writes that
+ * one region committed first, and a *position* is the sequence number of its last applied entry. A *rank* numbers the
+ * hash ranges (`Slice`) of one initial partition: 0 is the full range, 1 and 2 are its halves, 3 to 6 its quarters.
+ */
 type PositionsByRank = Map<number, Map<ReplicaId, number>>;
 
 /**
- * Combines the applied positions of all partitions into one entry per initial partition (root), because clients know
- * only those.
+ * Reports how far this node has applied each region log (`Seen`), in a region whose partitions have split. Clients
+ * record these positions in their session tokens, and a node that serves a later request waits until it reaches them.
+ *
+ * Clients know only the initial partitions (*roots*), which the region started with. The result therefore has one entry
+ * per root, with the positions of all partitions that descend from it. The *client form* of a position includes its
+ * rank, which keeps the positions of different hash ranges apart.
  */
 export function seenByInitialPartition({ version, partitions }: Seen, parts: Parts): Seen {
   const { slices } = parts.turn;
   const ofRoot = ({ partition: root }: Seen['partitions'][number]): Seen['partitions'][number] => {
     const descendants = slices.descendantsOf(root);
     const ranked: PositionsByRank = new Map();
+    // The input positions are already in client form.
     for (const mark of descendants.flatMap((id) => partitions[id]?.positions ?? []))
       raisePosition(ranked, fromClientForm.rank(mark), fromClientForm.position(mark));
     addSplitRanges(ranked, { id: root, modulus: slices.roots }, parts.turn);
@@ -54,10 +63,11 @@ function raisePosition(ranked: PositionsByRank, rank: number, { origin, sequence
 
 /**
  * Adds positions for hash ranges that have split, because a session may have seen a range before its split. The
- * position of such a range is the lower of the positions of its halves.
+ * position of such a range is the lower of the positions of its halves. Returns the positions of `slice`.
  */
 function addSplitRanges(ranked: PositionsByRank, slice: Slice, turn: Turn): ReadonlyMap<ReplicaId, number> {
   const rank = rankOf(slice, turn.slices.roots);
+  // A split doubles a partition's modulus, so a larger current modulus means that `slice` has split.
   if (turn.slices.of(slice.id).modulus > slice.modulus) {
     const [keptHalf, movedHalf] = halvesOf(slice).map((half) => addSplitRanges(ranked, half, turn));
     for (const [origin, sequence] of keptHalf ?? []) {
@@ -69,21 +79,29 @@ function addSplitRanges(ranked: PositionsByRank, slice: Slice, turn: Turn): Read
 }
 
 /**
- * Returns the dot, in the form that clients see, up to which all writes that this node accepted are settled. A later
- * write in another hash range may get a lower dot, so the result is reported again after every accepted write.
+ * Returns the dot (write ID), in client form, up to which all quorum-less writes that this node accepted are *settled*:
+ * Raft has committed (promoted) them, so a client can stop tracking them individually.
+ *
+ * Each hash range numbers its writes from 1, and the client form sorts them by rank first. A later write in a range of
+ * lower rank can therefore lower the result, so `Replica` raises `Seen.version` in every turn that accepts such a
+ * write.
  */
 function promotedIn(descendants: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
   const { slices, restored } = turn;
   const replica = restored.writer;
+  // This node cannot check a partition that it does not host, so it reports no write as settled.
   if (descendants.some((id) => places.isRemote(id))) return { replica, sequence: 0 };
+  // The result stops at the first range that has unsettled writes, or else at the last settled write of all ranges.
   let unsettledMin = Number.POSITIVE_INFINITY;
   let last = 0;
+  // Visit each partition's current hash range, and every larger range from which it was split.
   for (const id of descendants)
     for (let modulus = slices.roots; modulus <= slices.of(id).modulus; modulus *= 2) {
       const slice = { id: (id % modulus) as PartitionId, modulus };
       const rank = rankOf(slice, slices.roots);
       const writer = writerIdForRank(replica, rank);
       const accepted = quorumless.lastSequenceIn(slice);
+      // The partition has committed all of this writer's sequence numbers from 1 to `settled`.
       const settled = partitions[id]?.context.prefixEndOf(writer) ?? 0;
       if (settled > 0 || accepted > 0) {
         const { sequence } = toClientForm.dot({ replica: writer, sequence: settled }, rank);

@@ -19,6 +19,7 @@ import type { StagedStore } from '../store/staged-store.ts';
 
 /** Each record begins with its hash-chain value, big-endian. */
 const chainBytes = 4;
+/** Small records are encoded directly into this shared memory, which saves a copy. */
 const slab = new Slab();
 
 /** The start of the log: the last compacted entry. */
@@ -204,7 +205,10 @@ export class StoredLog implements LogReader {
     this.#setBase({ index, term: startTerm, chain: 0 });
   }
 
-  /** Deletes the log but keeps the term and vote, so that the node still votes only once per term. */
+  /**
+   * Deletes the log when this node is removed from the Raft group. It keeps the term and vote, so that the node still
+   * votes only once per term if it rejoins.
+   */
   forget(state: Pick<HardState, 'term' | 'vote'>): void {
     this.#startAt({ index: 0, term: 0 });
     this.putHardState({ term: state.term, vote: state.vote, commit: logIndex(0) });
@@ -252,7 +256,10 @@ export class StoredLog implements LogReader {
   }
 }
 
-/** True if this node once had the group's log and deleted it. The log of a bootstrap member never starts at 0. */
+/**
+ * True if this node deleted the group's log with `forget`, and so must not bootstrap the group again. `forget` stores a
+ * base index of 0, whereas a bootstrapped log has a base index of at least 1 (`logStart` in `open-group.ts`).
+ */
 export function isForgotten(store: Pick<StagedStore, 'get'>, partition: PartitionId): boolean {
   const record = store.get(raftKeys(partition).log);
   return record !== undefined && decodeBase(record).index === 0;

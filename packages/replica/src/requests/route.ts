@@ -8,23 +8,28 @@ import { refusalOfKeyless } from '../writes/keyless-leases.ts';
 import type { OpenRequest } from './open-request.ts';
 
 /**
- * - `serve`: all partitions of the request are on this node.
- * - `forward`: some are on other nodes.
- * - `family`: the request names an initial partition that has split, so it is sent to each descendant.
+ * - `serve`: this node handles the request, because it hosts all partitions involved or will refuse the request.
+ * - `forward`: `RequestForwarder` sends a sub-request to a replica of each partition, which may be on this node.
+ * - `family`: the request names a lease, ticket or receipt of a partition that has since split. `DescendantRequests`
+ *   sends it to the partitions that resulted from the split.
  */
 export type Route = 'serve' | 'forward' | 'family';
 
 /**
- * The route stage. A sub-request (its `partitions` is not null) is never forwarded again: its sender chose this node.
+ * Decides where a request is served. `turn.slices` maps partitions to hash ranges, and `places` maps them to nodes. A
+ * sub-request (its `partitions` is not null) is never forwarded again: its sender chose this node.
  */
 export function routeOf(open: OpenRequest, { turn, regionState }: PartitionCore, places: Places): Route {
   if (open.partitions !== null || (places.remoteCount === 0 && !turn.slices.isSplit)) return 'serve';
-  // These need a region with one partition, and the serve stage refuses them in any other.
+  // Operations on region-wide revisions need a region with one partition, and are refused locally in any other.
   if (needsSinglePartition(open.request.operation)) return 'serve';
+  // A purge erases a key's history. It is refused locally if history was never enabled (generation 0).
   if (open.request.operation.kind === 'purge' && regionState.history.generation === 0) return 'serve';
+  // Leases without a key (etcd leases and Consul sessions) are refused locally if the region has several partitions.
   if (refusalOfKeyless(open.request.operation, turn) !== null) return 'serve';
   const scope = scopeOf(open.request.operation, turn);
-  // During a split some partition numbers are unused. They count as absent, so that only the existing ones are read.
+  // While only some partitions have split, the partition IDs have gaps. The request then takes the `forward` route even
+  // if all partitions are local, because the forwarder addresses only the partitions that exist.
   if (scope === 'all')
     return places.remoteCount > 0 || turn.slices.all().length < turn.slices.count ? 'forward' : 'serve';
   if (scope.length > 1) return 'family';

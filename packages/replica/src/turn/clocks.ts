@@ -1,7 +1,7 @@
 import type { NodeId } from '@skerry/base';
 import type { Now } from './replica-api.ts';
 
-/** The parts of `Turn` that `Clocks` uses. */
+/** The parts of `Turn`, the context of the current event-loop iteration, that `Clocks` uses. */
 export interface ClockTurn {
   readonly options: { readonly timing: { readonly maxClockSkewMs: number } };
   readonly now: Now;
@@ -21,15 +21,18 @@ interface Sample {
 }
 
 const probeEveryMs = 1_000;
-/** A sample with a shorter round trip is preferred for `bestForMs`. Any sample expires after `forgetAfterMs`. */
+/**
+ * A sample with a shorter round trip is preferred for `bestForMs`, which is also the longest round trip accepted. Any
+ * sample expires after `forgetAfterMs`.
+ */
 const bestForMs = 10_000;
 const forgetAfterMs = 3_600_000;
 
 /**
  * Estimates the wall clocks of the region's other nodes, assuming a delay of half the round trip (Cristian 1989). If a
  * node's clock differs from the median of at least three clocks by more than `maxClockSkewMs`, the node takes its
- * timestamps from the median. A faulty clock on a leader or an accepting node therefore cannot produce timestamps in
- * the future.
+ * timestamps from the median. This limits how far in the future one faulty clock can put a timestamp, on a leader or on
+ * a node that accepts quorum-less writes. With fewer than three known clocks, a node trusts its own.
  */
 export class Clocks {
   readonly #turn: ClockTurn;

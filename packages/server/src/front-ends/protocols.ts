@@ -13,8 +13,9 @@ export interface FrontEndAddress {
 interface Protocol {
   readonly name: ProtocolName;
   /**
-   * Imports the front end's package lazily, so that it does not slow the startup of other nodes. Rejects if the port
-   * cannot be opened.
+   * Starts a front end: a listener that translates the etcd or Consul API into calls to `host`, which is this node.
+   * Imports the package lazily, so that a node without this front end starts faster. Rejects if the port cannot be
+   * opened.
    */
   readonly start: (host: FrontEndHost, address: FrontEndAddress) => Promise<RunningFrontEnd>;
 }

@@ -5,15 +5,18 @@ import type { Field } from '../record.ts';
 import { flag, tagged } from '../tagged.ts';
 
 /**
- * The metadata that a finalized partition keeps about the write that a register holds. Attributes replicate with the
- * value, in region logs and anti-entropy, but are not part of its digest.
+ * Metadata about the write that a register (a last-writer-wins value) currently holds. A partition records it only
+ * after the upgrade to this release is finalized (`isFinalized`). Attributes travel to other regions with the value, in
+ * region logs and anti-entropy, but are not part of the digests that anti-entropy compares.
  */
 export interface Attributes {
+  /** The author and message of the write. */
   readonly note?: Note | undefined;
-  /** A lease of the region that wrote the value will delete it. */
+  /** The key is attached to a lease in the region that wrote the value, and is deleted when that lease ends. */
   readonly isLeased?: true | undefined;
 }
 
+/** The encoding of the attributes. The numbers are field tags, which must never be reused. */
 export const attributesLayout: Field<Attributes> = tagged<Attributes>({ note: [1, noteLayout], isLeased: [2, flag] });
 
 export interface AttributedValue {
@@ -21,13 +24,15 @@ export interface AttributedValue {
   readonly attributes?: Attributes | undefined;
 }
 
-/** The dot of the write that the value's register holds; null for a tombstone and for other types. */
+/** The dot (write ID) of the write that the value's register holds; null for a tombstone and for other types. */
 export function registerDot(value: Value): Dot | null {
   const register = partOf(value, 'register');
   return register === null || register.value === null ? null : register.dot;
 }
 
-/** The attributes of a write, or undefined unless the register in `value` holds that write. */
+/**
+ * The attributes of a write. Undefined if the write has none, or if the register in `value` does not hold that write.
+ */
 export function attributesOfWrite(
   value: Value,
   { dot, note, isLeased }: { readonly dot: Dot; readonly note: Note | null; readonly isLeased: boolean },
@@ -38,14 +43,14 @@ export function attributesOfWrite(
     : undefined;
 }
 
-/** The attributes of `source`, if `merged` holds the same write. */
+/** Carries attributes through a merge: returns those of the input `source` if its write won in `merged`. */
 export function keptAttributes(merged: Value, source: AttributedValue | null): Attributes | undefined {
   if (source?.attributes === undefined) return undefined;
   const [mergedDot, sourceDot] = [registerDot(merged), registerDot(source.value)];
   return mergedDot !== null && sourceDot !== null && equalDots(mergedDot, sourceDot) ? source.attributes : undefined;
 }
 
-/** A value as anti-entropy carries it. */
+/** Encodes a value for anti-entropy. Its attributes, if it has any, follow the value. */
 export function encodeExchanged({ value, attributes }: AttributedValue): Uint8Array {
   const writer = new ByteWriter(256);
   encodeValue(writer, value);

@@ -5,15 +5,20 @@ import { slowDiskMs } from '../status-changes.ts';
 export interface Observation {
   readonly status: NodeStatus;
   readonly regions: readonly RegionStatus[];
+  /** The regions that count toward a majority of regions. These are not Raft voters. */
   readonly votingRegions: readonly string[];
   /** Null if the links between regions do not use NATS. */
   readonly isNatsConnected: boolean | null;
+  /** How long the oldest unfinished disk write has been waiting; 0 if none is. */
   readonly storagePendingMs: number;
 }
 
 type Fault = 'nodeDown' | 'regionDown' | 'evicted' | 'noQuorum' | 'natsDown' | 'diskFull' | 'diskStalled';
 
-/** `subject` names a node or a region. It is empty if the change concerns the observing node. */
+/**
+ * `subject` names a node or a region. It is empty if the change concerns the observing node or the voting regions.
+ * `active` is true if a fault began or a member joined, and false if the fault ended or the member left.
+ */
 export type Change =
   | { readonly kind: Fault | 'member'; readonly subject: string; readonly active: boolean }
   | { readonly kind: 'elected'; readonly subject: string; readonly partitions: readonly number[] }
@@ -101,8 +106,9 @@ export class EventLog {
       const before = this.#leaders.get(partition);
       const now = `${leader} ${term}`;
       this.#leaders.set(partition, now);
-      // A starting node learns of leaders that were elected long ago. A node also sees no elections of partitions that
-      // it does not host.
+      // Skip the first known leader unless it is this node, because a starting node learns of leaders that were elected
+      // long ago. Also skip partitions that this node does not host (role `elsewhere`): it sees none of their
+      // elections.
       if (before === now || (before === undefined && leader !== node) || role === 'elsewhere') continue;
       won.set(leader, [...(won.get(leader) ?? []), partition]);
     }
@@ -116,6 +122,7 @@ export class EventLog {
   }
 }
 
+/** The nodes of the region, which are the members of partition 0 because every node hosts that partition. */
 function membersOf({ partitions: [first] }: NodeStatus): string[] {
   return [...(first?.voters ?? []), ...(first?.learners ?? [])];
 }

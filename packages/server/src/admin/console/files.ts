@@ -33,6 +33,7 @@ export class ConsoleFiles {
 
   /** Returns null if the file does not exist. With `compressed`, the bytes stay gzipped. */
   async read(name: string, { compressed }: { readonly compressed: boolean }): Promise<ConsoleFile | null> {
+    // Accept only a plain file name, optionally under `assets/`, so that a request cannot leave the directory.
     const match = /^(?:assets\/)?[\w-]+(?:\.[\w-]+)*\.([a-z]+)$/.exec(name);
     const type = types[match?.[1] ?? ''];
     const folder = await this.#find();
