@@ -1,3 +1,7 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repository } from './project.ts';
+
 /** A user's first program. `from` is the package of the client. */
 export const program = (from: string, endpoint: string): string => `import { connect } from '${from}';
 
@@ -13,3 +17,9 @@ await db.close();
 `;
 
 export const printed = 'fast true mode slow Shopping\n';
+
+/** The README's example program, for the cluster at `endpoint`. */
+export function readmeProgram(endpoint: string): string {
+  const [, text = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(repository, 'README.md'), 'utf8')) ?? [];
+  return text.replace('ws://127.0.0.1:7110', endpoint);
+}

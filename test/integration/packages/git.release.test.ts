@@ -1,20 +1,30 @@
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
-import { DevProcess } from '../cli/dev-process.ts';
-import { printed, program } from './first-program.ts';
+import { readmeProgram } from './first-program.ts';
 import { Project, repository } from './project.ts';
+import { expectRolloutStory } from './rollout-story.ts';
+
+/** A git URL installs one package, which exports `@skerry/client` as `skerry/client`. */
+const forOnePackage = (source: string): string => source.replaceAll("from '@skerry/", "from 'skerry/");
 
 // This installs and builds the whole workspace, which takes up to two minutes on two cores.
-test('a git URL of the repository has the client and the CLI in one package', { timeout: 480_000 }, async () => {
+test("installed from a git URL, Skerry runs the README's examples", { timeout: 480_000 }, async () => {
   const project = new Project();
-  onTestFinished(() => project.remove());
+  onTestFinished(() => project.remove(), 30_000);
   await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', `git+file://${repository}`);
   const basePort = await freeBasePort();
-  const dev = new DevProcess(basePort, ['--regions', '1', '--nodes', '1']);
-  onTestFinished(() => dev.stop());
-  await dev.ready();
+  await project.startDev(basePort);
   const endpoint = `ws://127.0.0.1:${basePort + 110}`;
-  project.write('program.js', program('skerry/client', endpoint));
-  expect(await project.run(process.execPath, 'program.js')).toBe(printed);
-  expect(await project.run(project.bin('skerry'), 'kv', 'get', 'mode', '--endpoint', endpoint)).toBe('slow\n');
+
+  project.write('app.mjs', forOnePackage(readmeProgram(endpoint)));
+  expect(await project.run(process.execPath, 'app.mjs')).toBe('slow 3\n');
+  expect(await project.run(project.bin('skerry'), 'kv', 'get', 'app/mode')).toBe('slow\n');
+
+  const example = join(project.folder, 'rollout');
+  cpSync(join(repository, 'examples', 'rollout'), example, { recursive: true });
+  for (const name of readdirSync(example).filter((file) => file.endsWith('.mjs')))
+    project.write(`rollout/${name}`, forOnePackage(readFileSync(join(example, name), 'utf8')));
+  expectRolloutStory(await project.run(process.execPath, 'rollout/demo.mjs', endpoint));
 });

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { openPage } from '../console/browser.ts';
-import { printed, program } from './first-program.ts';
+import { printed, program, readmeProgram } from './first-program.ts';
 import { Project, repository, tsc, vite } from './project.ts';
 import { expectRolloutStory } from './rollout-story.ts';
 
@@ -45,13 +45,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     const files = tarballsIn(tarballs);
     expect(files).toHaveLength(5);
     await project.run('npm', 'install', '--no-audit', '--no-fund', '--prefer-offline', ...files);
-    const dev = project.start(project.bin('skerry'), 'dev', '--nodes', '1,1,1', '--base-port', String(basePort));
-    await new Promise<void>((resolve, reject) => {
-      dev.stdout?.on('data', (data: Buffer) => {
-        if (data.toString().includes('Ready')) resolve();
-      });
-      dev.once('exit', (code) => reject(new Error(`skerry dev ended with ${code}`)));
-    });
+    await project.startDev(basePort);
   }, 180_000);
 
   afterAll(() => project.remove(), 30_000);
@@ -76,8 +70,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
   });
 
   test('so does the program of the README', async () => {
-    const [, text = ''] = /```js\n(.*?)```/s.exec(readFileSync(join(repository, 'README.md'), 'utf8')) ?? [];
-    project.write('app.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
+    project.write('app.mjs', readmeProgram(endpoint));
     expect(await project.run(process.execPath, 'app.mjs')).toBe('slow 3\n');
   });
 

@@ -47,6 +47,17 @@ export class Project {
     return child;
   }
 
+  /** Starts three regions of one node each with the installed CLI, and waits until they are ready. */
+  async startDev(basePort: number): Promise<void> {
+    const dev = this.start(this.bin('skerry'), 'dev', '--nodes', '1,1,1', '--base-port', String(basePort));
+    await new Promise<void>((resolve, reject) => {
+      dev.stdout?.on('data', (data: Buffer) => {
+        if (data.toString().includes('Ready')) resolve();
+      });
+      dev.once('exit', (code) => reject(new Error(`skerry dev ended with ${code}`)));
+    });
+  }
+
   /** A program of the project's own `node_modules/.bin`. */
   bin(name: string): string {
     return join(this.folder, 'node_modules', '.bin', name);
