@@ -114,7 +114,7 @@ export function transferToOthers(account: Account, others: readonly Account[]): 
   if (left === account.left) return account;
   // The amount reserved for this region's demand was transferred, so clear the demand. A user that still needs it
   // retries.
-  const clearedDemand = left < account.demand ? { wants: 0n, asked: 0 } : {};
+  const clearedDemand = left < account.demand ? { demand: 0n, attempts: 0 } : {};
   return { ...account, left, given, ...clearedDemand };
 }
 
