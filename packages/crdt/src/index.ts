@@ -65,7 +65,7 @@ export {
   duplicateWasReplaced,
   decodeOperation,
   encodeOperation,
-  generationOf,
+  counterGenerationOf,
   isRegisterOperation,
   residualOperation,
   alsoReplacing,

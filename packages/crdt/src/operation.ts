@@ -105,7 +105,7 @@ export function adjustForPromotion(op: Operation, state: Value | null): Operatio
  * The generation of a counter increment in `value`; null if `value` no longer has the increment. A generation groups
  * one writer's increments, so that those after a delete stay apart from the deleted ones (see `CounterEntry`).
  */
-export function generationOf(value: Value | null, increment: Dot): number | null {
+export function counterGenerationOf(value: Value | null, increment: Dot): number | null {
   return generationOfIncrement(partOf(value, 'counter'), increment);
 }
 
@@ -139,35 +139,35 @@ export function forCollectedKey(body: OperationBody): OperationBody {
 }
 
 /**
- * True if a write has replaced the given duplicate, while the original `first` is still live.
+ * True if a write has replaced the given duplicate, while the original `originalDot` is still live.
  *
  * A *duplicate* arises when a client retries a quorum-less write and a second node accepts it under a new dot. Only the
  * original is applied. A writer that saw only the duplicate removes it by its dot, which leaves the original live. This
  * function detects that case, and {@link alsoReplacing} repairs it. Counters and documents use {@link deleteOfOriginal}
  * instead.
  */
-export function duplicateWasReplaced(value: Value, { dot, body }: Operation, first: Dot): boolean {
+export function duplicateWasReplaced(value: Value, { dot, body }: Operation, originalDot: Dot): boolean {
   const part = body.type === 'delete' ? null : partOf(value, body.type);
-  return part !== null && crdtOf(part).copies?.wasReplaced(part, dot, first) === true;
+  return part !== null && crdtOf(part).copies?.wasReplaced(part, dot, originalDot) === true;
 }
 
 /**
- * Returns a duplicate's body, changed to replace its original `first` too. Returns null if writes of its type replace
+ * Returns a duplicate's body, changed to replace its original `originalDot` too. Returns null if writes of its type replace
  * nothing, or replace by timestamp.
  */
-export function alsoReplacing(body: OperationBody, first: Dot): OperationBody | null {
-  return body.type === 'delete' ? null : (crdtOf(body).copies?.observing(body, first) ?? null);
+export function alsoReplacing(body: OperationBody, originalDot: Dot): OperationBody | null {
+  return body.type === 'delete' ? null : (crdtOf(body).copies?.observing(body, originalDot) ?? null);
 }
 
 /**
  * For a duplicate counter or document write that was removed before it arrived, returns the delete of the original
- * `first`. The delete has the effect that the removal would have had if it had named the original's dot (see
+ * `originalDot`. The delete has the effect that the removal would have had if it had named the original's dot (see
  * `DotAliases`). Returns null if `value` has nothing to remove.
  */
-export function deleteOfOriginal(value: Value, { dot, body }: Operation, first: Dot): DeleteOperation | null {
+export function deleteOfOriginal(value: Value, { dot, body }: Operation, originalDot: Dot): DeleteOperation | null {
   if (body.type === 'delete') return null;
   const part = partOf(value, body.type);
-  const deleted = part && crdtOf(body).deleteOriginal?.(part, body, { from: dot, to: first });
+  const deleted = part && crdtOf(body).deleteOriginal?.(part, body, { from: dot, to: originalDot });
   return deleted ? { type: 'delete', parts: [deleted] } : null;
 }
 

@@ -557,7 +557,7 @@ export class Partition implements OfflineCore {
     this.split.restart();
     this.#host.saveState();
     this.turn.store.put(raftKeys(this.id).generation, Uint8Array.of(this.receiver.stagedGeneration));
-    this.log.forget(this.raft.status());
+    this.log.deleteKeepingVote(this.raft.status());
   }
 
   /** Installs a snapshot: the staged generation becomes the active state, in the same batch that resets the log. */

@@ -43,13 +43,13 @@ export function seenByInitialPartition({ version, partitions }: Seen, parts: Par
     const descendants = slices.descendantsOf(root);
     const ranked: PositionsByRank = new Map();
     // The input positions are already in client form.
-    for (const mark of descendants.flatMap((id) => partitions[id]?.positions ?? []))
-      raisePosition(ranked, fromClientForm.rank(mark), fromClientForm.position(mark));
+    for (const position of descendants.flatMap((id) => partitions[id]?.positions ?? []))
+      raisePosition(ranked, fromClientForm.rank(position), fromClientForm.position(position));
     addSplitRanges(ranked, { id: root, modulus: slices.roots }, parts.turn);
     const positions = [...ranked].flatMap(([rank, logs]) =>
       Array.from(logs, ([origin, sequence]) => toClientForm.position({ origin, sequence }, rank)),
     );
-    return { partition: root, positions, promoted: promotedIn(descendants, parts) };
+    return { partition: root, positions, promoted: settledWatermark(descendants, parts) };
   };
   return { version, partitions: partitions.slice(0, slices.roots).map(ofRoot) };
 }
@@ -86,7 +86,7 @@ function addSplitRanges(ranked: PositionsByRank, slice: Slice, turn: Turn): Read
  * lower rank can therefore lower the result, so `Replica` raises `Seen.version` in every turn that accepts such a
  * write.
  */
-function promotedIn(descendants: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
+function settledWatermark(descendants: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
   const { slices, restored } = turn;
   const replica = restored.writer;
   // This node cannot check a partition that it does not host, so it reports no write as settled.

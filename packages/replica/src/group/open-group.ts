@@ -2,7 +2,7 @@ import type { PartitionId } from '@skerry/base';
 import { simpleConfig, Raft, term, logIndex, type SnapshotMeta } from '@skerry/raft';
 import { joiningConfig } from './membership.ts';
 import { forceSoleVoter } from './sole-survivor.ts';
-import { isForgotten, StoredLog } from './stored-log.ts';
+import { wasLogDeleted, StoredLog } from './stored-log.ts';
 import { isPlacedElsewhere } from '../state/cluster/placement.ts';
 import { StateMachine } from '../state/state-machine.ts';
 import { raftKeys } from '../store/keys.ts';
@@ -28,7 +28,7 @@ export function openGroup(turn: Turn, id: PartitionId, newestSnapshot: () => Sna
   const { options, store, slices } = turn;
   const generation = store.get(raftKeys(id).generation)?.[0] ?? 0;
   // A node never bootstraps a group that it has left, or a group that a split creates.
-  const initialVoters = id >= slices.roots || isForgotten(store, id) ? null : options.bootstrap;
+  const initialVoters = id >= slices.roots || wasLogDeleted(store, id) ? null : options.bootstrap;
   const config = initialVoters === null ? joiningConfig : simpleConfig(initialVoters);
   const initial = initialVoters === null ? { index: 0, term: 0 } : logStart;
   const state = new StateMachine(store, {

@@ -209,7 +209,7 @@ export class StoredLog implements LogReader {
    * Deletes the log when this node is removed from the Raft group. It keeps the term and vote, so that the node still
    * votes only once per term if it rejoins.
    */
-  forget(state: Pick<HardState, 'term' | 'vote'>): void {
+  deleteKeepingVote(state: Pick<HardState, 'term' | 'vote'>): void {
     this.#startAt({ index: 0, term: 0 });
     this.putHardState({ term: state.term, vote: state.vote, commit: logIndex(0) });
   }
@@ -257,10 +257,10 @@ export class StoredLog implements LogReader {
 }
 
 /**
- * True if this node deleted the group's log with `forget`, and so must not bootstrap the group again. `forget` stores a
+ * True if this node deleted the group's log with `deleteKeepingVote`, and so must not bootstrap the group again. `deleteKeepingVote` stores a
  * base index of 0, whereas a bootstrapped log has a base index of at least 1 (`logStart` in `open-group.ts`).
  */
-export function isForgotten(store: Pick<StagedStore, 'get'>, partition: PartitionId): boolean {
+export function wasLogDeleted(store: Pick<StagedStore, 'get'>, partition: PartitionId): boolean {
   const record = store.get(raftKeys(partition).log);
   return record !== undefined && decodeBase(record).index === 0;
 }

@@ -8,7 +8,7 @@ import { bytesToDecode, decodeKeyRecord } from '../state/values/key-record.ts';
 import type { LinkMessage, PageFields } from './link-message.ts';
 import type { Flow } from '../turn/congestion-window.ts';
 import { isFinalized } from '../state/cluster-version.ts';
-import { encodeExchanged } from '../state/values/attributes.ts';
+import { encodeAttributedValue } from '../state/values/attributes.ts';
 
 /** Limits for one response page: keys scanned, bytes decoded during the scan, keys returned and purges returned. */
 const scanCountMax = 20_000;
@@ -98,7 +98,7 @@ export class AntiEntropyResponder {
     let bytes = 0;
     for (const key of message.keys) {
       const record = state.read(key);
-      const value = record === null ? null : encodeExchanged(record);
+      const value = record === null ? null : encodeAttributedValue(record);
       values.push({ key, value });
       bytes += key.length + (value?.length ?? 0);
       if (bytes > window.answerBytes) break;

@@ -17,7 +17,7 @@ import type { LinkMessage } from './link-message.ts';
 import { needsCausalMergeSwitch } from './merge-rule.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
-import { decodeExchanged } from '../state/values/attributes.ts';
+import { decodeAttributedValue } from '../state/values/attributes.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { LogReceiver } from './log-receiver.ts';
 
@@ -315,7 +315,9 @@ export class AntiEntropy {
     running.toFetch = running.toFetch.slice(values.length);
     running.mergedCount += values.filter(({ value }) => value !== null).length;
     const isWanted = ({ value }: PageValues[number]): boolean =>
-      running.comparison === null || value === null || !this.#isRecentRegister(running, decodeExchanged(value).value);
+      running.comparison === null ||
+      value === null ||
+      !this.#isRecentRegister(running, decodeAttributedValue(value).value);
     // Use the page's positions and not those of the digests, because a tombstone among the values may come from a later
     // entry.
     this.#queueValues(running, values.filter(isWanted), page);

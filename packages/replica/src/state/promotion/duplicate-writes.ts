@@ -3,7 +3,7 @@ import { DecodeError } from '@skerry/base';
 import {
   DotAliases,
   equalDots,
-  generationOf,
+  counterGenerationOf,
   type CausalContext,
   type Dot,
   type DotAlias,
@@ -76,7 +76,7 @@ export class DuplicateWrites {
    * committed value.
    */
   add(duplicate: Operation, first: Dot, committed: Value | null): void {
-    const alias = aliasOf(duplicate, first, generationOf(committed, first));
+    const alias = aliasOf(duplicate, first, counterGenerationOf(committed, first));
     this.#aliases.add(alias);
     this.#store.defer(this.#keys.alias(duplicate.dot.replica, duplicate.dot.sequence), encoded(aliasLayout, alias));
   }
@@ -125,7 +125,7 @@ export class DuplicateWrites {
       const first =
         original?.dot ?? attempt?.dot ?? (isDone ? (this.#receipts.findByWriteId(pending)?.dot ?? null) : null);
       if (first !== null && !equalDots(first, write.op.dot)) {
-        const to = original === undefined ? generationOf(committed, first) : incrementOf(original).generation;
+        const to = original === undefined ? counterGenerationOf(committed, first) : incrementOf(original).generation;
         aliases.add(aliasOf(write.op, first, to));
       }
       // This also skips writes that were fenced.

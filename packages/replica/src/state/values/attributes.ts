@@ -51,7 +51,7 @@ export function keptAttributes(merged: Value, source: AttributedValue | null): A
 }
 
 /** Encodes a value for anti-entropy. Its attributes, if it has any, follow the value. */
-export function encodeExchanged({ value, attributes }: AttributedValue): Uint8Array {
+export function encodeAttributedValue({ value, attributes }: AttributedValue): Uint8Array {
   const writer = new ByteWriter(256);
   encodeValue(writer, value);
   if (attributes !== undefined) attributesLayout.write(writer, attributes);
@@ -59,7 +59,7 @@ export function encodeExchanged({ value, attributes }: AttributedValue): Uint8Ar
 }
 
 /** The result shares no memory with `bytes`. */
-export function decodeExchanged(bytes: Uint8Array): AttributedValue {
+export function decodeAttributedValue(bytes: Uint8Array): AttributedValue {
   const reader = new ByteReader(bytes.slice());
   const value = decodeValue(reader);
   return reader.remaining === 0 ? { value } : { value, attributes: attributesLayout.read(reader) };

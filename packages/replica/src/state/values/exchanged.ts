@@ -23,7 +23,7 @@ import type { Positions } from '../regions/region-record.ts';
 import { predates, requestComparisons } from '../regions/uncompared.ts';
 import { sameParts, sameRegister } from './value-comparison.ts';
 import { laterPositions } from './tombstones.ts';
-import { decodeExchanged, keptAttributes, type AttributedValue } from './attributes.ts';
+import { decodeAttributedValue, keptAttributes, type AttributedValue } from './attributes.ts';
 
 /* The parts of the state machine that are needed to merge the values that anti-entropy fetches from another region. */
 
@@ -40,7 +40,7 @@ export function join(machine: State, page: JoinedValues): void {
   for (const { key, value: bytes } of page.values) {
     if (!owns(key)) continue;
     const current = values.read(key);
-    const theirs = bytes === null ? null : decodeExchanged(bytes);
+    const theirs = bytes === null ? null : decodeAttributedValue(bytes);
     const sides = withoutStaleEffects(header, page, { own: current?.value ?? null, other: theirs?.value ?? null });
     const { state, discarded } = joinValues(
       { value: sides.own, seen: localContextOf(key), collected: header.collected },
@@ -107,7 +107,7 @@ export function merge(machine: State, page: MergedValues): void {
     const known = { mine: current?.value ?? null, seen: header.context, collected: header.collected };
     // A restored region may have made deletes that no other region will receive. It accepts those values again, because
     // the regions would otherwise never converge.
-    const theirs = decodeExchanged(bytes);
+    const theirs = decodeAttributedValue(bytes);
     const incoming = header.reseeding === null ? withoutSeen(theirs.value, known) : theirs.value;
     const joined = current === null ? { state: incoming, discarded: [] } : mergeValues(current.value, incoming);
     storeMerged(machine, { key, current, theirs, joined }, page);

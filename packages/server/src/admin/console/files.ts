@@ -8,7 +8,7 @@ export interface ConsoleFile {
   readonly type: string;
 }
 
-const types: Readonly<Record<string, string>> = {
+const contentTypes: Readonly<Record<string, string>> = {
   html: 'text/html; charset=utf-8',
   js: 'text/javascript; charset=utf-8',
   css: 'text/css; charset=utf-8',
@@ -35,7 +35,7 @@ export class ConsoleFiles {
   async read(name: string, { compressed }: { readonly compressed: boolean }): Promise<ConsoleFile | null> {
     // Accept only a plain file name, optionally under `assets/`, so that a request cannot leave the directory.
     const match = /^(?:assets\/)?[\w-]+(?:\.[\w-]+)*\.([a-z]+)$/.exec(name);
-    const type = types[match?.[1] ?? ''];
+    const type = contentTypes[match?.[1] ?? ''];
     const folder = await this.#find();
     if (type === undefined || folder === null) return null;
     try {
