@@ -9,6 +9,12 @@ import { overwrites } from './types/register.ts';
 import { crdtOf, typeAtIndex, valueTypes, type Part, type TypedWrite } from './types/registry.ts';
 import { mergeValues, partOf, type Discarded, type MergeResult, type Value } from './value.ts';
 
+/*
+ * A key's `Value` has one *part* per CRDT type that the key was written as. `partOf` selects the part of a type, and
+ * `crdtOf` selects that type's implementation (`TypeDescription`). A *loss* (`Discarded`) is a value that a merge
+ * discarded, which the conflict ledger lists. A tombstone is *collected* when it is removed from storage.
+ */
+
 export type OperationBody = TypedWrite | DeleteOperation;
 
 /** A write in the form in which it is replicated. `prepareOperation` creates it from the state that the writer saw. */
@@ -69,10 +75,7 @@ function withoutDeleted(
   return { parts };
 }
 
-/**
- * The values that the write discarded, in addition to those that `mergeValues` reports. `partOf` selects a key's state
- * for one value type, and `crdtOf` selects that type's implementation (`TypeDescription`).
- */
+/** The values that the write discarded, in addition to those that `mergeValues` reports. */
 function lossesOf(body: TypedWrite, before: Value, after: Value): readonly Discarded[] {
   const type = crdtOf(body);
   if (type.losses === undefined) return [];
@@ -81,8 +84,8 @@ function lossesOf(body: TypedWrite, before: Value, after: Value): readonly Disca
 }
 
 /**
- * Returns the operation with copies of the bytes that the state retains. A view would keep the entire input buffer in
- * memory for as long as the decoded state is cached.
+ * Returns the operation with copies of the bytes that the state retains. Decoded bytes are subarrays of the input, and
+ * would keep the entire input buffer in memory for as long as the decoded state is cached.
  */
 export function withOwnBytes(op: Operation): Operation {
   const { body } = op;
@@ -143,8 +146,9 @@ export function forCollectedKey(body: OperationBody): OperationBody {
  *
  * A *duplicate* arises when a client retries a quorum-less write and a second node accepts it under a new dot. Only the
  * original is applied. A writer that saw only the duplicate removes it by its dot, which leaves the original live. This
- * function detects that case, and {@link alsoReplacing} repairs it. Counters and documents use {@link deleteOfOriginal}
- * instead.
+ * function detects that case. The caller then applies the duplicate as {@link alsoReplacing} rewrites it: the duplicate
+ * removes the original, and adds nothing because it is already replaced itself. Counters and documents use
+ * {@link deleteOfOriginal} instead.
  */
 export function duplicateWasReplaced(value: Value, { dot, body }: Operation, originalDot: Dot): boolean {
   const part = body.type === 'delete' ? null : partOf(value, body.type);
@@ -152,8 +156,8 @@ export function duplicateWasReplaced(value: Value, { dot, body }: Operation, ori
 }
 
 /**
- * Returns a duplicate's body, changed to replace its original `originalDot` too. Returns null if writes of its type replace
- * nothing, or replace by timestamp.
+ * Returns a duplicate's body, changed to replace its original `originalDot` too. Returns null if writes of its type
+ * replace nothing, or replace by timestamp.
  */
 export function alsoReplacing(body: OperationBody, originalDot: Dot): OperationBody | null {
   return body.type === 'delete' ? null : (crdtOf(body).copies?.observing(body, originalDot) ?? null);

@@ -9,6 +9,9 @@ import { isLiving, visiblePart, type Value } from './value.ts';
 /*
  * These functions return the user-visible value of a key. Each returns null if the key is missing, deleted or visible
  * as another type. Call `valueType` first to distinguish these cases.
+ *
+ * A `Value` has one *part* per CRDT type that the key was written as, nearly always just one. The live part with the
+ * latest write is *visible*, and the others are *hidden*. A *view* is a part's content in the form that users read.
  */
 
 /** The view of a single part, even a hidden one; null if the part is a tombstone. */
@@ -20,7 +23,7 @@ export function registerValue(value: Value | null): Uint8Array | null {
   return visibleAs(value, 'register')?.value ?? null;
 }
 
-/** The flags of a register; 0 if the key holds none. */
+/** The 64-bit number stored with a register, like Consul's `Flags`. It is 0, not null, if the key has none. */
 export function registerFlags(value: Value | null): bigint {
   return visibleAs(value, 'register')?.flags ?? 0n;
 }
@@ -48,11 +51,15 @@ export function setHas(value: Value | null, element: Uint8Array): boolean | null
   return part === null ? null : setHasElement(part, element);
 }
 
+/** The value of the boolean CRDT type `flag`, which is unrelated to {@link registerFlags}. */
 export function flagValue(value: Value | null): boolean | null {
   return viewAs(value, 'flag')?.enabled ?? null;
 }
 
-/** The chunks for a `DocumentEngine`, and the context that a compaction of exactly these chunks must pass. */
+/**
+ * The Automerge chunks for a `DocumentEngine`, the context that a compaction of exactly these chunks must pass, and the
+ * number of Automerge operations in them.
+ */
 export function documentValue(
   value: Value | null,
 ): { chunks: readonly Uint8Array[]; context: CausalContext; operations: number } | null {

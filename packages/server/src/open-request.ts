@@ -21,7 +21,10 @@ export interface RequestOwner {
   readonly overallTimeoutMs?: number | undefined;
 }
 
-/** One connection, or one HTTP request, with its open requests. */
+/**
+ * One connection, or one HTTP request, with its open requests. `owner` receives the responses, and `caller` is the
+ * identity whose rights apply.
+ */
 export class RequestSource {
   readonly owner: RequestOwner;
   /** Null for the node itself, which needs neither rights nor admission. */
@@ -32,7 +35,10 @@ export class RequestSource {
    * capacity.
    */
   readonly flows: Flow<OpenRequest>[];
-  /** A connection orders its requests and receives credit. Other sources share their flows with all requests of their caller. */
+  /**
+   * True for a connection of the native protocol, whose reads must not overtake its queued writes, and which receives
+   * credit. Other sources share their flows with all requests of their caller.
+   */
   readonly isConnection: boolean;
   readonly open: LinkedList<OpenRequest> = new LinkedList();
   /** Writes that wait for schema validation, and later writes of the same keys. Null until first needed. */
@@ -91,11 +97,11 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
    * They are canceled together with this request.
    */
   authorizationQueries: readonly RequestHandle[] | null = null;
-  /** True if the response goes through the `ResponsePacer`. */
+  /** True if the response goes through the `ResponsePacer`, which spreads a burst of read responses over time. */
   isPaced = false;
   /**
-   * The size of the request, which counts against its queue's memory limit. It is measured only for reads in a patient
-   * queue (see `OpenRequests`).
+   * The size of the request, which counts against its queue's memory limit. It is measured only for reads in a
+   * *patient* queue, which lets them wait until their deadline instead of rejecting them early under load.
    */
   requestBytes = 0;
   flow: Flow<OpenRequest> | null = null;
@@ -129,7 +135,10 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
     return Math.min(overallTimeoutMs, timeoutMs + Math.max(0, this.flow.queue.lastProgressMs - this.arrivedMs));
   }
 
-  /** A retried write is never rejected, because only the log can determine the outcome of the earlier attempt. */
+  /**
+   * The timeout by which admission control decides to reject a waiting request, or null if it must not. A retried write
+   * is never rejected, because only the log can determine the outcome of the earlier attempt.
+   */
   get rejectAfterMs(): number | null {
     return this.request.id?.retry === true ? null : this.timeoutMs;
   }

@@ -23,9 +23,12 @@ interface Parts {
 }
 
 /**
- * Applied positions, by hash range and then by the ID (`origin`) of a region log. A region log lists the writes that
- * one region committed first, and a *position* is the sequence number of its last applied entry. A *rank* numbers the
- * hash ranges (`Slice`) of one initial partition: 0 is the full range, 1 and 2 are its halves, 3 to 6 its quarters.
+ * Applied positions, by rank and then by the ID (`origin`) of a region log. A region log lists the writes that one
+ * region committed itself, rather than received by replication. A *position* is the sequence number of the log's last
+ * applied entry.
+ *
+ * A hash range (`Slice`) has the keys whose hash, modulo `modulus`, is `id`. A *rank* numbers the hash ranges of one
+ * initial partition: 0 is the full range, 1 and 2 are its halves, 3 to 6 its quarters.
  */
 type PositionsByRank = Map<number, Map<ReplicaId, number>>;
 
@@ -35,7 +38,8 @@ type PositionsByRank = Map<number, Map<ReplicaId, number>>;
  *
  * Clients know only the initial partitions (*roots*), which the region started with. The result therefore has one entry
  * per root, with the positions of all partitions that descend from it. The *client form* of a position includes its
- * rank, which keeps the positions of different hash ranges apart.
+ * rank, in the high bits of both the log's ID and the sequence number. Both halves of a split continue the same logs,
+ * so their positions would otherwise be ambiguous.
  */
 export function seenByInitialPartition({ version, partitions }: Seen, parts: Parts): Seen {
   const { slices } = parts.turn;
@@ -88,6 +92,7 @@ function addSplitRanges(ranked: PositionsByRank, slice: Slice, turn: Turn): Read
  */
 function settledWatermark(descendants: readonly PartitionId[], { turn, partitions, places, quorumless }: Parts): Dot {
   const { slices, restored } = turn;
+  // This node's writer ID, which changes only in a recovery. Each hash range derives its own writer ID from it.
   const replica = restored.writer;
   // This node cannot check a partition that it does not host, so it reports no write as settled.
   if (descendants.some((id) => places.isRemote(id))) return { replica, sequence: 0 };

@@ -3,14 +3,27 @@ import { parentOf, splitFactorMax } from '../state/slice.ts';
 import type { HashRanges } from '../turn/hash-ranges.ts';
 import type { Turn } from '../turn/turn.ts';
 
+/*
+ * A *cursor* is the text from which a client resumes a watch, like a revision in etcd. Each partition has its own Raft
+ * log, so a cursor has one log index per partition.
+ *
+ * *Roots* are the partitions that the region started with, and *halves* are the two results of a partition's split. The
+ * *epoch* changes when a region is restored or created again, because the region then reuses log indices.
+ */
+
 /** A Raft log index for each partition, or null for a partition that did not exist yet. */
 export type CursorPositions = (number | null)[];
 
 const indexPattern = /^[0-9a-z]{1,10}$/;
-/** A new region issues such cursors until it has an epoch. Its first leader's empty entry has index 2, so they precede all data. */
+/**
+ * Matches a cursor that has no epoch and only the indices 1 and 2. A new region issues such cursors until it has an
+ * epoch. Its first leader's empty entry has index 2, so they precede all data and are valid in every epoch.
+ */
 const beforeFirstWrite = /:[12](\.[12])*$/;
 
-/** `REGION:INDEX.INDEX…`, followed by `_INDEX.INDEX…` for partitions that splits have created. */
+/**
+ * `REGION:INDEX.INDEX…`, followed by `_INDEX.INDEX…` for partitions that splits have created. Indices are in base 36.
+ */
 export function formatCursor(region: RegionId, positions: Readonly<CursorPositions>, { roots }: HashRanges): string {
   const texts = Array.from(positions, (position) => position?.toString(36) ?? '');
   const ofRoots = `${region}:${texts
@@ -39,6 +52,7 @@ export class CursorFormatter {
     this.#turn = turn;
   }
 
+  /** `hasEpoch` is false for a source of a `JoinedWatch`, which merges several cursors and appends the epoch itself. */
   format(positions: Readonly<CursorPositions>, { hasEpoch }: { readonly hasEpoch: boolean }): string {
     const { options, slices, epoch } = this.#turn;
     const isSame = this.#epoch === epoch.value && positions.length === this.#positions.length;

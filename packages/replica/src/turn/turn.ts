@@ -38,18 +38,26 @@ interface DeferredEffect {
  * The context that all components of a node share: the current clock reading, the store, and the effects collected
  * during a turn (one iteration of the event loop). An effect that must wait for durability is registered with
  * {@link whenDurable}.
+ *
+ * One instance serves all turns of a node. Each turn ends with a *flush* (`Replica.flush`), which does the queued work
+ * and takes the effects. A *tick* is the periodic timer event, due every `timing.tickMs`.
  */
 export class Turn {
   readonly options: ReplicaOptions;
   readonly store: StagedStore;
   /** The hash range of each partition. */
   readonly slices: HashRanges;
+  /** The partitions that have work, so that a turn can skip the idle ones. */
   readonly schedule: Schedule;
-  /** The last recovery from a backup or as a sole survivor. */
+  /** The last recovery: from a backup, or as the sole survivor of a region that lost its other nodes. */
   readonly restored: RecoveryRecord;
+  /** Changes when the region is restored or created again, which invalidates its watch cursors. */
   readonly epoch: Epoch;
+  /** Whether this node founded its region with key history, and still has to enable it. */
   readonly historyDefault: HistoryDefault;
+  /** The cluster version, and the release that each peer runs. */
   readonly versions: Versions;
+  /** The versions that other regions have announced. */
   readonly regionVersions: RegionVersions;
   now: Now;
   /** Checked between steps of deferrable work. If it returns false, the remaining work continues in the next turn. */
@@ -71,12 +79,16 @@ export class Turn {
   isSynchronized = true;
   /** The bytes of snapshot records sent to other nodes. */
   snapshotBytesSent = 0;
-  /** How often this node was elected, and how long the entries that it proposed as a leader took to be applied. */
+  /** How often this node was elected. */
   electionsWon = 0;
+  /** How long the entries that this node proposed as a leader took to be applied. */
   readonly commitLatency: Latency = new Latency();
+  /** Estimates of the peers' wall clocks. */
   readonly clocks: Clocks = new Clocks(this);
   readonly roundTrips: RoundTrips = new RoundTrips(this);
+  /** When this node last applied writes of other nodes' clients, which admission control must not delay. */
   readonly otherWriters: OtherWriters = new OtherWriters(this);
+  /** The effects for other regions. {@link send} reaches only the nodes of this region. */
   readonly link: LinkOutbox = new LinkOutbox();
   /** The members of this region with their addresses, as announced to other regions. */
   nodes: RegionDirectoryEntry['nodes'] = [];
@@ -86,7 +98,9 @@ export class Turn {
   /** The effects that wait for durability, in batch order. */
   #waiting: DeferredEffect[] = [];
   #durableBatch = 0;
+  /** The callbacks of {@link at}, by *slot*: the monotonic time in units of `timing.tickMs`. */
   readonly #deadlines: Map<number, (() => void)[]> = new Map();
+  /** The last slot whose callbacks have run. */
   #deadlineSlot: number;
 
   constructor(options: ReplicaOptions, store: StagedStore, now: Now) {
@@ -121,6 +135,11 @@ export class Turn {
     return this.#responseBytes < responseBytesMax;
   }
 
+  /**
+   * Queues a message for a peer. After a split, `partition` is replaced with the number of the partition's current hash
+   * range, so that a peer that knows of more or fewer splits ignores the message. Messages for a Raft group keep the
+   * partition's ID, because a split does not change the group's identity.
+   */
   send(to: NodeId, original: PeerMessage): void {
     const addressesSlice = this.slices.isSplit && 'partition' in original && !isRaftGroupMessage(original);
     const message = addressesSlice ? { ...original, partition: this.slices.numberOf(original.partition) } : original;
@@ -197,6 +216,7 @@ export class Turn {
   takeMessages(): Map<NodeId, PeerMessage[]> {
     const messages = this.#messages;
     if (messages.size > 0) this.#messages = new Map();
+    // A peer whose release is older than the cluster version could not read this node's log entries.
     for (const node of messages.keys()) if (this.versions.isTooOld(node)) messages.delete(node);
     return messages;
   }

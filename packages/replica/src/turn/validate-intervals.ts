@@ -1,6 +1,12 @@
 import { compareText, isWellFormed, utf8Length } from '@skerry/base';
 import { boundBytesMax, type ChangesOperation, type RangeOperation } from '@skerry/api';
 
+/*
+ * Validates the operations that read an *interval*: the keys from `key` up to but excluding `end`, like a range in
+ * etcd. `changes` watches an interval by revision. `range` with `select` reads one, with a limit, filters and a sort
+ * order. `within` restricts either operation to the prefixes that the caller may read.
+ */
+
 interface Refusal {
   readonly code: 'BAD_REQUEST' | 'KEY_NOT_UTF8' | 'KEY_TOO_LONG';
   readonly detail: string;
@@ -9,6 +15,9 @@ interface Refusal {
 /** The most prefixes in `within`. This is as many as one caller's access rules can list in practice. */
 const withinMax = 10_000;
 
+/**
+ * True if the operation sets a field that is valid only together with `select`. {@link RangeOperation} defines them.
+ */
 export function usesSelectFields({ end, orStale, lastChange, filtered, within }: RangeOperation): boolean {
   return (end ?? orStale ?? lastChange ?? filtered ?? within) !== undefined;
 }
@@ -27,6 +36,7 @@ export function refusalOfIntervalOperation(operation: RangeOperation | ChangesOp
   return bounds ?? (within === undefined ? null : refusalOfWithin(within));
 }
 
+/** Validates a prefix, or the start or end of an interval. Returns null if it is valid. */
 export function refusalOfBound(bound: string): Refusal | null {
   if (!isWellFormed(bound))
     return { code: 'KEY_NOT_UTF8', detail: 'a bound of the interval contains a lone surrogate' };

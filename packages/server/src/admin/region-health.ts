@@ -2,18 +2,23 @@ import type { RegionId } from '@skerry/base';
 import { isLagKnown } from '@skerry/protocol';
 import type { RegionStatus } from '@skerry/replica';
 
-/** The replication status of another region, summed over all partitions. */
+/** The replication status of another region. Counts are summed over all partitions, and ages are the maximum. */
 export interface RegionHealth {
   readonly region: RegionId;
   readonly state: RegionStatus['state'];
   /** The known entries of the other region's log that this region has not applied. */
   readonly lagEntries: number;
+  /** How long the oldest of those entries has been waiting to be applied. */
   readonly lagSeconds: number;
   /** False if `lagEntries` and `lagSeconds` are 0 only because the region is not up. */
   readonly lagKnown: boolean;
   /** The entries of this region's log that the other region has not acknowledged. */
   readonly unacknowledgedEntries: number;
-  /** The number of writes that the other region has not confirmed, and the age of the oldest. Null if unknown. */
+  /**
+   * The writes that an outage of this region would lose, and the age of the oldest. They are measured against the same
+   * acknowledgments as `unacknowledgedEntries`, but are null if unknown, as for an evicted region or a partition
+   * without a leader.
+   */
   readonly unconfirmedWrites: number | null;
   readonly unconfirmedAgeSeconds: number | null;
   /** How far the other region's clock is ahead of this region's, or null if it has not been measured. */
@@ -22,7 +27,10 @@ export interface RegionHealth {
 
 const unknown = { writes: null, oldestMs: null };
 
-/** Why this region's reads are marked `behind`, and what to do about it. Null if the region is synchronized. */
+/**
+ * Why this region's reads are marked `behind` (they may miss writes), and what to do about it. Null if the region is
+ * synchronized.
+ */
 export function notSynchronized(regions: readonly RegionStatus[]): string | null {
   const own = regions.find(({ state }) => state === 'self');
   if (own?.synchronized !== false) return null;

@@ -1,12 +1,12 @@
 import type { NodeStatus, RegionStatus } from '@skerry/replica';
 
-/** The state of a node whose changes are logged for the operator. */
+/** A node's state at one moment. The node periodically compares two snapshots, and logs the differences. */
 export interface StatusSnapshot {
   readonly status: NodeStatus;
   readonly regions: readonly RegionStatus[];
   /** The age of the oldest write that is not durable yet. */
   readonly diskWaitsMs: number;
-  /** Conflicts that a full ledger dropped since startup. */
+  /** The records dropped since startup by a full conflict ledger, which lists the values that merges discarded. */
   readonly conflictsDropped: number;
 }
 
@@ -60,6 +60,7 @@ function quorumChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   return changes;
 }
 
+/** One message per new leader. Every message shows the highest term of all partitions whose leader changed. */
 function leaderChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   const partitionsByLeader = new Map<string, number[]>();
   let term = 0;
@@ -75,6 +76,7 @@ function leaderChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   }));
 }
 
+/** Reports the voters and learners of the first partition as the region's members. */
 function memberChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   const textOf = ({ partitions: [first] }: NodeStatus): string => {
     if (first === undefined || first.voters.length === 0) return '';

@@ -15,7 +15,7 @@ import { HttpError, regionHeader } from './problem.ts';
 export interface AppOptions {
   /** The region to report in every response. If null or absent, no region is reported. */
   readonly region?: string | null;
-  /** See {@link Pipelines}. */
+  /** A client that reads none of its waiting responses for this long is disconnected; see {@link Pipelines}. */
   readonly unreadMsMax?: number;
   /** The foreign origins whose pages may send requests. By default, there are none. */
   readonly origins?: Origins;
@@ -34,7 +34,7 @@ interface ErrorContext {
 
 /**
  * Creates a Fastify app that passes bodies as bytes and reports every error as `application/problem+json`. The admin
- * port uses it too.
+ * port uses it too. `onError` lets the caller count the expected errors. Unexpected errors are logged instead.
  */
 export function makeApp(
   log: Logger,
@@ -75,6 +75,7 @@ export function makeApp(
     // Respond before the body is parsed, because the body of an unrouted request does not matter.
     if (request.is404) return handleUnrouted(request, reply, problems.methods);
     const caller = callerOf?.(tokenOf(request.headers));
+    // A JWT is verified asynchronously. Other tokens need no wait.
     const verification = request.routeOptions.config.isPublic === true ? null : caller?.authenticate?.();
     if (verification != null) {
       await verification;

@@ -16,17 +16,20 @@ import {
 } from './cross-partition-txn.ts';
 import { trailingWriteSet, type TxnWriteSet } from '../regions/write-set.ts';
 
-/** This partition's prepared part of a transaction, which holds its locks until the transaction ends. */
+/** This partition's prepared part of a two-phase commit, which holds its locks until the transaction ends. */
 export interface PreparedPart {
-  /** The message for the next participant, including this partition's vote. */
+  /**
+   * The message for the next participant, including this partition's vote. Participants prepare one after another, in
+   * ascending order of their partition numbers.
+   */
   readonly preparation: Preparation;
   /** The keys that are locked for reading and writing. */
   readonly touch: LockSet;
 }
 
 /**
- * The outcome of a transaction, stored in its home partition. `left` lists the participants that have not confirmed it
- * yet.
+ * The outcome of a transaction, stored in its *home* partition: the partition of its first key, which decides. `end` is
+ * the branch to apply, and `left` lists the participants that have not confirmed the outcome yet.
  */
 export interface Decision {
   readonly name: TxnAttemptName;
@@ -43,7 +46,8 @@ export interface WaitingCommand {
   readonly command: Uint8Array;
   readonly touch: LockSet;
   /**
-   * The `replica` field for the command's timestamps: the ID of the leader that proposed it, or a lease mark (see
+   * The `replica` field for the command's timestamps, kept because the command is applied with a later log entry. It is
+   * the ID of the leader that proposed the command or, in the format of 0.3, a mark for leased values (see
    * `legacy/lease-mark.ts`).
    */
   readonly speaker: ReplicaId;
@@ -68,8 +72,14 @@ export const waitingLayout: Field<WaitingCommand> = record<WaitingCommand>({
 });
 
 /**
- * One partition's replicated state of cross-partition transactions: the prepared parts with their locks, the commands
- * that wait for those locks, and the unconfirmed decisions.
+ * One partition's replicated state of cross-partition transactions. Each kind of record has a letter in its storage
+ * key:
+ * - `l`: a prepared part with its locks
+ * - `i`: a decision that some participant has not confirmed
+ * - `u`: a command that waits for locks
+ *
+ * The Raft log can rebuild these records, so they are written with `defer`, which saves them later together with the
+ * rest of the applied state.
  */
 export class CrossPartitionState {
   /** Both maps are keyed by {@link attemptKey}. */
@@ -81,6 +91,7 @@ export class CrossPartitionState {
   /** The waiting commands in arrival order. */
   #waiting: { readonly number: number; readonly one: WaitingCommand }[] = [];
   readonly #waitingNames: Set<string> = new Set();
+  /** The locks that the waiting commands need. A new command that conflicts with them waits too, to keep the order. */
   #awaitedLocks: Locks = new Locks();
   #hasReleased = false;
   #changeCount = 0;
@@ -122,7 +133,7 @@ export class CrossPartitionState {
     return [...this.#heldLocks.keys(), ...this.#awaitedLocks.keys()];
   }
 
-  /** The names of the prepared transactions that may write a key for which `matches` is true. */
+  /** The {@link attemptKey} of each prepared transaction that may write a key for which `matches` is true. */
   writersOf(matches: (key: string) => boolean): string[] {
     return Array.from(this.prepared).flatMap(
       ([
@@ -140,6 +151,7 @@ export class CrossPartitionState {
     this.#store.defer(this.#key('l', attemptKey(one.preparation.txn)), encode(preparedLayout, one));
   }
 
+  /** Drops the prepared part whose {@link attemptKey} is `text`, and releases its locks. */
   release(text: string): void {
     const one = this.prepared.get(text);
     if (one === undefined) return;

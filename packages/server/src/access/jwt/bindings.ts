@@ -2,9 +2,9 @@ import { mismatchOf, valuesAt, type Claims } from './claims.ts';
 import type { BindingRecord, ClaimCondition } from './records.ts';
 
 /**
- * Finds the roles that the bindings of one issuer grant. Every connection repeats this lookup after a change of the
- * rules, so each binding is indexed by its rarest condition, and a token is compared only with the bindings whose
- * indexed condition it meets.
+ * Finds the roles that the bindings of one JWT issuer grant. A *binding* grants roles to the tokens that meet all of
+ * its claim conditions. Every connection repeats this lookup after a change of the rules, so each binding is indexed by
+ * its rarest condition, and a token is compared only with the bindings whose indexed condition it meets.
  */
 export class BindingIndex {
   /** By the name of a claim, then by its value. */
@@ -17,6 +17,7 @@ export class BindingIndex {
     for (const condition of bindings.flatMap(({ claims }) => claims))
       counts.set(keyOf(condition), countOf(condition) + 1);
     for (const binding of bindings) {
+      // `bindingSchema` requires at least one condition.
       const { name, value } = binding.claims.reduce((rarest, each) =>
         countOf(each) < countOf(rarest) ? each : rarest,
       );
