@@ -38,6 +38,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `N/`: the session index
  * - `t/PAGE`, `t/PAGE/k`: receipts, and their keys
  * - `a/REPLICA/SEQ`: a duplicate of a retried write
+ * - `l/ATTEMPT`, `i/ATTEMPT`, `u/NUMBER`: a prepared cross-partition transaction, its decision, and a waiting command
  * - `o/SEQ`: a record of the conflict ledger
  * - `n/NODE`: a member
  * - `p/PARTITION`: the nodes that host a partition
