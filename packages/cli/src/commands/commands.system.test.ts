@@ -158,7 +158,7 @@ describe('member', () => {
   ])('%j asks for one change', async (args, change) => {
     const run = await skerry(['member', ...args]);
     expect([run.code, run.printed()]).toEqual([0, 'done\n']);
-    expect(run.db.calls.at(-1)?.slice(0, 2)).toMatchObject(['changeMembers', change]);
+    expect(run.db.calls.at(-1)?.slice(0, 2)).toEqual(['changeMembers', change]);
   });
 
   test('transfer takes a node, a partition, or neither', async () => {

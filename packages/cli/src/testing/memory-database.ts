@@ -305,13 +305,13 @@ export class MemoryDatabase implements Database {
     return Promise.resolve(this.#script.members ?? []);
   }
 
-  changeMembers(change: object): Promise<void> {
-    this.#record('changeMembers', change);
+  changeMembers({ add, remove }: Parameters<Database['changeMembers']>[0]): Promise<void> {
+    this.#record('changeMembers', { add, remove });
     return Promise.resolve();
   }
 
-  transferLeadership(target: object): Promise<void> {
-    this.#record('transferLeadership', target);
+  transferLeadership({ partition, to }: Parameters<Database['transferLeadership']>[0] = {}): Promise<void> {
+    this.#record('transferLeadership', { partition, to });
     return Promise.resolve();
   }
 
