@@ -3,10 +3,13 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { repository } from './project.ts';
 
-/** The lines of a transcript, without what varies between runs: the selected instance, and the time to its failure. */
+/**
+ * The lines of a transcript, without what varies between runs: the selected instance, and the time to its failure. That
+ * time is absent if the instance's unhealthy report arrives before its failure record.
+ */
 function linesOf(text: string): string[] {
   return text
-    .replaceAll(/web-\d \(region-\d\) failed after \d+ m?s/g, 'INSTANCE failed')
+    .replaceAll(/web-\d \(region-\d\) failed(?: after \d+ m?s)?/g, 'INSTANCE failed')
     .replaceAll(/web-\d is back/g, 'INSTANCE is back')
     .split('\n')
     .filter((line) => line !== '' && line !== '…');
@@ -18,7 +21,7 @@ export function expectRolloutStory(output: string): void {
   expect(transcript).toMatch(/^promoted: .*^aborted: /ms);
   let rest = linesOf(output);
   for (const line of linesOf(transcript)) {
-    expect(rest).toContain(line);
+    expect(rest, output).toContain(line);
     rest = rest.slice(rest.indexOf(line) + 1);
   }
   expect(rest.filter((line) => line.includes(' runs '))).toEqual(
