@@ -104,6 +104,12 @@ describe.skipIf(chromiumPath === null)('signing in with oidc-provider (skipped w
     expect((await admin('kv history shop/banner')).out).toContain('corp:alice@example.com');
     await inspect(page, 'signed in');
     provider.state = 'down';
+    // As with a slow clock in the browser, the node refuses the token before the console tries to refresh it.
+    await page.evaluate(() => {
+      const login = JSON.parse(sessionStorage.getItem('skerry-login') ?? '') as object;
+      const atMs = Date.now() + 7_000;
+      sessionStorage.setItem('skerry-login', JSON.stringify({ ...login, refreshAtMs: atMs, expiresAtMs: atMs }));
+    });
     await page
       .getByRole('alert')
       .getByText(/has expired.*Refreshing it failed: the provider/)

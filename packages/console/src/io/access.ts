@@ -20,6 +20,8 @@ let acceptedMs = performance.now();
 let refreshing: Promise<void> | null = null;
 let refreshNotBeforeMs = 0;
 let refreshFailure: string | null = null;
+/** Why a node refused the current token, or null. */
+let refusal: string | null = null;
 const signingIn = finishSignIn().then(
   (login) => login && keep(loginKey, JSON.stringify(login)),
   (error: unknown) => tokenWanted.set({ problem: `Signing in failed: ${providerFailure(error)}` }),
@@ -48,8 +50,7 @@ export const access = {
     if (response.ok) acceptedMs = performance.now();
     // A node of a region that lags, or that cannot reach the provider, may refuse a token that the others accept.
     const isDecisive = url.href.startsWith(pageUrl('.').href) || performance.now() - acceptedMs > acceptedMsMax;
-    if (response.status === 401 && isDecisive && tokenWanted.value === null)
-      tokenWanted.set({ problem: token === null ? null : await refusalOf(response.clone()) });
+    if (response.status === 401 && isDecisive && tokenWanted.value === null) await onRefused(token, response.clone());
     return response;
   },
   async open(options: ConnectOptions): Promise<Client> {
@@ -73,12 +74,13 @@ async function renew(login: SignedIn, refreshToken: string): Promise<void> {
   try {
     const renewed = await refresh(login, refreshToken);
     if (storedLogin() !== null) keep(loginKey, JSON.stringify(renewed));
-    // The last token may have expired during an outage of the provider.
-    if (refreshFailure !== null) tokenWanted.set(null);
-    refreshFailure = null;
+    // The last token may have expired before this refresh succeeded.
+    if (refusal !== null) tokenWanted.set(null);
+    [refusal, refreshFailure] = [null, null];
   } catch (error) {
     refreshFailure = providerFailure(error);
     refreshNotBeforeMs = Date.now() + refreshAgainMs;
+    if (refusal !== null) showRefusal();
   }
   refreshing = null;
 }
@@ -97,9 +99,18 @@ function forget(): void {
   sessionStorage.removeItem(loginKey);
 }
 
-async function refusalOf(response: Response): Promise<string> {
+async function onRefused(token: string | null, response: Response): Promise<void> {
+  if (token === null) return tokenWanted.set({ problem: null });
   const { detail = 'HTTP 401' } = (await response.json().catch(() => ({}))) as { readonly detail?: string };
-  return `You are not signed in: ${detail}.${refreshFailure === null ? '' : ` Refreshing it failed: ${refreshFailure}.`}`;
+  // A refresh may have replaced the token while the request was in flight.
+  if (token !== (storedLogin()?.token ?? token)) return;
+  refusal = detail;
+  showRefusal();
+}
+
+function showRefusal(): void {
+  const cause = refreshFailure === null ? '' : ` Refreshing it failed: ${refreshFailure}.`;
+  tokenWanted.set({ problem: `You are not signed in: ${refusal}.${cause}` });
 }
 
 /** A header holds bytes, so `fetch` rejects characters beyond Latin-1. */
