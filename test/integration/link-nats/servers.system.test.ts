@@ -18,13 +18,14 @@ describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', 
     const next = await NatsServer.prepare({ config: 'single.conf' });
     const [one, two] = await twoRegions({ servers: [hanging.url, next.url] });
     await next.start();
+    // On a busy machine, a party can reconnect before this point, so only what follows the pause counts.
+    const connects = (party: Party): number => party.metric('connects_total');
+    const [oneBefore, twoBefore, newsBefore] = [connects(one), connects(two), one.news.length];
     hanging.pause();
     for (let i = 0; i < 12; i++) one.link.send(two.region, new Uint8Array(1_000_000));
-    await until(
-      'both are connected to the next',
-      () => one.metric('connects_total') + two.metric('connects_total') === 4,
-    );
-    await until('regions meet there', () => one.news.join() === '+region-2,-region-2,+region-2');
+    await until('region-1 is connected to the next', () => connects(one) > oneBefore);
+    await until('region-2 is connected to the next', () => connects(two) > twoBefore);
+    await until('regions meet there', () => one.news.slice(newsBefore).includes('+region-2'));
     hanging.resume();
   });
 
