@@ -29,13 +29,12 @@ import type { CrossPartitionTxn } from './state/transactions/cross-partition-txn
 import { decisionLayout, preparedLayout, waitingLayout } from './state/transactions/cross-partition-state.ts';
 import { decodeConflict } from './state/values/ledger.ts';
 import { stateKeys, versionKey, type StateKeys } from './store/keys.ts';
-import { isFinalized } from './state/cluster-version.ts';
+import { initialVersion, type Release } from './state/cluster-version.ts';
 import { announcementLayout } from './turn/announcement.ts';
 
-/** True if the node has received the cluster version of this release, so that 0.3 cannot open its directory. */
-export function isFinalizedStorage(storage: StorageReader): boolean {
-  const version = decoded(announcementLayout, storage.get(versionKey))?.clusterVersion;
-  return version !== undefined && isFinalized(version);
+/** The highest cluster version that the node has received, committed or not. No earlier release can open its directory. */
+export function storedClusterVersion(storage: StorageReader): Release {
+  return (decoded(announcementLayout, storage.get(versionKey))?.clusterVersion ?? initialVersion).release;
 }
 
 /**
@@ -118,7 +117,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   lockRegionSet: lockRegionsFeature,
   lockRegionStep: lockRegionsFeature,
   frontEndSet: lockRegionsFeature,
-  // `isFinalizedStorage` rules out every downgrade of a directory with these.
+  // These need cluster version 0.4, so `storedClusterVersion` already rules out the releases that lack them.
   finalize: null,
   compared: null,
   aheadShared: null,

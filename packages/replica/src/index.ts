@@ -1,7 +1,13 @@
 export { MemoryStorage } from './store/memory-storage.ts';
 export { OrderedMap, type KeyTable } from './store/ordered-map.ts';
 export { scanOver } from './store/scan-over.ts';
-export { currentRelease, previousRelease, releaseText, type Release } from './state/cluster-version.ts';
+export {
+  currentRelease,
+  previousRelease,
+  releaseText,
+  unversionedRelease,
+  type Release,
+} from './state/cluster-version.ts';
 export { handshakeFeatures, releaseField, releaseOf } from './turn/announcement.ts';
 export { features, causalMergeFeature } from './state/features.ts';
 export { decodeChanges, resolveChange } from './state/values/feed.ts';
@@ -44,7 +50,7 @@ export { replayAll } from './state/history/replay.ts';
 export { refusalOfGuardedWrite } from './state/lock-regions/guard.ts';
 export { Replica } from './replica.ts';
 export { coversKey, positionsOfKey } from './state/regions/session-slices.ts';
-export { downgradeObstacles, isFinalizedStorage, storedFeatures } from './downgrade.ts';
+export { downgradeObstacles, storedClusterVersion, storedFeatures } from './downgrade.ts';
 export { storedFacts, type StoredFacts } from './stored-facts.ts';
 export {
   storedConflicts,

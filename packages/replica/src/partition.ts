@@ -36,7 +36,7 @@ import { Writes } from './writes/writes.ts';
 import { runAfterDisk, type AfterDisk } from './after-disk.ts';
 import { LinkCounters } from './group/core.ts';
 import { LogRetention } from './group/log-retention.ts';
-import { isFinalized } from './state/cluster-version.ts';
+import { currentRelease, isAtLeast } from './state/cluster-version.ts';
 
 export interface PartitionOptions {
   readonly id: PartitionId;
@@ -424,7 +424,7 @@ export class Partition implements OfflineCore {
       if (snapshot !== null) this.#installSnapshot(snapshot);
       if (hardState !== null) this.log.putHardState(hardState);
       this.log.append(entries);
-      if (!isFinalized(this.state.header.clusterVersion)) this.#recordClusterVersions(entries);
+      if (!isAtLeast(this.state.header.clusterVersion, currentRelease)) this.#recordClusterVersions(entries);
       this.afterDisk({ kind: 'logWritten', id });
     }
     if (output.messagesAfterPersist.length > 0)

@@ -49,7 +49,7 @@ export interface ServerConfig {
   readonly join: boolean;
   readonly autoJoin: boolean;
   readonly history: boolean;
-  readonly clusterVersion: '0.3' | '0.4';
+  readonly clusterVersion: '0.3' | '0.4' | '0.5';
   readonly regions: readonly RegionAddress[];
   readonly link: LinkKind;
   readonly natsServers: readonly string[];
@@ -262,9 +262,9 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
   ),
   clusterVersion: optional(
     'text',
-    z.enum(['0.3', '0.4']),
-    '0.4',
-    'With 0.3, a new region writes the formats of 0.3 until skerry upgrade finalize, so it can join a cluster that is not finalized.',
+    z.enum(['0.3', '0.4', '0.5']),
+    '0.5',
+    'A new region stays at this cluster version until skerry upgrade finalize, so it can join a cluster that has that version.',
   ),
   regions: optional(
     'regions',

@@ -1,9 +1,8 @@
 import { nodeId, regionId, type NodeId } from '@skerry/base';
 import type { ErrorCode } from '@skerry/protocol';
 import {
-  currentRelease,
   handshakeFeatures,
-  previousRelease,
+  unversionedRelease,
   releaseText,
   type DirectoryEntry,
   type NodeStatus,
@@ -93,7 +92,7 @@ export class NodeServer {
     const tls = (callers: ServerTls['callers']): ServerTls | null =>
       certificates === null ? null : { certificates, callers };
     this.#node = nodeId(config.node);
-    this.access = new NodeAccess(config, log, () => this.#replica?.clusterVersion === currentRelease);
+    this.access = new NodeAccess(config, log, () => this.#replica?.clusterVersion ?? unversionedRelease);
     const schemas = new SchemaStage(this.access.schemas, regionId(config.region));
     const callerOf = (token: string | null): Caller => this.access.callerOf(token);
     this.#requests = new OpenRequests(
@@ -222,7 +221,7 @@ export class NodeServer {
 
   /** The feature words that this node currently sends in its peer handshake. */
   get features(): readonly string[] {
-    const version = `cluster-version=${releaseText(this.#replica?.clusterVersion ?? previousRelease)}`;
+    const version = `cluster-version=${releaseText(this.#replica?.clusterVersion ?? unversionedRelease)}`;
     const words = [
       ...handshakeFeatures,
       version,

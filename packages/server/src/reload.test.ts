@@ -18,7 +18,7 @@ beforeEach(() => {
     config,
     log,
     certificates: null,
-    access: new NodeAccess(config, log, () => true),
+    access: new NodeAccess(config, log, () => 5),
     origins: new Origins([]),
   };
 });

@@ -112,7 +112,7 @@ export async function startServer(
   });
   const server = new NodeServer({
     config,
-    version: parts.version ?? '0.4.0',
+    version: parts.version ?? '0.5.0',
     storage,
     log,
     logLinesDropped,
@@ -145,7 +145,7 @@ export async function startServer(
         {
           ...options,
           history: config.history,
-          keepsPreviousVersion: config.clusterVersion === '0.3',
+          initialRelease: Number(config.clusterVersion.slice('0.'.length)),
           intervalKeysMax: intervalKeysMax(),
           hasFrontEnd,
           isSoleVoter,

@@ -131,7 +131,9 @@ export class Machine {
       isSoleVoter: this.isSoleSurvivor,
       history: plan.history?.enableAtMs === null,
       // A rebuilt region learns the version from the regions in its settings, if there are any.
-      keepsPreviousVersion: plan.finalizeShare !== undefined && (this.incarnation === 1 || regions.length === 0),
+      ...(plan.finalizeShare !== undefined && (this.incarnation === 1 || regions.length === 0)
+        ? { initialRelease: 3 }
+        : {}),
       ...(this.isRestored ? { restoredAs: replicaId(this.replicaNumber + 100 * (50 + this.life)) } : {}),
       regions: regions.map((other) => ({ region: other, urls: [`ws://${other}`] })),
       ...(plan.replication === undefined ? {} : { replication: plan.replication }),

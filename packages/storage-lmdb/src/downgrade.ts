@@ -1,4 +1,10 @@
-import { downgradeObstacles, isFinalizedStorage, storedFeatures, type StorageReader } from '@skerry/replica';
+import {
+  currentRelease,
+  downgradeObstacles,
+  storedClusterVersion,
+  storedFeatures,
+  type StorageReader,
+} from '@skerry/replica';
 import { decodeJournalBatch } from './journal/batch.ts';
 import { removeJournal } from './journal/carry-over.ts';
 import { FolderDisk } from './journal/disk.ts';
@@ -10,15 +16,17 @@ import { openFolder, type OpenFolder } from './open-folder.ts';
 import { tellingOfRoom } from './open-storage.ts';
 
 export type Downgrade =
-  /** The cluster is finalized, so no earlier release can open the directory. Nothing was changed. */
+  /** The upgrade to this release is finalized, so no earlier release can open the directory. Nothing was changed. */
   | { readonly kind: 'refused' }
-  /** Version 0.3 opens the directory as it is, and 0.1 cannot. Each obstacle names a feature that 0.2 cannot read. */
+  /** The cluster version is 0.4, so that release opens the directory as it is, and no earlier one can. */
+  | { readonly kind: 'previousOnly' }
+  /** Versions 0.4 and 0.3 open the directory as it is, and 0.1 cannot. Each obstacle names a feature that 0.2 cannot read. */
   | { readonly kind: 'unchanged'; readonly obstacles: readonly string[] }
   /** The directory has format 7, which every release opens. */
   | { readonly kind: 'converted' };
 
 /**
- * Checks that version 0.3 can open a stopped node's directory. A directory that uses no feature at all is converted for 0.1 as well: that
+ * Checks that the previous release can open a stopped node's directory. A directory that uses no feature at all is converted for 0.1 as well: that
  * is how a node returns to a 0.1 region that has rejected it. Throws as `openStorage` does.
  */
 export async function downgradeFolder(folder: string): Promise<Downgrade> {
@@ -33,7 +41,9 @@ export async function downgradeFolder(folder: string): Promise<Downgrade> {
 
 async function downgrade(opened: OpenFolder): Promise<Downgrade> {
   const view = await readOnlyView(opened);
-  if (isFinalizedStorage(view)) return { kind: 'refused' };
+  const version = storedClusterVersion(view);
+  if (version >= currentRelease) return { kind: 'refused' };
+  if (version >= 4) return { kind: 'previousOnly' };
   const used = storedFeatures(view);
   if (used.size > 0) return { kind: 'unchanged', obstacles: downgradeObstacles(used) };
   await removeJournal(opened).catch(

@@ -13,6 +13,7 @@ const commits = {
   '0.1': '23cddb24bbc71edfeb503204a2451a2ed75e7e01',
   '0.2': '2370f032337e342f4a7ab84a535093d050d45c79',
   '0.3': '2dd01220bfe9140d9848df700ab84b69e6115a18',
+  '0.4': 'a1783d9a42f11aefa8802824596f87cdae528a66',
 } as const;
 
 export type Release = keyof typeof commits;
@@ -20,7 +21,7 @@ export type Release = keyof typeof commits;
 export const releases: readonly Release[] = Object.keys(commits) as Release[];
 
 /** The only release whose nodes and regions must work together with this version. */
-export const previousRelease: Release = '0.3';
+export const previousRelease: Release = '0.4';
 
 const root = join(dirname(skerryBin), '..', '..');
 const run = promisify(execFile);

@@ -24,7 +24,7 @@ describe('server --downgrade', () => {
         const before = filesOf(node);
         expect(await node.downgrade()).toBe(0);
         expect(node.log).toContain(
-          'is ready for version 0.3 or 0.2 and needed no conversion. Version 0.1 cannot open it',
+          'is ready for version 0.4, 0.3 or 0.2 and needed no conversion. Version 0.1 cannot open it',
         );
         expect(filesOf(node)).toEqual(before);
         node.start({ bin });

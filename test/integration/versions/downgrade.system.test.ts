@@ -9,7 +9,7 @@ async function obstaclesOf(node: RegionNode, code = 0): Promise<string[]> {
   const before = filesOf(node);
   expect(await node.downgrade()).toBe(code);
   expect(filesOf(node)).toEqual(before);
-  expect(node.log).toContain(code === 0 ? 'is ready for version 0.3 and' : 'the cluster version of');
+  expect(node.log).toContain(code === 0 ? 'is ready for version 0.4 or 0.3 and' : 'the cluster version of');
   return node.log.match(/(?<=^ {2})\w+(?=: )/gm) ?? [];
 }
 

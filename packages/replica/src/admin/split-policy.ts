@@ -10,7 +10,7 @@ import type { Refusal } from '../turn/validate.ts';
 import type { Admin } from './admin.ts';
 import { PartitionLoadMeter } from './partition-load-meter.ts';
 import { frontEndIn } from './lock-regions.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { featuresPull } from '../state/legacy/features-log.ts';
 
 const repeatEveryMs = 500;
@@ -75,7 +75,7 @@ export class SplitPolicy {
     // effect.
     this.#lastNotifyMs = now.monoMs;
     const number = sliceNumberOf({ id: first.id, modulus: wanted }, slices.roots);
-    const message = isFinalized(first.state.header.clusterVersion)
+    const message = isAtLeast(first.state.header.clusterVersion, 4)
       ? ({ kind: 'announcement', fields: { clusterVersion: first.state.header.clusterVersion } } as const)
       : featuresPull(false);
     const frame = encodeLinkFrame(number, message);

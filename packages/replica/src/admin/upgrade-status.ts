@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/api';
 import type { PartitionCore } from '../group/core.ts';
-import { currentRelease, isFinalized, previousRelease, releaseText } from '../state/cluster-version.ts';
+import { currentRelease, isAtLeast, releaseText, unversionedRelease } from '../state/cluster-version.ts';
 import type { MemberRelease } from '../turn/announcement.ts';
 import { rosterAgeMsMax } from '../turn/region-versions.ts';
 
@@ -17,11 +17,12 @@ export function upgradeStatus(first: PartitionCore): UpgradeStatus {
     nodes: regionState.memberReleases().map(nodeStatus),
     rejection: null,
   };
-  const isFinal = isFinalized(clusterVersion);
+  const isFinal = isAtLeast(clusterVersion, currentRelease);
+  const isStarting = !isAtLeast(clusterVersion, turn.versions.lineage ?? currentRelease);
   return {
     release: releaseText(currentRelease),
     clusterVersion: releaseText(clusterVersion.release),
-    state: isFinal ? 'finalized' : turn.versions.lineage === 'upgraded' ? 'waiting' : 'starting',
+    state: isFinal ? 'finalized' : isStarting ? 'starting' : 'waiting',
     obstacles: isFinal ? [] : obstaclesOf(first, sinceMs),
     regions: [own, ...regionState.otherRegions({ withEvicted: true }).map((one) => statusOf(first, one, sinceMs))],
   };
@@ -65,7 +66,7 @@ export function obstaclesOf({ turn, regionState }: PartitionCore, sinceMs: numbe
       obstacles.push(...obstaclesIn(region, announced.roster.members));
       for (const named of announced.roster.regions) regions.add(named);
     } else if (announced?.readsAnnouncements === false && announced.atMs >= sinceMs)
-      obstacles.push(`a node of ${region} runs ${releaseText(previousRelease)}`);
+      obstacles.push(`a node of ${region} runs ${releaseText(unversionedRelease)}`);
     else obstacles.push(`region ${region} is unreachable`);
   }
   return obstacles;

@@ -4,9 +4,10 @@ import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import {
   currentRelease,
-  isFinalized,
+  isAtLeast,
   isLaterVersion,
   releaseText,
+  unversionedRelease,
   type ClusterVersion,
 } from '../state/cluster-version.ts';
 import type { Announcement } from '../turn/announcement.ts';
@@ -53,17 +54,19 @@ export class Upgrade {
     return upgradeStatus(this.#partitionZero);
   }
 
-  /** Reports to a peer whether the region is new. */
+  /** Reports the region's lineage to a peer. */
   sendLineage(node: NodeId): void {
     const { versions } = this.#turn;
-    if ((versions.releaseOf(node) ?? 0) >= currentRelease)
+    if ((versions.releaseOf(node) ?? 0) >= 4)
       this.#turn.send(node, { kind: 'announcement', fields: { lineage: versions.lineage } });
   }
 
   receive(from: NodeId, { lineage, clusterVersion }: Announcement): void {
     const { versions } = this.#turn;
-    versions.recordPeerLineage(from, lineage);
-    if (lineage === 'new' && versions.lineage === 'upgraded') this.sendLineage(from);
+    if (lineage !== undefined) {
+      versions.recordPeerLineage(from, lineage);
+      if (lineage > (versions.lineage ?? lineage)) this.sendLineage(from);
+    }
     // Any node can connect, but only a member decides for this region.
     if (
       clusterVersion !== undefined &&
@@ -83,7 +86,8 @@ export class Upgrade {
     const { now, versions, regionVersions, connected, schedule } = this.#turn;
     if (now.monoMs - this.#lastCheckMs < checkEveryMs) return;
     const { regionState, state, leader, isLeader, id } = this.#partitionZero;
-    const isStable = isFinalized(state.header.clusterVersion) && versions.changeCount === this.#changeCount;
+    const isStable =
+      isAtLeast(state.header.clusterVersion, currentRelease) && versions.changeCount === this.#changeCount;
     if (isStable && now.monoMs - this.#lastCheckMs < repeatEveryMs) return;
     this.#lastCheckMs = now.monoMs;
     const others = regionState.otherRegions({ withEvicted: true });
@@ -95,7 +99,7 @@ export class Upgrade {
     this.#lastRejections = rejected;
     if (!isChanged && now.monoMs - this.#lastAnnounceMs < repeatEveryMs) return;
     this.#lastAnnounceMs = now.monoMs;
-    if (isChanged || (versions.lineage === 'new' && !isFinalized(versions.cluster)))
+    if (isChanged || !isAtLeast(versions.cluster, versions.lineage ?? unversionedRelease))
       for (const node of connected) this.sendLineage(node);
     if (!isLaterVersion(versions.cluster, state.header.clusterVersion) || leader === null) return;
     if (isLeader) schedule.keepAwake(id);
@@ -148,28 +152,30 @@ export class Upgrade {
     const { versions, regionVersions } = this.#turn;
     const others = this.#partitionZero.regionState.otherRegions({ withEvicted: false });
     const isLinked = (region: RegionId): boolean => regionVersions.isLinked(region);
-    return isFinalized(versions.cluster) && (versions.cluster.isOrdered || others.every(isLinked));
+    return isAtLeast(versions.cluster, currentRelease) && (versions.cluster.isOrdered || others.every(isLinked));
   }
 
   #followOtherRegions(others: readonly RegionId[]): void {
     const { versions, regionVersions } = this.#turn;
     const { isLeader, currentTerm, state, config } = this.#partitionZero;
     const announced = others.flatMap((region) => regionVersions.of(region) ?? []);
-    if (announced.some((one) => one.lineage === 'upgraded' && !isFinalized(one.clusterVersion)))
-      versions.markUpgraded();
+    for (const { lineage } of announced)
+      if (lineage !== undefined && (versions.lineage !== undefined || lineage === unversionedRelease))
+        versions.lowerLineage(lineage);
     // A new leader first applies what its predecessors committed, such as the addition of a region.
     if (!isLeader || state.header.term !== currentTerm) return;
-    const isNew = versions.lineageOfRegion(config.voters) === 'new';
-    // A region that returns from an eviction may be half upgraded. Rejecting a majority of its nodes would stop it.
-    const current = config.voters.filter((node) => (versions.releaseOf(node) ?? 0) >= currentRelease);
-    if (2 * current.length > config.voters.length)
-      for (const { clusterVersion } of announced)
-        if (isFinalized(clusterVersion) && (clusterVersion.isOrdered || isNew)) versions.raise(clusterVersion);
+    const lineage = versions.lineageOfRegion(config.voters) ?? unversionedRelease;
+    for (const { clusterVersion } of announced) {
+      // A region that returns from an eviction may be half upgraded. Rejecting a majority of its nodes would stop it.
+      const able = config.voters.filter((node) => (versions.releaseOf(node) ?? 0) >= clusterVersion.release);
+      const isBinding = clusterVersion.isOrdered || clusterVersion.release <= lineage;
+      if (isBinding && 2 * able.length > config.voters.length) versions.raise(clusterVersion);
+    }
     const isNewToo = (region: RegionId): boolean => {
       const other = regionVersions.of(region);
       const isKnown = (named: RegionId): boolean => named === this.#turn.options.region || others.includes(named);
-      return other?.lineage === 'new' && other.roster?.regions.every(isKnown) === true;
+      return (other?.lineage ?? 0) >= lineage && other?.roster?.regions.every(isKnown) === true;
     };
-    if (isNew && others.every(isNewToo)) versions.raise({ release: currentRelease, isOrdered: false });
+    if (others.every(isNewToo)) versions.raise({ release: lineage, isOrdered: false });
   }
 }

@@ -11,7 +11,7 @@ import {
   type Value,
 } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
-import { currentRelease, isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { copyOfPending, type PendingWrite } from '../state/promotion/pending-write.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 import type { Responder } from '../turn/responder.ts';
@@ -123,7 +123,7 @@ export class ReplicaReads {
     }
     const copy = replicaValueOf(partition, key);
     const view = { partition: id, ask, writes: pending.ofKey(key).filter(({ durable }) => durable) };
-    const isCurrent = (this.#turn.versions.releaseOf(from) ?? 0) >= currentRelease;
+    const isCurrent = (this.#turn.versions.releaseOf(from) ?? 0) >= 4;
     this.#turn.send(
       from,
       isCurrent ? { kind: 'replicaView', ...view, copy } : { kind: 'view', ...view, committed: copy.value },
@@ -149,7 +149,7 @@ export class ReplicaReads {
    */
   #repair(partition: Partition, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {
     const { id, state, newerRemoteValues, clock } = partition;
-    if (this.#parts.places.isRemote(id) || !isFinalized(this.#turn.versions.cluster)) return;
+    if (this.#parts.places.isRemote(id) || !isAtLeast(this.#turn.versions.cluster, 4)) return;
     if (!state.owns(key) || !isNewer(key, copy, replicaValueOf(partition, key))) return;
     newerRemoteValues.record(key, copy);
     // A later write at this node must replace the value (I6).

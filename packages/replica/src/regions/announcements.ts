@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
-import { currentRelease, isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { featuresPull, readsAnnouncements } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../turn/announcement.ts';
@@ -58,8 +58,8 @@ export class Announcements {
     const { turn, state, regionState } = this.#partition;
     this.#sent.set(region, { state: this.#fingerprintFor(region), atMs: turn.now.monoMs });
     const other = turn.regionVersions.of(region);
-    const isFinal = isFinalized(regionState.header.clusterVersion);
-    const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= currentRelease) === true;
+    const isFinal = isAtLeast(regionState.header.clusterVersion, 4);
+    const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= 4) === true;
     if (isFinal || other?.readsAnnouncements === true)
       this.#send(region, { kind: 'announcement', fields: this.#ownAnnouncement() });
     if (!isFinal && !isCurrent) this.#send(region, featuresPull(usesCausalMerge(state.header)));

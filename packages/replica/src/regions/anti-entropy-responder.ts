@@ -7,7 +7,7 @@ import { bucketOf } from '../state/values/digests.ts';
 import { bytesToDecode, decodeKeyRecord } from '../state/values/key-record.ts';
 import type { LinkMessage, PageFields } from './link-message.ts';
 import type { Flow } from '../turn/congestion-window.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { encodeAttributedValue } from '../state/values/attributes.ts';
 
 /** Limits for one response page: keys scanned, bytes decoded during the scan, keys returned and purges returned. */
@@ -111,7 +111,7 @@ export class AntiEntropyResponder {
   #pagePositions(): { readonly positions: readonly OriginPosition[]; readonly fields?: PageFields } {
     const { header, regions } = this.#partition.state;
     const positions = regions.list();
-    if (!isFinalized(header.clusterVersion)) return { positions };
+    if (!isAtLeast(header.clusterVersion, 4)) return { positions };
     const { release } = header.clusterVersion;
     const ahead = regions.positionsAhead();
     return { positions, fields: ahead.size === 0 ? { release } : { release, ahead } };

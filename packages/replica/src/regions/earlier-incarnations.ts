@@ -1,19 +1,19 @@
 import type { ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isJoining } from '../group/membership.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import type { OriginPosition } from '../state/regions/region-log.ts';
 
 /** A region that starts empty normally learns its cluster version within a second. */
 const finalizeWaitMsMax = 3_000;
 
 /**
- * True while a skip of revisions should wait for finalization. Only a finalized partition skips past an earlier
+ * True while a skip of revisions should wait for cluster version 0.4. Only a partition of that version skips past an earlier
  * incarnation that had itself skipped revisions.
  */
 export function awaitsFinalization({ state, turn }: PartitionCore, sinceMs: number): boolean {
-  const isExpected = turn.versions.lineage !== 'upgraded' || isFinalized(turn.versions.cluster);
-  return isExpected && !isFinalized(state.header.clusterVersion) && turn.now.monoMs - sinceMs < finalizeWaitMsMax;
+  const isExpected = turn.versions.mayReach(4);
+  return isExpected && !isAtLeast(state.header.clusterVersion, 4) && turn.now.monoMs - sinceMs < finalizeWaitMsMax;
 }
 
 /**

@@ -41,7 +41,7 @@ const messages: { readonly [K in LinkMessage['kind']]: Extract<LinkMessage, { ki
     kind: 'announcement',
     fields: {
       clusterVersion: { release: 4, isOrdered: true },
-      lineage: 'upgraded',
+      lineage: 3,
       hasCausalMerge: true,
       members: [{ node: nodeId('n1'), release: 3 }],
       regions: [r2],

@@ -9,7 +9,7 @@ import type { LinkMessage } from './link-message.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 import type { Positions } from '../state/regions/region-record.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 
 /**
  * Limits on the entries and bytes of one origin that are proposed but not applied. All of them may be applied in one
@@ -393,7 +393,7 @@ export class LogReceiver {
       source.appliedMs = turn.now.monoMs;
     }
     if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;
-    const blocked = isFinalized(state.header.clusterVersion) ? -1 : source.waiting.findIndex((one) => one.hasFields);
+    const blocked = isAtLeast(state.header.clusterVersion, 4) ? -1 : source.waiting.findIndex((one) => one.hasFields);
     const end = blocked < 0 ? source.waiting.length : blocked;
     let at = 0;
     while (

@@ -27,7 +27,7 @@ import { Outbound } from './outbound.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
-import { currentRelease, previousRelease, type Release } from '../state/cluster-version.ts';
+import { unversionedRelease, type Release } from '../state/cluster-version.ts';
 
 const trimEveryMs = 500;
 const reconcileEveryMs = 200;
@@ -150,8 +150,7 @@ export class RegionLinks {
     if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
     if (isAnnouncement(message)) {
       this.announcements.receive(from, message as AnnouncementMessage);
-      if (isLeader)
-        this.#relayToFollowers(from, frame, message.kind === 'announcement' ? currentRelease : previousRelease);
+      if (isLeader) this.#relayToFollowers(from, frame, message.kind === 'announcement' ? 4 : unversionedRelease);
       return;
     }
     if (message.kind === 'announcement' || !turn.regionVersions.isLinked(from)) return;
@@ -359,10 +358,10 @@ export class RegionLinks {
    * Relays the frame to the followers, because they also report the status of other regions and may become the leader.
    * Nodes older than `release` cannot decode it.
    */
-  #relayToFollowers(region: RegionId, frame: Uint8Array, release: Release = previousRelease): void {
+  #relayToFollowers(region: RegionId, frame: Uint8Array, release: Release = unversionedRelease): void {
     const { turn, id } = this.#partition;
     for (const peer of turn.connected)
-      if (release === previousRelease || (turn.versions.releaseOf(peer) ?? 0) >= release)
+      if (release === unversionedRelease || (turn.versions.releaseOf(peer) ?? 0) >= release)
         turn.send(peer, { kind: 'relay', partition: id, region, frame, note: true });
   }
 

@@ -1,7 +1,7 @@
 import { replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 import { equalStamps, stampAfter, stampZero, type Stamp } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
@@ -196,7 +196,7 @@ export class ReturningRegions {
   #nextLogKind(): 'nextLog' | 'nextLogKeepingLeases' | null {
     const { state, proposals, turn } = this.#partition;
     if (!proposals.isLogRestored || !turn.restored.isSurvivor) return 'nextLog';
-    if (isFinalized(state.header.clusterVersion)) return 'nextLogKeepingLeases';
+    if (isAtLeast(state.header.clusterVersion, 4)) return 'nextLogKeepingLeases';
     this.#leasesExpiredMs ??= turn.now.monoMs + state.leases.longestTtlMs(leaseWaitMsMax);
     return turn.now.monoMs < this.#leasesExpiredMs ? null : 'nextLog';
   }

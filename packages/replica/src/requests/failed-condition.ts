@@ -1,12 +1,12 @@
 import type { WriteId } from '@skerry/api';
-import { isFinalized, type ClusterVersion } from '../state/cluster-version.ts';
+import { isAtLeast, type ClusterVersion } from '../state/cluster-version.ts';
 
 /**
  * Adapts a write's ID to the cluster version. Version 0.3 cannot record a failed condition under an idempotency key, so
  * until finalization the write only looks for an earlier attempt.
  */
 export function idAtVersion(id: WriteId, version: ClusterVersion): WriteId {
-  if (id.idempotency?.mode !== 'fail' || isFinalized(version)) return id;
+  if (id.idempotency?.mode !== 'fail' || isAtLeast(version, 4)) return id;
   const { failure: _, ...rest } = id.idempotency;
   return { ...id, idempotency: { ...rest, mode: 'lookup' } };
 }

@@ -3,7 +3,7 @@ import { ticketText, type Answer, type ClientRequest, type RegionCount } from '@
 import { consistentKeysOf } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import type { VoterSet } from '../state/regions/voter-record.ts';
 import type { Effects } from '../turn/replica-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
@@ -112,11 +112,11 @@ export class RegionStage {
     return this.#parked.length === 0 ? noneParked : this.#parked.splice(0);
   }
 
-  /** False in an upgraded cluster that no operator has finalized. Such a cluster removes as 0.3 does, without a second step. */
+  /** False in a cluster that stays at version 0.3 until an operator finalizes it. Such a cluster removes as 0.3 does, without a second step. */
   get #isAboutToFinalize(): boolean {
     const { versions, regionVersions } = this.#turn;
     const isOrdered = (region: RegionId): boolean => regionVersions.of(region)?.clusterVersion.isOrdered === true;
-    return versions.lineage !== 'upgraded' || this.#parts.view.otherRegions.some(isOrdered);
+    return versions.mayReach(4) || this.#parts.view.otherRegions.some(isOrdered);
   }
 
   #awaitRemoteWrites(parked: OpenRequest, call: RegionCall, answer: Answer): void {
@@ -145,7 +145,7 @@ export class RegionStage {
   #beginSecondStep(parked: OpenRequest, call: RegionCall, answer: Answer): void {
     if (!parked.open) return;
     const { after: _, ...request } = parked.request;
-    if (isFinalized(this.#turn.versions.cluster)) this.#parts.proceed(parked, { ...request, isSecondStep: true });
+    if (isAtLeast(this.#turn.versions.cluster, 4)) this.#parts.proceed(parked, { ...request, isSecondStep: true });
     else if (this.#isAboutToFinalize) this.#repeatSecondStep(parked, call, answer);
     else this.#awaitReplication(parked, call, { kind: 'everything', answer });
   }

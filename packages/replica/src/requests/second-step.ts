@@ -1,7 +1,7 @@
 import type { ClientRequest, WriteId } from '@skerry/api';
 import { prepareRemoteRemoval } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import type { ClientCommand, CommandId } from '../state/command.ts';
 import { isLocalWrite } from '../state/commands/remove-remote.ts';
 import { valueAt } from '../state/machine.ts';
@@ -30,7 +30,7 @@ export function isRemoval(operation: Operation): operation is RemovalOperation {
  * previous release.
  */
 export function isRemoteOnly({ state }: Partition, operation: RemovalOperation): boolean {
-  return operation.kind === 'delete' && operation.remoteOnly === true && isFinalized(state.header.clusterVersion);
+  return operation.kind === 'delete' && operation.remoteOnly === true && isAtLeast(state.header.clusterVersion, 4);
 }
 
 /**
@@ -43,7 +43,7 @@ export function submitSecondStep(partition: Partition, step: RemoteRemovalStep):
   const untilMs = turn.now.monoMs + (timeoutMs ?? Infinity);
   let isSubmitted = false;
   const serve = (): void => {
-    if (!isFinalized(partition.state.header.clusterVersion)) return tell(waiter, { kind: 'notApplied' });
+    if (!isAtLeast(partition.state.header.clusterVersion, 4)) return tell(waiter, { kind: 'notApplied' });
     const command = commandOf(partition, step);
     if (command === null) return tell(waiter, { kind: 'applied', stamp: null });
     isSubmitted = true;

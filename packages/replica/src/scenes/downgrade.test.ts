@@ -1,7 +1,7 @@
 import type { ControlOperation, Idempotency, Operation } from '@skerry/api';
 import { partitionId, regionId, utf8Encode } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
-import { downgradeObstacles, isFinalizedStorage, storedFeatures } from '../downgrade.ts';
+import { downgradeObstacles, storedClusterVersion, storedFeatures } from '../downgrade.ts';
 import type { StorageRecord } from '../ports/storage.ts';
 import { stateKeys } from '../store/keys.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
@@ -38,7 +38,7 @@ function only(kind: string, records: readonly StorageRecord[]): StorageRecord[] 
 }
 
 function oneRegion(options: WorldOptions = {}): World {
-  const world = new World({ keepsPreviousVersion: true, ...options });
+  const world = new World({ initialRelease: 3, ...options });
   world.awaitLeader();
   world.run(1_000);
   return world;
@@ -72,16 +72,16 @@ const provocations: Readonly<Record<string, () => readonly StorageRecord[]>> = {
   },
 };
 
-test('a downgrade to 0.3 is possible until the node has the finalization in its log, committed or not', () => {
+test('a downgrade is possible until the node has the finalization in its log, committed or not', () => {
   const world = oneRegion({ history: true });
   const leader = world.awaitLeader();
-  expect(isFinalizedStorage(storageOf(savedAfter(world, set('k', 'v'))))).toBe(false);
+  expect(storedClusterVersion(storageOf(savedAfter(world, set('k', 'v'))))).toBe(3);
   world.call(leader, { kind: 'finalizeUpgrade' });
-  world.until(() => world.replica(leader).clusterVersion === 4);
+  world.until(() => world.replica(leader).clusterVersion === 5);
   for (const name of world.names) if (name !== leader) world.pause(name);
   world.run(100);
   expect(world.replica(leader).upgradeStatus().state).toBe('waiting');
-  expect(isFinalizedStorage(storageOf(world.backup(leader)))).toBe(true);
+  expect(storedClusterVersion(storageOf(world.backup(leader)))).toBe(5);
 });
 
 describe('a downgrade to 0.2', () => {

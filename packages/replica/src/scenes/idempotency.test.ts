@@ -72,7 +72,7 @@ describe('a consistent write with an idempotency key', () => {
   });
 
   test('records no such condition before finalization', () => {
-    const world = new World({ keepsPreviousVersion: true });
+    const world = new World({ initialRelease: 3 });
     world.awaitLeader();
     expect(attempt(world, 'n1', add('c'), { mode: 'fail', failure })).toMatchObject({ outcome: 'refused' });
     expect(attempt(world, 'n2', add('c'))).toMatchObject({ view: { total: '1' } });
@@ -204,7 +204,7 @@ describe('the stored results', () => {
   });
 
   test('keep the form of 0.3 until the cluster is finalized, and stay readable afterwards', () => {
-    const world = withValue(large, { keepsPreviousVersion: true });
+    const world = withValue(large, { initialRelease: 3 });
     const refuse = (name: string): object => shown(attempt(world, 'n1', swap(goes, 'new', 'other'), { name }));
     const [first] = ['a', 'b'].map(refuse);
     const { store, keys } = world.replica('n1').partitionsForTests[0]?.state ?? expect.unreachable();

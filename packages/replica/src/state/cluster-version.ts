@@ -3,11 +3,11 @@ import { bool, count, record, type Field } from './record.ts';
 /** A release by its minor number: 4 is 0.4. */
 export type Release = number;
 
-export const currentRelease: Release = 4;
-/**
- * The oldest release whose nodes can connect. A cluster writes that release's formats until the upgrade is finalized.
- */
-export const previousRelease: Release = 3;
+export const currentRelease: Release = 5;
+/** The oldest release whose nodes and regions can connect. Use it for that purpose only, never to select a format. */
+export const previousRelease: Release = 4;
+/** The cluster version of data that records none, because 0.4 introduced the record. It is the same in every release. */
+export const unversionedRelease: Release = 3;
 
 export function releaseText(release: Release): string {
   return `0.${release}`;
@@ -23,7 +23,7 @@ export interface ClusterVersion {
   readonly isOrdered: boolean;
 }
 
-export const initialVersion: ClusterVersion = { release: previousRelease, isOrdered: false };
+export const initialVersion: ClusterVersion = { release: unversionedRelease, isOrdered: false };
 
 export const clusterVersionLayout: Field<ClusterVersion> = record<ClusterVersion>({ release: count, isOrdered: bool });
 
@@ -31,7 +31,10 @@ export function isLaterVersion(a: ClusterVersion, b: ClusterVersion): boolean {
   return a.release > b.release || (a.release === b.release && a.isOrdered && !b.isOrdered);
 }
 
-/** True if the formats of this release may be written. */
-export function isFinalized({ release }: ClusterVersion): boolean {
-  return release >= currentRelease;
+/**
+ * True if the formats and behavior that `release` introduced are enabled. A check of a feature names its release as a
+ * number, so that it keeps its meaning when `currentRelease` rises.
+ */
+export function isAtLeast(version: ClusterVersion, release: Release): boolean {
+  return version.release >= release;
 }

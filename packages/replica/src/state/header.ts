@@ -42,7 +42,7 @@ import {
   clusterVersionLayout,
   currentRelease,
   initialVersion,
-  isFinalized,
+  isAtLeast,
   releaseText,
   type ClusterVersion,
 } from './cluster-version.ts';
@@ -267,7 +267,7 @@ const versionWithTags = 8;
 const featureList = list(text);
 
 function headerVersionOf({ features, clusterVersion }: StateHeader): number {
-  if (isFinalized(clusterVersion)) return versionWithTags;
+  if (isAtLeast(clusterVersion, 4)) return versionWithTags;
   if (features.has(revisionsFeature)) return versionWithLaterFacts;
   return features.size === 0 ? baseVersion : versionWithFeatures;
 }

@@ -3,6 +3,7 @@ import type { LogBatch } from '../ports/link.ts';
 import type { LinkEffects, ReplicaLimits, ReplicaTiming } from '../turn/replica-api.ts';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
+import { currentRelease, unversionedRelease, type Release } from '../state/cluster-version.ts';
 import { handshakeFeatures } from '../turn/announcement.ts';
 import { World, type Call } from './world.ts';
 
@@ -25,6 +26,8 @@ export interface RegionsOptions {
   readonly frameDelayMs?: number;
   /** The regions that start as part of a cluster that is not finalized. */
   readonly upgraded?: readonly string[];
+  /** The cluster version at which the `upgraded` regions wait. The default is 0.3. */
+  readonly upgradedFrom?: Release;
   /**
    * Returns the features in a node's handshake, and is called for each connection. The default is those of this
    * release.
@@ -93,7 +96,9 @@ export class RegionsWorld {
           history: options.history ?? false,
           timing: options.timing ?? {},
           limits: options.limits ?? {},
-          keepsPreviousVersion: options.upgraded?.includes(region) ?? false,
+          initialRelease: options.upgraded?.includes(region)
+            ? (options.upgradedFrom ?? unversionedRelease)
+            : currentRelease,
           featuresOf: (node) => options.featuresOf?.(region, node) ?? handshakeFeatures,
           onLink: (node, effects) => this.#carry(region, node, effects),
         }),

@@ -10,6 +10,7 @@ import {
 } from '@skerry/base';
 import { decodePeerFrame, encodePeerFrame } from '../turn/peer-frame.ts';
 import type { PeerMessage } from '../turn/peer-message.ts';
+import { currentRelease, type Release } from '../state/cluster-version.ts';
 import { handshakeFeatures } from '../turn/announcement.ts';
 import { MemoryStorage } from '../store/memory-storage.ts';
 import type { RegionContacts } from '../ports/link.ts';
@@ -72,7 +73,7 @@ export interface WorldOptions {
   readonly traitsOf?: (name: NodeId) => Pick<ReplicaOptions, 'zone' | 'weight' | 'replication'>;
   /** See `ReplicaOptions`. */
   readonly history?: boolean;
-  readonly keepsPreviousVersion?: boolean;
+  readonly initialRelease?: Release;
   /** Receives the link effects of each turn. */
   readonly onLink?: (node: NodeId, effects: LinkEffects) => void;
 }
@@ -179,7 +180,7 @@ export class World {
         isSoleVoter: alone,
         hasFrontEnd,
         history: this.#options.history ?? false,
-        keepsPreviousVersion: this.#options.keepsPreviousVersion ?? false,
+        initialRelease: this.#options.initialRelease ?? currentRelease,
         ...(restoredAs === undefined ? {} : { restoredAs: replicaId(restoredAs) }),
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),
         ...this.#options.traitsOf?.(machine.name),

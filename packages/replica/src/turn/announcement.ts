@@ -1,18 +1,15 @@
 import type { NodeId, RegionId } from '@skerry/base';
 import {
   clusterVersionLayout,
-  previousRelease,
   releaseText,
   currentRelease,
+  unversionedRelease,
   type ClusterVersion,
   type Release,
 } from '../state/cluster-version.ts';
 import { features } from '../state/features.ts';
 import { count, list, node, oneOf, optional, record, region, type Field } from '../state/record.ts';
 import { flag, tagged } from '../state/tagged.ts';
-
-/** Whether this release created a region (`new`), or the region belongs to a cluster that has run an earlier release (`upgraded`). */
-export type Lineage = 'new' | 'upgraded';
 
 export interface MemberRelease {
   readonly node: NodeId;
@@ -26,8 +23,8 @@ export interface MemberRelease {
  */
 export interface Announcement {
   readonly clusterVersion?: ClusterVersion | undefined;
-  /** Absent while it is unknown. */
-  readonly lineage?: Lineage | undefined;
+  /** See `Versions.lineage`. Absent while it is unknown. */
+  readonly lineage?: Release | undefined;
   readonly hasCausalMerge?: true | undefined;
   /** Only the leader of partition 0 sends this field and the next. */
   readonly members?: readonly MemberRelease[] | undefined;
@@ -40,14 +37,33 @@ export interface Announcement {
   readonly rememberedBy?: RegionId | undefined;
 }
 
-export const announcementLayout: Field<Announcement> = tagged<Announcement>({
+/** Version 0.4 knows only two lineages: `upgraded` is 0.3, and `new` is 0.4 unless `laterLineage` names a later release. */
+interface EncodedAnnouncement extends Omit<Announcement, 'lineage'> {
+  readonly lineage?: 'new' | 'upgraded' | undefined;
+  readonly laterLineage?: Release | undefined;
+}
+
+const encodedLayout = tagged<EncodedAnnouncement>({
   clusterVersion: [1, clusterVersionLayout],
-  lineage: [2, oneOf<Lineage>('lineage', ['new', 'upgraded'])],
+  lineage: [2, oneOf<'new' | 'upgraded'>('lineage', ['new', 'upgraded'])],
   hasCausalMerge: [3, flag],
   members: [4, list(record<MemberRelease>({ node, release: optional(count) }))],
   regions: [5, list(region)],
+  laterLineage: [6, count],
   rememberedBy: [12, region],
 });
+
+export const announcementLayout: Field<Announcement> = {
+  write(writer, { lineage, ...rest }) {
+    if (lineage === undefined) return encodedLayout.write(writer, rest);
+    const laterLineage = lineage > 4 ? lineage : undefined;
+    return encodedLayout.write(writer, { ...rest, lineage: lineage < 4 ? 'upgraded' : 'new', laterLineage });
+  },
+  read(reader) {
+    const { lineage, laterLineage = 4, ...rest } = encodedLayout.read(reader);
+    return lineage === undefined ? rest : { ...rest, lineage: lineage === 'new' ? laterLineage : unversionedRelease };
+  },
+};
 
 /** A handshake lists feature names, and fields of the form `name=value`. Every release skips those that it does not know. */
 export const releaseField: string = `release=${releaseText(currentRelease)}`;
@@ -61,5 +77,5 @@ export function releaseOf(words: ReadonlySet<string>): Release {
     const minor = /^release=0\.(\d{1,4})$/.exec(word)?.[1];
     if (minor !== undefined) return Number(minor);
   }
-  return features.every((name) => words.has(name)) ? previousRelease : previousRelease - 1;
+  return features.every((name) => words.has(name)) ? unversionedRelease : 2;
 }

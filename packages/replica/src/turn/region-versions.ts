@@ -2,12 +2,14 @@ import type { RegionId } from '@skerry/base';
 import {
   currentRelease,
   initialVersion,
-  isFinalized,
+  isAtLeast,
   previousRelease,
   releaseText,
+  unversionedRelease,
   type ClusterVersion,
+  type Release,
 } from '../state/cluster-version.ts';
-import type { Announcement, Lineage, MemberRelease } from './announcement.ts';
+import type { Announcement, MemberRelease } from './announcement.ts';
 import type { Versions } from './versions.ts';
 
 /**
@@ -20,10 +22,11 @@ export interface Roster {
 }
 
 export interface RegionVersion {
-  /** False if a leader in that region runs the previous release, and announces only its features. */
+  /** False if a leader in that region runs 0.3, and announces only its features. */
   readonly readsAnnouncements: boolean;
   readonly clusterVersion: ClusterVersion;
-  readonly lineage: Lineage | undefined;
+  /** The highest version that the region has or reaches without an operator's command. Undefined while it does not know. */
+  readonly lineage: Release | undefined;
   readonly roster: Roster | null;
   /** When the latest announcement arrived, in either form. */
   readonly atMs: number;
@@ -32,13 +35,14 @@ export interface RegionVersion {
 /** Regions announce themselves every second. */
 export const rosterAgeMsMax = 3_000;
 
-const [previous, current] = [releaseText(previousRelease), releaseText(currentRelease)];
-
 /** Why two regions do not replicate. The other side gets the text as a WebSocket close reason, which leaves 105 bytes. */
-export const rejections: Readonly<Record<'oldRegion' | 'olderCluster', string>> = {
-  oldRegion: `the cluster version is ${current}, and the region has a node of ${previous}: upgrade all of its nodes to ${current}`,
-  olderCluster: `a new region cannot join an older cluster: finalize that, or recreate the region with clusterVersion=${previous}`,
-};
+const rejections = {
+  unsupported: `the region has a node of ${releaseText(unversionedRelease)}, which ${releaseText(currentRelease)} does not support: upgrade all of its nodes`,
+  oldRegion: (version: string): string =>
+    `the cluster version is ${version}, and the region has an older node: upgrade all of its nodes to ${version}`,
+  olderCluster: (version: string): string =>
+    `a new region cannot join an older cluster: finalize that, or recreate the region with clusterVersion=${version}`,
+} as const;
 
 const unannounced: RegionVersion = {
   readsAnnouncements: false,
@@ -65,7 +69,8 @@ export class RegionVersions {
   }
 
   recordAnnouncement(region: RegionId, announcement: Announcement, atMs: number): void {
-    const { clusterVersion = initialVersion, lineage, members, regions = [] } = announcement;
+    const { clusterVersion = initialVersion, members, regions = [] } = announcement;
+    const lineage = isAtLeast(clusterVersion, 4) ? clusterVersion.release : announcement.lineage;
     const known = this.of(region) ?? unannounced;
     // The leaders of other partitions may lag, so they count only until partition 0 has sent a roster.
     if (members === undefined && known.roster !== null) return;
@@ -82,33 +87,42 @@ export class RegionVersions {
     if (isCurrent) return void this.#byRegion.set(region, { ...known, readsAnnouncements: true, atMs });
     // A recent roster that names an old node already accounts for this leader.
     const { roster } = known;
-    if (roster === null || atMs - roster.atMs > rosterAgeMsMax || !hasOldMember(roster))
-      this.#byRegion.set(region, { ...unannounced, lineage: 'upgraded', atMs });
+    if (roster === null || atMs - roster.atMs > rosterAgeMsMax || !hasMemberBelow(roster, 4))
+      this.#byRegion.set(region, { ...unannounced, lineage: unversionedRelease, atMs });
   }
 
   /** The reason why the region is rejected, or null if it is not. */
   rejectionOf(region: RegionId): string | null {
     const other = this.#byRegion.get(region);
+    if (other === undefined) return null;
     const { cluster, lineage } = this.#own;
-    if (other === undefined || isFinalized(cluster) === isFinalized(other.clusterVersion)) return null;
-    // Exactly one side is finalized. `isOrdered` means that an operator finalized it; otherwise it was created as
-    // finalized.
-    if (!isFinalized(cluster))
-      return lineage === 'upgraded' && !other.clusterVersion.isOrdered ? rejections.olderCluster : null;
-    if (!cluster.isOrdered) return other.lineage === 'upgraded' ? rejections.olderCluster : null;
-    return !other.readsAnnouncements || hasOldMember(other.roster) ? rejections.oldRegion : null;
+    const theirs = other.clusterVersion;
+    if (!other.readsAnnouncements || (!isAtLeast(theirs, 4) && hasMemberBelow(other.roster, previousRelease)))
+      return rejections.unsupported;
+    if (theirs.release === cluster.release) return null;
+    // A version that no operator has ordered binds only the new regions that chose it.
+    if (theirs.release > cluster.release)
+      return theirs.isOrdered || lineage === undefined || lineage >= theirs.release
+        ? null
+        : rejections.olderCluster(releaseText(Math.max(lineage, cluster.release)));
+    if (!cluster.isOrdered && other.lineage !== undefined && other.lineage < cluster.release)
+      return rejections.olderCluster(releaseText(other.lineage));
+    return hasMemberBelow(other.roster, cluster.release) ? rejections.oldRegion(releaseText(cluster.release)) : null;
   }
 
-  /** False if only announcements may pass: the region is rejected, or may still turn out to belong to an older cluster. */
+  /**
+   * False if only announcements may pass: the region is rejected, or has a lower version and has not yet announced what
+   * decides that.
+   */
   isLinked(region: RegionId): boolean {
     const other = this.#byRegion.get(region);
     const { cluster } = this.#own;
     if (other === undefined) return true;
-    const isUndecided = other.lineage === undefined && !isFinalized(other.clusterVersion);
-    return !(isUndecided && isFinalized(cluster) && !cluster.isOrdered) && this.rejectionOf(region) === null;
+    const isUndecided = cluster.isOrdered ? other.roster === null : other.lineage === undefined;
+    return (!isUndecided || isAtLeast(other.clusterVersion, cluster.release)) && this.rejectionOf(region) === null;
   }
 }
 
-function hasOldMember(roster: Roster | null): boolean {
-  return roster?.members.some(({ release }) => release !== null && release < currentRelease) === true;
+function hasMemberBelow(roster: Roster | null, needed: Release): boolean {
+  return roster?.members.some(({ release }) => release !== null && release < needed) === true;
 }

@@ -2,6 +2,7 @@ import type { NodeId, PartitionId, Random, RegionId, ReplicaId } from '@skerry/b
 import type { PeerMessage } from './peer-message.ts';
 import type { LogBatch, LogOrigin, RegionContacts, RegionDirectoryEntry } from '../ports/link.ts';
 import type { StorageWrite } from '../ports/storage.ts';
+import type { Release } from '../state/cluster-version.ts';
 import type { Answer, WatchAnswer } from '@skerry/api';
 
 /** A reading of both clocks, which the event loop takes once per turn. */
@@ -106,8 +107,8 @@ export interface ReplicaOptions {
   readonly restoredAs?: ReplicaId;
   /** A region that this node founds records history from the start. Default false. */
   readonly history?: boolean;
-  /** The region belongs to a cluster that is not finalized, even if this node creates it. Default false. */
-  readonly keepsPreviousVersion?: boolean;
+  /** The highest cluster version that the region reaches without an operator's command. Default: this release. */
+  readonly initialRelease?: Release;
   /** The node serves the etcd or Consul API, so no region may split its partition, and this one must keep its history. */
   readonly hasFrontEnd?: boolean;
   /** The addresses that this node announces to its peers. */

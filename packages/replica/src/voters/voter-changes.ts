@@ -6,7 +6,7 @@ import { adopt, catchUpQuorum, compareSets, majorityOf, nextRecord, voterIn } fr
 import type { VoterMessenger } from './messenger.ts';
 import type { PositionRounds } from './rounds.ts';
 import type { VoterView } from './voter-view.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import type { Command } from '../state/command.ts';
 import { voterRecordTraits } from '../state/legacy/voter-slot.ts';
 import { encoded } from '../state/record.ts';
@@ -99,7 +99,7 @@ export class VoterChanges {
 
   #propose(next: VoterRecord, leader: LeaderState, others: readonly Command[] = []): void {
     const { view } = this.#parts;
-    const command: Command = isFinalized(view.firstPartition.state.header.clusterVersion)
+    const command: Command = isAtLeast(view.firstPartition.state.header.clusterVersion, 4)
       ? { kind: 'voterRecord', record: next }
       : { kind: 'memberTraits', traits: voterRecordTraits(next) };
     if (view.firstPartition.proposals.proposeTogether([command, ...others]))

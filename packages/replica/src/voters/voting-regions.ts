@@ -2,7 +2,6 @@ import { partitionId, type RegionId } from '@skerry/base';
 import type { ControlOperation, VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
-import { currentRelease } from '../state/cluster-version.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -85,7 +84,7 @@ export class VotingRegions {
   rememberedBy(region: RegionId): void {
     const { isLeader, leader } = this.view.firstPartition;
     if (isLeader) this.rejoin(region);
-    else if (leader !== null && (this.#turn.versions.releaseOf(leader) ?? 0) >= currentRelease)
+    else if (leader !== null && (this.#turn.versions.releaseOf(leader) ?? 0) >= 4)
       this.#turn.send(leader, { kind: 'announcement', fields: { rememberedBy: region } });
   }
 

@@ -4,7 +4,7 @@ import { ExactDeletes } from './exact-deletes.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { mayBeLeased, viewKeyRecord } from '../state/values/key-record.ts';
 import { leaseOriginOf } from '../state/leases/lease-owner.ts';
-import { isFinalized } from '../state/cluster-version.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 
 /**
  * The maximum number of records that one tick scans, and of keys that it deletes. Together they take a few milliseconds
@@ -92,7 +92,7 @@ export class LostLeases {
     const { state, turn } = this.#partition;
     const { header, regions } = state;
     // A sole survivor keeps its leases across a new log, so only the log's own region knows which of them are lost.
-    const includesEndedLogs = !isFinalized(turn.versions.cluster);
+    const includesEndedLogs = !isAtLeast(turn.versions.cluster, 4);
     const lost: Map<ReplicaId, string> = new Map();
     for (const [origin, { region, applied, ended, endedAt }] of header.origins) {
       if (origin === header.origin) continue;

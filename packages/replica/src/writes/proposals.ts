@@ -12,7 +12,7 @@ import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
 import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
 import { originOf } from '../state/regions/region-log.ts';
 import { commandBytes, commandHead, decodeCommand, promotedDot, type Command } from '../state/command.ts';
-import { initialVersion, isFinalized, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
+import { initialVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
 
 type CommandHead = NonNullable<ReturnType<typeof commandHead>>;
 
@@ -422,7 +422,7 @@ export class Proposals implements ProposalQueue {
       write,
       operations,
       head,
-      leased: isFinalized(clusterVersion) ? null : leasedIn(command, head?.kind),
+      leased: isAtLeast(clusterVersion, 4) ? null : leasedIn(command, head?.kind),
       keys,
       decodeBytes,
     };

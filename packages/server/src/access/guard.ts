@@ -1,4 +1,4 @@
-import { withGrantRecord, type Answer, type ClientRequest } from '@skerry/replica';
+import { withGrantRecord, type Answer, type ClientRequest, type Release } from '@skerry/replica';
 import type { Audit } from './audit.ts';
 import { decide, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
@@ -13,8 +13,8 @@ export interface RequestAccess {
   readonly hasLoadedRules: boolean;
   /** True if access control is on. Default: false. */
   readonly isOn?: boolean;
-  /** True if the cluster writes the formats of this release. Default: true. */
-  readonly isFinalized?: () => boolean;
+  /** The release whose formats the cluster writes. Default: this release. */
+  readonly clusterVersion?: () => Release;
   /** The current time in milliseconds, from any origin. */
   readonly nowMs: () => number;
 }
@@ -70,7 +70,7 @@ export function checkAccess(
   if (usesRecords && !isNative)
     return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, audited);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
-  if (usesRecords && access.isFinalized?.() === false)
+  if (usesRecords && access.clusterVersion !== undefined && access.clusterVersion() < 4)
     return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization('plan, apply and rollouts') } };
   const queries = leaseQueries(request, rights);
   const verdict = queries === null ? auditDecision(decision, audited) : checkLeases(decision, queries, audited);

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { isJwt } from '@skerry/base';
 import type { LoginOptions } from '@skerry/protocol';
 import type { Storage } from '@skerry/replica';
+import type { Release } from '@skerry/replica';
 import type { Logger } from 'pino';
 import type { ServerConfig } from '../config.ts';
 import type { OpenRequests } from '../requests.ts';
@@ -38,7 +39,7 @@ export class NodeAccess implements RequestAccess {
   readonly jwts: JwtCallers;
   readonly schemas: Schemas;
   readonly audit: Audit;
-  readonly isFinalized: () => boolean;
+  readonly clusterVersion: () => Release;
   readonly #cluster: string;
   #log: Logger;
   #keyCache: SigningKeyCache | null = null;
@@ -47,8 +48,8 @@ export class NodeAccess implements RequestAccess {
 
   readonly nowMs = (): number => Date.now();
 
-  constructor(config: AccessSettings, log: Logger, isFinalized: () => boolean) {
-    this.isFinalized = isFinalized;
+  constructor(config: AccessSettings, log: Logger, clusterVersion: () => Release) {
+    this.clusterVersion = clusterVersion;
     this.#cluster = config.cluster;
     const { nowMs } = this;
     const issuers = new Issuers({

@@ -59,7 +59,7 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
     // A node of 0.3 would ignore the whole role.
-    if (record.rules.some(({ allow }) => allow.includes('report')) && !access.isFinalized())
+    if (record.rules.some(({ allow }) => allow.includes('report')) && access.clusterVersion() < 4)
       throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "report"'));
     const prefixes = record.rules.map(({ prefix }) => prefix);
     const warnings = [

@@ -85,7 +85,8 @@ function readRecord<Stored>(
   const name = nameIn(request.url, path);
   const record = readJson(request.headers['content-type'], request.body, schema);
   // A node of 0.3 would refuse the tokens that the others accept.
-  if (!admin.access.isFinalized()) throw new HttpError('UPGRADE_FIRST', needsFinalization('issuers and bindings'));
+  if (admin.access.clusterVersion() < 4)
+    throw new HttpError('UPGRADE_FIRST', needsFinalization('issuers and bindings'));
   return { name, record };
 }
 

@@ -97,7 +97,7 @@ export class SchemaRoutes {
   async #set(reply: FastifyReply): Promise<HttpSchemaResponse> {
     const { request } = reply;
     requireOperate(request.raw);
-    if (!this.#options.access.isFinalized()) throw new HttpError('UPGRADE_FIRST', needsFinalization('schemas'));
+    if (this.#options.access.clusterVersion() < 4) throw new HttpError('UPGRADE_FIRST', needsFinalization('schemas'));
     const { allowExisting = false } = readParameters(request.url, ['allowExisting']);
     const schema = schemaIn(request);
     const { name, ...record } = schema;

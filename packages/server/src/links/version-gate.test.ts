@@ -57,8 +57,8 @@ function start() {
 }
 
 test.each([
-  ['0.1', pull(7), 'upgrade it to 0.2 and 0.3 in turn'],
-  ['0.2', pull(1), 'do a rolling upgrade to 0.3 first'],
+  ['0.1', pull(7), 'upgrade one release at a time'],
+  ['0.2', pull(1), 'upgrade one release at a time'],
 ])(
   'a %s region is rejected once, with its version and the remedy, and nothing of it is delivered',
   (version, frame, remedy) => {
@@ -73,7 +73,7 @@ test.each([
     run(60);
     expect(delivered).toEqual([]);
     expect(rejected).toEqual([
-      `south: the region runs version ${version}: ${remedy}, or stop all nodes and start them on 0.4`,
+      `south: the region runs version ${version}: ${remedy}, or stop all nodes and start them on 0.5`,
     ]);
     expect(lines).toEqual([expect.stringMatching(`"region":"south".*runs version ${version}`)]);
   },

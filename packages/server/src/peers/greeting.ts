@@ -1,5 +1,5 @@
 import type { NodeId, Random } from '@skerry/base';
-import { previousRelease, releaseOf } from '@skerry/replica';
+import { previousRelease, releaseOf, releaseText } from '@skerry/replica';
 import {
   closeWithReason,
   handshakeMsMax,
@@ -89,7 +89,7 @@ export async function runHandshake(
       return { code: 'TIMEOUT', detail: 'disconnected by fault injection' };
     }
     if (features === null || releaseOf(features) < previousRelease) {
-      const detail = unsupportedVersion('node', features === null ? '0.1' : '0.2');
+      const detail = unsupportedVersion('node', features === null ? '0.1' : releaseText(releaseOf(features)));
       return refuse(socket, { code: 'PROTOCOL_VERSION', detail, node: hello.node });
     }
     if (dialed !== undefined && hello.node !== dialed.node)

@@ -201,7 +201,7 @@ export class FakeReplica implements ReplicaLike {
   readonly clusterVersion: number = currentRelease;
 
   upgradeStatus(): UpgradeStatus {
-    return { release: '0.4', clusterVersion: '0.4', state: 'finalized', obstacles: [], regions: [] };
+    return { release: '0.5', clusterVersion: '0.5', state: 'finalized', obstacles: [], regions: [] };
   }
 
   msSinceOtherWriter(): number {

@@ -46,7 +46,7 @@ describe('the last change of a prefix', () => {
   });
 
   it('is that of release 0.3 until the upgrade is finalized', () => {
-    const { put, erase, indexOf, markerCount } = region({ keepsPreviousVersion: true });
+    const { put, erase, indexOf, markerCount } = region({ initialRelease: 3 });
     put('app/a', 'other');
     const unrelated = erase('other');
     expect([indexOf('app/'), markerCount()]).toEqual([unrelated, 0]);

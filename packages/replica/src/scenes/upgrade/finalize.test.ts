@@ -29,7 +29,7 @@ function versionsIn(world: RegionsWorld, regions: readonly string[] = world.regi
 }
 
 const statusOf = (world: RegionsWorld, region: string) => world.world(region).replica('n1').upgradeStatus();
-const untilFinalized = (world: RegionsWorld): void => world.until(() => versionsIn(world).join() === '4');
+const untilFinalized = (world: RegionsWorld): void => world.until(() => versionsIn(world).join() === '5');
 
 function rebuild(world: RegionsWorld, region: string): void {
   world.stopRegion(region);
@@ -42,7 +42,7 @@ describe('a new cluster', () => {
     const world = new World({ nodeCount: 1 });
     world.awaitLeader();
     world.run(100);
-    expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.4' });
+    expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'finalized', clusterVersion: '0.5' });
   });
 
   it('of several regions finalizes by itself, once all of them have started', () => {
@@ -78,7 +78,7 @@ describe('an upgraded cluster', () => {
       expect(statusOf(world, 'r1')).toMatchObject({
         state: 'waiting',
         obstacles: [],
-        regions: [{ state: 'self' }, { state: 'up', nodes: [1, 2, 3].map(() => ({ release: '0.4' })) }, {}],
+        regions: [{ state: 'self' }, { state: 'up', nodes: [1, 2, 3].map(() => ({ release: '0.5' })) }, {}],
       });
       expect(world.ask('r2', finalize, { node: 'n2' })).toEqual({ kind: 'done' });
       untilFinalized(world);
@@ -140,7 +140,7 @@ describe('a finalized cluster', () => {
   it('sends nothing to a node that was downgraded, until it is upgraded again', () => {
     let old: NodeId | null = null;
     const world = new World({
-      keepsPreviousVersion: true,
+      initialRelease: 3,
       featuresOf: (node) => (node === old ? features : handshakeFeatures),
     });
     const leader = world.awaitLeader();
@@ -175,7 +175,7 @@ describe('a finalized cluster', () => {
     world.world('r1').linkEvent('n1', (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
     world.ask('r1', set('k', 'v'));
     world.run(3_000);
-    expect(statusOf(world, 'r1').regions[1]?.rejection).toMatch(/upgrade all of its nodes to 0\.4/);
+    expect(statusOf(world, 'r1').regions[1]?.rejection).toMatch(/has a node of 0\.3, .* upgrade all of its nodes/);
     expect(valueOf(world.ask('r2', get('k')))).toBeNull();
     world.passes = () => true;
     world.until(() => valueOf(world.ask('r2', get('k'))) === 'v');

@@ -30,7 +30,7 @@ import {
 import type { ReleaseHeldWrite, CrossPartitionOperation } from '../transactions/txn-layout.ts';
 import type { WriteResult } from '../values/values.ts';
 import { writeSetLayout, type TxnWriteSet } from '../regions/write-set.ts';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 
 /**
  * The commands of the two-phase commit of a cross-partition transaction, in protocol order. The home partition is its
@@ -311,7 +311,7 @@ function bytesOf(results: readonly TxnResult[]): number {
 }
 
 function stampOfSet({ header }: Machine, lease: string | null, stamp: Stamp): Stamp {
-  if (lease === null || isFinalized(header.clusterVersion)) return stamp;
+  if (lease === null || isAtLeast(header.clusterVersion, 4)) return stamp;
   return { ...stamp, replica: leaseMark(header.origin, { key: null }) };
 }
 

@@ -1,6 +1,6 @@
 import { isTombstone, valueStamp } from '@skerry/crdt';
 import type { ReplicaId } from '@skerry/base';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import { commandId, type CommandId } from '../command-id.ts';
 import { recordFeature, revisionsFeature } from '../features.ts';
 import { restoreGap, revisionByClock } from '../history/meta.ts';
@@ -112,7 +112,7 @@ export const historyCommands: ChangeDefinitions<HistoryCommand> = {
       const { meta, log } = values.history;
       const before = meta.revision;
       meta.revision += restoreGap;
-      if (isFinalized(header.clusterVersion)) {
+      if (isAtLeast(header.clusterVersion, 4)) {
         meta.revision = Math.max(meta.revision, revisionByClock(log.time.wallMs));
         header.revisionBeforeRestore = before;
       }

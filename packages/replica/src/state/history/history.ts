@@ -1,6 +1,6 @@
 import { equalBytes, type RegionId } from '@skerry/base';
 import { equalStamps, partOf, registerValue, valueStamp, visiblePart, type Stamp, type Value } from '@skerry/crdt';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import { leaseOriginOf } from '../leases/lease-owner.ts';
 import type { MachineParts } from '../machine-parts.ts';
 import type { Change } from '../values/feed.ts';
@@ -164,7 +164,7 @@ export class History {
    */
   #recordRemoval(key: string, revision: number): void {
     const { clusterVersion, split } = this.#header;
-    if (isFinalized(clusterVersion) && this.meta.isEnabled && split.modulus <= 1) this.removals.add(key, revision);
+    if (isAtLeast(clusterVersion, 4) && this.meta.isEnabled && split.modulus <= 1) this.removals.add(key, revision);
     else this.meta.lastRemoval = Math.max(this.meta.lastRemoval, revision);
   }
 

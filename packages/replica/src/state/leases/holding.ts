@@ -3,7 +3,7 @@ import type { Stamp } from '@skerry/crdt';
 import type { Machine } from '../machine.ts';
 import type { LeaseAttachment, KeyRecord } from '../values/key-record.ts';
 import { leaseMark } from '../legacy/lease-mark.ts';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 
 /*
  * How puts, locks and unlocks change the lease of a key. The functions that compute the new attachment change nothing,
@@ -72,7 +72,7 @@ export function putRegister(
   key: string,
   { value, flags, lease, lockIndex }: LeaseAttachment & { readonly value: Uint8Array; readonly flags: bigint },
 ): Stamp {
-  const isMarked = !isFinalized(header.clusterVersion) && lease !== null && !leases.releasesKeys(lease);
+  const isMarked = !isAtLeast(header.clusterVersion, 4) && lease !== null && !leases.releasesKeys(lease);
   const stamp = isMarked ? { ...values.nextStamp(), replica: leaseMark(header.origin, { key: null }) } : null;
   const result = values.write(key, { type: 'register', value, flags }, { lease, lockIndex }, stamp);
   assert('stamp' in result, 'a checked write of a register cannot fail', { key });

@@ -1,6 +1,6 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Dot, Operation } from '@skerry/crdt';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import type { Note } from '../history/note.ts';
 import type { PurgedKey } from '../history/purged-key.ts';
 import { attachmentDots } from '../legacy/attachments.ts';
@@ -136,13 +136,13 @@ export class OwnLog {
       leased: this.#leasedDots,
       skipped: this.#skippedDots,
     };
-    if (isFinalized(this.#header.clusterVersion)) return { ...entry, fields };
+    if (isAtLeast(this.#header.clusterVersion, 4)) return { ...entry, fields };
     return { ...entry, settled: [...entry.settled, ...attachmentDots(fields)] };
   }
 
   end(): void {
     const header = this.#header;
-    if (header.regions.size > 0 && isFinalized(header.clusterVersion)) header.dotTerm ??= header.term;
+    if (header.regions.size > 0 && isAtLeast(header.clusterVersion, 4)) header.dotTerm ??= header.term;
     const own = this.#ownState();
     // Entries from before this region knew another region are counted but not stored. One batch can have both kinds.
     const unstoredCount = this.#entryCount - this.#entries.count;

@@ -3,7 +3,7 @@ import { CausalContext, compareStamps, stampAfter, stampMax, stampZero, type Dot
 import { Arrivals } from './arrivals.ts';
 import { isGone, fullyReplicatedLogs } from './ended-logs.ts';
 import { requestComparisons } from './uncompared.ts';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import { remoteTxnFeature, usesCausalMerge, causalMergeFeature, recordFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import type { MachineParts } from '../machine-parts.ts';
@@ -108,7 +108,7 @@ export class Regions {
   /** Records that anti-entropy has merged a value from a region that had applied `positions`. */
   recordMergeFrom(positions: Positions): void {
     const header = this.#header;
-    if (!isFinalized(header.clusterVersion) || this.unreached(positions).size === 0) return;
+    if (!isAtLeast(header.clusterVersion, 4) || this.unreached(positions).size === 0) return;
     const all = laterPositions(header.ahead?.positions ?? new Map(), positions);
     header.ahead = { positions: this.unreached(all), index: header.applied };
   }

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 import { compareStamps, isTombstone, valueStamp, type Stamp, type Value } from '@skerry/crdt';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import type { StateHeader } from '../header.ts';
 
 /*
@@ -10,7 +10,7 @@ import type { StateHeader } from '../header.ts';
 
 /** Requests a comparison with every other region, because the partition may hold a value that they have discarded. */
 export function requestComparisons(header: StateHeader): void {
-  if (!isFinalized(header.clusterVersion) || header.regions.size === 0) return;
+  if (!isAtLeast(header.clusterVersion, 4) || header.regions.size === 0) return;
   header.uncompared = new Map(Array.from(header.regions.keys(), (region) => [region, header.applied]));
 }
 

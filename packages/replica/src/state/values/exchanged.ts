@@ -14,7 +14,7 @@ import {
   type JoinResult,
   type Value,
 } from '@skerry/crdt';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Machine } from '../machine.ts';
@@ -87,7 +87,7 @@ function withoutStaleEffects(
   { own, other }: Sides,
 ): Sides & { readonly discarded: readonly Discarded[] } {
   const discarded: Discarded[] = [];
-  if (!isFinalized(header.clusterVersion)) return { own, other, discarded };
+  if (!isAtLeast(header.clusterVersion, 4)) return { own, other, discarded };
   return {
     own: undoStaleWrites(own, { confirmed: header.context, other, seen: context, discarded }),
     other: undoStaleWrites(other, { confirmed: context, other: own, seen: header.context, discarded }),

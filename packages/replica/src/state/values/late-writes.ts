@@ -17,7 +17,7 @@ import {
   type Stamp,
   type Value,
 } from '@skerry/crdt';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import type { StateHeader } from '../header.ts';
 import type { KeyRecord } from './key-record.ts';
 import type { Promotion } from '../promotion/promotion.ts';
@@ -122,7 +122,7 @@ export function removalOfOriginal(
     const body = alsoReplacing(op.body, first);
     return body && { ...op, body };
   }
-  if (!isFinalized(known.clusterVersion) || !known.takenAway.has(key, op)) return null;
+  if (!isAtLeast(known.clusterVersion, 4) || !known.takenAway.has(key, op)) return null;
   const body = deleteOfOriginal(current.value, op, first);
   // With the lowest timestamp, this delete cannot turn a counter that was only reset into a deleted one.
   return body && { dot: op.dot, stamp: stampZero, body };

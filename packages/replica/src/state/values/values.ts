@@ -35,7 +35,7 @@ import { Digests } from './digests.ts';
 import { isGone, isReplaced } from '../regions/ended-logs.ts';
 import { usesCausalMerge, recordFeaturesOf, safeEvictionFeature } from '../features.ts';
 import { History } from '../history/history.ts';
-import { isFinalized } from '../cluster-version.ts';
+import { isAtLeast } from '../cluster-version.ts';
 import { attachmentIn } from '../legacy/attachments.ts';
 import { attributesOfWrite, keptAttributes } from './attributes.ts';
 import { changeTo, isVisible, type AppliedChange } from './feed.ts';
@@ -222,7 +222,7 @@ export class Values {
     const { header, leases } = this.#parts;
     const kept = lease === null && current !== null ? this.keptSession(current, current.value) : null;
     const name = lease === null ? kept : typeof lease === 'string' ? lease : lease.lease;
-    return name !== null && isFinalized(header.clusterVersion) && !leases.releasesKeys(name);
+    return name !== null && isAtLeast(header.clusterVersion, 4) && !leases.releasesKeys(name);
   }
 
   /** Promotes a pending write whose dot is new: assigns its final timestamp, merges it and returns its receipt. */
@@ -446,7 +446,7 @@ export class Values {
         given: isNewest ? givenStampIfChanged(op, given) : retainedGivenStamp(value, current),
         attributes:
           keptAttributes(value, current) ??
-          (isFinalized(header.clusterVersion)
+          (isAtLeast(header.clusterVersion, 4)
             ? attributesOfWrite(value, { dot: op.dot, note: this.history.note, isLeased })
             : undefined),
       },
