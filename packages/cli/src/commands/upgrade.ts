@@ -45,7 +45,7 @@ export function upgradeCommand(context: CliContext): Command {
   const upgrade = new Command('upgrade').addHelpText(
     'after',
     `
-An upgraded cluster writes the formats of the previous release, so any node can be downgraded, until you finalize the
+An upgraded cluster keeps its cluster version and its features, so any node can be downgraded, until you finalize the
 upgrade. Finalizing enables the features of the new release, and cannot be undone. A new cluster needs no command.
 
 Examples:
@@ -135,12 +135,15 @@ async function survey({ db }: Session, connection: AdminConnection): Promise<Sur
     const problems = replies.map((reply) => `${reply.node}: ${'problem' in reply ? reply.problem : ''}`);
     throw new CliError(`no node of ${region} responds: ${problems.join('; ')}`);
   }
-  const phraseOf = ({ node, release }: Member): string =>
-    `node ${node} of ${region} ${release === null ? 'is unreachable' : `runs ${release}`}`;
-  for (const reply of replies) {
+  const phraseOf = (member: Member): string => describeMember(member, region);
+  // A node of an earlier release reports its own upgrade as complete, so the newest node decides.
+  for (const reply of replies.toSorted((a, b) => (b.release ?? '').localeCompare(a.release ?? ''))) {
     if (!('upgrade' in reply) || reply.upgrade === null) continue;
     const old = nodes.filter(({ release }) => release !== null && release < reply.release);
-    return { status: withOldNodes(reply.upgrade, old, phraseOf), source: reply, hasOldNode: old.length > 0 };
+    const status = withOldNodes(reply.upgrade, old, phraseOf);
+    const obstacles = status.state === 'finalized' ? obstaclesToNewerRelease(status) : [];
+    if (obstacles.length === 0) return { status, source: reply, hasOldNode: old.length > 0 };
+    return { status: { ...status, state: 'waiting', obstacles }, source: reply, hasOldNode: true };
   }
   const own: RegionUpgrade = {
     region: regionId(region),
@@ -157,6 +160,20 @@ async function survey({ db }: Session, connection: AdminConnection): Promise<Sur
     regions: [own],
   } as const;
   return { status, source: null, hasOldNode: true };
+}
+
+function describeMember({ node, release }: Member, region: string): string {
+  return `node ${node} of ${region} ${release === null ? 'is unreachable' : `runs ${release}`}`;
+}
+
+/** If a node runs a later release than the reporting node, describes the nodes that are not known to run a later one. */
+function obstaclesToNewerRelease({ release, regions }: UpgradeStatus): string[] {
+  const counted = regions.filter(({ state }) => state !== 'evicted');
+  const isNewer = (member: Member): boolean => member.release !== null && member.release > release;
+  if (!counted.some(({ nodes }) => nodes.some(isNewer))) return [];
+  return counted.flatMap(({ region, nodes }) =>
+    nodes.flatMap((member) => (isNewer(member) ? [] : describeMember(member, region))),
+  );
 }
 
 /** A node reports a peer that it has rejected as unreachable, but this command has reached that peer. */
