@@ -24,7 +24,7 @@ export interface RegionsOptions {
   readonly delayMsMax?: number;
   /** A fixed delay for every frame, added to the random delay of up to `delayMsMax`. */
   readonly frameDelayMs?: number;
-  /** The regions that start as part of a cluster that is not finalized. */
+  /** The regions that start as part of a cluster that is not finalized. It is read whenever a node starts. */
   readonly upgraded?: readonly string[];
   /** The cluster version at which the `upgraded` regions wait. The default is 0.3. */
   readonly upgradedFrom?: Release;
@@ -96,9 +96,9 @@ export class RegionsWorld {
           history: options.history ?? false,
           timing: options.timing ?? {},
           limits: options.limits ?? {},
-          initialRelease: options.upgraded?.includes(region)
-            ? (options.upgradedFrom ?? unversionedRelease)
-            : currentRelease,
+          get initialRelease() {
+            return options.upgraded?.includes(region) ? (options.upgradedFrom ?? unversionedRelease) : currentRelease;
+          },
           featuresOf: (node) => options.featuresOf?.(region, node) ?? handshakeFeatures,
           onLink: (node, effects) => this.#carry(region, node, effects),
         }),

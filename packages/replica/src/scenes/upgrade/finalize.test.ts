@@ -4,38 +4,12 @@ import { features } from '../../state/features.ts';
 import { featuresLog } from '../../state/legacy/features-log.ts';
 import { encodeLinkFrame } from '../../regions/link-message.ts';
 import { evict } from '../../testing/evictions.ts';
-import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
+import { RegionsWorld } from '../../testing/regions-world.ts';
+import { finalize, rebuild, started, statusOf, untilFinalized, versionsIn } from '../../testing/upgrades.ts';
 import { get, set, valueOf, World } from '../../testing/world.ts';
 import { handshakeFeatures } from '../../turn/announcement.ts';
 
-const finalize = { kind: 'finalizeUpgrade' } as const;
 const all = ['r1', 'r2', 'r3'];
-
-function started(options: RegionsOptions = {}): RegionsWorld {
-  const world = new RegionsWorld({ nodes: [1, 3, 1], partitionCount: 2, ...options });
-  world.awaitLeaders();
-  world.run(1_500);
-  return world;
-}
-
-/** The distinct cluster versions of all running replicas in the regions. */
-function versionsIn(world: RegionsWorld, regions: readonly string[] = world.regions): number[] {
-  const releases = regions.flatMap((name) => {
-    const region = world.world(name);
-    const replicas = region.names.flatMap((node) => (region.isUp(node) ? region.replica(node).partitionsForTests : []));
-    return replicas.map(({ state }) => state.header.clusterVersion.release);
-  });
-  return [...new Set(releases)].toSorted((a, b) => a - b);
-}
-
-const statusOf = (world: RegionsWorld, region: string) => world.world(region).replica('n1').upgradeStatus();
-const untilFinalized = (world: RegionsWorld): void => world.until(() => versionsIn(world).join() === '5');
-
-function rebuild(world: RegionsWorld, region: string): void {
-  world.stopRegion(region);
-  for (const name of world.world(region).names) world.world(region).wipe(name);
-  world.startRegion(region);
-}
 
 describe('a new cluster', () => {
   it('of one node finalizes by itself', () => {

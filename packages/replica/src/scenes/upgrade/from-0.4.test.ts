@@ -1,0 +1,225 @@
+import { ByteReader, regionId, type NodeId } from '@skerry/base';
+import { describe, expect, it } from 'vitest';
+import { storedClusterVersion } from '../../downgrade.ts';
+import { clusterVersionLayout, type ClusterVersion } from '../../state/cluster-version.ts';
+import { features } from '../../state/features.ts';
+import { decoded, encoded, oneOf } from '../../state/record.ts';
+import { tagged } from '../../state/tagged.ts';
+import { versionKey } from '../../store/keys.ts';
+import { MemoryStorage } from '../../store/memory-storage.ts';
+import { evict } from '../../testing/evictions.ts';
+import type { RegionsOptions, RegionsWorld } from '../../testing/regions-world.ts';
+import { finalize, rebuild, started, statusOf, untilFinalized, versionsIn } from '../../testing/upgrades.ts';
+import { get, set, valueOf, World } from '../../testing/world.ts';
+import { announcementLayout, handshakeFeatures } from '../../turn/announcement.ts';
+
+const handshakeOf04 = [...features, 'release=0.4'];
+
+/** The version record and the announcements, as 0.4 reads and writes them. */
+const layoutOf04 = tagged<{ clusterVersion?: ClusterVersion; lineage?: 'new' | 'upgraded' }>({
+  clusterVersion: [1, clusterVersionLayout],
+  lineage: [2, oneOf<'new' | 'upgraded'>('lineage', ['new', 'upgraded'])],
+});
+
+/** A key's record has its author only from cluster version 0.4. */
+function storedAuthor(world: RegionsWorld, region: string): string | undefined {
+  const { partitionsForTests } = world.world(region).replica('n1');
+  return partitionsForTests.flatMap(({ state }) => state.read('k')?.attributes?.note?.author ?? [])[0];
+}
+
+function restart(world: RegionsWorld, regions: readonly string[] = world.regions): void {
+  for (const region of regions) world.stopRegion(region);
+  for (const region of regions) world.startRegion(region);
+  world.run(3_000);
+}
+
+/** Regions that finalized 0.4 by themselves, and have restarted with the default settings of this release. */
+function createdBy04(options: RegionsOptions = {}): RegionsWorld {
+  const upgraded = ['r1', 'r2', 'r3'];
+  const world = started({ upgraded, upgradedFrom: 4, history: true, ...options });
+  upgraded.length = 0;
+  restart(world);
+  return world;
+}
+
+/** Regions at cluster version 0.3, in which a follower of r2 runs 0.4 and has accepted the operator's command. */
+function finalizedBy04(): RegionsWorld {
+  const old = new Set<NodeId>();
+  const world = started({
+    upgraded: ['r1', 'r2', 'r3'],
+    history: true,
+    featuresOf: (region, node) => (region === 'r2' && old.has(node) ? handshakeOf04 : handshakeFeatures),
+  });
+  const region = world.world('r2');
+  const follower = region.names.find((name) => name !== region.leader()) as NodeId;
+  old.add(follower);
+  region.crash(follower);
+  region.start(follower);
+  world.run(1_000);
+  const fields = { clusterVersion: { release: 4, isOrdered: true } };
+  region.linkEvent(region.leader() as NodeId, (replica, now) =>
+    replica.receive(follower, { kind: 'announcement', fields }, now),
+  );
+  world.run(3_000);
+  expect(versionsIn(world)).toEqual([4]);
+  old.clear();
+  restart(world);
+  return world;
+}
+
+describe.each([
+  ['that 0.4 created', createdBy04],
+  ['that a node of 0.4 finalized during the upgrade', finalizedBy04],
+])('a cluster %s', (_, create) => {
+  it('keeps version 0.4 and its features until an operator finalizes 0.5', () => {
+    const world = create();
+    world.ask('r1', set('k', 'v'), { author: 'ann' });
+    world.run(5_000);
+    expect(versionsIn(world)).toEqual([4]);
+    for (const region of world.regions) {
+      const status = { state: 'waiting', release: '0.5', clusterVersion: '0.4', obstacles: [] };
+      expect(statusOf(world, region)).toMatchObject(status);
+      expect(storedAuthor(world, region)).toBe('ann');
+    }
+    expect(world.ask('r3', finalize)).toEqual({ kind: 'done' });
+    untilFinalized(world);
+  });
+
+  it('gives its version to a rebuilt region', () => {
+    const world = create();
+    world.ask('r1', set('k', 'v'), { author: 'ann' });
+    rebuild(world, 'r2');
+    world.run(8_000);
+    expect([versionsIn(world), statusOf(world, 'r2').state]).toEqual([[4], 'waiting']);
+    expect(storedAuthor(world, 'r2')).toBe('ann');
+  });
+});
+
+describe('a cluster of version 0.4', () => {
+  it.each([false, true])('gives its version to a node with an empty disk (started with --join: %s)', (join) => {
+    const world = createdBy04({ nodes: [3] });
+    const region = world.world('r1');
+    // All nodes restart, so that no leader remembers what the lost disk had acknowledged.
+    world.stopRegion('r1');
+    region.wipe('n3');
+    region.start('n3', { join });
+    for (const node of ['n1', 'n2']) region.start(node);
+    world.run(5_000);
+    expect(region.names.map((node) => region.replica(node).clusterVersion)).toEqual([4, 4, 4]);
+    expect(region.replica('n3').upgradeStatus().state).toBe('waiting');
+  });
+
+  it('is not finalized while a node runs 0.4', () => {
+    const featuresOf = (_: string, node: string) => (node === 'n3' ? handshakeOf04 : handshakeFeatures);
+    const world = createdBy04({ nodes: [3], featuresOf });
+    const detail = expect.stringContaining('must run 0.5, but node n3 of r1 runs 0.4');
+    expect(world.ask('r1', finalize, { node: 'n1' })).toMatchObject({ code: 'UPGRADE_FIRST', detail });
+    expect(versionsIn(world)).toEqual([4]);
+  });
+
+  it('does not replicate with a region that finalized 0.5 by itself, and names the setting', () => {
+    const world = started({ nodes: [1, 1], joined: 0, upgraded: ['r1'], upgradedFrom: 4 });
+    world.ask('r2', set('k', 'v'));
+    world.ask('r1', { kind: 'addRegion', region: regionId('r2'), urls: ['ws://r2'] });
+    world.ask('r2', { kind: 'addRegion', region: regionId('r1'), urls: ['ws://r1'] });
+    world.run(5_000);
+    expect([versionsIn(world, ['r1']), valueOf(world.ask('r1', get('k')))]).toEqual([[4], null]);
+    for (const region of world.regions)
+      expect(statusOf(world, region).regions[1]?.rejection).toMatch(/clusterVersion=0\.4$/);
+    expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
+    world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
+  });
+
+  it('rules out a downgrade as soon as a follower has the finalization in its log', () => {
+    const world = new World({ initialRelease: 4 });
+    const leader = world.awaitLeader();
+    world.run(500);
+    const follower = world.names.find((name) => name !== leader) as NodeId;
+    const storedVersion = (): number => {
+      const storage = new MemoryStorage();
+      storage.enqueue(world.backup(follower));
+      storage.flushOne();
+      return storedClusterVersion(storage);
+    };
+    expect(storedVersion()).toBe(4);
+    world.call(leader, finalize);
+    world.until(() => world.replica(leader).clusterVersion === 5);
+    // The leader receives no acknowledgement, so the entry is not committed.
+    world.passes = (_, to) => to !== leader;
+    world.run(50);
+    expect([world.replica(follower).upgradeStatus().clusterVersion, storedVersion()]).toEqual(['0.4', 5]);
+  });
+});
+
+describe('new regions', () => {
+  it.each([
+    ['one of them is held at 0.4', { upgraded: ['r3'], upgradedFrom: 4 }],
+    [
+      'a node runs 0.4',
+      { featuresOf: (_: string, node: string) => (node === 'n3' ? handshakeOf04 : handshakeFeatures) },
+    ],
+  ])('finalize only 0.4 by themselves if %s', (_, options) => {
+    const world = started(options);
+    world.run(3_000);
+    expect(versionsIn(world)).toEqual([4]);
+  });
+});
+
+describe('a cluster of version 0.5', () => {
+  it('rejects a returning region whose nodes run 0.4, until they are upgraded', () => {
+    const old = new Set(['n1', 'n2', 'n3']);
+    const featuresOf = (_: string, node: string) => (old.has(node) ? handshakeOf04 : handshakeFeatures);
+    const world = createdBy04({ nodes: [1, 3], featuresOf });
+    world.stopRegion('r2');
+    evict(world, 'r1', 'r2');
+    expect(world.ask('r1', finalize)).toEqual({ kind: 'done' });
+    world.startRegion('r2');
+    world.ask('r2', set('k', 'v'));
+    world.run(5_000);
+    expect(statusOf(world, 'r1').regions[1]?.rejection).toMatch(/upgrade all of its nodes to 0\.5$/);
+    expect([versionsIn(world, ['r2']), valueOf(world.ask('r1', get('k')))]).toEqual([[4], null]);
+    old.clear();
+    restart(world, ['r2']);
+    untilFinalized(world);
+    world.until(() => valueOf(world.ask('r1', get('k'))) === 'v');
+  });
+});
+
+describe('the version record', () => {
+  it.each([
+    [3, 'upgraded'],
+    [4, 'new'],
+  ] as const)('of lineage 0.%i has the bytes that 0.4 writes', (lineage, name) => {
+    const clusterVersion = { release: 4, isOrdered: true };
+    const bytes = encoded(layoutOf04, { clusterVersion, lineage: name });
+    expect(encoded(announcementLayout, { clusterVersion, lineage })).toEqual(bytes);
+    expect(decoded(announcementLayout, bytes)).toEqual({ clusterVersion, lineage });
+  });
+
+  it('of a region that 0.5 created is that of a new region to 0.4', () => {
+    const bytes = encoded(announcementLayout, { lineage: 5 });
+    expect(layoutOf04.read(new ByteReader(bytes))).toEqual({ lineage: 'new' });
+    expect(decoded(announcementLayout, bytes)).toEqual({ lineage: 5 });
+  });
+
+  it('is absent from data of 0.3, which stays at cluster version 0.3', () => {
+    const options = { nodeCount: 1, initialRelease: 3 };
+    const world = new World(options);
+    world.settle(world.call(world.awaitLeader(), set('k', 'v')));
+    world.crash('n1');
+    const records = world.backup('n1').filter(({ key }) => key !== versionKey);
+    world.restore('n1', records);
+    options.initialRelease = 5;
+    world.start('n1');
+    world.run(3_000);
+    expect(world.replica('n1').upgradeStatus()).toMatchObject({ state: 'waiting', clusterVersion: '0.3' });
+  });
+
+  it('stops a node from starting if it has a later version, even before a partition has applied that', () => {
+    const world = new World({ nodeCount: 1 });
+    world.crash('n1');
+    const value = encoded(announcementLayout, { clusterVersion: { release: 6, isOrdered: true } });
+    world.restore('n1', [{ key: versionKey, value }]);
+    expect(() => world.start('n1')).toThrow('the data has the cluster version 0.6');
+  });
+});
