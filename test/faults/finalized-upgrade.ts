@@ -1,8 +1,10 @@
 import { execFile } from 'node:child_process';
 import { binOf, previousRelease, whyNoBuilds } from './lib/builds.ts';
 import { withCluster, type Cluster } from './lib/cluster.ts';
-import { FeatureLoad } from './lib/feature-load.ts';
+import { setUpDelivery } from './lib/delivery.ts';
+import { FeatureLoad, type Author } from './lib/feature-load.ts';
 import { hasNatsServer } from './lib/nats-broker.ts';
+import { OpenRollout } from './lib/open-rollout.ts';
 import { skerryBin, type RegionNode } from './lib/region-node.ts';
 import type { Region } from './lib/region.ts';
 import { report, type Report, type Scenario } from './lib/scenario.ts';
@@ -13,18 +15,20 @@ const bootstrapToken = 'only-for-this-scenario';
 /** Fault F13: the whole procedure of docs/upgrading.md. */
 export const finalizedUpgrade: Scenario = {
   name: 'finalized-upgrade',
-  summary: `three regions of ${previousRelease} are upgraded under load, one node goes back and forward, and they are finalized: no call fails`,
+  summary: `three regions of ${previousRelease} with schemas, JWTs and an open rollout are upgraded under load, one node goes back and forward, and they are finalized: no call fails`,
   trials: 1,
   run: async ({ say, link = 'direct' }) => {
     const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(previousRelease);
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const options = { link, bin: await binOf(previousRelease), settings: { partitions: 2, bootstrapToken } };
     return withCluster(options, async (cluster) => {
-      const load = new FeatureLoad(cluster, { name: 'deploy', accessToken: await prepare(cluster) });
+      const author = await prepare(cluster, options.bin);
+      const load = new FeatureLoad(cluster, author);
+      const rollout = new OpenRollout(cluster, { bin: options.bin, accessToken: author.accessToken });
       try {
-        return await upgrade(cluster, load, say);
+        return await upgrade(cluster, { load, rollout, say });
       } finally {
-        await load.close();
+        await Promise.all([load.close(), rollout.close()]);
       }
     });
   },
@@ -45,18 +49,23 @@ function skerry({ nodes }: Region, line: string): Promise<{ readonly code: numbe
   });
 }
 
-/** Waits for the voters, and resolves to the callers' token. */
-async function prepare(cluster: Cluster): Promise<string> {
+/** Waits for the voters and the cluster version, and resolves to the callers' identity. */
+async function prepare(cluster: Cluster, bin: string): Promise<Author> {
   const first = cluster.region(0);
-  await skerry(first, 'access role set all --allow read,write,watch:');
-  const { text } = await skerry(first, 'access token create deploy --role all -o json');
   const db = await first.client(first.nodes, { accessToken: bootstrapToken });
   await until('three voters', async () => (await db.voters()).voters.filter(({ counts }) => counts).length === 3);
+  const author = await setUpDelivery(first, { bin, accessToken: bootstrapToken });
   await cluster.level();
-  return (JSON.parse(text.slice(0, text.lastIndexOf('}') + 1)) as { token: string }).token;
+  return author;
 }
 
-async function upgrade(cluster: Cluster, load: FeatureLoad, say: (line: string) => void): Promise<Report> {
+interface Activity {
+  readonly load: FeatureLoad;
+  readonly rollout: OpenRollout;
+  readonly say: (line: string) => void;
+}
+
+async function upgrade(cluster: Cluster, { load, rollout, say }: Activity): Promise<Report> {
   const { problems } = load;
   const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
   const expectCli = async (region: Region, line: string, [code, pattern]: [number, RegExp]): Promise<void> => {
@@ -70,24 +79,31 @@ async function upgrade(cluster: Cluster, load: FeatureLoad, say: (line: string) 
     node.start({ bin });
     await region.ready();
     await load.progress();
+    problems.push(...rollout.problemsWhileOpen());
     say(
       `${node.name} runs ${bin === skerryBin ? 'this version' : previousRelease}: ${problems.length} violations so far`,
     );
   };
+  await rollout.open();
   await load.start();
   await load.progress();
-  await expectCli(first, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.3/]);
   // One node of each region in turn, so that all regions are mixed at the same time.
-  for (const index of [0, 1, 2])
-    for (const region of cluster.regions) await restart(region, region.nodes[index] as RegionNode, skerryBin);
+  for (const index of [2, 1, 0])
+    for (const region of cluster.regions) {
+      await restart(region, region.nodes[index] as RegionNode, skerryBin);
+      if (index < 2 || region !== first) continue;
+      // The command names the old nodes in a mixed region, and in one whose nodes all consider 0.4 finalized.
+      for (const asked of [first, second]) await expectCli(asked, 'upgrade finalize', [2, /UPGRADE_FIRST.*runs 0\.4/]);
+    }
+  await expectCli(second, 'upgrade status', [0, /The cluster version is 0\.4, and all nodes run 0\.5\./]);
   await expectCli(first, 'status', [0, /waits to be finalized.*skerry upgrade finalize/]);
 
   const returning = await second.leader();
   await restart(second, returning, await binOf(previousRelease));
-  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.3`)]);
+  await expectCli(first, 'upgrade finalize', [2, new RegExp(`UPGRADE_FIRST.*of ${second.name} runs 0\\.4`)]);
   await restart(second, returning, skerryBin);
 
-  await expectCli(third, 'upgrade finalize', [0, /^The cluster version is 0\.4: the upgrade is finalized\.\n$/]);
+  await expectCli(third, 'upgrade finalize', [0, /^The cluster version is 0\.5: the upgrade is finalized\.\n$/]);
   await load.progress();
   for (const region of cluster.regions) await expectCli(region, 'upgrade status', [0, /the upgrade is finalized/]);
   await returning.stop();
@@ -95,7 +111,11 @@ async function upgrade(cluster: Cluster, load: FeatureLoad, say: (line: string) 
   returning.start({ bin: skerryBin });
   await second.ready();
   await load.progress();
+  problems.push(...(await rollout.complete()));
   await load.finish();
   for (const region of cluster.regions) region.requireNoCrash();
-  return report([{ name: 'rounds of calls', value: load.roundCount, unit: 'count' }], problems.slice(0, 20));
+  return report(
+    [{ name: 'rounds of calls', value: load.roundCount, unit: 'count' }],
+    [...new Set(problems)].slice(0, 20),
+  );
 }

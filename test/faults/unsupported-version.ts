@@ -8,11 +8,14 @@ import { report, type LinkKind, type Report, type Scenario } from './lib/scenari
 import { pause, until } from './lib/until.ts';
 
 const remedies = {
-  '0.1': 'runs version 0.1: upgrade it to 0.2 and 0.3 in turn, or stop all nodes and start them on 0.4',
-  '0.2': 'runs version 0.2: do a rolling upgrade to 0.3 first, or stop all nodes and start them on 0.4',
+  '0.1': 'runs version 0.1: upgrade one release at a time, or stop all nodes and start them on 0.5',
+  '0.2': 'runs version 0.2: upgrade one release at a time, or stop all nodes and start them on 0.5',
+  '0.3': 'runs version 0.3: do a rolling upgrade to 0.4 first, or stop all nodes and start them on 0.5',
 } as const;
 
 type Old = keyof typeof remedies;
+
+const releases = Object.keys(remedies) as Old[];
 
 interface Trial {
   readonly release: Old;
@@ -24,17 +27,16 @@ const observeMs = 3_000;
 /** A node reports a rejection at most once for each direction and each of the three nodes that it can meet. */
 const linesMax = 6;
 
-/** Fault F13: the nodes and regions of 0.1 and 0.2 are rejected, and their clients and data keep working. */
+/** Fault F13: the nodes and regions of 0.1 to 0.3 are rejected, and their clients and data keep working. */
 export const unsupportedVersion: Scenario = {
   name: 'unsupported-version',
   summary:
-    'for 0.1 and 0.2: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
+    'for 0.1 to 0.3: a node and a region are rejected, a client works, and a stopped cluster starts with all data',
   trials: 1,
   run: async ({ link = 'direct', say }) => {
-    const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds('0.1', '0.2');
+    const skipped = link === 'nats' && !hasNatsServer ? 'there is no nats-server' : whyNoBuilds(...releases);
     if (skipped !== null) return { figures: [], violations: [], skipped };
     const violations: string[] = [];
-    const releases = Object.keys(remedies) as Old[];
     for (const release of releases) {
       const options = { sizes: [3, 1], link, bin: await binOf(release), settings: { partitions: 2 } };
       const found = await withCluster(options, (cluster) => run(cluster, { release, link }, say));
@@ -91,7 +93,8 @@ async function regionIsRejected(
 ): Promise<string[]> {
   for (const node of old.nodes) node.start();
   await old.ready();
-  const text = `the region ${remedies[release]}`;
+  const text =
+    release === '0.3' ? 'the region has a node of 0.3, which 0.5 does not support' : `the region ${remedies[release]}`;
   const logs = ({ nodes }: Region): boolean => nodes.some(({ log }) => log.includes(text));
   // Over NATS, there is no connection that could be closed with a reason.
   await until('the rejection to be logged', () => logs(upgraded) && (link === 'nats' || logs(old)), 60_000);

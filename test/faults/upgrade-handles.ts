@@ -50,7 +50,7 @@ async function upgrade(region: Region, release: Release): Promise<string[]> {
     );
 
     const violations: string[] = [];
-    // Nodes of 0.1 and 0.2 cannot run beside this version, so they all restart together.
+    // Nodes of earlier releases cannot run beside this version, so they all restart together.
     for (const nodes of release === previousRelease ? region.nodes.map((node) => [node]) : [region.nodes]) {
       await Promise.all(nodes.map((node) => node.stop()));
       for (const node of nodes) node.start({ bin: skerryBin });

@@ -1,6 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { lock } from '@skerry/recipes';
-import { clientOf } from './builds.ts';
+import { clientOf, releases } from './builds.ts';
 import type { Cluster } from './cluster.ts';
 import type { Region } from './region.ts';
 import { pause, until } from './until.ts';
@@ -16,8 +16,8 @@ export interface Author {
 }
 
 /**
- * Callers in every region that use history, authors, majority reads and writes, leases and one global lock, and tolerate no failure.
- * The second region's writer uses the client of 0.3.
+ * Callers in every region that use history, authors, majority reads and writes, leases, one global lock and the schema of
+ * `setUpDelivery`, and tolerate no failure. The writers of the other regions use the clients of the last two releases.
  */
 export class FeatureLoad {
   readonly problems: string[] = [];
@@ -45,12 +45,14 @@ export class FeatureLoad {
     for (const [index, region] of this.#cluster.regions.entries()) {
       const { name } = region;
       const db = await this.#connect(region, connect);
-      const writer = index === 1 ? await this.#connect(region, await clientOf('0.3')) : db;
+      const release = index === 0 ? undefined : releases.at(-index);
+      const writer = release === undefined ? db : await this.#connect(region, await clientOf(release));
       const lease = await db.lease(ttlMs, { key: `leased/${name}` });
       lease.lost.addEventListener('abort', () => this.#isStopped || this.problems.push(`${name} lost its lease`));
       this.#loop(`writer in ${name}`, (round) => this.#write(writer, `load/${name}/${round}`));
       this.#loop(`lease in ${name}`, (round) => db.set(`leased/${name}`, `${round}`, { lease: lease.id }));
       this.#loop(`lock in ${name}`, () => this.#holdLock(db, name));
+      this.#loop(`schema in ${name}`, (round) => this.#checkSchema(region, round));
     }
   }
 
@@ -108,6 +110,21 @@ export class FeatureLoad {
     this.#written.push(key);
     const { value } = await db.get(key, { regions: 'majority' });
     if (!valid || value !== key) throw new Error(`${key} was written with valid: ${valid}, and reads ${value}`);
+  }
+
+  /** Each round has a new connection to the next node, so every release verifies the token and enforces the schema. */
+  async #checkSchema({ name, nodes }: Region, round: number): Promise<void> {
+    const endpoints = nodes.map((_, at) => nodes[(round + at) % nodes.length]?.clientUrl ?? '');
+    const db = await connect({ endpoints, accessToken: this.#author.accessToken });
+    try {
+      const key = `checked/${name}.json`;
+      await db.set(key, JSON.stringify({ release: round }));
+      const refusal = await db.set(key, '{"release":"none"}').catch((error: unknown) => error);
+      if ((refusal as { code?: unknown }).code !== 'SCHEMA_VIOLATION')
+        throw new Error(`a value that violates the schema ended as ${JSON.stringify(refusal)}`);
+    } finally {
+      await db.close();
+    }
   }
 
   async #holdLock(db: Client, name: string): Promise<void> {

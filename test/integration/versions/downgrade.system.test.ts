@@ -19,6 +19,17 @@ describe('server --downgrade', { timeout: 120_000 }, () => {
     expect(await obstaclesOf(region.node('n1'))).toEqual(['flags', 'lockRegions', 'revisions']);
   });
 
+  test('accepts a directory of cluster version 0.4 for that release only', async () => {
+    const region = cleanedUp(await Region.plan({ nodes: 1, folder: unpack('release-0.4-access') }));
+    const node = region.node('n1');
+    node.start({ args: ['--partitions', '1'] });
+    await region.ready();
+    await node.kill();
+    const before = filesOf(node);
+    expect([await node.downgrade(), filesOf(node)]).toEqual([0, before]);
+    expect(node.log).toContain('is ready for version 0.4 and needed no conversion. Earlier versions cannot open it');
+  });
+
   test('refuses a finalized directory', async () => {
     const region = cleanedUp(await Region.plan({ nodes: 1, folder: unpack('format-9-front-ends') }));
     const node = region.node('n1');

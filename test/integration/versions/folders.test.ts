@@ -17,6 +17,7 @@ describe('stored data', { timeout: 120_000 }, () => {
     ['0.1', 2],
     ['0.2', 4],
     ['0.3', 4],
+    ['0.4', 4],
   ])(
     'of version %s opens with all its content on every node, before and after finalizing, and takes new writes',
     async (release, partitions) => {
@@ -46,7 +47,7 @@ describe('stored data', { timeout: 120_000 }, () => {
     },
   );
 
-  test.each(['0.2', '0.3'])(
+  test.each(['0.2', '0.3', '0.4'])(
     'of version %s keeps its roles and tokens in force, and its backup restores every value',
     async (release) => {
       const fixture = `release-${release}-access`;

@@ -19,7 +19,7 @@ afterEach(async () => {
 
 /*
  * To add the fixtures of a release, list it in `test/faults/lib/builds.ts`, run this file with `SKERRY_RECORD_FIXTURE=VERSION`, and add
- * them to `folders.test.ts` and `linked-regions.system.test.ts`. For a new format between releases, give a name such as `format-9-NAME`
+ * them to `folders.test.ts`, `linked-regions.system.test.ts` and `delivery.system.test.ts`. For a new format between releases, give a name such as `format-9-NAME`
  * instead, which records three regions of this version. Never record an existing fixture again to make a test pass.
  */
 const wanted = process.env['SKERRY_RECORD_FIXTURE'] ?? '';

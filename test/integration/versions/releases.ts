@@ -5,6 +5,7 @@ import { binOf, type Release } from '../../faults/lib/builds.ts';
 import { addLeaseAndConflict } from '../../faults/lib/kept-extras.ts';
 import { fill, largeValue } from '../../faults/lib/kept.ts';
 import { withRegion, type RegionOptions } from '../../faults/lib/region.ts';
+import { recordDelivery } from './delivery.ts';
 import { fixturePath, pack, runCli, settings, writeJson } from './folders.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
 
@@ -63,6 +64,7 @@ export async function recordRelease(release: Release): Promise<void> {
   });
   if (release !== '0.1') await recordAccess(bin, `${fixture}-access`);
   if (release !== '0.1' && release !== '0.2') await recordLinkedRegions(`${fixture}-regions`, release);
+  if (!['0.1', '0.2', '0.3'].includes(release)) await recordDelivery(`${fixture}-delivery`, bin);
 }
 
 async function addValues(db: Client, release: Release): Promise<void> {

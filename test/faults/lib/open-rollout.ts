@@ -1,0 +1,111 @@
+import { spawn, type ChildProcess } from 'node:child_process';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Cluster } from './cluster.ts';
+import { commandOf, runAs, writeRelease, type Operator } from './delivery.ts';
+import type { Region } from './region.ts';
+import { until } from './until.ts';
+
+const waitMsMax = 120_000;
+
+interface RolloutStatus {
+  readonly regions: readonly { readonly groups: readonly { readonly state: string }[] }[];
+}
+
+interface Command {
+  readonly child: ChildProcess;
+  readonly ended: Promise<unknown>;
+  output: string;
+}
+
+/**
+ * A rollout of release 2 to one agent per region, after `setUpDelivery`. Its `skerry apply` keeps running, and its gate
+ * holds it in the first stage until {@link complete}.
+ */
+export class OpenRollout {
+  readonly #regions: readonly Region[];
+  readonly #home: Region;
+  readonly #operator: Operator;
+  readonly #commands: Command[] = [];
+  #apply: Command | null = null;
+
+  constructor(cluster: Pick<Cluster, 'regions'>, operator: Operator) {
+    this.#regions = cluster.regions;
+    this.#home = cluster.regions[0] as Region;
+    this.#operator = operator;
+  }
+
+  /** Resolves once one agent runs the candidate, and the gate has started. */
+  async open(): Promise<void> {
+    const home = this.#home;
+    for (const region of this.#regions)
+      this.#start(region, `agent --prefix shop/ --dir files-${region.name} --instance ${region.name}`, [
+        '--reload',
+        `cat files-${region.name}/app.json >> loaded-${region.name}`,
+      ]);
+    const healthyCount = async (): Promise<number> => {
+      const { regions } = JSON.parse(
+        await runAs(home, this.#operator, 'rollout status shop/ -o json'),
+      ) as RolloutStatus;
+      return regions.filter(({ groups }) => groups.some(({ state }) => state === 'healthy')).length;
+    };
+    await until('every agent to report', async () => (await healthyCount()) === this.#regions.length, waitMsMax);
+    writeRelease(home, 2);
+    const gate = ['--gate', 'touch at-gate; until test -e go; do sleep 0.5; done'];
+    const apply = this.#start(
+      home,
+      'apply config --prefix shop/ -m second --stages 1,100% --bake 1s --deadline 1h',
+      gate,
+    );
+    this.#apply = apply;
+    const isAtGate = (): boolean => {
+      if (apply.child.exitCode !== null) throw new Error(`the rollout ended before its gate: ${apply.output}`);
+      return existsSync(join(home.folder, 'at-gate'));
+    };
+    await until('the first stage to pass', isAtGate, waitMsMax);
+  }
+
+  /** Exactly one agent has switched to the candidate, and none has switched back. */
+  problemsWhileOpen(): string[] {
+    if (this.#apply?.child.exitCode !== null) return [`the rollout has ended: ${this.#apply?.output}`];
+    const loads = this.#loads().toSorted().join(' ');
+    const expected = this.#regions.map((_, at) => (at === this.#regions.length - 1 ? '1,2' : '1')).join(' ');
+    return loads === expected ? [] : [`in the first stage, the agents have loaded the releases ${loads}`];
+  }
+
+  /** Opens the gate, and checks that the rollout is promoted and that each agent has switched once. */
+  async complete(): Promise<string[]> {
+    const problems = this.problemsWhileOpen();
+    writeFileSync(join(this.#home.folder, 'go'), '');
+    await until('the rollout to end', () => this.#apply?.child.exitCode !== null, waitMsMax);
+    if (this.#apply?.child.exitCode !== 0) problems.push(`the rollout failed: ${this.#apply?.output}`);
+    const stored = await runAs(this.#home, this.#operator, 'kv get shop/app.json');
+    if (stored.trim() !== '{"release":2}') problems.push(`after the rollout, the stored value is ${stored}`);
+    const loads = this.#loads();
+    if (loads.some((one) => one !== '1,2')) problems.push(`the agents have loaded the releases ${loads.join(' ')}`);
+    return problems;
+  }
+
+  /** Kills the agents and `skerry apply`, which leaves the rollout as it is. */
+  async close(): Promise<void> {
+    for (const { child } of this.#commands) child.kill('SIGKILL');
+    // The gate outlives its command, and ends when it finds this file.
+    writeFileSync(join(this.#home.folder, 'go'), '');
+    await Promise.all(this.#commands.map(({ ended }) => ended));
+  }
+
+  /** For each agent, the releases that it has loaded, in order. */
+  #loads(): string[] {
+    const textOf = ({ name }: Region): string => readFileSync(join(this.#home.folder, `loaded-${name}`), 'utf8');
+    return this.#regions.map((region) => textOf(region).match(/\d+/g)?.join() ?? '');
+  }
+
+  #start(region: Region, line: string, rest: readonly string[]): Command {
+    const args = [...commandOf(region, this.#operator, line), ...rest];
+    const child = spawn(process.execPath, args, { cwd: this.#home.folder, stdio: ['ignore', 'pipe', 'pipe'] });
+    const command = { child, ended: new Promise((resolve) => child.once('close', resolve)), output: '' };
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (command.output += String(text)));
+    this.#commands.push(command);
+    return command;
+  }
+}

@@ -1,0 +1,71 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Program } from '../../compat/lib/programs.ts';
+import { commandOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
+import { askOnce } from '../../faults/lib/kept-extras.ts';
+import { skerryBin } from '../../faults/lib/region-node.ts';
+import { Region } from '../../faults/lib/region.ts';
+import { deliveryRegion, lease, listingsOf, unpackAgent, type Recorded } from './delivery.ts';
+import { fixturePath, readJson, unpack } from './folders.ts';
+import { bootstrapToken } from './linked-regions.ts';
+import { cleanedUp, startRegion } from './regions.ts';
+
+const operator = { bin: skerryBin, accessToken: bootstrapToken };
+
+describe.each(['0.4'])('version %s', { timeout: 120_000 }, (release) => {
+  const fixture = `release-${release}-delivery`;
+  const { user, listings } = readJson<Recorded>(fixture, 'recorded.json');
+  const pipeline = { bin: skerryBin, accessToken: user.accessToken };
+
+  /** The JWT is accepted, the schema is enforced, and the apply record matches the stored release. */
+  async function expectRelease(region: Region, stored: number): Promise<void> {
+    const db = await region.client(region.nodes, { accessToken: user.accessToken });
+    expect((await db.get('shop/app.json')).value).toBe(JSON.stringify({ release: stored }));
+    await expect(db.set('shop/app.json', '{"release":"none"}')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+    writeRelease(region, stored + 1);
+    expect(JSON.parse(await runAs(region, pipeline, 'plan config --prefix shop/ -o json'))).toMatchObject({
+      entries: [{ key: 'shop/app.json', action: 'update' }],
+    });
+  }
+
+  test('left a node and an agent that continue with their issuer, schema, lease and open rollout', async () => {
+    const region = cleanedUp(await Region.plan({ ...deliveryRegion, folder: unpack(fixture) }));
+    const directory = unpackAgent(fixture, region.folder);
+    const file = (): string => readFileSync(join(region.folder, directory, 'app.json'), 'utf8');
+    expect(file()).toBe('{"release":2}');
+    const command = commandOf(region, pipeline, `agent --prefix shop/ --dir ${directory} --reload true`);
+    const agent = new Program([process.execPath, ...command], { cwd: region.folder });
+    onTestFinished(() => agent.kill());
+    // The node is still down, so the agent leaves the candidate for the stored version on its disk.
+    await agent.prints('reloaded');
+    expect(file()).toBe('{"release":1}');
+
+    region.node('n1').start();
+    await region.ready();
+    expect(await listingsOf(region, operator)).toMatchObject(listings);
+    const status: unknown = JSON.parse(await runAs(region, operator, 'upgrade status -o json'));
+    expect(status).toMatchObject({ state: 'waiting', clusterVersion: release });
+    await expectRelease(region, 1);
+
+    await runAs(region, operator, 'upgrade finalize');
+    await runAs(region, pipeline, 'rollout promote shop/ --force');
+    await expectRelease(region, 2);
+    await agent.until('the promoted release', () => file() === '{"release":2}');
+    const db = await region.client(region.nodes, { accessToken: user.accessToken });
+    expect((await db.get(lease.key)).value).toBe('on a lease');
+    await askOnce(region, { kind: 'leaseRevoke', ...lease }, user.accessToken);
+    expect((await db.get(lease.key)).value).toBeNull();
+    region.requireNoCrash();
+  });
+
+  test('saved a backup that restores its issuer, schema and apply record', async () => {
+    const region = await startRegion(deliveryRegion);
+    await runAs(
+      region,
+      operator,
+      `backup restore ${join(fixturePath(fixture), 'backup.jsonl')} --as new --with-access`,
+    );
+    await expectRelease(region, 1);
+  });
+});
