@@ -67,7 +67,7 @@ export type WriteOperation =
       readonly consistent: boolean;
       readonly w?: number;
       readonly message?: string;
-      /** Removes only the writes of other regions, once the cluster is finalized. Its ticket cannot be resolved. */
+      /** Removes only the writes of other regions, from cluster version 0.4. Its ticket cannot be resolved. */
       readonly remoteOnly?: boolean;
     }
   /** A write of any type but the register; WRONG_TYPE if the key is there with another one. */
@@ -153,7 +153,7 @@ export interface Idempotency {
    * `lookup` responds with `refused`, `mark` records a success, and `fail` records `failure`.
    */
   readonly mode: 'write' | 'lookup' | 'mark' | 'fail';
-  /** Present with the mode `fail`. Until the cluster is finalized, a node treats that mode as `lookup`. */
+  /** Present with the mode `fail`. Below cluster version 0.4, a node treats that mode as `lookup`. */
   readonly failure?: FailedCondition | undefined;
 }
 

@@ -35,7 +35,7 @@ export function refusalOfFeatures(
 
 /**
  * Adds `regions`. Drops the fields that the node would reject: without `history` its region records no message, and before 0.4 its
- * cluster is not finalized, which makes `remoteOnly` and `skipSchema` void.
+ * cluster version is 0.3, which makes `remoteOnly` and `skipSchema` void.
  */
 export function withAddedFields(
   message: RequestMessage,

@@ -36,7 +36,7 @@ export function needsFinalization(error: unknown): boolean {
   return error instanceof SkerryError && error.code === 'UPGRADE_FIRST';
 }
 
-/** Reads the status of the first `count` prefixes. Null if the cluster is not finalized. */
+/** Reads the status of the first `count` prefixes. Null below cluster version 0.4. */
 export async function readPrefixes({ database }: RolloutSource, count: number): Promise<PrefixList | null> {
   const db = await database();
   try {

@@ -12,7 +12,7 @@ type SubRequestMessage = Exclude<PlacementMessage, { kind: 'groups' }>;
 export type SubRequest = ClientRequest & {
   /** The receiver runs only the wait stage, and returns an empty key response that may be marked `behind`. */
   readonly waitOnly?: true;
-  /** The removal has been applied, and is repeated for the writes of other regions. Only a finalized node sends this. */
+  /** The removal has been applied, and is repeated for the writes of other regions. Sent from cluster version 0.4. */
   readonly isSecondStep?: true;
 };
 

@@ -144,7 +144,7 @@ export class ReplicaReads {
   }
 
   /**
-   * Repairs this node's view. This needs a finalized cluster: sessions learn of a repaired value through marks, which a
+   * Repairs this node's view. This needs cluster version 0.4: sessions learn of a repaired value through marks, which a
    * 0.3 node would never reach.
    */
   #repair(partition: Partition, { key, copy }: Pick<Newest, 'key' | 'copy'>): void {

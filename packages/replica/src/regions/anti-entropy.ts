@@ -302,7 +302,7 @@ export class AntiEntropy {
 
   #onValues(running: ExchangeProgress, page: Extract<LinkMessage, { kind: 'values' }>): void {
     const { values, positions, fields } = page;
-    // This partition could not store the values' attributes. It repeats the request, and has usually been finalized by
+    // The page may have attributes that this partition cannot store yet. It repeats the request, and has usually been finalized by
     // then.
     if ((fields?.release ?? 0) > this.#partition.state.header.clusterVersion.release) return;
     if (values.length === 0 || values.some(({ key }, index) => key !== running.toFetch[index])) return;

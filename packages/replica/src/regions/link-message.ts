@@ -149,7 +149,7 @@ export type LinkMessage =
       readonly keys: readonly { readonly key: string; readonly digest: Digest }[];
       /** The `after` for the next page, or null on the last page. */
       readonly next: string | null;
-      /** Only a finalized partition sends these. */
+      /** Sent from cluster version 0.4. */
       readonly fields?: PageFields;
     }
   | { readonly kind: 'valuesAsk'; readonly exchange: number; readonly keys: readonly string[] }
@@ -162,7 +162,7 @@ export type LinkMessage =
       readonly exchange: number;
       readonly positions: readonly OriginPosition[];
       readonly values: readonly { readonly key: string; readonly value: Uint8Array | null }[];
-      /** Only a finalized partition sends these, so 0.3 rejects its values. */
+      /** Sent from cluster version 0.4, so 0.3 rejects its values. */
       readonly fields?: PageFields;
     };
 

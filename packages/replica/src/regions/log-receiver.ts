@@ -47,7 +47,7 @@ interface QueuedEntry {
   readonly entry: Uint8Array;
   /** The keys whose values must be decoded to apply the entry; see {@link DecodeBudget}. */
   readonly keys: readonly string[];
-  /** The entry waits until this partition is finalized, because a replica of 0.3 could not apply it. */
+  /** The entry waits until this partition has cluster version 0.4, because a replica of 0.3 could not apply it. */
   readonly hasFields: boolean;
 }
 

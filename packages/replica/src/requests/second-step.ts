@@ -26,7 +26,7 @@ export function isRemoval(operation: Operation): operation is RemovalOperation {
 }
 
 /**
- * True for a delete that runs only its second step. Until the cluster is finalized it is an ordinary delete, as in the
+ * True for a delete that runs only its second step. Below cluster version 0.4 it is an ordinary delete, as in the
  * previous release.
  */
 export function isRemoteOnly({ state }: Partition, operation: RemovalOperation): boolean {

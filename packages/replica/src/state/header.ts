@@ -105,15 +105,15 @@ export interface StateHeader {
   split: SplitState;
   readonly history: HistoryMeta;
   clusterVersion: ClusterVersion;
-  /** Only in partition 0 of a finalized cluster. */
+  /** Only in partition 0 from cluster version 0.4. */
   voters?: VoterRecord | undefined;
   /** The last revision before `history.restoredRevision`. Absent: it is `restoreGap` lower. */
   revisionBeforeRestore?: number | undefined;
-  /** Only in a finalized partition, as is the next field. */
+  /** Only from cluster version 0.4, as is the next field. */
   ahead?: MergedAhead | undefined;
   /** The regions that this state must be compared with, each with the Raft index of the request (`regions/uncompared.ts`). */
   uncompared?: ReadonlyMap<RegionId, number> | undefined;
-  /** The Raft term that `lastDot` belongs to (`regions/skipped-dots.ts`). Only in a finalized partition that knows other regions. */
+  /** The Raft term that `lastDot` belongs to (`regions/skipped-dots.ts`). Only from cluster version 0.4, in a partition that knows other regions. */
   dotTerm?: number | undefined;
 }
 
@@ -262,7 +262,7 @@ const baseVersion = 5;
 const versionWithFeatures = 6;
 /** Adds `extendedMetaLayout`. Only a header with history has this version. */
 const versionWithLaterFacts = 7;
-/** Ends with tagged fields, so it needs no successor. Only a finalized partition has this version. */
+/** Ends with tagged fields, so it needs no successor. Used from cluster version 0.4. */
 const versionWithTags = 8;
 const featureList = list(text);
 

@@ -27,7 +27,7 @@ interface StoredAttempt extends FirstAttempt {
 }
 
 /**
- * The storage that a record frees when it expires. Records from before the finalization have none, and do not count
+ * The storage that a record frees when it expires. Records from before cluster version 0.4 have none, and do not count
  * toward the limit.
  */
 interface Usage {
@@ -53,7 +53,7 @@ export const noEarlierAttempt: CommandResult = { kind: 'refused', value: null, s
 
 /**
  * The results of writes with idempotency keys, by name (`I/NAME`) and by expiry time (`J/TIME/NAME`). A name does not reveal its target
- * key, so both halves of a split keep all records until they expire. A small request can read a large value, so a finalized partition
+ * key, so both halves of a split keep all records until they expire. A small request can read a large value, so from cluster version 0.4 a partition
  * stores each such value once for all results that contain it.
  */
 export class IdempotencyRecords {

@@ -49,7 +49,7 @@ export type CommandResult =
   | { readonly kind: 'compact'; readonly verdict: 'applied' | 'compacted' | 'future'; readonly revision: number }
   | Rejection
   /**
-   * A failed condition that the server evaluated, as recorded under an idempotency key. Only a finalized cluster has
+   * A failed condition that the server evaluated, as recorded under an idempotency key. Only a cluster of version 0.4 or later has
    * this result.
    */
   | { readonly kind: 'conditionFailed'; readonly failure: FailedCondition }

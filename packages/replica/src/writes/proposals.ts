@@ -20,7 +20,7 @@ interface QueuedCommand {
   readonly command: Uint8Array;
   /** The command's kind and ID, or null if it has no ID. */
   readonly head: CommandHead | null;
-  /** The lease mark that the command's batch needs until the cluster is finalized; see {@link Leased}. */
+  /** The lease mark that the command's batch needs below cluster version 0.4; see {@link Leased}. */
   readonly leased: Leased;
   /** The number of the `forward` message that carried the command, or 0. */
   readonly forwardNumber: number;

@@ -202,7 +202,7 @@ describe('the records of a rollout', () => {
   });
 });
 
-it('a role with "report" needs a finalized cluster', async () => {
+it('a role with "report" needs cluster version 0.4', async () => {
   const old = await SecureRegion.start(['a'], { partitions: 1, clusterVersion: '0.3' });
   onTestFinished(() => old.region.stop());
   const { body } = await old.http('PUT /v1/access/roles/web', {

@@ -39,7 +39,7 @@ export interface Sender {
 }
 
 export function needsFinalization(what: string): string {
-  return `${what} need a finalized cluster; upgrade every node, then run skerry upgrade finalize`;
+  return `${what} need cluster version 0.4 or later; upgrade every node, then run skerry upgrade finalize`;
 }
 
 /**

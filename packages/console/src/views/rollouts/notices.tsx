@@ -20,7 +20,8 @@ export function HowToStart({ title }: { readonly title: string }): JSX.Element {
 export function NotFinalized(): JSX.Element {
   return (
     <p class="card">
-      Rollouts need a finalized cluster. When every node runs this release, run: <code>skerry upgrade finalize</code>
+      Rollouts need cluster version 0.4 or later. When every node runs this release, run:{' '}
+      <code>skerry upgrade finalize</code>
     </p>
   );
 }

@@ -59,7 +59,7 @@ export const antiEntropyCommands: ChangeDefinitions<AntiEntropyCommand> = {
       else machine.regions.adopt(adopted);
     },
   },
-  // Only a finalized partition has the header fields that these two commands clear.
+  // Only a partition of cluster version 0.4 or later has the header fields that these two commands clear.
   compared: {
     code: 62,
     fields: { region, index: count },

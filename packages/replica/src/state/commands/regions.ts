@@ -19,7 +19,7 @@ export type RegionCommand =
   /** Stores this region's voter record. Only partition 0 has one. */
   | { readonly kind: 'voterRecord'; readonly record: VoterRecord }
   | ({ readonly kind: 'nextLog' } & NextLog)
-  /** Like `nextLog`, but the leases continue. It needs a finalized cluster. */
+  /** Like `nextLog`, but the leases continue. It needs cluster version 0.4. */
   | ({ readonly kind: 'nextLogKeepingLeases' } & NextLog);
 
 export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {

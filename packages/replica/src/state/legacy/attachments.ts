@@ -6,7 +6,7 @@ import { stamp, text, union } from '../record.ts';
 import type { EntryFields } from '../regions/region-entry.ts';
 
 /*
- * Until the cluster is finalized, a region-log entry carries its note or purge as 0.3 does: as settled dots, one per byte, of a writer
+ * Below cluster version 0.4, a region-log entry carries its note or purge as 0.3 does: as settled dots, one per byte, of a writer
  * that does not exist. Every release adds them to its causal context, where they name no write and take at most 128 ranges.
  */
 

@@ -2,7 +2,7 @@ import { hashText, replicaId, type ReplicaId } from '@skerry/base';
 import type { Value } from '@skerry/crdt';
 
 /*
- * Until the cluster is finalized, a leased value is marked as in 0.3: the `replica` field of its timestamp, which only
+ * Below cluster version 0.4, a leased value is marked as in 0.3: the `replica` field of its timestamp, which only
  * breaks ties, holds a hash of the region log's ID instead of the leader's ID.
  */
 

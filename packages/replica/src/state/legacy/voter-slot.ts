@@ -2,7 +2,7 @@ import { nodeId } from '@skerry/base';
 import type { MemberPlacement, Placement } from '../cluster/placement.ts';
 import type { VoterRecord } from '../regions/voter-record.ts';
 
-/* Until the cluster is finalized, partition 0 stores the voter record as 0.3 does: as JSON in the zone of a reserved member name. */
+/* Below cluster version 0.4, partition 0 stores the voter record as 0.3 does: as JSON in the zone of a reserved member name. */
 
 export const voterRecordSlot: MemberPlacement['node'] = nodeId('skerry.voting-regions');
 

@@ -56,7 +56,7 @@ export interface RegionEntry {
   readonly settled: readonly Dot[];
   /** The write set of the cross-partition transaction that this entry is a part of, if any. */
   readonly whole?: TxnWriteSet | undefined;
-  /** Only a finalized partition writes these, or commits an entry that has them. */
+  /** Only a partition of cluster version 0.4 or later writes these, or commits an entry that has them. */
   readonly fields?: EntryFields | undefined;
 }
 

@@ -217,7 +217,7 @@ export class Values {
     this.#apply(key, op, { current: this.read(key) });
   }
 
-  /** True if a lease will delete the register that is written. Before the finalization, its timestamp shows that instead. */
+  /** True if a lease will delete the register that is written. Below cluster version 0.4, its timestamp shows that instead. */
   #endsWithLease(lease: string | LeaseAttachment | null, current: KeyRecord | null): boolean {
     const { header, leases } = this.#parts;
     const kept = lease === null && current !== null ? this.keptSession(current, current.value) : null;

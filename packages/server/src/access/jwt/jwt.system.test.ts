@@ -228,7 +228,7 @@ test.each<[string, RequestListener]>([
   await expect(fetchKeys({ url: broken.url, audience: 'a' }, new AbortController().signal)).rejects.toThrow(message);
 });
 
-test('issuers need a finalized cluster', async () => {
+test('issuers need cluster version 0.4', async () => {
   const old = await SecureRegion.start(['a'], { clusterVersion: '0.3' });
   onTestFinished(() => old.region.stop());
   const { body } = await old.http('PUT /v1/access/issuers/corp', { body: { url: provider.url, audience: 'skerry' } });
