@@ -124,6 +124,8 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   voterRecord: null,
   removeRemote: null,
   nextLogKeepingLeases: null,
+  exactDelete: null,
+  sessionHorizons: null,
 };
 
 /** The feature that introduced each result that sessions store, or null if 0.1 has it. */

@@ -65,6 +65,7 @@ export { decodePeerFrame, encodePeerFrame } from './turn/peer-frame.ts';
 export type { PeerMessage } from './turn/peer-message.ts';
 export { decodeLinkFrame, type LinkMessage } from './regions/link-message.ts';
 export { CongestionWindow, type Flow } from './turn/congestion-window.ts';
+export type { HousekeepingStall, HousekeepingTask } from './writes/housekeeping-monitor.ts';
 export { orderNumberOf } from './state/leases/lease-order.ts';
 export {
   isForeignLease,

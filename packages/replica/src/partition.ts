@@ -124,7 +124,7 @@ export class Partition implements OfflineCore {
     this.#raft = raft;
     this.#raftTick = turn.schedule.ticks;
     this.config = state.header.config;
-    this.clusterTime = new ClusterTime(state.header.clusterMs, turn.now.monoMs);
+    this.clusterTime = new ClusterTime(this.regionState.time.initialReading(id, state), turn.now.monoMs);
     this.appliedDurable = state.applied;
     this.split = new PartitionSplit(this);
     clock.observe(this.state.header.clock);
@@ -469,12 +469,12 @@ export class Partition implements OfflineCore {
       this.links.outbound.commitTimes.resetIfReplaced(this.state);
       const batch = this.state.apply(entry.index, entry.term, decoded, entry.data);
       this.links.outbound.commitTimes.recordBatch(this.state, decoded.wallMs);
-      if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands);
+      if (this.isLeader) this.proposals.onApplied(entry.index, decoded.commands, batch.results);
       this.clock.observe(this.state.header.clock);
       this.turn.versions.raise(this.state.header.clusterVersion);
       // An earlier leader's entry also resets the cluster time of a new leader, whose own count may have run ahead.
-      if (!this.isLeader || entry.term < this.currentTerm)
-        this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
+      if (this.isLeader && entry.term === this.currentTerm) this.clusterTime.appliedOwn(entry.index);
+      else this.#continueTimeFromState();
       for (const { id, result } of batch.results) this.writes.onApplied(id, result);
       for (const { dot } of batch.settled) this.#settle(dot);
       // Anti-entropy, which ends with `adopt`, can bring writes that other regions received before this region lost its
@@ -486,6 +486,24 @@ export class Partition implements OfflineCore {
     } else this.state.skip(entry.index, entry.term, config);
     if (config !== null) this.#setConfig(config);
     return !this.split.isDue;
+  }
+
+  #continueTimeFromState(): void {
+    const { applied: index, clusterMs } = this.state.header;
+    this.clusterTime.applied({ index, clusterMs }, this.turn.now.monoMs);
+  }
+
+  /**
+   * A new leader proposes before it has applied its whole log. It continues from the last such entry, whose leader may have
+   * counted less idle time. Otherwise a lease that this entry grants would expire early.
+   */
+  #continueTimeFromLog(): void {
+    const { log, state, clusterTime, turn } = this;
+    for (let index = log.lastIndex(); index > state.applied && !clusterTime.covers(index); index--) {
+      const [entry] = log.entries(logIndex(index), logIndex(index + 1), Number.POSITIVE_INFINITY);
+      if (entry?.kind === 'normal')
+        return clusterTime.reset(Math.max(state.header.clusterMs, decodeBatch(entry.data).clusterMs), turn.now.monoMs);
+    }
   }
 
   /** Releases the pending write, whose outcome is now decided, and resumes the requests that wait for it. */
@@ -514,6 +532,7 @@ export class Partition implements OfflineCore {
     }
     if (!wasLeader && isLeader) {
       this.#ledTerm = this.raft.status().term;
+      this.#continueTimeFromLog();
       this.proposals.onElected();
       this.links.onElected();
     }
@@ -574,13 +593,13 @@ export class Partition implements OfflineCore {
     const hadState = this.hasState;
     this.#openState({ config: snapshot.config, applied: snapshot.index, term: snapshot.term });
     this.state.startFeed();
+    // Otherwise this node, if elected, would continue from its older cluster time, and leases would expire late.
+    this.#continueTimeFromState();
     this.turn.versions.raise(this.state.header.clusterVersion);
     // Save in the same batch, so that a restart does not mistake the sender's feed (the changes that watches read) for
     // this node's.
     this.#host.saveState();
     this.clock.observe(this.state.header.clock);
-    // Otherwise this node, if elected, would continue from its older cluster time, and leases would expire late.
-    this.clusterTime.applied(this.state.header.clusterMs, this.turn.now.monoMs);
     this.#setConfig(snapshot.config);
     // Handle a missed split first, because a write that is settled in this half may still be pending in the other.
     if (this.slice.modulus > this.turn.slices.of(this.id).modulus) this.#events.onMissedSplit(this, hadState);

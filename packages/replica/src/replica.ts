@@ -41,6 +41,7 @@ import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import { RegionState } from './group/region-state.ts';
 import { PeerRequests } from './turn/peer-requests.ts';
 import { releaseOf } from './turn/announcement.ts';
+import type { HousekeepingStall } from './writes/housekeeping-monitor.ts';
 import type { Release } from './state/cluster-version.ts';
 
 /**
@@ -224,7 +225,10 @@ export class Replica {
         this.#saveState();
         this.#admin.membersChanged();
       },
-      onTopology: () => this.#admin.topologyChanged(),
+      onTopology: () => {
+        this.#admin.topologyChanged();
+        this.#host.regionState.time.onTopologyChanged();
+      },
     };
     return new Partition({ id, turn: this.#turn, clock: this.#clock, host: this.#host, events });
   }
@@ -286,6 +290,7 @@ export class Replica {
       this.#turn.roundTrips.recordSample(from, message.sentMs);
       return this.#turn.clocks.onResponse(from, message);
     }
+    if (message.kind === 'times') return this.#host.regionState.time.receive(message);
     if (message.kind === 'epoch') return this.#turn.epoch.adopt(message.epoch);
     if (message.kind === 'relay' && isVoterFrame(message.frame))
       return this.#voters.messenger.receive(message.region, message.frame, message.note);
@@ -339,6 +344,7 @@ export class Replica {
     for (const partition of this.#partitions) partition.peerUp(node);
     this.#places.peerUp();
     this.#turn.epoch.announce(this.#admin.members);
+    this.#host.regionState.time.sendTo([node]);
     this.#regions.synchronization.peerUp(node);
   }
 
@@ -436,6 +442,11 @@ export class Replica {
     return placementWarnings(this.#places.table, this.#admin.members);
   }
 
+  /** The background work that is due but makes no progress, in the partitions that this node leads. */
+  housekeepingStalls(): HousekeepingStall[] {
+    return this.#partitions.flatMap(({ proposals }) => proposals.housekeeping.stalls);
+  }
+
   /** The conflicts recorded since the node started, by reason and pair of regions. */
   conflictCounts(): readonly ConflictTotal[] {
     return Array.from(this.#conflicts.values(), (total) => ({ ...total }));
@@ -486,6 +497,9 @@ export class Replica {
     for (let id = 0; id < this.#partitions.length; id++)
       if (schedule.isTickDue(id as PartitionId)) (this.#partitions[id] as Partition).tick();
     this.#turn.clocks.tick();
+    const { time } = this.#host.regionState;
+    time.tick();
+    if (time.isSaveDue) this.#saveState();
     this.#turn.runDeadlines();
     this.#admin.tick();
     this.#gossipMembership.tick(this.#admin.members);
@@ -588,13 +602,10 @@ export class Replica {
     return hasNoEffects(effects) ? null : effects;
   }
 
-  /**
-   * This node's estimate of the region's cluster time in milliseconds (Raft thesis, section 6.3). Client IDs take their
-   * creation time from it, because sessions expire by cluster time.
-   */
+  /** The region time in milliseconds (`group/region-time.ts`). Client IDs take their creation time from it. */
   clusterNowMs(now: Now): number {
     this.#turn.now = now;
-    return this.#host.regionState.clusterMs();
+    return this.#host.regionState.time.nowMs();
   }
 
   /** The time since this node applied a consistent write of another node's client in an initial partition, or in any if null. */
@@ -683,6 +694,7 @@ export class Replica {
   #saveState(): void {
     this.#saveSchedule.recordSave(this.#turn.now.monoMs);
     for (const { state } of this.#partitions) state.save();
+    this.#host.regionState.time.save();
     this.#turn.store.saveDeferred();
     for (const partition of this.#partitions) {
       const { applied } = partition.state;

@@ -6,6 +6,8 @@ export function partitionMetrics(
 ): Readonly<Record<string, number>> & { readonly region_frames_malformed_total: number } {
   const sum = (of: (partition: Partition) => number): number =>
     partitions.reduce((total, partition) => total + of(partition), 0);
+  const maxSeconds = (ms: readonly number[]): number => Math.max(0, ...ms) / 1_000;
+  const monitors = partitions.map(({ proposals }) => proposals.housekeeping);
   return {
     pending_writes: sum(({ pending }) => pending.count),
     writes_waiting: sum(({ writes }) => writes.waitingCount),
@@ -19,6 +21,8 @@ export function partitionMetrics(
     ),
     raft_log_bytes: sum(({ counts }) => counts.logBytes),
     history_bytes: sum(({ state }) => state.header.history.bytes),
+    lease_overdue_seconds: maxSeconds(monitors.map(({ leaseOverdueMs }) => leaseOverdueMs)),
+    housekeeping_stalled_seconds: maxSeconds(monitors.flatMap(({ stalls }) => stalls.map(({ forMs }) => forMs))),
     applied_entries_total: sum(({ state }) => state.applied),
     conflicts_total: sum(({ state }) => state.header.conflicts.next),
     receipts_settled_total: sum(({ state }) => state.header.receipts.next),

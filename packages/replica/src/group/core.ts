@@ -64,6 +64,8 @@ export interface ProposalQueue {
   proposeOwn(command: Command): void;
   /** Proposes several of the leader's own commands in one entry. Returns false if Raft rejected the entry. */
   proposeTogether(commands: readonly Command[]): boolean;
+  /** The time that the next entry will carry. */
+  clusterMs(): number;
   /** True if writes are blocked until the region has started a new region log. */
   readonly isLogRestored: boolean;
 }

@@ -2,30 +2,26 @@ import type { RegionId } from '@skerry/base';
 import type { StateHeader } from '../state/header.ts';
 import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
-import type { StateMachine } from '../state/state-machine.ts';
 import type { Turn } from '../turn/turn.ts';
-import type { ClusterTime } from './cluster-time.ts';
+import { RegionTime, type TimedPartition } from './region-time.ts';
 import type { MemberRelease } from '../turn/announcement.ts';
-
-interface Hosted {
-  readonly state: StateMachine;
-  readonly clusterTime: ClusterTime;
-}
 
 /** The state of the whole region, as this node has applied it. Partition 0 records it, and the other partitions follow. */
 export class RegionState {
+  readonly time: RegionTime;
   readonly #turn: Turn;
-  readonly #partitions: readonly Hosted[];
+  readonly #partitions: readonly TimedPartition[];
 
   /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
-  constructor(turn: Turn, partitions: readonly Hosted[]) {
+  constructor(turn: Turn, partitions: readonly TimedPartition[]) {
     this.#turn = turn;
     this.#partitions = partitions;
+    this.time = new RegionTime(turn, partitions);
   }
 
   /** The header of partition 0. */
   get header(): Readonly<StateHeader> {
-    return (this.#partitions[0] as Hosted).state.header;
+    return (this.#partitions[0] as TimedPartition).state.header;
   }
 
   /** The other regions. */
@@ -42,7 +38,7 @@ export class RegionState {
 
   /** The region's members with their releases. A new region has only its voters, until it has recorded them. */
   memberReleases(): MemberRelease[] {
-    const { state } = this.#partitions[0] as Hosted;
+    const { state } = this.#partitions[0] as TimedPartition;
     const { options, versions } = this.#turn;
     const names = new Set([...state.members.all().map(({ node }) => node), ...state.header.config.voters]);
     return Array.from(names, (node) => {
@@ -59,11 +55,5 @@ export class RegionState {
   get wantsHistory(): boolean {
     const { generation, isEnabled } = this.history;
     return generation > 0 ? isEnabled : this.#turn.historyDefault.wantsHistory;
-  }
-
-  /** The highest cluster time among the partitions. */
-  clusterMs(): number {
-    const { monoMs } = this.#turn.now;
-    return Math.max(0, ...this.#partitions.map(({ clusterTime }) => clusterTime.at(monoMs)));
   }
 }

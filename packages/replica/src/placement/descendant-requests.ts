@@ -8,6 +8,10 @@ import { leaseKeysIn, withLeaseKeys } from '../writes/lease-keys.ts';
 import type { RequestForwarder } from './request-forwarder.ts';
 import { placeholderKey } from './scope.ts';
 
+/** The pauses before an order is forwarded again, after a descendant took its ID for an expired one. */
+const retryMsMin = 20;
+const retryMsMax = 5_000;
+
 type AnswerWithOrder = Answer & { readonly order: LeaseOrder };
 
 /**
@@ -32,8 +36,10 @@ function hasOrder(answer: Answer): answer is AnswerWithOrder {
 export class DescendantRequests {
   readonly #turn: Turn;
   readonly #forwarder: RequestForwarder;
+  readonly #regionMs: () => number;
 
-  constructor(turn: Turn, forwarder: RequestForwarder) {
+  constructor(turn: Turn, forwarder: RequestForwarder, regionMs: () => number) {
+    this.#regionMs = regionMs;
     this.#turn = turn;
     this.#forwarder = forwarder;
   }
@@ -55,15 +61,19 @@ export class DescendantRequests {
    */
   #forwardOrder({ order, ...answer }: AnswerWithOrder, { request, partitions, responder, startMs }: Call): void {
     const { options } = this.#turn;
-    const { lease, ttlMs } = order;
     const [root = 0, ...others] = partitions;
-    const key = placeholderKey;
-    const orderRequest: ClientRequest = {
-      operation: ttlMs === 0 ? { kind: 'leaseRevoke', lease, key } : { kind: 'leaseGrant', lease, key, ttlMs },
-      id: { ...leaseOrderId(order), retry: true },
-      timeoutMs: null,
+    const { sessionIdleMs } = options.timing;
+    const send = (attempt: number): void => {
+      // After a refusal, the leaders' retention may be shorter than this node's, so only the current time is safe.
+      const times = { regionMs: this.#regionMs(), sessionIdleMs: attempt === 0 ? sessionIdleMs : 1 };
+      this.#askAll(others, { request: orderRequest(order, times), isWanted: responder.isOpen }, (result) => {
+        if (outcomeOf(result) !== 'SESSION_EXPIRED') return responder.answer(answer);
+        this.#turn.at(this.#turn.now.monoMs + Math.min(retryMsMax, retryMsMin * 2 ** attempt), () => {
+          if (responder.isOpen()) send(attempt + 1);
+        });
+      });
     };
-    this.#askAll(others, { request: orderRequest, isWanted: responder.isOpen }, () => responder.answer(answer));
+    send(0);
     const { operation, id, timeoutMs } = request;
     const name = operation.kind === 'resolve' ? parseTicket(operation.ticket) : id;
     if (timeoutMs === null || name == null) return;
@@ -103,6 +113,16 @@ interface Call {
   readonly partitions: readonly PartitionId[];
   readonly responder: Responder;
   readonly startMs: number;
+}
+
+function orderRequest(order: LeaseOrder, times: Parameters<typeof leaseOrderId>[1]): ClientRequest {
+  const { lease, ttlMs } = order;
+  const key = placeholderKey;
+  return {
+    operation: ttlMs === 0 ? { kind: 'leaseRevoke', lease, key } : { kind: 'leaseGrant', lease, key, ttlMs },
+    id: { ...leaseOrderId(order, times), retry: true },
+    timeoutMs: null,
+  };
 }
 
 function isFinalOutcome(answer: Answer): boolean {

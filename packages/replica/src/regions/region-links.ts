@@ -471,7 +471,7 @@ export class RegionLinks {
         ? [{ origin, until: first + Math.ceil((applied + 1 - first) * (1 - (0.8 * regionLogBytesMax) / bytes)) }]
         : [],
     );
-    if (reports.length > 0 || cuts.length > 0 || state.regions.canTrim())
+    if (reports.length > 0 || cuts.length > 0 || state.regions.firstTrimmable() !== null)
       proposals.proposeOwn({ kind: 'retain', reports, cuts });
   }
 }

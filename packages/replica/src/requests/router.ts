@@ -81,7 +81,9 @@ export class RequestRouter {
     });
     this.#waitStage = new WaitStage(turn, { partitions, places, forwarder, keyReads, proceed });
     this.#serveStage = new ServeStage(turn, parts, (responder) => this.#historyStatus(responder));
-    this.#descendants = new DescendantRequests(turn, forwarder);
+    this.#descendants = new DescendantRequests(turn, forwarder, () =>
+      (partitions[0] as Partition).regionState.time.nowMs(),
+    );
     this.#localVisibility = new LocalVisibility(turn, partitions, places);
     this.#laggingWatches = new LaggingWatches({
       wait: (open, isOpen, done) => this.#waitForWatch(open, isOpen, done),

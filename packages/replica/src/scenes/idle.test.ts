@@ -63,7 +63,7 @@ test('an idle leader does not scan its storage for expired records every second'
   const world = idleWorld(1);
   world.run(2_000);
   const [partition] = world.replica(world.awaitLeader()).partitionsForTests;
-  const scans = vi.spyOn((partition as Partition).state.sessions, 'isAnyIdle');
+  const scans = vi.spyOn((partition as Partition).state.sessions, 'firstIdle');
   world.run(3_000);
   expect(scans).not.toHaveBeenCalled();
 });

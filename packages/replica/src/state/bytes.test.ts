@@ -270,6 +270,26 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   newLog: [{ kind: 'newLog', ended: replicaId(21), at: stamp(7) }],
   nextLog: [{ kind: 'nextLog', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
   nextLogKeepingLeases: [{ kind: 'nextLogKeepingLeases', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
+  exactDelete: [
+    {
+      kind: 'exactDelete',
+      write: { key: 'k', op: written({ type: 'register', value: text('v') }), base: stamp(7), baseDeleted: false },
+    },
+  ],
+  sessionHorizons: [
+    {
+      kind: 'sessionHorizons',
+      regionMs: 5_000,
+      retention: {
+        sessionIdleMs: 1,
+        sessionIdleQuorumlessMs: 2,
+        receiptCountMax: 3,
+        ledgerCountMax: 4,
+        ledgerAgeMs: 5,
+        tombstoneKeepMs: 6,
+      },
+    },
+  ],
   program: [
     { kind: 'program', id, steps: [{ kind: 'put', key: 'k', value: text('v') }] },
     {

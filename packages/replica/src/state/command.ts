@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter, DecodeError, Slab, type ClientId } from '@skerr
 import { decodeDot, isRegisterOperation, type Dot } from '@skerry/crdt';
 import { commandId } from './command-id.ts';
 import { antiEntropyCommands, type AntiEntropyCommand } from './commands/exchange.ts';
+import { exactDeleteCommands, type ExactDeleteCommand } from './commands/exact-delete.ts';
 import { expireCommands, type ExpireCommand } from './commands/expire.ts';
 import { finalizeCommands, type FinalizeCommand } from './commands/finalize.ts';
 import { historyCommands, purgeCommands, type HistoryCommand, type PurgeCommand } from './commands/history.ts';
@@ -36,6 +37,7 @@ export type ClientCommand =
 /** All other commands that change the state. */
 type InternalCommand =
   | PromoteCommand
+  | ExactDeleteCommand
   | ExpireCommand
   | MemberCommand
   | RegionCommand
@@ -60,6 +62,7 @@ const types: WriteDefinitions<ClientCommand> & ChangeDefinitions<InternalCommand
   ...programCommands,
   ...leaseCommands,
   ...promoteCommands,
+  ...exactDeleteCommands,
   ...expireCommands,
   ...memberCommands,
   ...crossRegionCommands,

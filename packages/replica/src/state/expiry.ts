@@ -1,4 +1,6 @@
 import { clientId } from '@skerry/base';
+import { isAtLeast } from './cluster-version.ts';
+import type { StateHeader } from './header.ts';
 import { endLease } from './leases/ending.ts';
 import type { Machine } from './machine.ts';
 import { locksToEndLease } from './transactions/locks.ts';
@@ -6,6 +8,7 @@ import { locksToEndLease } from './transactions/locks.ts';
 import type { Retention } from './retention.ts';
 import { decodeConflict } from './values/ledger.ts';
 import type { CommandResult } from './result.ts';
+import { sessionCreatedMs } from './sessions.ts';
 
 /** The most records of one kind that one command expires. The leader proposes another command soon for the rest. */
 const expireCountMax = 2_048;
@@ -13,6 +16,9 @@ const expireCountMax = 2_048;
  * Receipts have a higher limit, because they are deleted a page at a time and quorum-less writes have the highest rate.
  */
 const expireReceiptsMax = 131_072;
+
+/** A session stores its last activity in 48 bits, and a client can put any such time into its ID. */
+const lastActiveMsMax = 2 ** 48 - 1;
 
 /** Removes expired leases, lock delays, client sessions, idempotency keys, receipts, conflicts and tombstones. */
 export function expire(state: Machine, retention: Retention): void {
@@ -48,31 +54,46 @@ export function expire(state: Machine, retention: Retention): void {
 
 /**
  * An unknown session that was created less than this long after the idle horizon may still have expired. Activity is
- * recorded only in coarse steps, and a session's creation time comes from the partition whose cluster time is furthest
- * ahead.
+ * recorded only in coarse steps, and a session's creation time is the region time, which can be ahead of
+ * the partition's.
  */
 function sessionCreationMarginMs(idleMs: number): number {
   return Math.min(600_000, Math.floor(idleMs / 2));
 }
 
-function expireSessions(state: Machine, retention: Retention): void {
-  const { header, store } = state;
-  const horizonMs = header.clusterMs - retention.sessionIdleMs;
-  const quorumlessHorizonMs = header.clusterMs - retention.sessionIdleQuorumlessMs;
-  header.sessionHorizonMs = Math.max(
-    header.sessionHorizonMs,
-    horizonMs + sessionCreationMarginMs(retention.sessionIdleMs),
-  );
+/** From now on, rejects the unknown client IDs that are old enough at `nowMs` for their sessions to have expired. */
+export function raiseSessionHorizons(header: StateHeader, nowMs: number, retention: Retention): void {
+  const horizonMs = (idleMs: number): number => nowMs - idleMs + sessionCreationMarginMs(idleMs);
+  header.sessionHorizonMs = Math.max(header.sessionHorizonMs, horizonMs(retention.sessionIdleMs));
   header.sessionQuorumlessHorizonMs = Math.max(
     header.sessionQuorumlessHorizonMs,
-    quorumlessHorizonMs + sessionCreationMarginMs(retention.sessionIdleQuorumlessMs),
+    horizonMs(retention.sessionIdleQuorumlessMs),
   );
-  for (const range of state.sessions.idleRanges(horizonMs, quorumlessHorizonMs)) {
+}
+
+function expireSessions({ header, store, sessions }: Machine, retention: Retention): void {
+  const { clusterMs } = header;
+  const { sessionIdleMs, sessionIdleQuorumlessMs } = retention;
+  raiseSessionHorizons(header, clusterMs, retention);
+  for (const range of sessions.idleRanges(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs)) {
     for (const { key } of [...store.scan({ ...range, limit: expireCountMax })]) {
       const client = clientId(key.slice(-32));
-      const session = state.sessions.find(client);
-      if (session === null) store.deferDelete(key);
-      else state.sessions.remove(client, session);
+      const session = sessions.find(client);
+      if (session === null) {
+        store.deferDelete(key);
+        continue;
+      }
+      const idleMs = session.quorumless ? sessionIdleQuorumlessMs : sessionIdleMs;
+      const horizonMs = session.quorumless ? header.sessionQuorumlessHorizonMs : header.sessionHorizonMs;
+      const aheadMs = sessionCreatedMs(client) - horizonMs;
+      // The session stays until the horizon has passed its ID, which would otherwise be mistaken for a new one.
+      if (aheadMs < 0 || !isAtLeast(header.clusterVersion, 5)) sessions.remove(client, session);
+      else
+        sessions.setLastActive(
+          client,
+          session,
+          Math.min(lastActiveMsMax, clusterMs - idleMs + aheadMs + sessionCreationMarginMs(idleMs)),
+        );
     }
   }
 }

@@ -144,8 +144,14 @@ export class IdempotencyRecords {
     if (this.#nextExpiryMs !== null) this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiresMs);
   }
 
+  /** The index key of the first record that has expired by `clusterMs`, or null if there is none. */
+  firstExpired(clusterMs: number): string | null {
+    const [first] = this.#hasExpired(clusterMs) ? this.#store.scan({ ...this.#byExpiry, limit: 1 }) : [];
+    return first?.key ?? null;
+  }
+
   /** Cheap enough for every tick: it reads storage only after records have expired. */
-  hasExpired(clusterMs: number): boolean {
+  #hasExpired(clusterMs: number): boolean {
     if (this.#nextExpiryMs === null) {
       const [first] = this.#store.scan({ ...this.#byExpiry, limit: 1 });
       const time = first?.key.slice(this.#byExpiry.from.length).slice(0, timeDigits);
@@ -157,7 +163,7 @@ export class IdempotencyRecords {
   /** Deletes up to `limit` expired records. */
   expire(limit: number): void {
     const { clusterMs } = this.#header;
-    if (!this.hasExpired(clusterMs)) return;
+    if (!this.#hasExpired(clusterMs)) return;
     const { from } = this.#byExpiry;
     const expired = Array.from(
       this.#store.scan({ from, to: this.#expiryKey(clusterMs + 1), limit }),

@@ -38,6 +38,7 @@ export function lockRequestOf(machine: Machine, command: Command): LockRequest |
     case 'program':
       return null;
     case 'promote':
+    case 'exactDelete':
       return { name: dotToText(command.write.op.dot), touch: { writes: [command.write.key], reads: [] } };
     case 'leaseRevoke':
     case 'leaseDrain':

@@ -117,10 +117,8 @@ export class Sessions {
     return session;
   }
 
-  create(client: ClientId, { clusterMs, revived }: { clusterMs: number; revived: boolean }): Session {
-    // Cluster time can go back when all nodes restart, by the amount that was not yet logged. A session must not expire
-    // before its own creation time, or it would be mistaken for a new one.
-    const session = emptySession(Math.max(clusterMs, sessionCreatedMs(client)));
+  create(client: ClientId, { lastActiveMs, revived }: { lastActiveMs: number; revived: boolean }): Session {
+    const session = emptySession(lastActiveMs);
     session.revived = revived;
     this.#store.defer(this.#activityKey(client, session), new Uint8Array(0));
     this.#cached.set(client, session);
@@ -136,14 +134,17 @@ export class Sessions {
     session: Session,
     { clusterMs, answeredBelow }: { clusterMs: number; answeredBelow: number },
   ): void {
-    if (clusterMs >= session.lastActiveMs + activeStepMs) {
-      this.#store.deferDelete(this.#activityKey(client, session));
-      session.lastActiveMs = clusterMs;
-      this.#store.defer(this.#activityKey(client, session), new Uint8Array(0));
-    }
+    if (clusterMs >= session.lastActiveMs + activeStepMs) this.setLastActive(client, session, clusterMs);
     if (answeredBelow > session.answeredBelow) this.#dropAcknowledged(client, session, answeredBelow);
     if (this.#archive !== null && session.done.rangeCount > rangesMax)
       this.#archiveOldSequences(client, session, this.#archive);
+    this.#markDirty(client, session);
+  }
+
+  setLastActive(client: ClientId, session: Session, clusterMs: number): void {
+    this.#store.deferDelete(this.#activityKey(client, session));
+    session.lastActiveMs = clusterMs;
+    this.#store.defer(this.#activityKey(client, session), new Uint8Array(0));
     this.#markDirty(client, session);
   }
 
@@ -201,11 +202,11 @@ export class Sessions {
     this.#dirty.delete(client);
   }
 
-  /** True if a session was last active before its horizon. */
-  isAnyIdle(horizonMs: number, quorumlessHorizonMs: number): boolean {
-    return this.idleRanges(horizonMs, quorumlessHorizonMs).some(
-      (range) => [...this.#store.scan({ ...range, limit: 1 })].length > 0,
-    );
+  /** The index key of the first session that was last active before its horizon, or null if there is none. */
+  firstIdle(horizonMs: number, quorumlessHorizonMs: number): string | null {
+    for (const range of this.idleRanges(horizonMs, quorumlessHorizonMs))
+      for (const { key } of this.#store.scan({ ...range, limit: 1 })) return key;
+    return null;
   }
 
   /** The storage ranges of the index records of idle sessions. Each key ends with the client ID. */
@@ -295,7 +296,7 @@ export class Sessions {
 }
 
 /**
- * The session's creation time, from the first 48 bits of the client ID. The client uses the cluster time that a node
+ * The session's creation time, from the first 48 bits of the client ID. The client uses the region time that a node
  * reported when it connected.
  */
 export function sessionCreatedMs(client: ClientId): number {

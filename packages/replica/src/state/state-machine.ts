@@ -1,8 +1,17 @@
-import { assert, ByteReader, type NodeId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
+import {
+  assert,
+  ByteReader,
+  type ClientId,
+  type NodeId,
+  type PartitionId,
+  type RegionId,
+  type ReplicaId,
+} from '@skerry/base';
 import type { ConfigState } from '@skerry/raft';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import type { Batch } from './batch.ts';
+import { isAtLeast } from './cluster-version.ts';
 import {
   commandBytes,
   decodeCommand,
@@ -295,7 +304,7 @@ export class StateMachine implements Machine {
     if (session === null) {
       if (sessionCreatedMs(id.client) < horizonMs) return null;
       const revived = sessionCreatedMs(id.client) < this.header.sessionHorizonMs;
-      session = this.sessions.create(id.client, { clusterMs, revived });
+      session = this.#createSession(id.client, revived);
     }
     this.sessions.touch(id.client, session, { clusterMs, answeredBelow: id.answeredBelow });
     return session;
@@ -303,9 +312,19 @@ export class StateMachine implements Machine {
 
   internalSessionOf({ client, answeredBelow }: CommandId): Session {
     const { clusterMs } = this.header;
-    const session = this.sessions.find(client) ?? this.sessions.create(client, { clusterMs, revived: false });
+    const session = this.sessions.find(client) ?? this.#createSession(client, false);
     this.sessions.touch(client, session, { clusterMs, answeredBelow });
     return session;
+  }
+
+  /**
+   * A session must not expire before the horizon has passed its ID, which can be ahead of the cluster time. Before cluster
+   * version 0.5, it therefore counts as active until the ID's time. From then on, `expiry.ts` checks the horizon itself.
+   */
+  #createSession(client: ClientId, revived: boolean): Session {
+    const { clusterMs, clusterVersion } = this.header;
+    const lastActiveMs = isAtLeast(clusterVersion, 5) ? clusterMs : Math.max(clusterMs, sessionCreatedMs(client));
+    return this.sessions.create(client, { lastActiveMs, revived });
   }
 
   /** The cluster time of the oldest record in the conflict ledger; infinity if the ledger is empty. */

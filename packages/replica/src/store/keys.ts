@@ -13,6 +13,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `m/synchronized`: whether the region has synchronized with another one, as far as this node knows
  * - `m/restored`, `m/survivor`: the last recovery, from a backup or as a sole survivor
  * - `m/history`: present if this node founded its region with history
+ * - `m/times`: the node's estimates of the cluster times, which include idle time
  * - `m/slices`: after a split, the hash range of each partition, as far as this node knows
  *
  * Each partition:
@@ -64,6 +65,7 @@ export const restoredKey = 'm/restored';
 /** Present if the last recovery was that of a sole survivor. */
 export const survivorKey = 'm/survivor';
 export const historyDefaultKey = 'm/history';
+export const timesKey = 'm/times';
 export const slicesKey = 'm/slices';
 
 /** The keys of one kind of state record share this many characters (`s/PPPP/G/k`). */

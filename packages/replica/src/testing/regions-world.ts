@@ -194,6 +194,11 @@ export class RegionsWorld {
     while (this.#nowMs < end) this.step();
   }
 
+  /** Advances the clocks of all regions without running any turns. */
+  skip(ms: number): void {
+    for (const world of this.#worlds.values()) world.skip(ms);
+  }
+
   step(): void {
     this.#nowMs++;
     const due = this.#inFlight.filter(({ atMs }) => atMs <= this.#nowMs);

@@ -297,6 +297,7 @@ export class World {
     {
       timeoutMs = null,
       client = 'a',
+      clientId: id = this.clientOf(client),
       sequence,
       retry = false,
       answeredBelow = 0,
@@ -307,6 +308,8 @@ export class World {
     }: {
       timeoutMs?: number | null;
       client?: string;
+      /** The default is derived from `client`. */
+      clientId?: ClientId;
       sequence?: number;
       retry?: boolean;
       answeredBelow?: number;
@@ -319,7 +322,6 @@ export class World {
     const handle = this.#nextHandle++;
     const call = new Call(handle);
     this.#calls.set(handle, call);
-    const id = this.clientOf(client);
     const next = sequence ?? (this.#sequences.get(client) ?? 0) + 1;
     this.#sequences.set(client, Math.max(next, this.#sequences.get(client) ?? 0));
     const machine = this.#machine(name);

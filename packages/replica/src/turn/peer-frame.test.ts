@@ -36,6 +36,7 @@ const frames = [
   [{ kind: 'transfer', partition, to: 'n2' }, '0109010201026e32'],
   [{ kind: 'peerState', storageFull: true }, '010a01'],
   [{ kind: 'relay', partition, region: 'r1', frame: Uint8Array.of(9), note: true }, '010b0102027231010901'],
+  [{ kind: 'times', epoch: 1, leadMs: 2, partitions: [{ partition, index: 3, clusterMs: 4 }] }, '013401020101020304'],
   [{ kind: 'clockAsk', sentMs: 1 }, '010c01'],
   [{ kind: 'clock', sentMs: 1, wallMs: 2 }, '010d0102'],
   [{ kind: 'readAsk', partition, ask: 1, key: 'k' }, '010e010201016b'],

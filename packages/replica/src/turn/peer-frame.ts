@@ -26,6 +26,7 @@ import { positionsLayout } from '../state/regions/region-record.ts';
 import type { ReplicaValue, PeerMessage } from './peer-message.ts';
 import { partition, placementMessages } from './placement-message.ts';
 import { progressMessages } from './progress-message.ts';
+import { timeReportFields } from './time-report.ts';
 import { announcementLayout } from './announcement.ts';
 
 const message: Field<Message> = { write: encodeMessage, read: decodeMessage };
@@ -83,6 +84,7 @@ const layout: Field<readonly PeerMessage[]> = list(
     settled: [24, { partition, dots }],
     epoch: [50, { epoch: count }],
     announcement: [51, { fields: announcementLayout }],
+    times: [52, { epoch: count, ...timeReportFields }],
     gossip: [25, { message: { write: encodeGossip, read: decodeGossip } }],
     unreached: [26, { members: list(node) }],
   }),

@@ -6,6 +6,7 @@ import type { Positions } from '../state/regions/region-record.ts';
 import type { PendingWrite } from '../state/promotion/pending-write.ts';
 import type { PlacementMessage } from './placement-message.ts';
 import type { ProgressMessage } from './progress-message.ts';
+import type { TimeReport } from './time-report.ts';
 import type { Announcement } from './announcement.ts';
 
 /** A key's committed value at one replica. */
@@ -137,6 +138,8 @@ export type PeerMessage =
   | { readonly kind: 'announcement'; readonly fields: Announcement }
   /** See `Epoch`. */
   | { readonly kind: 'epoch'; readonly epoch: number }
+  /** Only between nodes of 0.5 and later. */
+  | ({ readonly kind: 'times'; readonly epoch: number } & TimeReport)
   /** The members to which the sender has no connection. */
   | { readonly kind: 'unreached'; readonly members: readonly NodeId[] }
   | { readonly kind: 'gossip'; readonly message: GossipMessage }

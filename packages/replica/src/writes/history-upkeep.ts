@@ -1,6 +1,7 @@
 import type { PartitionCore } from '../group/core.ts';
 import type { Command } from '../state/command.ts';
-import { needsUpkeep } from '../state/history/trimming.ts';
+import { firstDue } from './due-work.ts';
+import { StallBackoff } from './stall-backoff.ts';
 
 const retryMs = 1_000;
 const backlogPauseMs = 10;
@@ -9,6 +10,7 @@ const backlogPauseMs = 10;
 export class HistoryUpkeep {
   readonly #partition: PartitionCore;
   readonly #propose: (command: Command) => boolean;
+  readonly #backoff = new StallBackoff();
   #nextMs = Number.NEGATIVE_INFINITY;
   /** The generation of the last proposed `historySwitch`. A newer switch does not wait for `#nextMs`. */
   #generation = 0;
@@ -22,9 +24,11 @@ export class HistoryUpkeep {
   proposeIfDue(): void {
     const { monoMs } = this.#partition.turn.now;
     const command = this.#nextCommand();
-    if (command === null) return;
+    if (command === null) return this.#backoff.reset();
     const generation = command.kind === 'historySwitch' ? command.generation : this.#generation;
-    if ((monoMs < this.#nextMs && generation === this.#generation) || !this.#propose(command)) return;
+    if (monoMs < this.#nextMs && generation === this.#generation) return;
+    const work = JSON.stringify([command, firstDue.history(this.#partition, this.#partition.proposals.clusterMs())]);
+    if (!this.#backoff.tryAttempt(work, monoMs) || !this.#propose(command)) return;
     this.#nextMs = monoMs + retryMs;
     this.#generation = generation;
   }
@@ -35,12 +39,12 @@ export class HistoryUpkeep {
    */
   onApplied(): void {
     const { state, turn } = this.#partition;
-    const horizonMs = state.header.clusterMs - turn.options.limits.historyAgeMs;
-    if (needsUpkeep(state.header.history, horizonMs)) this.#nextMs = turn.now.monoMs + backlogPauseMs;
+    if (firstDue.history(this.#partition, state.header.clusterMs) !== null)
+      this.#nextMs = turn.now.monoMs + backlogPauseMs;
   }
 
   #nextCommand(): Command | null {
-    const { state, turn, clusterTime, regionState } = this.#partition;
+    const { state, turn, proposals, regionState } = this.#partition;
     const current = state.header.history;
     const wanted = regionState.history;
     if (current.generation === 0 && wanted.generation === 0 && !regionState.wantsHistory) return null;
@@ -49,7 +53,7 @@ export class HistoryUpkeep {
     if (wanted.generation > current.generation)
       return { kind: 'historySwitch', generation: wanted.generation, isEnabled: wanted.isEnabled, bytesMax };
     if (current.generation === 0) return { kind: 'historySwitch', generation: 1, isEnabled: true, bytesMax };
-    const isDue = current.bytesMax !== bytesMax || needsUpkeep(current, clusterTime.at(turn.now.monoMs) - ageMs);
+    const isDue = current.bytesMax !== bytesMax || firstDue.history(this.#partition, proposals.clusterMs()) !== null;
     return isDue ? { kind: 'historyUpkeep', ageMs, bytesMax } : null;
   }
 }

@@ -1,21 +1,25 @@
 import { clientId, randomHex, type ClientId } from '@skerry/base';
 import type { CommandId } from '../state/command.ts';
+import { sessionCreatedMs } from '../state/sessions.ts';
 import { hex } from '../store/keys.ts';
 import type { PartitionCore } from '../group/core.ts';
 
-export type IdSource = Pick<PartitionCore, 'turn' | 'regionState'>;
+export type IdSource = Pick<PartitionCore, 'turn' | 'regionState' | 'state'>;
 
 /** A new client ID for commands that a node issues itself. Like any client ID, it starts with its creation time. */
 export function newInternalClientId({ turn, regionState }: IdSource): ClientId {
-  return clientId(hex(Math.floor(regionState.clusterMs()), 12) + randomHex(turn.options.random, 10));
+  return clientId(hex(regionState.time.nowMs(), 12) + randomHex(turn.options.random, 10));
 }
 
-/** A client ID is replaced at this age, before the region could expire its session. */
+/** A client ID is replaced at this age, or after a quarter of the session retention if that is shorter. */
 const clientAgeMsMax = 3_600_000;
 
-/** Generates IDs for the internal commands that this node adds to one partition while it serves a client's request. */
+/**
+ * Generates IDs for the commands that this node adds to one partition. It replaces its client ID before the partition
+ * could expire the session, so it can be kept for any time.
+ */
 export class InternalCommandIds {
-  #client: { readonly id: ClientId; readonly bornMs: number; last: number } | null = null;
+  #client: { readonly id: ClientId; readonly createdMs: number; last: number } | null = null;
   readonly #partition: IdSource;
 
   constructor(partition: IdSource) {
@@ -24,10 +28,20 @@ export class InternalCommandIds {
 
   /** No result is kept, so a command that reaches the log after a later one fails with `SEQUENCE_ANSWERED`. */
   next(): CommandId {
-    const { turn } = this.#partition;
-    if (this.#client === null || turn.now.monoMs - this.#client.bornMs > clientAgeMsMax)
-      this.#client = { id: newInternalClientId(this.#partition), bornMs: turn.now.monoMs, last: 0 };
+    if (this.#client === null || this.#client.createdMs < this.#oldestUsableMs()) {
+      const id = newInternalClientId(this.#partition);
+      this.#client = { id, createdMs: sessionCreatedMs(id), last: 0 };
+    }
     const sequence = ++this.#client.last;
     return { client: this.#client.id, sequence, answeredBelow: sequence };
+  }
+
+  /** The horizons count too, because they come from the leader's settings, which may differ from this node's. */
+  #oldestUsableMs(): number {
+    const { turn, regionState, state } = this.#partition;
+    const { sessionIdleMs, sessionIdleQuorumlessMs } = turn.options.timing;
+    const ageMsMax = Math.min(clientAgeMsMax, sessionIdleMs / 4, sessionIdleQuorumlessMs / 4);
+    const { sessionHorizonMs, sessionQuorumlessHorizonMs } = state.header;
+    return Math.max(regionState.time.nowMs() - ageMsMax, sessionHorizonMs, sessionQuorumlessHorizonMs);
   }
 }

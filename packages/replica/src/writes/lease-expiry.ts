@@ -1,7 +1,9 @@
-import { ByteReader, clientId, type ClientId } from '@skerry/base';
+import { ByteReader, clientId } from '@skerry/base';
 import { stampToText, valueStamp } from '@skerry/crdt';
 import { ExactDeletes } from './exact-deletes.ts';
-import { newInternalClientId } from './internal-client.ts';
+import { InternalCommandIds } from './internal-client.ts';
+import { StallBackoff } from './stall-backoff.ts';
+import type { EntryOutcome } from '../state/machine.ts';
 import type { PartitionCore } from '../group/core.ts';
 import { sessionCreatedMs } from '../state/sessions.ts';
 import { commandBytes, decodeCommand, type Command, type CommandId } from '../state/command.ts';
@@ -16,18 +18,21 @@ import { internalLeasePrefix } from '../state/leases/leases.ts';
  */
 const markerTtlMs = 48 * 3_600_000;
 
+/** The time for which a revocation that makes no progress delays the expiry of other leases and records. */
+const revocationPriorityMs = 1_000;
+
 /** A revocation of a lease that has too many keys for one turn. */
 interface Revocation {
   readonly id: CommandId;
   /** The name of the marker lease that records this revocation. */
   readonly marker: string;
-  hasMarker: boolean;
+  readonly backoff: StallBackoff;
 }
 
 /**
  * Runs on the leader, and expires or revokes leases in steps when a single command for all their keys would stall the
  * partition for seconds. Each step consists of ordinary client commands, and starts when the previous step has been
- * applied.
+ * applied. A step that had no effect is repeated with backoff.
  *
  * The leader decides from its applied state, so commands in flight must not invalidate the decision. It therefore
  * proposes a fence first: once the fence is applied, so is every earlier renewal. Later renewals of expired leases are
@@ -42,6 +47,8 @@ interface Revocation {
  * (`state/leases/ending.ts`).
  */
 export class LeaseExpiry {
+  /** The error code with which the partition refused the last command of this class, or null if it accepted it. */
+  refusal: string | null = null;
   readonly #partition: PartitionCore;
   /** Leases that had expired by this cluster time are being removed. Null if no expiry is in progress. */
   #untilMs: number | null = null;
@@ -58,18 +65,31 @@ export class LeaseExpiry {
   /** The markers to remove once their revocation is applied, keyed by {@link idText}. */
   readonly #markers: Map<string, string> = new Map();
   #isRecovering = false;
-  #client: ClientId | null = null;
-  #sequence = 0;
+  readonly #ids: InternalCommandIds;
+  readonly #backoff = new StallBackoff();
   #deletes: ExactDeletes | null = null;
-  /** The number of commands of the last step that are not applied yet. */
-  #inFlightCount = 0;
+  /** The commands of the last step that are not applied yet, by {@link idText}. */
+  readonly #inFlight: Set<string> = new Set();
 
   constructor(partition: PartitionCore) {
     this.#partition = partition;
+    this.#ids = new InternalCommandIds(partition);
   }
 
   get isRunning(): boolean {
     return this.#untilMs !== null || this.#revocations.size > 0;
+  }
+
+  /** True if other expiry must wait. It does not wait for revocations that make no progress. */
+  get isBusy(): boolean {
+    if (this.#isRecovering || this.#untilMs !== null) return true;
+    return this.#revocations.size > 0 && this.revocationStalledMs < revocationPriorityMs;
+  }
+
+  /** The longest time for which a revocation has been at one step. */
+  get revocationStalledMs(): number {
+    const { monoMs } = this.#partition.turn.now;
+    return Math.max(0, ...Array.from(this.#revocations.values(), ({ backoff }) => backoff.stalledMs(monoMs)));
   }
 
   /** True from the election until this leader knows which revocations earlier leaders had begun. */
@@ -105,21 +125,30 @@ export class LeaseExpiry {
     this.#untilMs = null;
     this.#revocations.clear();
     this.#markers.clear();
-    this.#client = null;
     this.#deletes = null;
-    this.#inFlightCount = 0;
+    this.#inFlight.clear();
+    this.#backoff.reset();
+    this.refusal = null;
+  }
+
+  /** The first leases that have expired by `clusterMs`, without those that wait for a transaction. */
+  removableLeases(clusterMs: number): string[] {
+    const { leases } = this.#partition.state;
+    return leases.listExpired(clusterMs, stepMax).filter((lease) => !this.#isLocked(lease));
   }
 
   /**
    * Starts to remove the leases that have expired by `clusterMs`. Returns false if there is so little work that one
-   * `expire` command can do it.
+   * `expire` command can do it, or if this class can do none of it now.
    */
   begin(clusterMs: number): boolean {
-    const { leases } = this.#partition.state;
-    const removable = leases.listExpired(clusterMs, stepMax + 1);
-    let work = removable.length;
-    for (const lease of removable) if (work <= stepMax) work += leases.keysOf(lease, stepMax).length;
+    const { state, turn } = this.#partition;
+    const expired = state.leases.listExpired(clusterMs, stepMax + 1);
+    let work = expired.length;
+    for (const lease of expired) if (work <= stepMax) work += state.leases.keysOf(lease, stepMax).length;
     if (work <= stepMax && !this.#hasOtherRegions) return false;
+    const removable = this.removableLeases(clusterMs);
+    if (removable.length === 0 || this.#backoff.isPaused(this.#describe(removable), turn.now.monoMs)) return false;
     // If the log has no room for the fence, a renewal may be waiting for room too. The next tick retries.
     if (!this.#propose((id) => ({ kind: 'fence', id }))) return true;
     this.#untilMs = clusterMs;
@@ -129,28 +158,39 @@ export class LeaseExpiry {
 
   /** Proposes the next step once the previous one is applied. Returns false when no work is left. */
   step(): boolean {
-    if (this.#inFlightCount > 0) return this.isRunning;
-    const { state } = this.#partition;
-    for (const [lease, revocation] of this.#revocations) {
-      const { id: revocationId, marker } = revocation;
-      if (!this.#mayApply(revocationId)) {
-        this.#revocations.delete(lease);
-        continue;
-      }
-      if (!revocation.hasMarker) {
-        revocation.hasMarker = this.#propose((id) => ({ kind: 'leaseGrant', id, lease: marker, ttlMs: markerTtlMs }));
-        return true;
-      }
-      const keys = state.leases.keysOf(lease, 2 * stepMax).slice(stepMax);
-      if (!this.#isKeyless(lease)) this.#deleteAll(keys);
-      else if (keys.length > 0) this.#propose((id) => ({ kind: 'leaseDrain', id, lease }));
-      if (keys.length > 0) return true;
+    if (this.#inFlight.size > 0) return this.isRunning;
+    for (const [lease, revocation] of this.#revocations) if (this.#stepRevocation(lease, revocation)) return true;
+    if (this.#untilMs !== null) this.#stepExpiry(this.#untilMs);
+    return this.isRunning;
+  }
+
+  /** Returns true if it proposed a step. It forgets the revocation once its remaining keys fit into one turn. */
+  #stepRevocation(lease: string, { id: revocationId, marker, backoff }: Revocation): boolean {
+    const { state, turn } = this.#partition;
+    const hasMarker = state.leases.find(marker) !== null;
+    const keys = state.leases.keysOf(lease, 2 * stepMax).slice(stepMax);
+    if (!this.#mayApply(revocationId) || (hasMarker && keys.length === 0)) {
       this.#revocations.delete(lease);
+      return false;
     }
-    const expired = this.#untilMs === null ? [] : state.leases.listExpired(this.#untilMs, stepMax, this.#sinceMs);
+    if (!backoff.tryAttempt(JSON.stringify([hasMarker, keys[0]]), turn.now.monoMs)) return false;
+    if (!hasMarker) this.#propose((id) => ({ kind: 'leaseGrant', id, lease: marker, ttlMs: markerTtlMs }));
+    else if (this.#isKeyless(lease)) this.#propose((id) => ({ kind: 'leaseDrain', id, lease }));
+    else this.#deleteAll(keys);
+    return true;
+  }
+
+  #stepExpiry(untilMs: number): void {
+    const { state, turn } = this.#partition;
+    const expired = state.leases.listExpired(untilMs, stepMax, this.#sinceMs);
     this.#sinceMs = state.leases.find(expired[0] ?? '')?.expiresMs ?? 0;
     const removable = expired.filter((lease) => !this.#isLocked(lease));
-    if (removable.length === 0) this.#untilMs = null;
+    if (removable.length === 0) this.#backoff.reset();
+    // An expiry without progress ends too, so that the commands which it holds back and the collection of records continue.
+    if (removable.length === 0 || !this.#backoff.tryAttempt(this.#describe(removable), turn.now.monoMs)) {
+      this.#untilMs = null;
+      return;
+    }
     let left = stepMax;
     for (const lease of removable) {
       if (left <= 0) break;
@@ -163,11 +203,22 @@ export class LeaseExpiry {
       this.#deleteAll(keys);
       left = 0;
     }
-    return this.isRunning;
+  }
+
+  /** A text that changes with every successful step on these leases. */
+  #describe(leases: readonly string[]): string {
+    return [...leases, ...this.#partition.state.leases.keysOf(leases[0] ?? '', 1)].join();
+  }
+
+  /** Call it with the results of an applied entry, before {@link onApplied}. */
+  recordResults(results: EntryOutcome['results']): void {
+    if (this.#inFlight.size === 0) return;
+    for (const { id, result } of results)
+      if (this.#isOwn(id)) this.refusal = result.kind === 'error' ? result.code : null;
   }
 
   onApplied(id: CommandId): void {
-    if (id.client === this.#client) this.#inFlightCount--;
+    if (this.#inFlight.size > 0) this.#inFlight.delete(idText(id));
     const marker = this.#markers.size === 0 ? undefined : this.#markers.get(idText(id));
     if (marker === undefined || !this.#propose((own) => ({ kind: 'leaseRevoke', id: own, lease: marker }))) return;
     this.#markers.delete(idText(id));
@@ -184,7 +235,7 @@ export class LeaseExpiry {
     const isExtension = kind === 'leaseGrant' || kind === 'leaseOpen' || kind === 'leaseKeepAlive';
     if (!isRevocation && (this.#untilMs === null || !isExtension)) return false;
     const decoded = decodeCommand(new ByteReader(command));
-    if (!('lease' in decoded) || decoded.lease === null || decoded.id.client === this.#client) return false;
+    if (!('lease' in decoded) || decoded.lease === null || this.#isOwn(decoded.id)) return false;
     const { leases } = this.#partition.state;
     const lease = leases.find(decoded.lease);
     if (lease === null) return false;
@@ -195,7 +246,7 @@ export class LeaseExpiry {
     if (!this.#revocations.has(decoded.lease)) {
       const marker = `${internalLeasePrefix}${idText(decoded.id)}${internalLeasePrefix}${decoded.lease}`;
       this.#markers.set(idText(decoded.id), marker);
-      this.#revocations.set(decoded.lease, { id: decoded.id, marker, hasMarker: leases.find(marker) !== null });
+      this.#revocations.set(decoded.lease, { id: decoded.id, marker, backoff: new StallBackoff() });
     }
     return true;
   }
@@ -213,7 +264,7 @@ export class LeaseExpiry {
     if (found?.keyless !== null || !this.#mayApply(id) || (orderNumberOf(id) > 0 && orderNumberOf(id) <= found.order))
       return [];
     // A client's revocation that waits for a transaction can still be fenced.
-    if (id.client !== this.#client && this.#isLocked(lease)) return [];
+    if (!this.#isOwn(id) && this.#isLocked(lease)) return [];
     return leases.keysOf(lease, stepMax).flatMap((key) => this.#exactDelete(key) ?? []);
   }
 
@@ -285,14 +336,16 @@ export class LeaseExpiry {
 
   /** Returns false if the proposal queue rejects the command. */
   #propose(commandOf: (id: CommandId) => Command): boolean {
-    this.#client ??= newInternalClientId(this.#partition);
-    const sequence = this.#sequence + 1;
-    // The results of this internal client are never requested, so none needs to be kept.
-    const id = { client: this.#client, sequence, answeredBelow: sequence };
-    if (!this.#partition.proposals.add(commandBytes(commandOf(id)), null)) return false;
-    this.#sequence = sequence;
-    this.#inFlightCount++;
-    return true;
+    const id = this.#ids.next();
+    // The queue calls `holdsBack`, which must recognize the command.
+    this.#inFlight.add(idText(id));
+    const isQueued = this.#partition.proposals.add(commandBytes(commandOf(id)), null);
+    if (!isQueued) this.#inFlight.delete(idText(id));
+    return isQueued;
+  }
+
+  #isOwn(id: CommandId): boolean {
+    return this.#inFlight.has(idText(id));
   }
 }
 

@@ -1,6 +1,8 @@
 import { ByteReader, type ClientId, type NodeId, type ReplicaId } from '@skerry/base';
 import { ClientSequenceMap } from '../turn/client-sequence-map.ts';
 import { ProposalBatching } from './proposal-batching.ts';
+import { ExpirySchedule } from './expiry-schedule.ts';
+import { HousekeepingMonitor } from './housekeeping-monitor.ts';
 import { HistoryUpkeep } from './history-upkeep.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import { LostLeases } from './lost-leases.ts';
@@ -10,6 +12,7 @@ import { encodeBatch, type BatchHeader } from '../state/batch.ts';
 import { DecodeBudget, storedValuesCost, keysToDecode, readCost } from '../state/decode-budget.ts';
 import { leaseMark, type Leased } from '../state/legacy/lease-mark.ts';
 import { isSameLeased, leasedIn } from '../state/legacy/leased-commands.ts';
+import type { EntryOutcome } from '../state/machine.ts';
 import { originOf } from '../state/regions/region-log.ts';
 import { commandBytes, commandHead, decodeCommand, promotedDot, type Command } from '../state/command.ts';
 import { initialVersion, isAtLeast, isLaterVersion, type ClusterVersion } from '../state/cluster-version.ts';
@@ -38,18 +41,9 @@ interface QueuedCommand {
   readonly keys: readonly string[];
 }
 
-const expireEveryMs = 1_000;
-/**
- * One `expire` command removes a limited number of records. While more are due, the next follows after this pause,
- * which leaves time for clients.
- */
-const expireBacklogPauseMs = 20;
-const expirePostponedMsMax = 60_000;
-/** While the state does not change, one scan for expired records covers this much time. */
-const expireLookAheadMs = 60_000;
-
 /** The leader's side of the write path: packs the commands of a turn into as few log entries as the limits allow. */
 export class Proposals implements ProposalQueue {
+  readonly housekeeping: HousekeepingMonitor;
   readonly #partition: PartitionCore;
   #outbox: QueuedCommand[] = [];
   #outboxBytes = 0;
@@ -58,17 +52,11 @@ export class Proposals implements ProposalQueue {
    * duplicates.
    */
   readonly #pendingIds: Map<Command['kind'], ClientSequenceMap<true>> = new Map();
-  #lastExpireMs = 0;
-  /** When to continue with the records that the last `expire` command left, or null if it left none. */
-  #backlogAtMs: number | null = null;
-  /** The time since which an `expire` command has been waiting for a moment at which no lease is due. */
-  #postponedSinceMs: number | null = null;
-  /** In the state at index `applied`, nothing expires up to the cluster time `untilMs`. */
-  #unexpired = { applied: -1, untilMs: 0 };
   #outboxOperations = 0;
   readonly #batching = new ProposalBatching();
   readonly #lostLeases: LostLeases;
   readonly #leaseExpiry: LeaseExpiry;
+  readonly #expirySchedule: ExpirySchedule;
   readonly #history: HistoryUpkeep;
   /** Commands that `LeaseExpiry` holds back until their leases are gone. They count toward `#outboxBytes`. */
   #heldBack: QueuedCommand[] = [];
@@ -79,13 +67,17 @@ export class Proposals implements ProposalQueue {
     this.#partition = partition;
     this.#lostLeases = new LostLeases(partition);
     this.#leaseExpiry = new LeaseExpiry(partition);
+    this.#expirySchedule = new ExpirySchedule(partition, this.#leaseExpiry);
+    this.housekeeping = new HousekeepingMonitor(partition, this.#leaseExpiry, this.#expirySchedule);
     this.#history = new HistoryUpkeep(partition, (command) => this.proposeTogether([command]));
   }
 
   /** True while commands wait to be proposed, or lease or expiry work is in progress. */
   get hasWork(): boolean {
     const { isRecovering: isNew, isRunning } = this.#leaseExpiry;
-    return this.#outbox.length > 0 || this.#lostLeases.isScanning || this.#backlogAtMs !== null || isRunning || isNew;
+    return (
+      this.#outbox.length > 0 || this.#lostLeases.isScanning || this.#expirySchedule.hasBacklog || isRunning || isNew
+    );
   }
 
   /**
@@ -140,13 +132,13 @@ export class Proposals implements ProposalQueue {
   }
 
   /** Called when the entry at `index` was applied. Commands with the same IDs may then be proposed again. */
-  onApplied(index: number, commands: readonly Command[]): void {
-    const { turn, state } = this.#partition;
+  onApplied(index: number, commands: readonly Command[], results: EntryOutcome['results']): void {
+    const { turn } = this.#partition;
     const tookMs = this.#batching.recordApplied(index, turn.now.monoMs);
     if (tookMs !== null) turn.commitLatency.observe(tookMs);
+    this.#leaseExpiry.recordResults(results);
     for (const command of commands) {
-      if (command.kind === 'expire' && this.#isAnythingExpired(state.header.clusterMs))
-        this.#backlogAtMs = turn.now.monoMs + expireBacklogPauseMs;
+      if (command.kind === 'expire') this.#expirySchedule.onApplied();
       if (command.kind === 'historySwitch' || command.kind === 'historyUpkeep') this.#history.onApplied();
       if (!('id' in command)) continue;
       this.#pendingIds.get(command.kind)?.delete(command.id);
@@ -175,8 +167,8 @@ export class Proposals implements ProposalQueue {
     this.#heldBack = [];
     this.#outboxBytes = 0;
     this.#outboxOperations = 0;
-    this.#backlogAtMs = null;
-    this.#postponedSinceMs = null;
+    this.#expirySchedule.stop();
+    this.housekeeping.stop();
     this.#leaseExpiry.stop();
     this.#pendingIds.clear();
     this.#batching.reset();
@@ -317,78 +309,10 @@ export class Proposals implements ProposalQueue {
 
   /** Runs on the leader in every tick, and proposes the removal of expired leases and records. */
   expireIfDue(): void {
+    this.housekeeping.tick();
     if (this.isLogRestored) return;
     this.#lostLeases.tick();
-    if (this.#leaseExpiry.isRunning || this.#leaseExpiry.isRecovering) return;
-    const { turn, state } = this.#partition;
-    const sinceMs = turn.now.monoMs - this.#lastExpireMs;
-    const leaseDue = sinceMs >= 50 && state.leases.hasExpired(this.clusterMs());
-    const backlogDue = this.#backlogAtMs !== null && turn.now.monoMs >= this.#backlogAtMs;
-    if (!leaseDue && !backlogDue && sinceMs < expireEveryMs) return;
-    this.#lastExpireMs = turn.now.monoMs;
-    this.#backlogAtMs = null;
-    if (!leaseDue && !this.#isExpireDue(this.clusterMs())) return;
-    const expire = { kind: 'expire', retention: this.#retention() } as const;
-    if (state.header.regions.size > 0) return this.#expireReplicated(expire);
-    if (!leaseDue || !this.#leaseExpiry.begin(this.clusterMs())) this.proposeOwn(expire);
-  }
-
-  /**
-   * Expiry in a cluster with other regions. The `expire` command would remove due leases with ordinary deletes, so it
-   * runs only while none is due, in an entry that has the time of that check. If leases expire continuously, it must
-   * still run occasionally for sessions and tombstones.
-   */
-  #expireReplicated(expire: Command): void {
-    const { state, turn } = this.#partition;
-    const clusterMs = this.clusterMs();
-    const isStarved = turn.now.monoMs - (this.#postponedSinceMs ?? turn.now.monoMs) > expirePostponedMsMax;
-    if (state.leases.hasExpired(clusterMs) && !isStarved) {
-      if (this.#isAnythingExpired(clusterMs)) this.#postponedSinceMs ??= turn.now.monoMs;
-      this.#leaseExpiry.begin(clusterMs);
-      this.#backlogAtMs = this.#postponedSinceMs;
-    } else {
-      this.#postponedSinceMs = null;
-      this.proposeTogether([expire]);
-    }
-  }
-
-  #retention(): Extract<Command, { kind: 'expire' }>['retention'] {
-    const { timing, limits } = this.#partition.turn.options;
-    return {
-      sessionIdleMs: timing.sessionIdleMs,
-      sessionIdleQuorumlessMs: timing.sessionIdleQuorumlessMs,
-      receiptCountMax: limits.receiptCountMax,
-      ledgerCountMax: limits.ledgerCountMax,
-      ledgerAgeMs: limits.ledgerAgeMs,
-      tombstoneKeepMs: timing.tombstoneKeepMs,
-    };
-  }
-
-  /**
-   * Like {@link #isAnythingExpired}, which scans the storage, but caches the result so that an idle partition rarely
-   * scans.
-   */
-  #isExpireDue(clusterMs: number): boolean {
-    const { applied } = this.#partition.state;
-    if (applied !== this.#unexpired.applied) this.#unexpired = { applied, untilMs: Number.NEGATIVE_INFINITY };
-    else if (clusterMs > this.#unexpired.untilMs && !this.#isAnythingExpired(clusterMs + expireLookAheadMs))
-      this.#unexpired.untilMs = clusterMs + expireLookAheadMs;
-    return clusterMs > this.#unexpired.untilMs && this.#isAnythingExpired(clusterMs);
-  }
-
-  #isAnythingExpired(clusterMs: number): boolean {
-    const { state, turn } = this.#partition;
-    const { limits, timing } = turn.options;
-    const { conflicts } = state.header;
-    return (
-      state.idempotency.hasExpired(clusterMs) ||
-      state.leases.lockDelays.hasExpired(clusterMs) ||
-      state.receipts.canTrim(limits.receiptCountMax) ||
-      conflicts.next - conflicts.first > limits.ledgerCountMax ||
-      state.regions.canCollect(clusterMs - timing.tombstoneKeepMs) ||
-      state.oldestConflictMs() < clusterMs - limits.ledgerAgeMs ||
-      state.sessions.isAnyIdle(clusterMs - timing.sessionIdleMs, clusterMs - timing.sessionIdleQuorumlessMs)
-    );
+    this.#expirySchedule.tick();
   }
 
   /**

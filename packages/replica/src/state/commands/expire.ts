@@ -1,20 +1,27 @@
-import { expire } from '../expiry.ts';
+import { expire, raiseSessionHorizons } from '../expiry.ts';
 import type { ChangeDefinitions } from '../machine.ts';
+import { count } from '../record.ts';
 import { retentionLayout, type Retention } from '../retention.ts';
 
-/**
- * Removes the records that have expired by cluster time. The command carries the leader's retention settings, so that
- * every replica uses the same ones.
- */
-export interface ExpireCommand {
-  readonly kind: 'expire';
-  readonly retention: Retention;
-}
+/** The commands carry the leader's retention settings, so that every replica uses the same ones. */
+export type ExpireCommand =
+  /** Removes the records that have expired by cluster time. */
+  | { readonly kind: 'expire'; readonly retention: Retention }
+  /**
+   * Precedes `expire` in a partition whose cluster time is behind the region time, which client IDs carry. It needs
+   * cluster version 0.5.
+   */
+  | { readonly kind: 'sessionHorizons'; readonly regionMs: number; readonly retention: Retention };
 
 export const expireCommands: ChangeDefinitions<ExpireCommand> = {
   expire: {
     code: 10,
     fields: { retention: retentionLayout },
     apply: (machine, { retention }) => expire(machine, retention),
+  },
+  sessionHorizons: {
+    code: 123,
+    fields: { regionMs: count, retention: retentionLayout },
+    apply: ({ header }, { regionMs, retention }) => raiseSessionHorizons(header, regionMs, retention),
   },
 };

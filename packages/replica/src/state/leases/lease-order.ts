@@ -20,16 +20,20 @@ const syntheticClientSuffix = 'f'.repeat(20);
 const minuteMs = 60_000;
 
 /**
- * The command ID under which an order is forwarded. Its client ID is synthetic and carries the order's time, so its
- * session is recent however old the real client is.
+ * The command ID under which an order is forwarded. Its client ID is synthetic, so its session is recent however old the real
+ * client is. The ID carries the order's time, so that all nodes forward a retry under the same ID. If that time could look
+ * expired, because the initial partition's cluster time is behind the other descendants', it carries the region time.
  */
-export function leaseOrderId({ order, atMs }: LeaseOrder): {
-  client: ClientId;
-  sequence: number;
-  answeredBelow: number;
-} {
+export function leaseOrderId(
+  { order, atMs }: LeaseOrder,
+  { regionMs, sessionIdleMs }: { readonly regionMs: number; readonly sessionIdleMs: number },
+): { client: ClientId; sequence: number; answeredBelow: number } {
+  const isRecent = regionMs - atMs <= sessionIdleMs / 4;
+  const timeMs = isRecent ? atMs : regionMs;
+  // Many orders share one session.
+  const stepMs = Math.min(isRecent ? minuteMs : 60 * minuteMs, Math.ceil(sessionIdleMs / 16));
   return {
-    client: clientId(`${hex(atMs - (atMs % minuteMs), 12)}${syntheticClientSuffix}`),
+    client: clientId(`${hex(timeMs - (timeMs % stepMs), 12)}${syntheticClientSuffix}`),
     sequence: order,
     answeredBelow: 0,
   };

@@ -255,6 +255,10 @@ export class Leases {
     return clusterMs >= this.#nextExpiryMs;
   }
 
+  get isEmpty(): boolean {
+    return !this.hasExpired(Number.MAX_SAFE_INTEGER);
+  }
+
   /** {@link hasExpired} is false before this cluster time, unless the leases change. */
   get earliestExpiryMs(): number {
     return this.#nextExpiryMs ?? 0;

@@ -30,8 +30,9 @@ export class LockDelays {
     this.#store.defer(this.#timeIndexKey(untilMs, key), new Uint8Array(0));
   }
 
-  hasExpired(clusterMs: number): boolean {
-    return this.#expiredKeys(clusterMs, 1).length > 0;
+  /** The index key of the first delay that has expired by `clusterMs`, or null if there is none. */
+  firstExpired(clusterMs: number): string | null {
+    return this.#expiredKeys(clusterMs, 1)[0] ?? null;
   }
 
   /** Deletes at most `limit` expired delays. */

@@ -110,6 +110,13 @@ export class RegionLog {
     return found;
   }
 
+  /** True if {@link trim} would delete a record. A record stays whole while any of its entries is needed. */
+  canTrim(origin: ReplicaId, { bytes, first, applied }: OriginState, until: number): boolean {
+    if (bytes === 0 || until <= first) return false;
+    const laterRecords = { from: this.#keys.regionLog(origin, first + 1), to: this.#keys.regionLog(origin, until + 1) };
+    return until > applied || [...this.#store.scan({ ...laterRecords, limit: 1 })].length > 0;
+  }
+
   /** Deletes at most `limit` records whose entries are all below `until`. */
   trim(origin: ReplicaId, state: OriginState, until: number, limit: number): void {
     let previous: { key: string; bytes: number } | null = null;

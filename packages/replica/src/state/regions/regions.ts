@@ -398,20 +398,19 @@ export class Regions {
     if (highest !== null) this.#header.collected = stampMax(this.#header.collected, highest);
   }
 
-  /** True if there is something for {@link collectTombstones} to do. */
-  canCollect(untilMs: number): boolean {
+  /** Identifies the next work of {@link collectTombstones}; null if it has none. */
+  firstCollectable(untilMs: number): string | number | null {
     const { tombstones, legacyTombstones } = this.#values;
-    return (
-      tombstones.hasCollectable(this.stablePositions(), untilMs) ||
-      (legacyTombstones.canDrop && !this.#retainsForEvicted())
-    );
+    if (legacyTombstones.canDrop && !this.#retainsForEvicted()) return this.#header.legacyTombstones.count;
+    return tombstones.firstCollectable(this.stablePositions(), untilMs);
   }
 
-  /** True if {@link recordReports} would drop entries that every region has. */
-  canTrim(): boolean {
-    return Array.from(this.#header.origins).some(
-      ([origin, state]) => state.bytes > 0 && this.#firstUnacknowledged(origin, state) > state.first,
-    );
+  /** Identifies the first entries that every region has, and that {@link recordReports} would drop; null if there are none. */
+  firstTrimmable(): string | null {
+    for (const [origin, state] of this.#header.origins)
+      if (this.#values.log.canTrim(origin, state, this.#firstUnacknowledged(origin, state)))
+        return `${origin}/${state.first}`;
+    return null;
   }
 
   /** True if the legacy merge rule is in use and a region is evicted. Logs and legacy tombstones are then retained. */

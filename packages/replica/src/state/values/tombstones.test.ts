@@ -67,17 +67,17 @@ describe('tombstones that came by state exchange', () => {
     deleted.exchanged('young', 20, new Map());
     if (reopens) deleted.reopen();
     const all = ['waits-1', 'waits-2', 'waits-3', 'due-1', 'waits-4', 'due-2', 'young'];
-    expect(deleted.tombstones.hasCollectable(stable, 3)).toBe(false);
-    expect(deleted.tombstones.hasCollectable(stable, 10)).toBe(true);
+    expect(deleted.tombstones.firstCollectable(stable, 3)).toBeNull();
+    expect(deleted.tombstones.firstCollectable(stable, 10)).not.toBeNull();
     // Tombstones that are not stable yet do not count toward the limit.
     expect(deleted.tombstones.collect(stable, { untilMs: 10, limit: 2 }, () => {})).toMatchObject({ wallMs: 6 });
     expect(deleted.left(...all)).toEqual(['waits-1', 'waits-2', 'waits-3', 'waits-4', 'young']);
-    expect(deleted.tombstones.hasCollectable(stable, 10)).toBe(false);
+    expect(deleted.tombstones.firstCollectable(stable, 10)).toBeNull();
     expect(deleted.tombstones.collect(stable, { untilMs: 10, limit: 2 }, () => {})).toBeNull();
     // Another tombstone arrives, and the awaited position becomes stable.
     deleted.exchanged('due-3', 21, new Map());
     const later = new Map([...stable, [waitedFor, 1] as const]);
-    expect(deleted.tombstones.hasCollectable(later, 10)).toBe(true);
+    expect(deleted.tombstones.firstCollectable(later, 10)).not.toBeNull();
     deleted.tombstones.collect(later, { untilMs: 30, limit: 100 }, () => {});
     expect(deleted.left(...all, 'due-3')).toEqual(['waits-4']);
   });
@@ -123,11 +123,11 @@ describe('a tombstone of a set that was deleted twice', () => {
     deleted.add('k', deletedSet([observed(1)], 8), { ...at, positions });
     deleted.add('later', deletedSet([observed(2)], 9), { ...at, positions: new Map([[reached, 4]]) });
     const before = new Map([...stable, [waitedFor, 0] as const]);
-    expect(deleted.tombstones.hasCollectable(before, 10)).toBe(false);
+    expect(deleted.tombstones.firstCollectable(before, 10)).toBeNull();
     deleted.tombstones.collect(before, { untilMs: 10, limit: 10 }, () => {});
     expect(deleted.left('k', 'later')).toEqual(['k', 'later']);
     const later = new Map([...stable, [waitedFor, 1] as const]);
-    expect(deleted.tombstones.hasCollectable(later, 10)).toBe(true);
+    expect(deleted.tombstones.firstCollectable(later, 10)).not.toBeNull();
     deleted.tombstones.collect(later, { untilMs: 10, limit: 10 }, () => {});
     expect(deleted.left('k', 'later')).toEqual([]);
   });

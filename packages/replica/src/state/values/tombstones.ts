@@ -115,12 +115,12 @@ export class Tombstones {
     return this.#exchangedRuns().flatMap(({ positions }) => [...positions.keys()]);
   }
 
-  /** True if there is a record that {@link collect} may drop. */
-  hasCollectable(stable: Positions, untilMs: number): boolean {
+  /** The index key of the first record that {@link collect} may drop, or null if there is none. */
+  firstCollectable(stable: Positions, untilMs: number): string | null {
     for (const { from, to } of this.#stableRanges(stable))
-      for (const { value: record } of this.#store.scan({ from, to, limit: 1 }))
-        if (isCollectable(decoded(recordLayout, record), stable, untilMs)) return true;
-    return false;
+      for (const { key, value: record } of this.#store.scan({ from, to, limit: 1 }))
+        if (isCollectable(decoded(recordLayout, record), stable, untilMs)) return key;
+    return null;
   }
 
   /**

@@ -1,0 +1,149 @@
+import type { NodeId, PartitionId } from '@skerry/base';
+import type { Raft } from '@skerry/raft';
+import { decoded, encoded, record } from '../state/record.ts';
+import type { StateMachine } from '../state/state-machine.ts';
+import { timesKey } from '../store/keys.ts';
+import { timeReportFields, type TimeReport } from '../turn/time-report.ts';
+import type { Turn } from '../turn/turn.ts';
+import type { ClusterTime, TimeReading } from './cluster-time.ts';
+
+export interface TimedPartition {
+  readonly id: PartitionId;
+  readonly state: StateMachine;
+  readonly clusterTime: ClusterTime;
+  readonly raft: Raft;
+  readonly isLeader: boolean;
+  readonly hasState: boolean;
+}
+
+const storedLayout = record<TimeReport>(timeReportFields);
+
+/** Reports are repeated, because messages can be lost and the partitions' times drift apart. */
+const reportEveryMs = 10_000;
+/** A report after a change of leaders or members waits for this long after the previous one, to combine bursts. */
+const reportPauseMs = 50;
+/**
+ * A crash loses the time since the last save. An idle node saves after a tenth of its uptime, within these limits, so
+ * that time also passes for a node that keeps crashing.
+ */
+const saveEveryMs = { min: 1_000, maxWithLeases: 5_000, max: 60_000 };
+
+/**
+ * Keeps the idle time of the partitions, which no log entry records, and derives the *region time* from their cluster
+ * times. It commits nothing: a node stores its estimates for its own restart, and reports them to its peers, so that a
+ * new or restarted node that is elected continues where the last leader was.
+ *
+ * The cluster times of two partitions differ, because each stops without a leader. A partition never skips ahead to
+ * close such a gap, since that would end its leases, idempotency keys and history early. Instead, client IDs carry the
+ * region time, which is at least the cluster time of every partition, so no partition takes a new ID for an expired one.
+ */
+export class RegionTime {
+  readonly #turn: Turn;
+  readonly #partitions: readonly TimedPartition[];
+  readonly #stored: TimeReport | null;
+  readonly #startMs: number;
+  /**
+   * The furthest that a partition has been ahead of partition 0, which every node hosts. Only the leader of partition 0
+   * measures it, because a follower's estimate is too low while it catches up.
+   */
+  #leadMs: number;
+  /** The highest cluster time that a peer has reported for another partition. It counts while partition 0 has no leader. */
+  #reportedMs = 0;
+  #savedMs: number;
+  #sentMs: number;
+  #isChanged = false;
+
+  /** `partitions` is the node's own list, which changes as they are opened, split and replaced. */
+  constructor(turn: Turn, partitions: readonly TimedPartition[]) {
+    this.#turn = turn;
+    this.#partitions = partitions;
+    this.#stored = decoded(storedLayout, turn.store.get(timesKey));
+    this.#leadMs = this.#stored?.leadMs ?? 0;
+    this.#startMs = this.#savedMs = this.#sentMs = turn.now.monoMs;
+  }
+
+  /** The region time in milliseconds, as an integer. */
+  nowMs(): number {
+    const { monoMs } = this.#turn.now;
+    let highestMs = Math.max(this.#reportedMs, this.#firstPartitionMs() + this.#leadMs);
+    // A crash can set the estimates back behind a horizon that was derived from them.
+    for (const { clusterTime, state } of this.#partitions)
+      highestMs = Math.max(highestMs, clusterTime.at(monoMs), state.header.sessionHorizonMs);
+    return highestMs;
+  }
+
+  /** The reading with which a partition opens. The stored one is outdated if an earlier release has since applied entries. */
+  initialReading(id: PartitionId, { applied: index, header }: StateMachine): TimeReading {
+    const stored = this.#stored?.partitions.find((one) => one.partition === id && one.index === index);
+    return { index, clusterMs: Math.max(header.clusterMs, stored?.clusterMs ?? 0) };
+  }
+
+  /** Stages the estimates as a deferred write. Call it with every save of the applied state, whose indices they name. */
+  save(): void {
+    this.#savedMs = this.#turn.now.monoMs;
+    this.#turn.store.defer(timesKey, encoded(storedLayout, this.#report()));
+  }
+
+  /** False while applied state waits to be saved, because that save follows soon and includes the estimates. */
+  get isSaveDue(): boolean {
+    const { now, storageFull, store } = this.#turn;
+    const unsavedMs = now.monoMs - this.#savedMs;
+    if (unsavedMs < saveEveryMs.min || storageFull || store.deferredCount > 0) return false;
+    if (unsavedMs >= Math.min(saveEveryMs.max, (now.monoMs - this.#startMs) / 10)) return true;
+    return unsavedMs >= saveEveryMs.maxWithLeases && this.#partitions.some(({ state }) => !state.leases.isEmpty);
+  }
+
+  /** A leader or a group's members have changed, so a node may have received a snapshot without the idle time. */
+  onTopologyChanged(): void {
+    this.#isChanged = true;
+  }
+
+  tick(): void {
+    const { now, connected } = this.#turn;
+    if (now.monoMs - this.#sentMs < (this.#isChanged ? reportPauseMs : reportEveryMs)) return;
+    this.#sentMs = now.monoMs;
+    this.#isChanged = false;
+    this.#measureLead();
+    this.sendTo(connected);
+  }
+
+  sendTo(peers: Iterable<NodeId>): void {
+    const { versions, epoch } = this.#turn;
+    const message = { kind: 'times', epoch: epoch.value, ...this.#report() } as const;
+    for (const peer of peers) if ((versions.releaseOf(peer) ?? 0) >= 5) this.#turn.send(peer, message);
+  }
+
+  receive({ epoch, leadMs, partitions }: TimeReport & { readonly epoch: number }): void {
+    // In another epoch, the same index names another entry.
+    if (epoch !== this.#turn.epoch.value) return;
+    this.#leadMs = Math.max(this.#leadMs, leadMs);
+    for (const reading of partitions) {
+      if (reading.partition !== 0) this.#reportedMs = Math.max(this.#reportedMs, reading.clusterMs);
+      const own = this.#partitions[reading.partition];
+      // A leader has put its own, lower time into any later entries, so their leases would expire early.
+      if (own === undefined || (own.isLeader && own.raft.status().lastIndex > reading.index)) continue;
+      own.clusterTime.adopt(reading, own.state.applied, this.#turn.now.monoMs);
+    }
+    this.#measureLead();
+  }
+
+  #measureLead(): void {
+    if (this.#partitions[0]?.isLeader === true) this.#leadMs = this.nowMs() - this.#firstPartitionMs();
+  }
+
+  #firstPartitionMs(): number {
+    return this.#partitions[0]?.clusterTime.at(this.#turn.now.monoMs) ?? 0;
+  }
+
+  #report(): TimeReport {
+    const { monoMs } = this.#turn.now;
+    const partitions = this.#partitions
+      .filter(({ hasState }) => hasState)
+      .map(({ id, state, clusterTime }) => ({
+        partition: id,
+        index: state.applied,
+        clusterMs: clusterTime.at(monoMs),
+      }));
+    return { leadMs: this.#leadMs, partitions };
+  }
+}

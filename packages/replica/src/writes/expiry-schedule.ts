@@ -1,0 +1,124 @@
+import type { PartitionCore } from '../group/core.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
+import type { Command } from '../state/command.ts';
+import { collectedKinds, firstDue } from './due-work.ts';
+import type { LeaseExpiry } from './lease-expiry.ts';
+import { StallBackoff } from './stall-backoff.ts';
+
+const expireEveryMs = 1_000;
+const leasesEveryMs = 50;
+/**
+ * One `expire` command removes a limited number of records. While more are due, the next follows after this pause,
+ * which leaves time for clients.
+ */
+const backlogPauseMs = 20;
+export const expirePostponedMsMax = 60_000;
+/** While the state does not change, one scan for expired records covers this much time. */
+const lookAheadMs = 60_000;
+
+/** Runs on the leader, and decides when to remove expired leases and records. */
+export class ExpirySchedule {
+  readonly #partition: PartitionCore;
+  readonly #leaseExpiry: LeaseExpiry;
+  readonly #backoff = new StallBackoff();
+  #lastCheckMs = 0;
+  /** When to continue with the records that the last `expire` command left, or null if it left none. */
+  #backlogAtMs: number | null = null;
+  /** The time since which an `expire` command has been waiting for a moment at which no lease is due. */
+  #postponedSinceMs: number | null = null;
+  /** In the state at index `applied`, nothing expires up to the cluster time `untilMs`. */
+  #unexpired = { applied: -1, untilMs: 0 };
+
+  constructor(partition: PartitionCore, leaseExpiry: LeaseExpiry) {
+    this.#partition = partition;
+    this.#leaseExpiry = leaseExpiry;
+  }
+
+  get hasBacklog(): boolean {
+    return this.#backlogAtMs !== null;
+  }
+
+  /** Called when an `expire` command was applied. */
+  onApplied(): void {
+    const { state, turn } = this.#partition;
+    if (this.#isAnythingExpired(state.header.clusterMs)) this.#backlogAtMs = turn.now.monoMs + backlogPauseMs;
+  }
+
+  stop(): void {
+    this.#backlogAtMs = null;
+    this.#postponedSinceMs = null;
+    this.#backoff.reset();
+  }
+
+  tick(): void {
+    if (this.#leaseExpiry.isBusy) return;
+    const { turn, state, proposals } = this.#partition;
+    const clusterMs = proposals.clusterMs();
+    const sinceMs = turn.now.monoMs - this.#lastCheckMs;
+    const isLeaseDue = sinceMs >= leasesEveryMs && state.leases.hasExpired(clusterMs);
+    const isBacklogDue = this.#backlogAtMs !== null && turn.now.monoMs >= this.#backlogAtMs;
+    if (!isLeaseDue && !isBacklogDue && sinceMs < expireEveryMs) return;
+    this.#lastCheckMs = turn.now.monoMs;
+    this.#backlogAtMs = null;
+    if (!isLeaseDue && !this.isCollectionDue(clusterMs)) return this.#backoff.reset();
+    if (state.header.regions.size > 0) return this.#expireReplicated(clusterMs);
+    if (isLeaseDue && this.#leaseExpiry.begin(clusterMs)) return;
+    for (const command of this.#commandsAt(clusterMs)) proposals.proposeOwn(command);
+  }
+
+  /**
+   * True if the `expire` command has records to remove, apart from leases. The result is cached, so that an idle
+   * partition rarely scans the storage.
+   */
+  isCollectionDue(clusterMs: number): boolean {
+    const { applied } = this.#partition.state;
+    if (applied !== this.#unexpired.applied) this.#unexpired = { applied, untilMs: Number.NEGATIVE_INFINITY };
+    else if (clusterMs > this.#unexpired.untilMs && !this.#isAnythingExpired(clusterMs + lookAheadMs))
+      this.#unexpired.untilMs = clusterMs + lookAheadMs;
+    return clusterMs > this.#unexpired.untilMs && this.#isAnythingExpired(clusterMs);
+  }
+
+  /**
+   * Expiry in a cluster with other regions. The `expire` command would remove due leases with ordinary deletes, so it
+   * runs only while none is due, in an entry that has the time of that check. If leases expire continuously, it must
+   * still run occasionally for sessions and tombstones.
+   */
+  #expireReplicated(clusterMs: number): void {
+    const { state, turn, proposals } = this.#partition;
+    const isStarved = turn.now.monoMs - (this.#postponedSinceMs ?? turn.now.monoMs) > expirePostponedMsMax;
+    if (state.leases.hasExpired(clusterMs) && !isStarved) {
+      if (this.#isAnythingExpired(clusterMs)) this.#postponedSinceMs ??= turn.now.monoMs;
+      if (this.#leaseExpiry.begin(clusterMs)) this.#backlogAtMs = this.#postponedSinceMs;
+      return;
+    }
+    this.#postponedSinceMs = null;
+    const commands = this.#commandsAt(clusterMs);
+    if (commands.length > 0) proposals.proposeTogether(commands);
+  }
+
+  /** The commands that remove what is due. None if nothing can be removed, or the last attempt at it had no effect. */
+  #commandsAt(clusterMs: number): Command[] {
+    const { state, turn, regionState } = this.#partition;
+    const records = collectedKinds.flatMap((kind) => firstDue[kind](this.#partition, clusterMs) ?? []);
+    const work = [...this.#leaseExpiry.removableLeases(clusterMs), ...records].join();
+    if (work === '' || !this.#backoff.tryAttempt(work, turn.now.monoMs)) return [];
+    const { sessionIdleMs, sessionIdleQuorumlessMs, tombstoneKeepMs } = turn.options.timing;
+    const { receiptCountMax, ledgerCountMax, ledgerAgeMs } = turn.options.limits;
+    const retention = {
+      sessionIdleMs,
+      sessionIdleQuorumlessMs,
+      receiptCountMax,
+      ledgerCountMax,
+      ledgerAgeMs,
+      tombstoneKeepMs,
+    };
+    const expire = { kind: 'expire', retention } as const;
+    const regionMs = regionState.time.nowMs();
+    const isBehind = regionMs > clusterMs && isAtLeast(state.header.clusterVersion, 5);
+    return isBehind ? [{ kind: 'sessionHorizons', regionMs, retention }, expire] : [expire];
+  }
+
+  #isAnythingExpired(clusterMs: number): boolean {
+    return collectedKinds.some((kind) => firstDue[kind](this.#partition, clusterMs) !== null);
+  }
+}
