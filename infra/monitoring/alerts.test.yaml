@@ -157,3 +157,16 @@ tests:
             exp_annotations:
               summary: 'north: south has not confirmed its writes for 3m 0s'
               runbook_url: docs/operations.md#skerryunconfirmedwrites
+  - name: an overdue lease and stalled collection fire alerts, but a lease that is late once does not
+    interval: 1m
+    input_series:
+      - { series: 'skerry_lease_overdue_seconds{region="north",node="a"}', values: '0+60x15' }
+      - { series: 'skerry_lease_overdue_seconds{region="south",node="c"}', values: '0x14 30' }
+      - { series: 'skerry_housekeeping_stalled_seconds{region="east",node="e"}', values: '90+60x15' }
+      - { series: 'skerry_housekeeping_stalled_seconds{region="south",node="c"}', values: '0x14 30' }
+    promql_expr_test:
+      - expr: count by (alertname, region) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="SkerryLeaseOverdue",region="north"}', value: 1 }
+          - { labels: '{alertname="SkerryHousekeepingStalled",region="east"}', value: 1 }

@@ -114,6 +114,20 @@ groups:
         annotations:
           summary: '{{ $labels.node }}: clock skew exceeds timing.maxClockSkewMs'
           runbook_url: docs/operations.md#skerryclock
+      - alert: SkerryLeaseOverdue
+        expr: max by (region) (skerry_lease_overdue_seconds) > 10
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.region }}: a lease expired {{ $value | humanizeDuration }} ago, but still holds its keys and locks'
+          runbook_url: docs/operations.md#skerryleaseoverdue
+      - alert: SkerryHousekeepingStalled
+        expr: max by (region) (skerry_housekeeping_stalled_seconds) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.region }}: expiry, collection or trimming has made no progress for {{ $value | humanizeDuration }}'
+          runbook_url: docs/operations.md#skerryhousekeepingstalled
       - alert: SkerryCertificateExpiring
         expr: min by (region, node) (skerry_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         labels: { severity: warning }

@@ -1,6 +1,7 @@
 import type { UpgradeStatus } from '@skerry/replica';
 import type { NodeAccess } from './access/node-access.ts';
 import { keyWarnings } from './access/warnings.ts';
+import { housekeepingWarning } from './admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from './admin/unnamed-regions.ts';
 import { peerWarning, upgradeWarnings, type Warning } from './admin/upgrade.ts';
 import type { ServerConfig } from './config.ts';
@@ -24,6 +25,7 @@ export function nodeWarnings(
 ): Warning[] {
   return [
     ...(replica?.placementWarnings() ?? []),
+    ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
     ...upgradeWarnings(upgrade, config.clusterVersion),

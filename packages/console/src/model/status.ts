@@ -10,7 +10,12 @@ export interface NodeStatus {
   /** Why the node is insecure on the network, or null if it is not. */
   readonly exposed?: string | null;
   /** Problems with partition placement in the node's region, and the link error. */
-  readonly warnings?: readonly { readonly title?: string; readonly what: string; readonly todo: string }[];
+  readonly warnings?: readonly {
+    readonly id?: string;
+    readonly title?: string;
+    readonly what: string;
+    readonly todo: string;
+  }[];
   readonly clients: number;
   readonly connectedPeers: readonly string[];
   readonly cut: readonly string[];

@@ -77,6 +77,9 @@ export const metricGroups: readonly MetricGroup[] = [
       elections_won_total: 'Leader elections won.',
       applied_entries_total: 'Log entries applied.',
       raft_log_bytes: 'Size of the Raft logs.',
+      lease_overdue_seconds: 'How long ago the oldest remaining lease expired, in the partitions that this node leads.',
+      housekeeping_stalled_seconds:
+        'The longest stall of expiry, collection or trimming in the partitions that this node leads; 0 without a stall.',
       history_bytes: 'Size of the history.',
       snapshots_sending: 'Snapshots being sent.',
       snapshot_sent_bytes_total: 'Snapshot bytes sent.',

@@ -11,7 +11,8 @@ export function statusSnapshotOf(
   diskWaitsMs: number,
 ): StatusSnapshot {
   const conflictsDropped = replica?.metrics()['conflicts_dropped_total'] ?? 0;
-  return { status, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped };
+  const stalls = replica?.housekeepingStalls() ?? [];
+  return { status, regions: replica?.regions() ?? [], diskWaitsMs, conflictsDropped, stalls };
 }
 
 /** Logs changes of the node's status, starting from `before`. It polls once a second, so it misses shorter changes. */

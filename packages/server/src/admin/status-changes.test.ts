@@ -17,12 +17,19 @@ const partition = (change = {}) => ({
   ...change,
 });
 
-const facts = ({ partitions = [partition()], regions = {}, diskWaitsMs = 0, conflictsDropped = 0 } = {}) =>
+const facts = ({
+  partitions = [partition()],
+  regions = {},
+  diskWaitsMs = 0,
+  conflictsDropped = 0,
+  stalls = [] as object[],
+} = {}) =>
   ({
     status: { node: 'a', partitions, storageFull: false, peers: [] },
     regions: Object.entries(regions).map(([region, state]) => ({ region, state, nodes: [], partitions: [] })),
     diskWaitsMs,
     conflictsDropped,
+    stalls,
   }) as never;
 
 const told = (before: never, now: never) => statusChanges(before, now).map(({ level, text }) => `${level}: ${text}`);
@@ -31,6 +38,18 @@ describe('the log tells', () => {
   test('nothing while nothing changes', () => {
     const all = facts({ regions: { r1: 'self', r2: 'up' } });
     expect(told(all, all)).toEqual([]);
+  });
+
+  test('once that housekeeping is stalled, with the refusal, and once that it no longer is', () => {
+    const overdue = (forMs: number) =>
+      facts({ stalls: [{ partition: 1, task: 'leases', forMs, refusal: 'SESSION_EXPIRED' }] });
+    expect(told(facts(), overdue(12_500))).toEqual([
+      'warn: housekeeping is stalled: lease expiry in partition 1 is 12 s overdue, because its commands are refused with SESSION_EXPIRED',
+    ]);
+    expect(told(overdue(12_500), overdue(17_500))).toEqual([]);
+    expect(told(overdue(17_500), facts())).toEqual([
+      'info: lease expiry in partition 1 is no longer stalled on this node',
+    ]);
   });
 
   test('how many conflicts a full ledger has dropped since the last look', () => {

@@ -1,4 +1,5 @@
-import type { NodeStatus, RegionStatus } from '@skerry/replica';
+import type { HousekeepingStall, NodeStatus, RegionStatus } from '@skerry/replica';
+import { stallText, taskNames } from './housekeeping.ts';
 
 /** A node's state at one moment. The node periodically compares two snapshots, and logs the differences. */
 export interface StatusSnapshot {
@@ -8,6 +9,7 @@ export interface StatusSnapshot {
   readonly diskWaitsMs: number;
   /** The records dropped since startup by a full conflict ledger, which lists the values that merges discarded. */
   readonly conflictsDropped: number;
+  readonly stalls: readonly HousekeepingStall[];
 }
 
 /** A log message about a change. */
@@ -28,7 +30,24 @@ export function statusChanges(before: StatusSnapshot, now: StatusSnapshot): Stat
     ...memberChanges(before.status, now.status),
     ...regionChanges(before.regions, now.regions),
     ...ledgerChanges(now.conflictsDropped - before.conflictsDropped),
+    ...housekeepingChanges(before.stalls, now.stalls),
   ];
+}
+
+/** A stall also ends on a node that stops leading the partition. */
+function housekeepingChanges(before: readonly HousekeepingStall[], now: readonly HousekeepingStall[]): StatusChange[] {
+  const isIn = (stalls: readonly HousekeepingStall[], { partition, task }: HousekeepingStall): boolean =>
+    stalls.some((other) => other.partition === partition && other.task === task);
+  const changes: StatusChange[] = [];
+  for (const stall of now)
+    if (!isIn(before, stall)) changes.push({ level: 'warn', text: `housekeeping is stalled: ${stallText(stall)}` });
+  for (const stall of before)
+    if (!isIn(now, stall))
+      changes.push({
+        level: 'info',
+        text: `${taskNames[stall.task]} in partition ${stall.partition} is no longer stalled on this node`,
+      });
+  return changes;
 }
 
 function ledgerChanges(dropped: number): StatusChange[] {

@@ -232,6 +232,10 @@ export class FakeReplica implements ReplicaLike {
     return { kind: 'voters', version: 0, voters: [], mayVote: false, incarnation: 0, lockTtlMsMax: 0, pending: null };
   }
 
+  housekeepingStalls(): ReturnType<ReplicaLike['housekeepingStalls']> {
+    return [];
+  }
+
   placementWarnings(): ReturnType<ReplicaLike['placementWarnings']> {
     return [];
   }

@@ -215,10 +215,10 @@ function warnings({ name, nodes }: RegionView): Finding[] {
       .flatMap(({ warnings: all = [], linkError }) =>
         all.filter(({ what }) => linkError == null || !what.includes(linkError)),
       )
-      .map((warning) => [warning.what, warning]),
+      .map((warning) => [warning.id ?? warning.what, warning]),
   );
-  return Array.from(reported, ([what, { title, todo }]) => ({
-    id: `placement ${name} ${what}`,
+  return Array.from(reported, ([id, { title, what, todo }]) => ({
+    id: `placement ${name} ${id}`,
     severity: 'warning',
     title: title ?? `Partition placement in ${name} needs attention`,
     effect: what,
