@@ -125,7 +125,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   removeRemote: null,
   nextLogKeepingLeases: null,
   exactDelete: null,
-  sessionHorizons: null,
+  expireLagging: null,
 };
 
 /** The feature that introduced each result that sessions store, or null if 0.1 has it. */

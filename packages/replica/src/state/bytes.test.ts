@@ -276,9 +276,9 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       write: { key: 'k', op: written({ type: 'register', value: text('v') }), base: stamp(7), baseDeleted: false },
     },
   ],
-  sessionHorizons: [
+  expireLagging: [
     {
-      kind: 'sessionHorizons',
+      kind: 'expireLagging',
       regionMs: 5_000,
       retention: {
         sessionIdleMs: 1,

@@ -1,6 +1,5 @@
 import { clientId } from '@skerry/base';
 import { isAtLeast } from './cluster-version.ts';
-import type { StateHeader } from './header.ts';
 import { endLease } from './leases/ending.ts';
 import type { Machine } from './machine.ts';
 import { locksToEndLease } from './transactions/locks.ts';
@@ -17,11 +16,8 @@ const expireCountMax = 2_048;
  */
 const expireReceiptsMax = 131_072;
 
-/** A session stores its last activity in 48 bits, and a client can put any such time into its ID. */
-const lastActiveMsMax = 2 ** 48 - 1;
-
 /** Removes expired leases, lock delays, client sessions, idempotency keys, receipts, conflicts and tombstones. */
-export function expire(state: Machine, retention: Retention): void {
+export function expire(state: Machine, retention: Retention, regionMs: number): void {
   const { header, store } = state;
   if (header.reseeding === null) {
     // A lease whose keys are locked by a transaction expires after that transaction ends.
@@ -37,7 +33,7 @@ export function expire(state: Machine, retention: Retention): void {
     for (const { lease, keys } of ended) endLease(state, lease, keys);
   }
   state.leases.lockDelays.collect(header.clusterMs, expireCountMax);
-  expireSessions(state, retention);
+  expireSessions(state, retention, regionMs);
   state.idempotency.expire(expireCountMax);
   expireReceipts(state, retention);
   for (let remaining = expireCountMax; remaining > 0 && header.conflicts.next > header.conflicts.first; remaining--) {
@@ -61,20 +57,24 @@ function sessionCreationMarginMs(idleMs: number): number {
   return Math.min(600_000, Math.floor(idleMs / 2));
 }
 
-/** From now on, rejects the unknown client IDs that are old enough at `nowMs` for their sessions to have expired. */
-export function raiseSessionHorizons(header: StateHeader, nowMs: number, retention: Retention): void {
-  const horizonMs = (idleMs: number): number => nowMs - idleMs + sessionCreationMarginMs(idleMs);
-  header.sessionHorizonMs = Math.max(header.sessionHorizonMs, horizonMs(retention.sessionIdleMs));
-  header.sessionQuorumlessHorizonMs = Math.max(
-    header.sessionQuorumlessHorizonMs,
-    horizonMs(retention.sessionIdleQuorumlessMs),
-  );
+/** At `nowMs`, the session of an ID from before this time may have expired. */
+function sessionHorizonMs(nowMs: number, idleMs: number): number {
+  return nowMs - idleMs + sessionCreationMarginMs(idleMs);
 }
 
-function expireSessions({ header, store, sessions }: Machine, retention: Retention): void {
+/**
+ * Removes the idle sessions. The horizons must pass the ID of a removed session, which would otherwise be mistaken for a new
+ * one. IDs carry the region time, so from cluster version 0.5, the horizons can get ahead of the partition's own time. They
+ * only pass IDs that are old in the region time, so that a client cannot lock out the others with an ID from the future.
+ */
+function expireSessions({ header, store, sessions }: Machine, retention: Retention, regionMs: number): void {
   const { clusterMs } = header;
   const { sessionIdleMs, sessionIdleQuorumlessMs } = retention;
-  raiseSessionHorizons(header, clusterMs, retention);
+  const raiseHorizons = (consistentMs: number, quorumlessMs: number): void => {
+    header.sessionHorizonMs = Math.max(header.sessionHorizonMs, consistentMs);
+    header.sessionQuorumlessHorizonMs = Math.max(header.sessionQuorumlessHorizonMs, quorumlessMs);
+  };
+  raiseHorizons(sessionHorizonMs(clusterMs, sessionIdleMs), sessionHorizonMs(clusterMs, sessionIdleQuorumlessMs));
   for (const range of sessions.idleRanges(clusterMs - sessionIdleMs, clusterMs - sessionIdleQuorumlessMs)) {
     for (const { key } of [...store.scan({ ...range, limit: expireCountMax })]) {
       const client = clientId(key.slice(-32));
@@ -83,17 +83,17 @@ function expireSessions({ header, store, sessions }: Machine, retention: Retenti
         store.deferDelete(key);
         continue;
       }
-      const idleMs = session.quorumless ? sessionIdleQuorumlessMs : sessionIdleMs;
-      const horizonMs = session.quorumless ? header.sessionQuorumlessHorizonMs : header.sessionHorizonMs;
-      const aheadMs = sessionCreatedMs(client) - horizonMs;
-      // The session stays until the horizon has passed its ID, which would otherwise be mistaken for a new one.
-      if (aheadMs < 0 || !isAtLeast(header.clusterVersion, 5)) sessions.remove(client, session);
-      else
-        sessions.setLastActive(
-          client,
-          session,
-          Math.min(lastActiveMsMax, clusterMs - idleMs + aheadMs + sessionCreationMarginMs(idleMs)),
-        );
+      if (isAtLeast(header.clusterVersion, 5)) {
+        const idleMs = session.quorumless ? sessionIdleQuorumlessMs : sessionIdleMs;
+        const createdMs = sessionCreatedMs(client);
+        if (createdMs >= sessionHorizonMs(regionMs, idleMs)) {
+          // The session becomes idle again when its ID is as old as the retention.
+          sessions.setLastActive(client, session, createdMs - (regionMs - clusterMs));
+          continue;
+        }
+        raiseHorizons(createdMs + 1, session.quorumless ? createdMs + 1 : 0);
+      }
+      sessions.remove(client, session);
     }
   }
 }

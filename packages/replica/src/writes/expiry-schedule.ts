@@ -63,7 +63,8 @@ export class ExpirySchedule {
     if (!isLeaseDue && !this.isCollectionDue(clusterMs)) return this.#backoff.reset();
     if (state.header.regions.size > 0) return this.#expireReplicated(clusterMs);
     if (isLeaseDue && this.#leaseExpiry.begin(clusterMs)) return;
-    for (const command of this.#commandsAt(clusterMs)) proposals.proposeOwn(command);
+    const command = this.#commandAt(clusterMs);
+    if (command !== null) proposals.proposeOwn(command);
   }
 
   /**
@@ -92,16 +93,16 @@ export class ExpirySchedule {
       return;
     }
     this.#postponedSinceMs = null;
-    const commands = this.#commandsAt(clusterMs);
-    if (commands.length > 0) proposals.proposeTogether(commands);
+    const command = this.#commandAt(clusterMs);
+    if (command !== null) proposals.proposeTogether([command]);
   }
 
-  /** The commands that remove what is due. None if nothing can be removed, or the last attempt at it had no effect. */
-  #commandsAt(clusterMs: number): Command[] {
+  /** The command that removes what is due. Null if nothing can be removed, or the last attempt at it had no effect. */
+  #commandAt(clusterMs: number): Command | null {
     const { state, turn, regionState } = this.#partition;
     const records = collectedKinds.flatMap((kind) => firstDue[kind](this.#partition, clusterMs) ?? []);
     const work = [...this.#leaseExpiry.removableLeases(clusterMs), ...records].join();
-    if (work === '' || !this.#backoff.tryAttempt(work, turn.now.monoMs)) return [];
+    if (work === '' || !this.#backoff.tryAttempt(work, turn.now.monoMs)) return null;
     const { sessionIdleMs, sessionIdleQuorumlessMs, tombstoneKeepMs } = turn.options.timing;
     const { receiptCountMax, ledgerCountMax, ledgerAgeMs } = turn.options.limits;
     const retention = {
@@ -112,10 +113,9 @@ export class ExpirySchedule {
       ledgerAgeMs,
       tombstoneKeepMs,
     };
-    const expire = { kind: 'expire', retention } as const;
     const regionMs = regionState.time.nowMs();
     const isBehind = regionMs > clusterMs && isAtLeast(state.header.clusterVersion, 5);
-    return isBehind ? [{ kind: 'sessionHorizons', regionMs, retention }, expire] : [expire];
+    return isBehind ? { kind: 'expireLagging', regionMs, retention } : { kind: 'expire', retention };
   }
 
   #isAnythingExpired(clusterMs: number): boolean {

@@ -138,7 +138,7 @@ export class Proposals implements ProposalQueue {
     if (tookMs !== null) turn.commitLatency.observe(tookMs);
     this.#leaseExpiry.recordResults(results);
     for (const command of commands) {
-      if (command.kind === 'expire') this.#expirySchedule.onApplied();
+      if (command.kind === 'expire' || command.kind === 'expireLagging') this.#expirySchedule.onApplied();
       if (command.kind === 'historySwitch' || command.kind === 'historyUpkeep') this.#history.onApplied();
       if (!('id' in command)) continue;
       this.#pendingIds.get(command.kind)?.delete(command.id);

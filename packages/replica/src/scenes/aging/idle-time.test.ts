@@ -219,6 +219,21 @@ describe('after a partition has lost idle time', () => {
     expect(stateOf(world).leases.find(`of-${stays}`)).not.toBeNull();
   });
 
+  it('it accepts an ID that is old only in the region time, because its own sessions have not aged', () => {
+    const world = filled({ nodeCount: 1 });
+    split(world, 2);
+    world.until(() => isSplit(world, 2));
+    idle(world, 2 * dayMs);
+    const clientId = newClientAt(world, 'n1');
+    idle(world, 40 * dayMs);
+    writeAsNewClient(world, set(goes, 'v'));
+    idle(world, 2_000);
+    restartAll(world, (name) => dropIdleTime(world, name));
+    writeAsNewClient(world, grant('expiring', 100));
+    world.run(1_000);
+    expect(world.settle(world.call('n1', set(stays, 'late'), { clientId }))).toMatchObject({ outcome: 'applied' });
+  });
+
   it('a node that does not host the partition with the latest time gives its clients usable IDs', () => {
     const world = new World({ nodeCount: 4, partitionCount: 2, replication: 1 });
     const hostsOf = () => world.names.filter((name) => world.replica(name).partitionsForTests[1]!.hasState);

@@ -1,4 +1,4 @@
-import { expire, raiseSessionHorizons } from '../expiry.ts';
+import { expire } from '../expiry.ts';
 import type { ChangeDefinitions } from '../machine.ts';
 import { count } from '../record.ts';
 import { retentionLayout, type Retention } from '../retention.ts';
@@ -8,20 +8,21 @@ export type ExpireCommand =
   /** Removes the records that have expired by cluster time. */
   | { readonly kind: 'expire'; readonly retention: Retention }
   /**
-   * Precedes `expire` in a partition whose cluster time is behind the region time, which client IDs carry. It needs
-   * cluster version 0.5.
+   * Replaces `expire` in a partition whose cluster time is behind the region time, which client IDs carry. It needs cluster
+   * version 0.5.
    */
-  | { readonly kind: 'sessionHorizons'; readonly regionMs: number; readonly retention: Retention };
+  | { readonly kind: 'expireLagging'; readonly regionMs: number; readonly retention: Retention };
 
 export const expireCommands: ChangeDefinitions<ExpireCommand> = {
   expire: {
     code: 10,
     fields: { retention: retentionLayout },
-    apply: (machine, { retention }) => expire(machine, retention),
+    apply: (machine, { retention }) => expire(machine, retention, machine.header.clusterMs),
   },
-  sessionHorizons: {
+  expireLagging: {
     code: 123,
     fields: { regionMs: count, retention: retentionLayout },
-    apply: ({ header }, { regionMs, retention }) => raiseSessionHorizons(header, regionMs, retention),
+    apply: (machine, { regionMs, retention }) =>
+      expire(machine, retention, Math.max(regionMs, machine.header.clusterMs)),
   },
 };
