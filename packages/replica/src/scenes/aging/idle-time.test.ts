@@ -86,15 +86,16 @@ describe('a TTL of 20 hours ends on time in an idle region', () => {
     });
   });
 
-  it('whose new leader has just joined', () => {
-    const world = new World({ nodeCount: 4, votersAtStart: 3 });
+  it('whose new leader has just received its state as a snapshot', () => {
+    const world = new World({ limits: { logKeepEntries: 1 } });
+    world.awaitLeader();
+    world.crash('n3');
+    for (const key of manyKeys) world.settle(world.call('n1', set(key, 'v')));
     expectExpiryAcross(world, () => {
-      const urls = { peerUrl: 'ws://n4/peer', clientUrl: 'ws://n4/client', adminUrl: 'http://n4/admin' };
-      const add = [{ node: nodeId('n4'), ...urls, learner: false, replica: null }];
-      world.settle(world.call('n1', { kind: 'changeMembers', add, remove: [] } as never));
-      world.until(() => world.replica('n4').status().partitions[0]!.voters.includes(nodeId('n4')));
-      world.run(100);
-      transferTo(world, 'n4');
+      world.start('n3');
+      world.until(() => stateOf(world, 0, 'n3').applied === stateOf(world).applied);
+      expect(world.replica('n3').status().partitions[0]!.firstIndex).toBeGreaterThan(20);
+      transferTo(world, 'n3');
     });
   });
 
