@@ -296,23 +296,16 @@ export class Client extends HistoryCalls {
         calls: {
           keepAlive: (signal) => this.#renewals.renew({ lease: id, key, region }, signal),
           revoke: async (signal) => {
-            this.#leases.delete(lease);
             mustBeApplied(
               await this.ask({ kind: 'leaseRevoke', lease: id, key }, { signal }, region),
               'revoking the lease',
             );
           },
+          onEnded: () => this.#leases.delete(lease),
         },
       },
     );
     this.#leases.add(lease);
-    lease.lost.addEventListener(
-      'abort',
-      () => {
-        this.#leases.delete(lease);
-      },
-      { once: true },
-    );
     return lease;
   }
 

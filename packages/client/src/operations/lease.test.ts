@@ -1,5 +1,5 @@
 import type { Answer } from '@skerry/protocol';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { errorAnswer, FakeCluster, track } from '../testing/fake-cluster.ts';
 
 const granted: Answer = { kind: 'lease', timeout: false, outcome: 'applied', ttlMs: 3_000 };
@@ -21,6 +21,20 @@ describe('a lease', () => {
     expect(kinds(cluster).slice(4)).toEqual(['leaseRevoke']);
     expect(lease?.held).toBe(false);
     expect(lease?.lost.aborted).toBe(false);
+  });
+
+  it('is forgotten by its client once it is stopped', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster.onRequest = () => granted;
+    const taking = Promise.all([db.lease(3_000, { key: 'a' }), db.lease(3_000, { key: 'b' })]);
+    await cluster.host.advance(0);
+    const leases = await taking;
+    leases[0].stop();
+    // Closing stops every lease that the client still refers to.
+    const stops = leases.map((lease) => vi.spyOn(lease, 'stop'));
+    await db.close();
+    expect(stops.map(({ mock }) => mock.calls.length)).toEqual([0, 1]);
   });
 
   it('is lost a full time to live after the last keep-alive that succeeded was sent', async () => {

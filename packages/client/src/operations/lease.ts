@@ -22,6 +22,8 @@ export interface LeaseCalls {
   readonly keepAlive: (signal: AbortSignal) => Promise<boolean>;
   /** Not waited for when `signal` is aborted. */
   readonly revoke: (signal: AbortSignal) => Promise<void>;
+  /** Called when the lease is no longer renewed, because it was stopped, revoked or lost. */
+  readonly onEnded: () => void;
 }
 
 /**
@@ -162,6 +164,7 @@ export class Lease {
   }
 
   #tell(renewed: boolean): void {
+    if (!renewed) this.#calls.onEnded();
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const tell of waiting) tell(renewed);
