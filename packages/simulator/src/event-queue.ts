@@ -9,10 +9,22 @@ interface Event {
 export class EventQueue {
   readonly #heap: Event[] = [];
   #nowMs = 0;
+  #skippedMs = 0;
   #nextOrder = 0;
 
   get nowMs(): number {
     return this.#nowMs;
+  }
+
+  /** The time that has passed event by event, without the skips. */
+  get simulatedMs(): number {
+    return this.#nowMs - this.#skippedMs;
+  }
+
+  /** Moves the time, and so every clock, forward. The events that became due then run late, in their order. */
+  skip(ms: number): void {
+    this.#nowMs += ms;
+    this.#skippedMs += ms;
   }
 
   /** `delayMs` from now; never in the past. */
@@ -32,7 +44,7 @@ export class EventQueue {
       return false;
     }
     this.#pop();
-    this.#nowMs = next.atMs;
+    this.#nowMs = Math.max(this.#nowMs, next.atMs);
     next.run();
     return true;
   }

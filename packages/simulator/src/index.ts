@@ -1,6 +1,7 @@
 export { runSeed, type RunOptions, type RunResult } from './run-seed.ts';
 export { main } from './main.ts';
 export { parseRegression, replay, shrinkSeed, type Regression } from './shrink.ts';
+export { withAge } from './age/plan.ts';
 export { withBank, withUsers } from './draw-users.ts';
 export { withFrontEnds } from './front-ends/plan.ts';
 export { withHistory, withThreeRegions } from './history/plan.ts';

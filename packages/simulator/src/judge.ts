@@ -36,12 +36,15 @@ export interface Verdict {
 
 const stepsMax = 20_000_000;
 
-/** Holds what the clients saw, and what the nodes hold in the end, against the invariants. */
-export function judge(system: System, journal: Journal): Verdict {
+/**
+ * Holds what the clients saw, and what the nodes hold in the end, against the invariants.
+ * `expired` are conflicts that retention has removed from the ledgers.
+ */
+export function judge(system: System, journal: Journal, expired: readonly Conflict[] = []): Verdict {
   const violations: RunViolation[] = [];
   const unknown: string[] = [];
   const { worlds } = system;
-  const conflicts = worlds.flatMap(conflictsOf);
+  const conflicts = [...expired, ...worlds.flatMap(conflictsOf)];
   if (conflicts.some(({ reason }) => reason === 'rejected')) system.sometimes.saw('rejected');
   for (const world of worlds) {
     const process = (entry: Entry): string | null => (isOfFirstLife(entry, world) ? entry.process : null);
@@ -340,14 +343,13 @@ function listOf(machine: Machine): readonly ListEntry[] | null {
   return found;
 }
 
+export function conflictIn({ region }: World, { key, loser, reason }: ConflictEntry): Conflict {
+  return { region, key, loser: textOf(loser?.type === 'register' ? loser.value : null), reason };
+}
+
 function conflictsOf(world: World): Conflict[] {
-  const { machines, members, region, plan } = world;
-  const conflictOf = ({ key, loser, reason }: ConflictEntry): Conflict => ({
-    region,
-    key,
-    loser: textOf(loser?.type === 'register' ? loser.value : null),
-    reason,
-  });
+  const { machines, members, plan } = world;
+  const conflictOf = (entry: ConflictEntry): Conflict => conflictIn(world, entry);
   if (plan.replication !== undefined) return storedLedger(world).map(conflictOf);
   const machine = [...machines.values()].find(({ isUp, name }) => isUp && members.has(name));
   if (machine === undefined || machine.replica === null) return [];

@@ -75,6 +75,14 @@ export class Links {
     return [...this.#directions.values()].map(({ from, to }) => [from, to] as const);
   }
 
+  /** True if no frame is in flight, provided that none is reordered or stalled. */
+  get isIdle(): boolean {
+    const { nowMs } = this.#options.shared.queue;
+    return [...this.#directions.values()].every(({ lastArrivalMs }) =>
+      [...lastArrivalMs.values()].every((atMs) => atMs < nowMs),
+    );
+  }
+
   carry(from: RegionId, machine: Machine, { frames, batches, subscriptions }: LinkEffects): void {
     for (const { region, frame } of frames) {
       const direction = this.#directions.get(`${from}|${region}`);

@@ -51,18 +51,21 @@ function holdsLease({ machines, plan }: System): boolean {
   );
 }
 
-function unsettled(system: System): string | null {
+/** Describes a disagreement between nodes or regions, or returns null. `count` is the expected number of partitions. */
+export function unsettled(
+  system: System,
+  count: number = system.plan.splits?.count ?? system.plan.partitionCount,
+): string | null {
   for (const world of system.worlds) {
-    const problem = unsettledIn(world);
+    const problem = unsettledIn(world, count);
     if (problem !== null) return system.links === null ? problem : `${world.region}: ${problem}`;
   }
-  return system.links === null ? null : apart(system);
+  return system.links === null ? null : apart(system, count);
 }
 
-function unsettledIn(world: World): string | null {
-  const { plan, machines, members } = world;
+function unsettledIn(world: World, count: number): string | null {
+  const { machines, members } = world;
   const copies = copiesIn(world);
-  const count = plan.splits?.count ?? plan.partitionCount;
   const splitting = stillSplitting(world, count);
   if (splitting !== null) return splitting;
   for (let partition = 0; partition < count; partition++) {
@@ -92,7 +95,7 @@ function unsettledIn(world: World): string | null {
 }
 
 /** What the regions do not agree about: who is there, how far each log was applied, and what the values come to. */
-function apart({ worlds, plan }: System): string | null {
+function apart({ worlds }: System, count: number): string | null {
   for (const { region, machines, members } of worlds) {
     for (const name of members) {
       const status = machines.get(name)?.replica?.regions() ?? [];
@@ -111,7 +114,7 @@ function apart({ worlds, plan }: System): string | null {
       }
     }
   }
-  for (let partition = 0; partition < (plan.splits?.count ?? plan.partitionCount); partition++) {
+  for (let partition = 0; partition < count; partition++) {
     const found = new Map<string, string>();
     for (const world of worlds) {
       const { machines } = world;

@@ -102,6 +102,11 @@ export class Machine {
     return this.replica !== null;
   }
 
+  /** True if the node has processed all of its inputs, and its writes are durable. */
+  get isIdle(): boolean {
+    return !this.#turnDue && this.disk.isIdle;
+  }
+
   /** Identifies one run of the process on one data directory. */
   get label(): string {
     return `${this.name}#${this.incarnation}.${this.life}`;

@@ -62,12 +62,13 @@ interface Settings {
   readonly history: boolean;
   readonly 'front-ends': boolean;
   readonly rollouts: boolean;
+  readonly age: boolean;
   readonly upgrade: boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--age] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -86,6 +87,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --history   three small regions record history, which is trimmed and purged; other modes keep their own shapes
   --front-ends clients use program, range and changes as the etcd and Consul APIs do, while operators move lock regions
   --rollouts  controllers and instances run staged rollouts, with crashes, concurrent starts, aborts and hotfixes
+  --age       bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
   --upgrade   every world starts as an upgraded cluster that an operator finalizes at a random moment; combines with any mode
   --shrink    make the broken world of a seed smaller, for so long at most, and write regressions/seed-N.json
   --replay F  run the world of such a file
@@ -255,6 +257,7 @@ function parse(argv: readonly string[]): Settings | null {
     history: false,
     'front-ends': false,
     rollouts: false,
+    age: false,
     upgrade: false,
     shrink: false,
     replay: null,

@@ -1,3 +1,4 @@
+import { withAge } from './age/plan.ts';
 import { withBank, withUsers } from './draw-users.ts';
 import { withFrontEnds } from './front-ends/plan.ts';
 import { withHistory, withThreeRegions } from './history/plan.ts';
@@ -25,6 +26,7 @@ export const modeNames = [
   'history',
   'front-ends',
   'rollouts',
+  'age',
   'upgrade',
 ] as const;
 
@@ -49,7 +51,9 @@ function shapeOf({
   history,
   'front-ends': frontEnds,
   rollouts,
+  age,
 }: Modes): (plan: Plan) => Plan {
+  if (age) return withAge;
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;
   const adjust = (drawn: Plan): Plan => {

@@ -85,6 +85,11 @@ export class Network {
     }
   }
 
+  /** True if no frame is in flight, provided that none is reordered or held up by a cut. */
+  get isIdle(): boolean {
+    return [...this.#directions.values()].every(({ lastArrivalMs }) => lastArrivalMs < this.#options.queue.nowMs);
+  }
+
   send(from: Machine, to: NodeId, messages: readonly PeerMessage[]): void {
     const pair = this.#pairs.get(pairName(from.name, to));
     if (pair === undefined || pair.connection === null || this.#believed.get(`${from.name}|${to}`) !== pair.connection)

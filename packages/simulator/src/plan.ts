@@ -1,5 +1,6 @@
 import { randomChance, randomFloat, randomInt, randomPick, SeededRandom } from '@skerry/base';
 import type { ReplicaLimits, ReplicaOptions, ReplicaTiming } from '@skerry/replica';
+import type { AgePlan } from './plan-age.ts';
 import { drawRegions, type RegionsPlan } from './plan-regions.ts';
 import type { UsersPlan } from './plan-users.ts';
 import type { Range } from './range.ts';
@@ -108,6 +109,8 @@ export interface Plan extends RegionsPlan {
   readonly calmMs?: number;
   /** So many lasting faults replace `faults` and `safetyMs`, and liveness is checked during each. Absent: none. */
   readonly lastingFaults?: number;
+  /** Present in the `--age` mode, in which `safetyMs` is the length of one burst. */
+  readonly age?: AgePlan;
   /** The clients are real ones; null: they are the simulator's own. */
   readonly users: UsersPlan | null;
 }

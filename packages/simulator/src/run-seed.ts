@@ -1,7 +1,8 @@
-import { hashText, SeededRandom } from '@skerry/base';
+import { SeededRandom } from '@skerry/base';
 import type { Counts, Load } from './clients/caller.ts';
 import { Client } from './clients/client.ts';
 import { Journal } from './clients/journal.ts';
+import { findTwins } from './clients/twins.ts';
 import { drawWorld } from './draw-users.ts';
 import { Faults } from './faults.ts';
 import { FrontEndsRun } from './front-ends/run.ts';
@@ -17,6 +18,7 @@ import { askForSplits } from './splits.ts';
 import { regionRandom, System } from './system.ts';
 import type { Users } from './users/users.ts';
 import type { RunViolation } from './violation.ts';
+import { startWallMs } from './wall-clock.ts';
 import { Watchers } from './watchers.ts';
 import type { World } from './world.ts';
 import { Finalizer } from './upgrade.ts';
@@ -49,6 +51,12 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const plan = options.adjust?.(drawn) ?? drawn;
   const journal: Journal = new Journal(() => system.queue.nowMs);
   const system = new System(plan, random.fork(), { sink: options.sink ?? null, position: () => journal.position });
+  if (plan.age !== undefined) {
+    const run = new (await import('./age/run.ts')).AgeRun(system, { plan: plan.age, journal, random });
+    const verdict = await run.run().catch((error: unknown) => ({ violations: [crashOf(error)], unknown: [] }));
+    options.inspect?.(system, journal);
+    return resultOf(system, { ...verdict, operations: journal.callCount });
+  }
   const workload = await ownWorkloadOf(system, random);
   if (workload !== null) return runOwnWorkload(system, workload);
   const violations: RunViolation[] = [];
@@ -60,6 +68,9 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     twins: findTwins(plan),
     counts,
     keys: Array.from({ length: plan.keyCount }, (_, i) => `k${i + 1}`),
+    mix: world.plan,
+    // Far ahead of the cluster time, so that these sessions never expire.
+    sessionStartMs: () => startWallMs,
     onAnomaly: (invariant, message) => violations.push({ invariant, message }),
   }));
   try {
@@ -134,7 +145,13 @@ function crashOf(error: unknown): RunViolation {
 function resultOf(system: System, verdict: Pick<RunResult, 'violations' | 'unknown' | 'operations'>): RunResult {
   const { plan, trace, queue, sometimes } = system;
   for (const { invariant, message } of verdict.violations) trace.line(`violation ${invariant} ${message}`);
-  const run = { seed: plan.seed, plan, traceHash: trace.hash, simulatedMs: queue.nowMs, sometimes: sometimes.counts };
+  const run = {
+    seed: plan.seed,
+    plan,
+    traceHash: trace.hash,
+    simulatedMs: queue.simulatedMs,
+    sometimes: sometimes.counts,
+  };
   return { ...run, ...verdict };
 }
 
@@ -170,13 +187,4 @@ function forsake(journal: Journal, folder: string): void {
     if (entry.accepted !== null && entry.receipt === null && entry.label?.startsWith(folder) === true)
       entry.forsaken = true;
   }
-}
-
-/** A split may part them, unless other regions write them, too: those merge partition by partition. */
-function findTwins({ others, splits, partitionCount: roots }: Plan): [string, string] | null {
-  const partitionCount = others.length > 0 ? (splits?.count ?? roots) : roots;
-  for (let i = 1; i < 100; i++) {
-    if (hashText(`twin${i}`) % partitionCount === hashText('twin0') % partitionCount) return ['twin0', `twin${i}`];
-  }
-  return null;
 }

@@ -24,4 +24,5 @@ testSeeds({
   '--history': [2],
   '--history --splits': [407_714_214],
   '--front-ends': [1],
+  '--age': [3, 16, 18, 29, 40],
 });

@@ -36,6 +36,12 @@ it('a node stops when a disk read fails, instead of treating the record as missi
   expect(sometimes['read failed']).toBeGreaterThan(0);
 });
 
+it('a cluster outlives its retention periods, and its leases still expire', async () => {
+  const { sometimes } = await expectNoViolation(6, '--age');
+  for (const event of ['restarted while idle', 'lock lost while idle', 'long lease expired', 'large lease ended'])
+    expect(sometimes[event], event).toBeGreaterThan(0);
+});
+
 describe('running a seed twice gives the same trace', () => {
   it.each([
     { seed: 1, regions: 1 },

@@ -115,6 +115,15 @@ export const sometimesNames = [
   'controller crashed',
   'instance crashed',
   'instance lost its lease',
+  'idle period skipped',
+  'idle period without any record to expire',
+  'one leader throughout',
+  'restarted while idle',
+  'evicted while idle',
+  'lock lost while idle',
+  'large lease ended',
+  'long lease expired',
+  'record removed by retention',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

@@ -1,5 +1,6 @@
 import { assertPresent, utf8Decode, utf8Encode, type NodeId, type SeededRandom } from '@skerry/base';
 import type { ClientRequest, Seen, WriteOperation } from '@skerry/replica';
+import type { Plan } from '../plan.ts';
 import type { World } from '../world.ts';
 import type { Journal } from './journal.ts';
 import type { CallEnd } from './write-call.ts';
@@ -18,6 +19,10 @@ export interface Load {
   readonly world: World;
   readonly journal: Journal;
   readonly keys: readonly string[];
+  /** The kinds of calls that the clients make. */
+  readonly mix: Pick<Plan, 'operations' | 'types' | 'accounts'>;
+  /** The creation time in a new client's ID. */
+  readonly sessionStartMs: () => number;
   /** Two keys of one partition that are only ever written together. */
   readonly twins: readonly [string, string] | null;
   readonly onAnomaly: (invariant: string, message: string) => void;

@@ -12,7 +12,6 @@ import {
 } from '@skerry/base';
 import type { Answer, ClientRequest, Seen, WriteOperation } from '@skerry/replica';
 import { calmLeftMs, type OperationKind } from '../plan.ts';
-import { startWallMs } from '../wall-clock.ts';
 import type { World } from '../world.ts';
 import { ask } from './retrying-read.ts';
 import { bytesOf, textOf, type Caller, type Load } from './caller.ts';
@@ -48,7 +47,7 @@ export class Client implements Caller {
     this.#load = loads[region] as Load;
     this.random = random;
     this.#home = randomPick(random, [...this.load.world.members]);
-    this.#id = newId(random);
+    this.#id = newClientId(this.#load, random);
     this.#think();
   }
 
@@ -138,10 +137,11 @@ export class Client implements Caller {
     world.queue.after(calmMs + randomInt(this.random, 1, world.plan.thinkMsMax), () => {
       if (this.load.counts.stopped || this.#openCalls > 0 || this.load.journal.callCount >= world.plan.callsMax) return;
       if (world.plan.moveChance > 0 && randomChance(this.random, world.plan.moveChance)) this.#move();
+      const { accounts = 0, types, operations } = this.load.mix;
       for (let left = randomInt(this.random, 1, world.plan.pipelineMax); left > 0; left--) {
-        if ((world.plan.accounts ?? 0) > 0 && randomChance(this.random, 0.5)) useBank(this);
-        else if (world.plan.types.length > 0 && randomChance(this.random, 0.5)) callTyped(this);
-        else this.#call(randomPick(this.random, world.plan.operations));
+        if (accounts > 0 && randomChance(this.random, 0.5)) useBank(this);
+        else if (types.length > 0 && randomChance(this.random, 0.5)) callTyped(this);
+        else this.#call(randomPick(this.random, operations));
       }
     });
   }
@@ -156,7 +156,7 @@ export class Client implements Caller {
     world.sometimes.saw('client moved to another region');
     world.trace.line(`${this.name} moves to ${world.region}`);
     this.#home = randomPick(this.random, [...world.members]);
-    this.#id = newId(this.random);
+    this.#id = newClientId(this.#load, this.random);
     this.#sequences = new Map();
   }
 
@@ -349,6 +349,6 @@ export class Client implements Caller {
   }
 }
 
-function newId(random: SeededRandom): ClientId {
-  return clientId(startWallMs.toString(16).padStart(12, '0') + randomHex(random, 10));
+export function newClientId({ sessionStartMs }: Load, random: SeededRandom): ClientId {
+  return clientId(sessionStartMs().toString(16).padStart(12, '0') + randomHex(random, 10));
 }

@@ -1,5 +1,6 @@
-import { randomChance, utf8Encode } from '@skerry/base';
+import { hashText, randomChance, utf8Encode } from '@skerry/base';
 import { checkTwins } from '@skerry/checkers';
+import type { Plan } from '../plan.ts';
 import { textOf, type Caller } from './caller.ts';
 
 /**
@@ -58,4 +59,13 @@ export function transactTwins(client: Caller): void {
       }
     },
   );
+}
+
+/** A split may part them, unless other regions write them, too: those merge partition by partition. */
+export function findTwins({ others, splits, partitionCount: roots }: Plan): [string, string] | null {
+  const partitionCount = others.length > 0 ? (splits?.count ?? roots) : roots;
+  for (let i = 1; i < 100; i++) {
+    if (hashText(`twin${i}`) % partitionCount === hashText('twin0') % partitionCount) return ['twin0', `twin${i}`];
+  }
+  return null;
 }

@@ -25,10 +25,10 @@ export class Fleet {
   isStopped = false;
   readonly #doors: ClientListeners;
 
-  constructor(system: System) {
+  constructor(system: System, listeners: ClientListeners = new ClientListeners(system)) {
     this.system = system;
     this.checker = new RolloutChecker(() => system.queue.nowMs);
-    this.#doors = new ClientListeners(system);
+    this.#doors = listeners;
   }
 
   async connect(world: World, random: SeededRandom): Promise<Caller> {

@@ -47,6 +47,11 @@ export class Instance {
     this.kept = kept;
   }
 
+  /** Its client and process, or null until it has connected. */
+  get caller(): Caller | null {
+    return this.#caller;
+  }
+
   async start(random: SeededRandom): Promise<void> {
     const { name, world, isBinding } = this.shape;
     this.#caller = await this.#fleet.connect(world, random);

@@ -35,11 +35,22 @@ export class ClientListeners implements ClientPort {
   readonly #machines: ReadonlyMap<string, Machine>;
   /** Since when each process has had a connection to a machine. */
   readonly #open: Map<UserProcess, Map<Machine, number>> = new Map();
+  readonly #roads: Set<Road> = new Set();
 
   constructor(system: System) {
     this.#system = system;
     this.#machines = new Map(system.machines.map((machine) => [machine.name, machine]));
     for (const world of system.worlds) world.clientPort = this;
+  }
+
+  /** True if nothing is in flight between any client and any node. */
+  get isIdle(): boolean {
+    return [...this.#roads].every(({ isIdle }) => isIdle);
+  }
+
+  /** The client ports of the running nodes. */
+  get fronts(): Front[] {
+    return [...this.#fronts.values()];
   }
 
   started(machine: Machine): void {
@@ -91,6 +102,7 @@ export class ClientListeners implements ClientPort {
     const machine = assertPresent(this.#machines.get(new URL(url).hostname), 'a node', { url });
     const { queue } = this.#system;
     const way = roads(machine);
+    this.#roads.add(way.to).add(way.from);
     const to = new Stream(queue, way.to);
     const from = new Stream(queue, way.from);
     const pieces: Uint8Array[] = [];

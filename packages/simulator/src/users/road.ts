@@ -36,6 +36,11 @@ export class Road {
     return this.#cut;
   }
 
+  /** True if everything that was sent has arrived. */
+  get isIdle(): boolean {
+    return this.#lastArrivalMs < this.#queue.nowMs && this.#held.length === 0;
+  }
+
   /** What waits in front of the sender's kernel. */
   get bufferedBytes(): number {
     const left = (this.#freeAtMs - this.#queue.nowMs) * this.#shape.bytesPerMs;

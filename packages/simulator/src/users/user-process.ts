@@ -84,6 +84,16 @@ export class UserProcess implements Host {
     queue.at(untilMs, () => this.#goOn());
   }
 
+  /** Stops the process until {@link resume}. Its clock keeps running. */
+  suspend(): void {
+    this.#busyUntilMs = Number.POSITIVE_INFINITY;
+  }
+
+  resume(): void {
+    this.#busyUntilMs = 0;
+    this.#goOn();
+  }
+
   #enter(phase: Phase, due: Due): void {
     if (this.#options.queue.nowMs < this.#busyUntilMs) {
       this.#held[phase].push(due);

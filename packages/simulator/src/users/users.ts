@@ -23,13 +23,13 @@ const callMsMax = 30_000;
 
 /** The users of a world: real clients that were given the endpoints of one region each, and nothing else. */
 export class Users {
+  readonly listeners: ClientListeners;
   readonly #system: System;
   readonly #plan: UsersPlan;
   readonly #journal: Journal;
   readonly #counts: Counts;
   readonly #evidence: Evidence;
   readonly #reach: Reach;
-  readonly #doors: ClientListeners;
   readonly #random: SeededRandom;
   readonly #users: User[] = [];
   readonly #faults: UserFaults;
@@ -41,15 +41,25 @@ export class Users {
     this.#journal = journal;
     this.#counts = counts;
     this.#random = new SeededRandom(system.plan.seed + salt);
-    this.#doors = new ClientListeners(system);
+    this.listeners = new ClientListeners(system);
     this.#reach = new Reach(system);
-    this.#evidence = new Evidence(this.#reach, () => system.queue.nowMs);
+    this.#evidence = new Evidence(this.#reach, () => system.queue.simulatedMs);
     this.#faults = new UserFaults(system, plan, this.#random.fork());
   }
 
   start(): void {
     for (const { index, plan } of this.#system.worlds)
       for (let number = 1; number <= plan.clientCount; number++) this.#begin(`u${index + 1}-${number}`, index);
+  }
+
+  /** The users that have connected. */
+  get connected(): readonly User[] {
+    return this.#users;
+  }
+
+  /** Lets the same clients work again after `counts.stopped` had ended their tasks. */
+  resume(tasks: UsersPlan['tasks']): void {
+    for (const user of this.#users) this.#track(this.#work(user, tasks));
   }
 
   heal(): void {
@@ -119,7 +129,7 @@ export class Users {
       queue,
       random: random.fork(),
       dial: (url, listener) =>
-        this.#doors.dial(url, {
+        this.listeners.dial(url, {
           process,
           listener,
           roads: (machine) =>
@@ -129,8 +139,12 @@ export class Users {
     });
     this.#faults.add({ process, roads });
     const endpoints = [...(worlds[home]?.machines.keys() ?? [])].map((node) => `ws://${node}/client`);
+    this.#track(this.#live({ name, home, process, random, endpoints }));
+  }
+
+  #track(work: Promise<void>): void {
     this.#counts.open++;
-    this.#live({ name, home, process, random, endpoints }).then(
+    work.then(
       () => {
         this.#counts.open--;
       },
@@ -170,9 +184,14 @@ export class Users {
       },
     });
     this.#users.push(user);
+    await this.#work(user, this.#plan.tasks);
+  }
+
+  async #work(user: User, tasks: UsersPlan['tasks']): Promise<void> {
+    const { process, random } = user;
     // Each kind for itself, as the parts of a program would.
     await Promise.all(
-      this.#plan.tasks.map(async (task) => {
+      tasks.map(async (task) => {
         while (!this.#counts.stopped && this.#journal.callCount < this.#system.plan.callsMax) {
           await process.sleep(randomInt(random, 1, randomChance(random, 0.7) ? burstMsMax : this.#plan.restMsMax));
           await carryOut(task, user, this.#evidence);

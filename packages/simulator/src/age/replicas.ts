@@ -1,0 +1,31 @@
+import { hashText } from '@skerry/base';
+import type { Replica } from '@skerry/replica';
+import type { World } from '../world.ts';
+
+export type Partition = Replica['partitionsForTests'][number];
+
+/** One node's replica of one partition. */
+export interface Hosted {
+  /** The node and the partition, for messages. */
+  readonly name: string;
+  readonly partition: Partition;
+}
+
+/** The replicas on the running nodes of these regions. */
+export function replicasIn(worlds: readonly World[]): Hosted[] {
+  return worlds.flatMap(({ machines }) =>
+    [...machines.values()].flatMap(({ name, replica }) =>
+      (replica?.partitionsForTests ?? [])
+        .filter(({ hasState }) => hasState)
+        .map((partition) => ({ name: `partition ${partition.id} of ${name}`, partition })),
+    ),
+  );
+}
+
+/** The first `count` keys of the form `PREFIX` + number that belong to partition `id` of `modulus`. */
+export function keysIn({ id, modulus }: { id: number; modulus: number }, prefix: string, count: number): string[] {
+  const keys: string[] = [];
+  for (let number = 1; keys.length < count; number++)
+    if (hashText(prefix + number) % modulus === id) keys.push(prefix + number);
+  return keys;
+}

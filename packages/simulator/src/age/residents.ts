@@ -1,0 +1,124 @@
+import type { SeededRandom } from '@skerry/base';
+import { SkerryError, type Client } from '@skerry/client';
+import { bindConfig, type Config, type StandardSchema } from '@skerry/config';
+import { lock, type Hold } from '@skerry/recipes';
+import { textOf } from '../clients/caller.ts';
+import { storedCopies } from '../placement.ts';
+import { prefix as configPrefix, valuesText, type Values } from '../rollouts/checker.ts';
+import type { Caller, Fleet } from '../rollouts/fleet.ts';
+import { Instance } from '../rollouts/instance.ts';
+import type { World } from '../world.ts';
+import { probePrefix } from './leases.ts';
+import type { Timeline } from './timeline.ts';
+
+const schema: StandardSchema<Values> = {
+  '~standard': {
+    version: 1,
+    vendor: 'simulator',
+    validate: (input) => ({ value: new Map(Object.entries(input as Record<string, string>)) }),
+  },
+};
+
+/** An application that runs in one region for the whole run, with one client, its watches, a configuration and a lock. */
+export class Resident {
+  readonly world: World;
+  readonly #fleet: Fleet;
+  readonly #timeline: Timeline;
+  /** A second process, which registers for rollouts under a lease. */
+  readonly #instance: Instance;
+  /** The copy that each watch maintains, by its prefix. */
+  readonly #copies: Map<string, Map<string, string>> = new Map();
+  /** The last fencing token of each lock. */
+  readonly #tokens: Map<string, string> = new Map();
+  #caller: Caller | null = null;
+  #config: Config<Values> | null = null;
+  #hold: Hold | null = null;
+  #isInstanceSuspended = false;
+
+  constructor(fleet: Fleet, world: World, timeline: Timeline) {
+    this.world = world;
+    this.#fleet = fleet;
+    this.#timeline = timeline;
+    const isBinding = (fleet.system.plan.seed + world.index) % 2 === 0;
+    this.#instance = new Instance(fleet, { name: `web-${world.region}`, world, isBinding, isPicky: false });
+  }
+
+  get db(): Client {
+    return (this.#caller as Caller).db;
+  }
+
+  /** The objects of the product that the application keeps. */
+  get objects(): object[] {
+    return [this.db, this.#config, this.#instance.caller?.db].flatMap((object) => object ?? []);
+  }
+
+  async start(random: SeededRandom): Promise<void> {
+    this.#caller = await this.#fleet.connect(this.world, random);
+    this.#config = await bindConfig(this.db, { prefix: configPrefix, schema, format: 'text', startTimeoutMs: 120_000 });
+    await this.#instance.start(random);
+  }
+
+  /** Watches two prefixes. It never returns, and rejects if a watch ends. */
+  async watch(): Promise<void> {
+    await Promise.race(['k', probePrefix].map((prefix) => this.#follow(prefix)));
+    this.#timeline.fail('I16', `a watch in ${this.world.region} has ended`);
+  }
+
+  /** Takes a lock that is free or that it has lost, and keeps it into the idle period. */
+  async acquire(name: string): Promise<void> {
+    const hold = await lock(this.db, name);
+    const last = this.#tokens.get(name) ?? '';
+    if (hold.token <= last) this.#timeline.fail('exclusion', `${name} has the token ${hold.token} after ${last}`);
+    this.#tokens.set(name, hold.token);
+    this.#hold = hold;
+  }
+
+  /** A running instance registers again at once. It is therefore suspended whenever the cluster should have no lease. */
+  setInstanceSuspended(isSuspended: boolean): void {
+    if (isSuspended === this.#isInstanceSuspended) return;
+    this.#isInstanceSuspended = isSuspended;
+    if (isSuspended) this.#instance.caller?.process.suspend();
+    else this.#instance.caller?.process.resume();
+  }
+
+  /** Call it after a skip, during which the lock was not renewed. */
+  checkLockLost(): void {
+    if (this.#hold === null) return;
+    const { held, lost } = this.#hold;
+    if (held || !(lost.reason instanceof SkerryError))
+      this.#timeline.fail('I26', `the lock holder in ${this.world.region} did not report \`lost\``);
+    this.#fleet.system.sometimes.saw('lock lost while idle');
+    this.#hold = null;
+  }
+
+  /** Describes a watch or configuration that differs from the stored values, or returns null. */
+  findStale(): string | null {
+    const entries = storedCopies(this.world)[0]?.found ?? [];
+    const views: [string, string, Values | undefined][] = [
+      ...Array.from(this.#copies, ([prefix, copy]): [string, string, Values] => ['the watch', prefix, copy]),
+      ['the configuration', configPrefix, this.#config?.value],
+    ];
+    if (!this.#isInstanceSuspended) views.push(['the instance', configPrefix, this.#instance.values]);
+    for (const [what, prefix, values = new Map()] of views) {
+      const stored = entries.filter(({ key }) => key.startsWith(prefix));
+      const wanted = valuesText(
+        new Map(stored.map(({ key, value }) => [key.slice(prefix.length), textOf(value) ?? ''])),
+      );
+      if (valuesText(values) !== wanted)
+        return `${what} of ${prefix} in ${this.world.region} has [${valuesText(values)}] instead of [${wanted}]`;
+    }
+    return null;
+  }
+
+  async #follow(prefix: string): Promise<void> {
+    const copy = new Map<string, string>();
+    this.#copies.set(prefix, copy);
+    for await (const { events, resetBegins } of this.db.watch(prefix, { prefix: true, cursor: '', failover: false })) {
+      if (resetBegins === true) copy.clear();
+      for (const { key, value } of events) {
+        if (value === null) copy.delete(key.slice(prefix.length));
+        else copy.set(key.slice(prefix.length), value);
+      }
+    }
+  }
+}

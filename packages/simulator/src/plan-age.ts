@@ -1,0 +1,39 @@
+export const minuteMs = 60_000;
+export const hourMs: number = 60 * minuteMs;
+export const dayMs: number = 24 * hourMs;
+
+/** The schedule of the `--age` mode. */
+export interface AgePlan {
+  /** No node fails or restarts, so every partition must keep its first leader. */
+  readonly keepsLeaders: boolean;
+  /** The idle period that ends a *season* outlasts every retention period. */
+  readonly seasons: readonly (readonly Cycle[])[];
+  /** The run ends after this many seasons, unless some size has risen in each. It fails if one rises in all seasons. */
+  readonly seasonsMin: number;
+  /** The index of the cycle in whose burst the partitions split, if `Plan.splits` is present. */
+  readonly splitCycle: number;
+}
+
+/** A burst of load, and the idle period after it. */
+export interface Cycle {
+  /** The only partition that the burst writes to, or null for the full workload. */
+  readonly partition: number | null;
+  /** If false, nobody takes a lease, so that no leased key ends. */
+  readonly hasLeases: boolean;
+  /** How a lease with hundreds of keys ends, or null if the burst has none. */
+  readonly largeLease: 'expires' | 'revoked' | null;
+  /** The TTL of a lease that outlives the burst, or null. */
+  readonly longTtlMs: number | null;
+  /** The index of a region that is cut off and evicted for the idle period, or null. */
+  readonly evicted: number | null;
+  readonly idle: readonly IdleStep[];
+}
+
+export interface IdleStep {
+  readonly ms: number;
+  /**
+   * How the nodes restart after that time, or null if they do not. With `losingIdleTime`, they all restart from data
+   * without the idle time, as release 0.4 leaves it. A partition without writes then lags behind the others for good.
+   */
+  readonly restart: 'allAtOnce' | 'oneAtATime' | 'losingIdleTime' | null;
+}
