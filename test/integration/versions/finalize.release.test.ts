@@ -128,7 +128,7 @@ test.skipIf(noBuild)(
     const node = region.node('n1');
     await node.stop();
     node.start({ bin: await binOf('0.4') });
-    expect(await node.ended).toBe(1);
+    expect(await node.ended).toBe(70);
     expect(node.log).toContain('the data has the cluster version 0.5: start that release');
   },
 );
