@@ -76,6 +76,26 @@ describe('the log tells', () => {
     expect(told(both('b'), both('c'))).toEqual(['info: c leads partitions 0, 1 (term 3)']);
   });
 
+  test("each partition's own term", () => {
+    const led = (...groups: [leader: string, term: number][]) =>
+      facts({ partitions: groups.map(([leader, term], id) => partition({ partition: id, leader, term })) });
+    expect(told(led(['b', 3], ['b', 3], ['b', 8]), led(['a', 4], ['c', 4], ['c', 9]))).toEqual([
+      'info: this node leads partition 0 (term 4)',
+      'info: c leads partition 1 (term 4)',
+      'info: c leads partition 2 (term 9)',
+    ]);
+  });
+
+  test('no leader of a new partition before its term is known', () => {
+    expect(told(facts(), facts({ partitions: [partition(), partition({ partition: 1, term: 0 })] }))).toEqual([]);
+  });
+
+  test('a leader that was elected again', () => {
+    expect(told(facts(), facts({ partitions: [partition({ term: 5 })] }))).toEqual([
+      'info: b leads partition 0 (term 5)',
+    ]);
+  });
+
   test('who is a member', () => {
     const joined = facts({ partitions: [partition({ learners: ['d'] })] });
     expect(told(facts(), joined)).toEqual(['info: region members: a, b, c; learners: d']);

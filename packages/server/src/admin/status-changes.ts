@@ -79,17 +79,17 @@ function quorumChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
   return changes;
 }
 
-/** One message per new leader. Every message shows the highest term of all partitions whose leader changed. */
+/** One message for each new leader and term. A leader that was elected again is reported too. */
 function leaderChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
-  const partitionsByLeader = new Map<string, number[]>();
-  let term = 0;
-  now.partitions.forEach((partition, index) => {
-    const { leader } = partition;
-    if (leader === null || leader === before.partitions[index]?.leader) return;
-    partitionsByLeader.set(leader, [...(partitionsByLeader.get(leader) ?? []), partition.partition]);
-    term = Math.max(term, partition.term);
+  const elections = new Map<string, { leader: string; term: number; partitions: number[] }>();
+  now.partitions.forEach(({ partition, leader, term }, index) => {
+    const previous = before.partitions[index];
+    // After a split, a node has term 0 for a new partition on other nodes until that partition's leader reports.
+    if (leader === null || term === 0 || (leader === previous?.leader && term === previous.term)) return;
+    const name = `${leader} ${term}`;
+    elections.set(name, { leader, term, partitions: [...(elections.get(name)?.partitions ?? []), partition] });
   });
-  return Array.from(partitionsByLeader, ([leader, partitions]) => ({
+  return Array.from(elections.values(), ({ leader, term, partitions }) => ({
     level: 'info',
     text: `${leader === now.node ? 'this node' : leader} leads ${partitionsText(partitions)} (term ${term})`,
   }));
