@@ -130,6 +130,7 @@ export class NodeServer {
       requests: this.#requests,
       access: this.access,
       origins,
+      timing: config.timing,
       clusterNowMs,
       countRequest: (operation: string) => this.#gateway.countRequest(operation),
       countError: (code: ErrorCode) => this.#gateway.countError(code),

@@ -1,10 +1,21 @@
 import { randomBytes } from 'node:crypto';
 import { clientId, type ClientId } from '@skerry/base';
 import { isLargeResult, type Ticket } from '@skerry/protocol';
-import type { Answer, WriteId } from '@skerry/replica';
+import type { Answer, ReplicaTiming, WriteId } from '@skerry/replica';
 
-/** All sessions are replaced after this time, so that none is used after the region has expired it. */
+/**
+ * All sessions are replaced after this time, or after a quarter of the region's idle time if that is less. The region
+ * refuses an unknown session at half of its idle time at the earliest.
+ */
 const ageMsMax = 3_600_000;
+/**
+ * The region can refuse a new session too: this node's estimate of the cluster time may lag, or the write may take longer
+ * than a short idle time. Each retry therefore dates its session further ahead, which only delays that session's expiry.
+ */
+const postdateMsMin = 1_000;
+const postdateFactor = 4;
+/** The last of these retries is 34 years ahead. */
+const retriesMax = 16;
 /** A large result waits this long for the session's next write, which acknowledges it for free. */
 const acknowledgeAfterMs = 1_000;
 
@@ -24,9 +35,15 @@ export interface PooledWrite {
   readonly id: WriteId;
   /** Call this once. `answer` is null if the caller has disconnected. */
   release(answer: Answer | null): void;
+  /**
+   * If `answer` says that the session has expired and that the write had no effect, returns its next attempt in a new
+   * session. Otherwise returns null, and the caller gets `answer`.
+   */
+  retryAfter(answer: Answer): PooledWrite | null;
 }
 
 export interface SessionPoolOptions {
+  readonly timing: Pick<ReplicaTiming, 'sessionIdleMs' | 'sessionIdleQuorumlessMs'>;
   /** The region's cluster time in milliseconds, as an integer. */
   readonly clusterNowMs: () => number;
   /** Discards the results of a session below this unused sequence number. */
@@ -57,16 +74,25 @@ export class SessionPool {
     this.#options = options;
   }
 
-  begin({ partition, caller, consistent }: SessionGroup): PooledWrite {
+  begin(group: SessionGroup): PooledWrite {
+    return this.#attempt(group, 0);
+  }
+
+  #attempt(group: SessionGroup, retries: number): PooledWrite {
+    const { partition, caller, consistent } = group;
+    const { sessionIdleMs, sessionIdleQuorumlessMs } = this.#options.timing;
     const clusterMs = this.#options.clusterNowMs();
-    if (Math.abs(clusterMs - this.#sinceMs) > ageMsMax) {
+    if (Math.abs(clusterMs - this.#sinceMs) > Math.min(ageMsMax, sessionIdleMs / 4, sessionIdleQuorumlessMs / 4)) {
       this.#idle.clear();
       this.#sinceMs = clusterMs;
     }
-    const group = `${partition}/${consistent}/${caller}`;
-    const idle = this.#idle.get(group) ?? [];
-    this.#idle.set(group, idle);
-    const session = idle.pop() ?? newSession(clusterMs);
+    const name = `${partition}/${consistent}/${caller}`;
+    const idle = this.#idle.get(name) ?? [];
+    this.#idle.set(name, idle);
+    const session =
+      retries === 0
+        ? (idle.pop() ?? newSession(clusterMs))
+        : newSession(clusterMs + postdateMsMin * postdateFactor ** (retries - 1));
     clearTimeout(session.ackTimer);
     const { client } = session;
     const sequence = session.nextSequence++;
@@ -74,7 +100,7 @@ export class SessionPool {
       if (answer !== null && 'ticket' in answer && answer.ticket !== undefined) return;
       if (answer?.kind === 'error' && answer.code === 'SESSION_EXPIRED') {
         // The group's other sessions have been idle for even longer.
-        this.#idle.delete(group);
+        this.#idle.delete(name);
         return;
       }
       idle.push(session);
@@ -83,7 +109,14 @@ export class SessionPool {
         this.#options.acknowledge({ partition, client, sequence: session.nextSequence++ });
       session.ackTimer = setTimeout(acknowledge, acknowledgeAfterMs).unref();
     };
-    return { id: { client, sequence, answeredBelow: sequence, retry: false }, release: end };
+    const retryAfter = (answer: Answer): PooledWrite | null =>
+      answer.kind === 'error' &&
+      answer.code === 'SESSION_EXPIRED' &&
+      answer.ticket === undefined &&
+      retries < retriesMax
+        ? this.#attempt(group, retries + 1)
+        : null;
+    return { id: { client, sequence, answeredBelow: sequence, retry: false }, release: end, retryAfter };
   }
 }
 

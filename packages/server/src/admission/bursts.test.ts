@@ -1,5 +1,6 @@
 import { regionId } from '@skerry/base';
 import { noKey, rangeOperation, type Answer, type Operation } from '@skerry/protocol';
+import { defaultTiming } from '@skerry/replica';
 import { describe, expect, it } from 'vitest';
 import { anyone, type Caller } from '../access/table.ts';
 import { FrontEndCalls } from '../front-ends/calls.ts';
@@ -19,7 +20,13 @@ class FrontEnd {
   constructor({ requests }: Node) {
     const ignore = (): void => {};
     const sinks = { countRequest: ignore, countError: ignore, logError: ignore };
-    this.#calls = new FrontEndCalls({ region: regionId('north'), requests, clusterNowMs: () => 1, ...sinks });
+    this.#calls = new FrontEndCalls({
+      region: regionId('north'),
+      requests,
+      timing: defaultTiming,
+      clusterNowMs: () => 1,
+      ...sinks,
+    });
     this.#calls.start();
   }
 

@@ -1,5 +1,6 @@
 import { regionId } from '@skerry/base';
 import type { Answer, ClientRequest } from '@skerry/protocol';
+import { defaultTiming } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { anyone } from '../access/table.ts';
 import { OpenRequests } from '../requests.ts';
@@ -23,6 +24,7 @@ function setUp() {
   const calls = new FrontEndCalls({
     region: regionId('north'),
     requests,
+    timing: defaultTiming,
     clusterNowMs: () => 1,
     countRequest: () => {},
     countError: () => {},

@@ -12,15 +12,15 @@ import {
 import type { RequestHandle } from '@skerry/replica';
 import { CallerView } from '../access/caller-view.ts';
 import { callerKey, type Caller } from '../access/table.ts';
+import { countdown } from '../http/parameters.ts';
 import { starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
 import { untilDrained } from '../poll.ts';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
-import { SessionPool, type PooledWrite } from '../session-pool.ts';
+import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../session-pool.ts';
 
-export interface FrontEndCallsOptions {
+export interface FrontEndCallsOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {
   readonly region: RegionId;
   readonly requests: Pick<OpenRequests, 'open' | 'ask' | 'cancel' | 'watchReady' | 'watchProgress'>;
-  readonly clusterNowMs: () => number;
   readonly countRequest: (operation: string) => void;
   readonly countError: (code: ErrorCode) => void;
   readonly logError: (error: unknown) => void;
@@ -43,6 +43,7 @@ export class FrontEndCalls {
   constructor(options: FrontEndCallsOptions) {
     this.#options = options;
     this.#sessions = new SessionPool({
+      timing: options.timing,
       clusterNowMs: options.clusterNowMs,
       acknowledge: (next) => {
         if (this.#notReadyReason === null)
@@ -111,9 +112,14 @@ export class FrontEndCalls {
     const { requests } = this.#options;
     const timeoutMs = overallTimeoutMs === null ? null : Math.min(overallTimeoutMs, quorumWaitMs);
     if (isWrite(operation)) {
+      const remainingMs = countdown(timeoutMs);
+      const send = (write: PooledWrite, withinMs: number | null): void => {
+        call.write = write;
+        call.handle = requests.open(call, { operation, id: write.id, timeoutMs: withinMs }, caller);
+      };
+      call.resend = (write) => send(write, remainingMs());
       // A front end requires a region with one partition.
-      call.write = this.#sessions.begin({ partition: 0, caller: callerKey(caller), consistent: true });
-      call.handle = requests.open(call, { operation, id: call.write.id, timeoutMs }, caller);
+      send(this.#sessions.begin({ partition: 0, caller: callerKey(caller), consistent: true }), timeoutMs);
     } else {
       call.overallTimeoutMs = overallTimeoutMs ?? undefined;
       call.handle = requests.open(call, { operation, timeoutMs }, caller);
@@ -132,6 +138,8 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
   /** Null until the call reaches the request path. */
   handle: RequestHandle | null = null;
   write: PooledWrite | null = null;
+  /** Sends a write again, in another session. */
+  resend: ((write: PooledWrite) => void) | null = null;
   waitsForChange = false;
   /** The client's overall timeout, as a duration. The request's own timeout only detects a missing quorum. */
   overallTimeoutMs: number | undefined = undefined;
@@ -148,8 +156,10 @@ class Call implements FrontEndCall, RequestOwner, Linked<Call> {
 
   onAnswer(_tag: number, answer: Answer): void {
     if (!isWatch(answer)) {
-      this.list?.remove(this);
       this.write?.release(answer);
+      const retry = this.write?.retryAfter(answer) ?? null;
+      if (retry !== null) return this.resend?.(retry);
+      this.list?.remove(this);
     }
     this.#deliver(answer);
   }

@@ -14,7 +14,10 @@ import { prepareRegion } from './prepare.ts';
 import { protocols, type ProtocolName } from './protocols.ts';
 
 /** The parts of a node that its front ends use. */
-export interface FrontEndSources extends Pick<FrontEndCallsOptions, 'clusterNowMs' | 'countRequest' | 'countError'> {
+export interface FrontEndSources extends Pick<
+  FrontEndCallsOptions,
+  'clusterNowMs' | 'timing' | 'countRequest' | 'countError'
+> {
   readonly requests: OpenRequests;
   readonly access: NodeAccess;
   readonly origins: Origins;

@@ -26,17 +26,15 @@ import type { OpenRequests } from '../requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 import { carrierTransaction, idempotencyOf } from './idempotency.ts';
-import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
+import { countdown, readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
-import { SessionPool } from '../session-pool.ts';
+import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../session-pool.ts';
 import { HttpError } from './problem.ts';
 
-export interface HttpDispatcherOptions {
+export interface HttpDispatcherOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {
   /** This node's region, which is reported in every response. */
   readonly region: string;
   readonly requests: OpenRequests;
-  /** The region's cluster time, in integer milliseconds. */
-  readonly clusterNowMs: () => number;
   readonly partitionCount: number;
   readonly limits: Pick<ClientLimits, 'idempotencyKeepMs'>;
   readonly countRequest: (operation: string) => void;
@@ -83,6 +81,7 @@ export class HttpDispatcher {
   constructor(options: HttpDispatcherOptions) {
     this.#options = options;
     this.#sessions = new SessionPool({
+      timing: options.timing,
       clusterNowMs: options.clusterNowMs,
       acknowledge: (next) => {
         if (!this.#isStopped) options.requests.ask(acknowledgement({ ...next, region: this.region as RegionId }), null);
@@ -180,11 +179,7 @@ export class HttpDispatcher {
       timeoutMs,
       ...(isBlind ? {} : this.sessionPositions(reply, keys.length > 1 ? null : key)),
     };
-    const attempt = { partition: this.partitionOf(key), idempotency };
-    let answer = await this.#attempt(reply, request, attempt);
-    // This was the only attempt, so nothing was applied.
-    if (answer.kind === 'error' && answer.code === 'SESSION_EXPIRED' && answer.ticket === undefined)
-      answer = await this.#attempt(reply, request, attempt);
+    let answer = await this.#writeInSession(reply, request, { partition: this.partitionOf(key), idempotency });
     if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && idempotency !== undefined)
       answer = await this.#earlierResultOr(reply, answer, { key, timeoutMs, idempotency, operation });
     this.#updateSessionToken(reply, { keys, answer });
@@ -216,23 +211,26 @@ export class HttpDispatcher {
     return partitions.length === 0 ? {} : { after: { partitions, waitMs: catchUpMs, once: true } };
   }
 
-  async #attempt(
+  async #writeInSession(
     reply: FastifyReply,
     request: ClientRequest,
     { partition, idempotency }: { readonly partition: number } & Pick<WriteOptions, 'idempotency'>,
   ): Promise<Answer> {
     const { operation } = request;
-    const write = this.#sessions.begin({
-      partition,
-      caller: callerKey(callerOf(reply.request.raw)),
-      consistent: !('consistent' in operation) || operation.consistent,
-    });
-    const { client, sequence } = write.id;
-    const ticket = ticketText({ region: this.region as RegionId, partition, client, sequence });
-    const id = idempotency === undefined ? write.id : { ...write.id, idempotency };
-    const answer = await this.#ask(reply, { ...request, id }, { ticket, onGone: () => write.release(null) });
-    write.release(answer);
-    return answer;
+    const remainingMs = countdown(request.timeoutMs);
+    const attempt = async (write: PooledWrite, timeoutMs: number | null): Promise<Answer> => {
+      const { client, sequence } = write.id;
+      const ticket = ticketText({ region: this.region as RegionId, partition, client, sequence });
+      const id = idempotency === undefined ? write.id : { ...write.id, idempotency };
+      const onGone = (): void => write.release(null);
+      const answer = await this.#ask(reply, { ...request, id, timeoutMs }, { ticket, onGone });
+      write.release(answer);
+      const retry = write.retryAfter(answer);
+      return retry === null ? answer : attempt(retry, remainingMs());
+    };
+    const caller = callerKey(callerOf(reply.request.raw));
+    const consistent = !('consistent' in operation) || operation.consistent;
+    return attempt(this.#sessions.begin({ partition, caller, consistent }), request.timeoutMs);
   }
 
   #token(reply: FastifyReply): CausalToken {

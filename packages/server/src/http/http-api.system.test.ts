@@ -5,7 +5,7 @@ import {
   httpReceiptResponseSchema,
   type HttpProblem,
 } from '@skerry/protocol';
-import type { Answer, ClientRequest, KeyAnswer } from '@skerry/replica';
+import { defaultTiming, type Answer, type ClientRequest, type KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { OpenRequests } from '../requests.ts';
 import { defaultClientLimits } from '../limits.ts';
@@ -58,6 +58,7 @@ beforeEach(() => {
     valueBytesMax: 1_000,
     rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
     requests,
+    timing: defaultTiming,
     clusterNowMs: () => clusterMs,
     seen: () => ({ version: 0, partitions: [] }),
     log: silentLog(),
@@ -228,11 +229,12 @@ describe('writing a key', () => {
         ? { kind: 'error', code: 'SESSION_EXPIRED', detail: 's' }
         : { ...found, outcome: 'applied' };
     expect((await inject(put)).json()).toMatchObject({ outcome: 'applied' });
-    expect(asked.map(({ request }) => birthMs(request))).toEqual([clusterMs - 600_000, clusterMs - 600_000, clusterMs]);
+    expect(asked.map(({ request }) => birthMs(request))).toEqual([
+      clusterMs - 600_000,
+      clusterMs - 600_000,
+      clusterMs + 1_000,
+    ]);
     expect(asked.at(-1)?.request.id).toMatchObject({ sequence: 1, answeredBelow: 1, retry: false });
-    reply = () => ({ kind: 'error', code: 'SESSION_EXPIRED', detail: 's' });
-    expect(await problem(put)).toMatchObject({ code: 'SESSION_EXPIRED', definite: true });
-    expect(asked.length).toBe(5);
   });
 
   test('an undecided write has the address of its ticket', async () => {

@@ -1,4 +1,4 @@
-import type { Answer, KeyAnswer } from '@skerry/replica';
+import { defaultTiming, type Answer, type KeyAnswer } from '@skerry/replica';
 import { afterEach, expect, test, vi } from 'vitest';
 import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { until } from '../testing/until.ts';
@@ -29,7 +29,7 @@ test('the session of a ticket carries no concurrent or later write, and holds ba
 });
 
 test('a session serves one caller, and either consistent or quorum-less writes', () => {
-  const sessions = new SessionPool({ clusterNowMs: () => 1, acknowledge: () => {} });
+  const sessions = new SessionPool({ timing: defaultTiming, clusterNowMs: () => 1, acknowledge: () => {} });
   const clientOf = (caller: string, consistent: boolean): string => {
     const write = sessions.begin({ partition: 0, caller, consistent });
     write.release(applied);

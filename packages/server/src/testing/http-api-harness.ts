@@ -1,4 +1,4 @@
-import type { Answer, ClientRequest, Seen } from '@skerry/replica';
+import { defaultTiming, type Answer, type ClientRequest, type Seen } from '@skerry/replica';
 import { HttpApi } from '../http/http-api.ts';
 import { defaultClientLimits, type ClientLimits } from '../limits.ts';
 import { Origins } from '../origins.ts';
@@ -47,6 +47,7 @@ export class HttpApiHarness {
       rollbackLimits: () => ({ txnOperationsMax: 8, listLimitMax: 100, frameBytesMax: 4_000 }),
       requests,
       origins: new Origins(allowedOrigins),
+      timing: defaultTiming,
       clusterNowMs: () => 1_700_000_000_000,
       seen: () => this.seen,
       log: silentLog(),
