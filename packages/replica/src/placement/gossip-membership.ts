@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, SeededRandom, type NodeId } from '@skerry/base';
+import { ByteReader, ByteWriter, equalBytes, SeededRandom, type NodeId } from '@skerry/base';
 import { factBytesMax, factNamesMax, type Fact, type GossipMessage } from '../gossip/message.ts';
 import { Swim } from '../gossip/swim.ts';
 
@@ -9,10 +9,10 @@ import type { Turn } from '../turn/turn.ts';
 import type { Places } from './places.ts';
 
 /**
- * The number of fact versions available in one term. The term forms the high part of the version, so a new leader's
- * facts always win.
+ * The versions of a term's facts start at the term times this number, as in every release, so a new leader's facts win.
+ * A term with more changes continues into the versions of the next terms, whose leaders then start above it.
  */
-const changesPerTerm = 65_536;
+const versionsPerTerm = 65_536;
 
 /**
  * Runs gossip in a region with more members than the replication factor. Most nodes there share no group except
@@ -26,7 +26,10 @@ export class GossipMembership {
   readonly #dead: Set<NodeId> = new Set();
   #swim: Swim | null = null;
   #members: readonly MemberRecord[] = [];
-  #changeCount = 0;
+  /** By partition, the fact with the highest version that this node knows, and the term of its report. */
+  readonly #latest: Map<number, Fact & { readonly term: number }> = new Map();
+  /** The groups that this node led when it last reported. */
+  #led: readonly GroupMembership[] = [];
 
   /** `onChange` is called when a member dies or recovers, or a leader changes. */
   constructor(turn: Turn, places: Places, onChange: () => void) {
@@ -71,16 +74,22 @@ export class GossipMembership {
 
   /** Spreads the reports of the groups that this node leads. It is called when any of them changes. */
   spreadReports(groups: readonly GroupMembership[]): void {
-    if (this.#swim === null) return;
-    this.#changeCount++;
-    for (const group of groups) {
-      const writer = new ByteWriter(128).text(this.#turn.options.node);
-      groupsLayout.write(writer, [group]);
-      const bytes = writer.finish();
-      const version = group.term * changesPerTerm + (this.#changeCount % changesPerTerm);
-      if (group.partition < factNamesMax && bytes.length <= factBytesMax)
-        this.#swim.spread({ name: group.partition, version, bytes });
-    }
+    this.#led = groups;
+    for (const group of groups) this.#spread(group);
+  }
+
+  #spread(group: GroupMembership): void {
+    const { partition: name, term } = group;
+    const latest = this.#latest.get(name);
+    if (this.#swim === null || name >= factNamesMax || (latest !== undefined && latest.term > term)) return;
+    const writer = new ByteWriter(128).text(this.#turn.options.node);
+    groupsLayout.write(writer, [group]);
+    const bytes = writer.finish();
+    if (bytes.length > factBytesMax) return;
+    const next = latest === undefined ? 0 : latest.version + Number(!equalBytes(latest.bytes, bytes));
+    const fact = { name, version: Math.max(term * versionsPerTerm, next), bytes };
+    this.#latest.set(name, { ...fact, term });
+    this.#swim.spread(fact);
   }
 
   #begin(): void {
@@ -103,10 +112,14 @@ export class GossipMembership {
   }
 
   /** Applies a group report, unless its leader is connected, because direct reports arrive sooner. */
-  #receiveFact({ bytes }: Fact): void {
-    const reader = new ByteReader(bytes);
+  #receiveFact(fact: Fact): void {
+    const reader = new ByteReader(fact.bytes);
     const leader = readNode(reader);
     const groups = groupsLayout.read(reader);
+    const term = groups[0]?.term ?? 0;
+    if (fact.version > (this.#latest.get(fact.name)?.version ?? -1)) this.#latest.set(fact.name, { ...fact, term });
+    // The report of an earlier term has displaced this node's, which therefore needs a higher version.
+    for (const group of this.#led) if (group.partition === fact.name && group.term > term) this.#spread(group);
     const { connected, options } = this.#turn;
     if (leader === options.node || connected.has(leader)) return;
     if (this.#places.receiveReports(leader, groups)) this.#onChange();
