@@ -58,7 +58,14 @@ export class LockRegions {
     // The shared IDs keep no results, so a request gets a session of its own.
     const id = { client: newInternalClientId(this.#partitionZero), sequence: 1, answeredBelow: 0 };
     const command = { kind: 'lockRegionSet', id, prefix: operation.prefix, region: operation.region } as const;
-    const waiter = new ProxyWaiter(responder.isOpen, (outcome) => responder.answer(answerOf(outcome)));
+    const startMs = this.#turn.now.monoMs;
+    const waiter = new ProxyWaiter(responder.isOpen, (outcome) => {
+      if (outcome.kind !== 'error' || outcome.code !== 'SESSION_EXPIRED') return responder.answer(answerOf(outcome));
+      // The command waited for longer than a new session is accepted, and had no effect.
+      const leftMs = timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - this.#turn.now.monoMs);
+      const refusal = this.request(operation, leftMs, responder);
+      if (refusal !== null) responder.answer(errorAnswer(refusal.code, refusal.detail));
+    });
     this.#partitionZero.writes.submit({ command, keys: [], retry: false, timeoutMs, waiter });
     return null;
   }

@@ -41,6 +41,9 @@ export interface QuorumlessPartition extends OfflineCore {
   afterDisk(effect: Acknowledgement): void;
 }
 
+/** A session that is this young is never refused early, so a distant client can write with any idle time. */
+const sessionIdleMsMin = 500;
+
 type RetryResult = Pick<WriteSettled, 'answer' | 'dot'>;
 
 type QuorumlessOperation = Extract<WriteOperation, { kind: 'set' | 'delete' | 'update' }>;
@@ -249,8 +252,14 @@ export class QuorumlessWrites {
 }
 
 /** True if promotion would reject the write. The client must learn that now, and retry in a new session. */
-function hasExpiredSession({ state }: QuorumlessPartition, { client }: WriteId): boolean {
-  return sessionCreatedMs(client) < state.header.sessionQuorumlessHorizonMs && state.sessions.find(client) === null;
+function hasExpiredSession({ state, turn, clusterTime }: QuorumlessPartition, { client, retry }: WriteId): boolean {
+  const session = state.sessions.find(client);
+  const createdMs = sessionCreatedMs(client);
+  if (session === null && createdMs < state.header.sessionQuorumlessHorizonMs) return true;
+  // A session that is about to expire could do so between the acknowledgement and the promotion. The client repeats a
+  // refused write in a new session, but it could not do that with a retry.
+  const idleMs = clusterTime.at(turn.now.monoMs) - (session?.quorumless === true ? session.lastActiveMs : createdMs);
+  return !retry && idleMs > Math.max(sessionIdleMsMin, turn.options.timing.sessionIdleQuorumlessMs / 4);
 }
 
 /**

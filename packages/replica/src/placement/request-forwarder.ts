@@ -268,8 +268,11 @@ export class RequestForwarder {
     const remaining = markedAsRetry(this.#remainingRequest(one), mayBeDone);
     const onAnswer = (answer: Answer): void => {
       // An earlier attempt, or this node, may have accepted the write, so a refusal is not definite.
-      if ((mayBeDone || progress.isTakenHere) && answer.kind === 'error' && refusalCodes.has(answer.code))
-        this.#retry({ ...one, mayBeDone: true });
+      const code = (mayBeDone || progress.isTakenHere) && answer.kind === 'error' ? answer.code : '';
+      if (refusalCodes.has(code)) this.#retry({ ...one, mayBeDone: true });
+      // The record of that attempt expired with the session. A client that did not retry would repeat the write.
+      else if (code === 'SESSION_EXPIRED' && one.request.id?.retry === false)
+        responder.answer(timeoutAnswer(this.#turn, markedAsRetry(remaining, true), partitions));
       else this.#answer(answer, one);
     };
     // No replica is reachable: use hinted handoff if it applies, and otherwise retry until the deadline.
