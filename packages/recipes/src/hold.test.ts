@@ -1,4 +1,5 @@
-import { describe, expect, it } from 'vitest';
+import { getEventListeners } from 'node:events';
+import { describe, expect, it, vi } from 'vitest';
 import { election } from './election.ts';
 import { lock } from './lock.ts';
 import { MemoryDb } from './testing/memory-db.ts';
@@ -214,4 +215,19 @@ describe('an election', () => {
     abort.abort();
     await observing;
   });
+});
+
+it('a wait for a lock leaves nothing attached to a signal that outlives it', async () => {
+  // Node.js 20 keeps a record in each source of `AbortSignal.any` for as long as that source lives.
+  const combine = vi.spyOn(AbortSignal, 'any');
+  const { client } = new MemoryDb();
+  const { signal } = new AbortController();
+  const first = await lock(client, 'l');
+  const waiting = lock(client, 'l', { signal });
+  await turn();
+  await first.release();
+  await (await waiting).release();
+  expect(combine.mock.calls.filter(([sources]) => [...sources].includes(signal))).toEqual([]);
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+  combine.mockRestore();
 });

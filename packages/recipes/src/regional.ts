@@ -51,14 +51,31 @@ export async function take(
       }
       // The watch is silent while the home region is down, but the lease notices.
       const { lost } = lease;
-      const waiting = { ...options, signal: signal === undefined ? lost : AbortSignal.any([signal, lost]) };
-      await untilFree(db.watch(key, { cursor: '', ...waiting }), reportHolder).catch((error: unknown) => {
+      const watch = (either: AbortSignal): Promise<void> =>
+        untilFree(db.watch(key, { cursor: '', ...options, signal: either }), reportHolder);
+      await withAnySignal(signal === undefined ? [lost] : [signal, lost], watch).catch((error: unknown) => {
         if (!lost.aborted) throw error;
       });
     }
   } catch (error) {
     if (lease !== null) await endLease(lease);
     throw error;
+  }
+}
+
+/** Like `AbortSignal.any` for the duration of `run`. In Node.js 20, that function leaves a record in each source for good. */
+async function withAnySignal(
+  sources: readonly AbortSignal[],
+  run: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const any = new AbortController();
+  const abort = (): void => any.abort();
+  for (const source of sources) source.addEventListener('abort', abort);
+  if (sources.some(({ aborted }) => aborted)) abort();
+  try {
+    await run(any.signal);
+  } finally {
+    for (const source of sources) source.removeEventListener('abort', abort);
   }
 }
 

@@ -20,8 +20,11 @@ export async function download(url: string, { ca, bytesMax, timeoutMs, signal }:
     agent: false,
     headers: { accept: 'application/json, application/jwk-set+json', 'user-agent': 'skerry' },
     lookup: nodeAddresses.lookupWithin(timeoutMs / 2),
-    signal: AbortSignal.any([signal, timeout]),
+    signal,
   });
+  // `AbortSignal.any` would leave a record of each download in the caller's signal, which lives as long as the node.
+  const onTimeout = (): void => void request.destroy(timeout.reason as Error);
+  timeout.addEventListener('abort', onTimeout);
   // After the headers, an error also ends the body, where it is handled.
   request.on('error', () => {});
   try {
@@ -39,6 +42,7 @@ export async function download(url: string, { ca, bytesMax, timeoutMs, signal }:
     const { message } = error instanceof AggregateError ? (error.errors[0] as Error) : (error as Error);
     throw new Error(timeout.aborted ? `no complete response within ${timeoutMs} ms` : message, { cause: error });
   } finally {
+    timeout.removeEventListener('abort', onTimeout);
     request.destroy();
   }
 }

@@ -42,7 +42,12 @@ export class Lease {
   readonly #host: Host;
   readonly #calls: LeaseCalls;
   readonly #lost = new AbortController();
-  readonly #stopped = new AbortController();
+  #isStopped = false;
+  /**
+   * Aborts the renewal in progress. `AbortSignal.any` with a signal of the lease would be shorter, but Node.js 20
+   * would then keep the signal of every renewal.
+   */
+  #renewal: AbortController | null = null;
   #validUntilMs: number;
   #cancelTimer: (() => void) | null = null;
   /** Asked to be told of the next renewal. */
@@ -72,7 +77,7 @@ export class Lease {
 
   /** True while the lease is certain to be valid. */
   get held(): boolean {
-    return !this.#stopped.signal.aborted && !this.#lost.signal.aborted && this.#host.nowMs() < this.#validUntilMs;
+    return !this.#isStopped && !this.#lost.signal.aborted && this.#host.nowMs() < this.#validUntilMs;
   }
 
   /** How long the lease is certain to remain valid without a renewal, in milliseconds. 0 means it may have expired. */
@@ -82,7 +87,7 @@ export class Lease {
 
   /** Resolves with true after the next renewal, or with false if the lease is lost, stopped or revoked first. */
   async renewed(): Promise<boolean> {
-    if (this.#stopped.signal.aborted || this.#lost.signal.aborted) return false;
+    if (this.#isStopped || this.#lost.signal.aborted) return false;
     return new Promise((resolve) => {
       this.#waiting.push(resolve);
     });
@@ -110,7 +115,8 @@ export class Lease {
   /** Stops renewing the lease, which then expires after its TTL. */
   stop(): void {
     this.#cancelTimer?.();
-    this.#stopped.abort();
+    this.#isStopped = true;
+    this.#renewal?.abort();
     this.#tell(false);
   }
 
@@ -131,19 +137,21 @@ export class Lease {
       this.#lose('the lease was not renewed in time');
       return;
     }
-    const expired = new AbortController();
+    const renewal = new AbortController();
+    this.#renewal = renewal;
     const cancelExpiry = this.#host.setTimer(remainingMs, () => {
-      expired.abort();
+      renewal.abort();
     });
     let renewed = false;
     try {
-      renewed = await this.#calls.keepAlive(AbortSignal.any([expired.signal, this.#stopped.signal]));
+      renewed = await this.#calls.keepAlive(renewal.signal);
     } catch (error) {
       if (error instanceof SkerryError && (error.code === 'LEASE_NOT_FOUND' || error.code === 'CLOSED'))
         this.#lose(error.message);
     }
     cancelExpiry();
-    if (this.#stopped.signal.aborted || this.#lost.signal.aborted) return;
+    this.#renewal = null;
+    if (this.#isStopped || this.#lost.signal.aborted) return;
     if (renewed) {
       this.#validUntilMs = sentMs + this.ttlMs;
       this.#schedule();
@@ -159,7 +167,7 @@ export class Lease {
 
   #lose(why: string): void {
     this.#cancelTimer?.();
-    if (!this.#stopped.signal.aborted) this.#lost.abort(new SkerryError({ code: 'LEASE_NOT_FOUND', detail: why }));
+    if (!this.#isStopped) this.#lost.abort(new SkerryError({ code: 'LEASE_NOT_FOUND', detail: why }));
     this.#tell(false);
   }
 
