@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import type { AccessToken, CallerTls } from '@skerry/sockets';
 import { CliError } from './exit-code.ts';
 
@@ -33,7 +33,24 @@ export function readCredentials(sources: readonly CredentialSettings[]): Credent
   const source = sources.find(({ accessToken = '' }) => accessToken !== '');
   const token = source === undefined ? {} : { accessToken: tokenOf(source) };
   if (ca === undefined && cert === undefined) return token;
-  return { ...token, tls: { ca: readPem(ca), cert: readPem(cert), key: readPem(key) } };
+  const tls: CallerTls = {};
+  for (const [name, path] of Object.entries({ ca, cert, key }))
+    if (path !== undefined) Object.defineProperty(tls, name, { enumerable: true, get: pemReader(path) });
+  return { ...token, tls };
+}
+
+/** Reads the file now and again for each connection, because an agent or a watch outlives its certificate. */
+function pemReader(path: string): () => string {
+  let last = readPem(path);
+  return () => {
+    try {
+      // A pipe can be read only once.
+      if (statSync(path).isFile()) last = readPem(path);
+    } catch {
+      // The file is being replaced, so keep the last contents.
+    }
+    return last;
+  };
 }
 
 function tokenOf({ accessToken = '', rereadToken }: CredentialSettings): AccessToken {
@@ -55,8 +72,7 @@ function oneLine(token: string): string {
   return token.trim();
 }
 
-function readPem(path: string | undefined): string | undefined {
-  if (path === undefined) return undefined;
+function readPem(path: string): string {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');

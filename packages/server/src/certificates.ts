@@ -2,8 +2,9 @@ import { dateOf, describeName, isSameNode, LiveCertificates, type TestedCertific
 import type { Logger } from 'pino';
 import type { ServerConfig } from './config.ts';
 
-/** A certificate that expires within this time causes a warning at startup and whenever a certificate is loaded. */
-const expiryWarningMs = 14 * 24 * 3_600_000;
+const dayMs = 24 * 3_600_000;
+/** A certificate that expires within this time causes a warning when it is loaded, and once a day. */
+const expiryWarningMs = 14 * dayMs;
 
 /** Null if the node does not use TLS. Rejects with `CertificateError` if the files are unusable or belong to another node. */
 export async function certificatesOf(config: ServerConfig): Promise<LiveCertificates | null> {
@@ -52,17 +53,26 @@ export function certificateMetrics(certificates: LiveCertificates | null): Recor
 
 /** Starts to reload the certificate files when they change, and logs each result. */
 export function watchCertificateFiles(certificates: LiveCertificates, config: ServerConfig, log: Logger): void {
-  const logLoaded = (): void => {
+  let warnedMs = Number.NEGATIVE_INFINITY;
+  const expiresSoon = (): boolean => certificates.current.endMs - Date.now() < expiryWarningMs;
+  const warn = (): void => {
     const { endMs } = certificates.current;
-    const until = dateOf(endMs);
-    if (endMs - Date.now() < expiryWarningMs) log.warn({ until }, 'the node certificate expires soon: renew it');
-    else log.info({ until }, 'loaded the node certificate');
+    warnedMs = Date.now();
+    const state = endMs < warnedMs ? 'has expired' : 'expires soon';
+    log.warn({ until: dateOf(endMs) }, `the node certificate ${state}: renew it`);
+  };
+  const logLoaded = (): void => {
+    if (expiresSoon()) warn();
+    else log.info({ until: dateOf(certificates.current.endMs) }, 'loaded the node certificate');
     const problem = handshakeProblem(certificates.current, config);
     if (problem !== null) log.warn(`other nodes would reject this node: ${problem}`);
   };
   logLoaded();
   certificates.watch({
     changed: logLoaded,
+    polled: () => {
+      if (expiresSoon() && Math.abs(Date.now() - warnedMs) >= dayMs) warn();
+    },
     refused: ({ message }) => log.error(`cannot load the new certificates, keeping the previous ones: ${message}`),
   });
 }

@@ -17,6 +17,8 @@ export interface CertificateEvents {
   readonly changed: (certificates: Certificates) => void;
   /** The changed files are unusable, so the previous certificates stay. Reported once per change or reason. */
   readonly refused: (error: Error) => void;
+  /** Called at each periodic check of the files. */
+  readonly polled?: () => void;
 }
 
 /**
@@ -61,7 +63,10 @@ export class LiveCertificates {
 
   watch(events: CertificateEvents): void {
     this.#events = events;
-    this.#timer ??= setInterval(() => void this.look(), pollMs).unref();
+    this.#timer ??= setInterval(() => {
+      this.#events?.polled?.();
+      void this.look();
+    }, pollMs).unref();
   }
 
   /**
