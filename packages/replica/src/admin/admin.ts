@@ -159,7 +159,7 @@ export class Admin {
     };
     this.#partitions[0]?.linearize({ serve, isOpen: responder.isOpen });
     if (timeoutMs !== null)
-      this.#turn.at(startMs + timeoutMs, () => {
+      this.#turn.atDeadline(startMs + timeoutMs, responder.isOpen, () => {
         if (!isRechecked)
           responder.answer({
             kind: 'error',

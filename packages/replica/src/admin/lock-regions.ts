@@ -87,7 +87,7 @@ export class LockRegions {
       });
     this.#partitionZero.linearize({ isOpen, serve });
     if (timeoutMs !== null)
-      this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
+      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>
         answer(errorAnswer('NO_LEADER', 'the region has no quorum')),
       );
   }

@@ -135,7 +135,7 @@ export class Upgrade {
     };
     this.#partitionZero.linearize({ isOpen, serve: check });
     if (timeoutMs !== null)
-      turn.at(startMs + timeoutMs, () =>
+      turn.atDeadline(startMs + timeoutMs, isOpen, () =>
         answer(errorAnswer('NO_LEADER', 'the region has no quorum; the finalization may still take effect')),
       );
   }

@@ -302,7 +302,7 @@ function answerUndecidedAtDeadline(
   { timeoutMs, responder }: Pick<WriteHeld, 'timeoutMs' | 'responder'>,
 ): void {
   if (timeoutMs === null) return;
-  turn.at(turn.now.monoMs + timeoutMs, () =>
+  turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () =>
     responder.answer({ ...response, valid: false, timeout: true, outcome: 'undecided' }),
   );
 }

@@ -81,7 +81,9 @@ export class DescendantRequests {
     const timeoutAnswer = writeAnswer(operation.kind === 'resolve' ? 'resolve' : 'leaseRevoke', ticket, {
       kind: 'undecided',
     });
-    this.#turn.at(startMs + timeoutMs + options.timing.fenceGraceMs, () => responder.answer(timeoutAnswer));
+    this.#turn.atDeadline(startMs + timeoutMs + options.timing.fenceGraceMs, responder.isOpen, () =>
+      responder.answer(timeoutAnswer),
+    );
   }
 
   /** Calls `onAnswer` once, as soon as the responses determine the result. */

@@ -188,10 +188,14 @@ export class RequestForwarder {
     const progress = { isSent: request.id?.retry === true, isTakenHere: false };
     // The serving node enforces the deadline. This timer covers a node that has gone silent.
     if (request.timeoutMs !== null)
-      this.#turn.at(now.monoMs + request.timeoutMs + options.timing.fenceGraceMs + responseSlackMs, () => {
-        if (responder.isOpen())
-          responder.answer(timeoutAnswer(this.#turn, markedAsRetry(request, progress.isSent), partitions));
-      });
+      this.#turn.atDeadline(
+        now.monoMs + request.timeoutMs + options.timing.fenceGraceMs + responseSlackMs,
+        responder.isOpen,
+        () => {
+          if (responder.isOpen())
+            responder.answer(timeoutAnswer(this.#turn, markedAsRetry(request, progress.isSent), partitions));
+        },
+      );
     return { request, partitions, responder, startMs: now.monoMs, progress };
   }
 

@@ -85,7 +85,8 @@ export class HistoryReads {
       this.#joinOrStartJob(JSON.stringify([operation, scope]), { responder, isLocal: false }, () =>
         this.#answer(operation, scope),
       );
-    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => responder.answer(timedOutQuery(operation)));
+    if (timeoutMs !== null)
+      turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutQuery(operation)));
     if (operation.kind !== 'historyStatus' && !operation.consistent) return begin();
     const partitions = scope.map((id) => this.#partitions[id] as Partition);
     const keys = operation.kind === 'historyStatus' ? [] : operation.prefix ? operation.key : [operation.key];
@@ -157,7 +158,7 @@ export class HistoryReads {
     const turn = this.#turn;
     whenHistoryBegun(this.#partitions[0] as Partition, responder.isOpen, () => this.#beginSelect(operation, responder));
     if (timeoutMs !== null && responder.isOpen())
-      turn.at(turn.now.monoMs + timeoutMs, () => responder.answer(timedOutQuery(operation)));
+      turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutQuery(operation)));
   }
 
   #beginSelect(operation: RangeOperation, responder: Responder): void {

@@ -85,7 +85,8 @@ export class KeyReads {
         localReadAnswer(value, typeOf(operation), staleness.ms);
       return this.#replicaReads.read(partition, { key, r, timeoutMs, responder, answerOf });
     }
-    if (timeoutMs !== null) this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => responder.answer(timedOutRead));
+    if (timeoutMs !== null)
+      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutRead));
     if (this.#turn.storageFull && !partition.isLeader && partition.pending.ofKey(operation.key).length === 0)
       return this.#readAtLeader(partition, operation, responder);
     const respond = (value: Value | null): void => responder.answer(readAnswer(value, typeOf(operation)));

@@ -58,7 +58,8 @@ export class LeaseReads {
   read(query: Query, timeoutMs: number | null): void {
     const { partition, operation, responder } = query;
     const turn = this.#turn;
-    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => responder.answer(timedOutLeases));
+    if (timeoutMs !== null)
+      turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutLeases));
     if (operation.consistent) partition.linearize({ isOpen: responder.isOpen, serve: () => this.#begin(query) });
     else this.#begin(query);
   }

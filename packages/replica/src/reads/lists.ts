@@ -61,7 +61,7 @@ export class Lists {
     const begin = { run: () => this.#enqueue(query, responder), isOpen: responder.isOpen };
     whenLinearized(inScope(this.#partitions, query.scope), query.operation.prefix, begin);
     if (timeoutMs === null) return;
-    this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => responder.answer(timedOutList));
+    this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, responder.isOpen, () => responder.answer(timedOutList));
   }
 
   /** Serves as many queued listings as the turn has time for. */

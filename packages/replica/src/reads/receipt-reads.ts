@@ -33,5 +33,5 @@ export function readReceipt(
   if (!wait || partition.context.has(dot) || partition.state.receipts.find(dot) !== null) return respond(false);
   partition.promotions.whenSettled(dotText, { run: () => respond(false), isOpen: responder.isOpen });
   const { turn } = partition;
-  if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => respond(true));
+  if (timeoutMs !== null) turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () => respond(true));
 }

@@ -104,7 +104,7 @@ export class ReplicaReads {
       finishIfEnough();
     };
     const ask = peerRequests.add({ onResponse });
-    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, finish);
+    if (timeoutMs !== null) turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, finish);
     peerRequests.repeat(ask, responder.isOpen, () => {
       if (unrepaired === null) finishIfEnough();
       for (const node of unrepaired === null ? eligibleNodes() : [])

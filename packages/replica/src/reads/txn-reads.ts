@@ -67,6 +67,11 @@ export function rereadIfResultDropped(
     const keys = new Set([...command.compares, ...command.then, ...command.otherwise].map(({ key }) => key));
     const run = (): void => finish(txnCommands.txn.answer(partition.state, command));
     lockedKeyReads.whenReadable((key) => keys.has(key), { run, isOpen: () => isOpen });
-    if (timeoutMs !== null) turn.at(turn.now.monoMs + timeoutMs, () => finish({ kind: 'timedOut' }));
+    if (timeoutMs !== null)
+      turn.atDeadline(
+        turn.now.monoMs + timeoutMs,
+        () => isOpen,
+        () => finish({ kind: 'timedOut' }),
+      );
   };
 }

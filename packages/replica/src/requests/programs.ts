@@ -90,6 +90,8 @@ export class Programs {
     if (operation.consistent) whenLinearized([this.#partition], consistentKeysOf(operation), { run, isOpen });
     else run();
     if (timeoutMs !== null && isOpen())
-      this.#turn.at(this.#turn.now.monoMs + timeoutMs, () => answer(writeAnswer('program', '', { kind: 'timedOut' })));
+      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>
+        answer(writeAnswer('program', '', { kind: 'timedOut' })),
+      );
   }
 }

@@ -197,9 +197,13 @@ export class RegionStage {
   #atDeadline(open: OpenRequest, timeoutAnswer: () => Answer): void {
     const { timeoutMs } = open.request;
     if (timeoutMs === null) return;
-    this.#turn.at(open.sinceMs + timeoutMs, () => {
-      if (open.open) open.answer(timeoutAnswer());
-    });
+    this.#turn.atDeadline(
+      open.sinceMs + timeoutMs,
+      () => open.open,
+      () => {
+        if (open.open) open.answer(timeoutAnswer());
+      },
+    );
   }
 
   /** The response to a call whose deadline passed before it was served. Only an earlier attempt can have applied it. */

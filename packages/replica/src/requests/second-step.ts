@@ -52,9 +52,13 @@ export function submitSecondStep(partition: Partition, step: RemoteRemovalStep):
   };
   partition.linearize({ isOpen: () => waiter.open, serve });
   if (timeoutMs === null) return;
-  turn.at(untilMs, () => {
-    if (!isSubmitted) tell(waiter, { kind: 'timedOut' });
-  });
+  turn.atDeadline(
+    untilMs,
+    () => waiter.open,
+    () => {
+      if (!isSubmitted) tell(waiter, { kind: 'timedOut' });
+    },
+  );
 }
 
 /** Null if there is nothing to remove or to record. */

@@ -135,7 +135,7 @@ export class WaitStage {
     if (isDone || limitMs === null) return;
     // A remote node enforces the limit itself, and its response needs time to arrive.
     const graceMs = [...missing.keys()].some((id) => places.isRemote(id)) ? responseSlackMs : 0;
-    this.#turn.at(now.monoMs + limitMs + graceMs, () => {
+    this.#turn.atDeadline(now.monoMs + limitMs + graceMs, isWanted, () => {
       // With `once`, remember the positions that did not arrive, so that later requests do not wait for them again.
       if (after.once === true && isWanted())
         for (const [id, positions] of missing)
@@ -180,7 +180,11 @@ export class WaitStage {
     }
     open.stage = 'wait';
     if (!isFirst && request.timeoutMs !== null)
-      this.#turn.at(this.#turn.now.monoMs + request.timeoutMs / 2, () => this.#endUpTo(waiter));
+      this.#turn.atDeadline(
+        this.#turn.now.monoMs + request.timeoutMs / 2,
+        () => open.open,
+        () => this.#endUpTo(waiter),
+      );
   }
 
   #end(waiter: Waiter, isReached: boolean): void {

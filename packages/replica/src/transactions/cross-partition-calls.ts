@@ -116,9 +116,13 @@ export class CrossPartitionCalls {
       );
     }
     if (deadlineMs === null) return;
-    turn.at(deadlineMs, () => {
-      if (!call.isStarted) tell(waiter, { kind: 'timedOut' });
-    });
+    turn.atDeadline(
+      deadlineMs,
+      () => waiter.open,
+      () => {
+        if (!call.isStarted) tell(waiter, { kind: 'timedOut' });
+      },
+    );
   }
 
   /** Starts the transactions that are ready, and retransmits those that may have been lost. */
@@ -177,7 +181,11 @@ export class CrossPartitionCalls {
     this.#withheld.push(withheld);
     const { turn } = home;
     if (deadlineMs !== null)
-      turn.at(deadlineMs + turn.options.timing.fenceGraceMs, () => tell(waiter, { kind: 'undecided' }));
+      turn.atDeadline(
+        deadlineMs + turn.options.timing.fenceGraceMs,
+        () => waiter.open,
+        () => tell(waiter, { kind: 'undecided' }),
+      );
   }
 
   /**

@@ -90,7 +90,12 @@ export class TicketResolver {
     const withheld: WithheldResult = { waiter, outcome, parts: new Set(parts) };
     if (parts.length === 0) return tell(waiter, outcome);
     this.#withheld.push(withheld);
-    if (deadlineMs !== null) turn.at(deadlineMs, () => tell(waiter, { kind: 'undecided' }));
+    if (deadlineMs !== null)
+      turn.atDeadline(
+        deadlineMs,
+        () => waiter.open,
+        () => tell(waiter, { kind: 'undecided' }),
+      );
     for (const part of parts)
       if (this.#places.isRemote(part.id)) this.#readRemotely(withheld, part);
       else this.#readLocally(withheld, part);

@@ -22,6 +22,8 @@ import { Versions } from './versions.ts';
  */
 const responseBytesMax = 2 * 1_024 * 1_024;
 const responseOverheadBytes = 8 * 1_024;
+/** A distant deadline is checked at this interval for whether its request is still open. */
+const deadlineCheckMs = 10_000;
 
 /** Performs effects once the data that they depend on is durable. `after-disk.ts` lists these effects. */
 export interface DiskWaiter<Effect> {
@@ -185,6 +187,18 @@ export class Turn {
     const runs = this.#deadlines.get(slot);
     if (runs === undefined) this.#deadlines.set(slot, [run]);
     else runs.push(run);
+  }
+
+  /**
+   * Like {@link at} for the deadline of a request, which may be days away. Soon after `isOpen` turns false, `run` is
+   * dropped with all that it refers to.
+   */
+  atDeadline(atMs: number, isOpen: () => boolean, run: () => void): void {
+    const checkMs = this.now.monoMs + deadlineCheckMs;
+    if (atMs <= checkMs) return this.at(atMs, run);
+    this.at(checkMs, () => {
+      if (isOpen()) this.atDeadline(atMs, isOpen, run);
+    });
   }
 
   /** The ticks until the next deadline, or `ticksMax` if that is less. */

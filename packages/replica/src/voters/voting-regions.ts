@@ -71,7 +71,7 @@ export class VotingRegions {
       this.#force(operation, responder);
     }
     if (timeoutMs !== null)
-      this.#turn.at(this.#turn.now.monoMs + timeoutMs, () =>
+      this.#turn.atDeadline(this.#turn.now.monoMs + timeoutMs, isOpen, () =>
         answer(errorAnswer('NO_LEADER', 'partition 0 has no quorum')),
       );
     return null;
