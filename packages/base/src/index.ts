@@ -60,3 +60,4 @@ export {
   SeededRandom,
   type Random,
 } from './random.ts';
+export { timerMsMax, withLongDelays, type SetTimer } from './long-timer.ts';

@@ -15,6 +15,7 @@ import type {
 } from './database.ts';
 import { CliError, exitCode } from './exit-code.ts';
 import { cliType } from './types/registry.ts';
+import { timeoutSignal } from './timeout-signal.ts';
 
 /** The longest time that a command tries to reach a node. */
 const connectTimeoutMsMax = 5_000;
@@ -32,7 +33,8 @@ export const connectDatabase: CliContext['connect'] = async (given, signal, opti
   options.onSearch?.();
   const region = home === null ? {} : { region: home };
   const connectTimeoutMs = Math.min(timeoutMs, connectTimeoutMsMax);
-  const tls = options.tls === undefined ? {} : { tls: withoutAbsent(options.tls) };
+  // A copy would lose the getters that read renewed certificates.
+  const tls = options.tls === undefined ? {} : { tls: options.tls as ClientTls };
   const token = options.accessToken === undefined ? {} : { accessToken: options.accessToken };
   const common = { endpoints, connectTimeoutMs, discover: node === undefined, failover, ...region, ...tls, ...token };
   const open = async (until: AbortSignal): Promise<Database> => {
@@ -78,14 +80,6 @@ async function socketUrlOf(
   const located = await locate(node, { db: via, signal, credentials: { tls, accessToken } });
   if ('problem' in located) throw new CliError(located.problem);
   return located.socketUrl;
-}
-
-function withoutAbsent({ ca, cert, key }: NonNullable<ConnectOptions['tls']>): ClientTls {
-  return {
-    ...(ca === undefined ? {} : { ca }),
-    ...(cert === undefined ? {} : { cert }),
-    ...(key === undefined ? {} : { key }),
-  };
 }
 
 function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Database {
@@ -258,7 +252,7 @@ async function withinDeadline<Result>(
   late: Result,
 ): Promise<Result> {
   if (options.blocking) return call(options.signal);
-  const deadline = AbortSignal.timeout(options.timeoutMs ?? timeoutMsDefault);
+  const deadline = timeoutSignal(options.timeoutMs ?? timeoutMsDefault);
   try {
     return await call(AbortSignal.any([options.signal, deadline]));
   } catch (error) {

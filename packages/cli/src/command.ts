@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { parseQuantity } from '@skerry/base';
+import { parseQuantity, timerMsMax } from '@skerry/base';
 import type { RegionCount } from '@skerry/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { NodeAddresses } from './admin.ts';
@@ -311,6 +311,13 @@ export function parseIndex(text: string): number {
 /** Milliseconds, from a number or a duration such as `5s`. */
 export function parseDuration(text: string): number {
   return parsePositive('duration', text);
+}
+
+/** A duration for a single timer, such as a polling interval. */
+export function parseDelay(text: string): number {
+  const ms = parseDuration(text);
+  if (ms > timerMsMax) throw new InvalidArgumentError(`It must be at most ${timerMsMax} ms.`);
+  return ms;
 }
 
 /** Bytes, from a number or a size such as `1MiB`. */

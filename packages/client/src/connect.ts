@@ -1,4 +1,4 @@
-import type { Random, RegionId } from '@skerry/base';
+import { withLongDelays, type Random, type RegionId } from '@skerry/base';
 import { socketOpener } from '#socket';
 import type { ErrorCode } from '@skerry/protocol';
 import { cleanToken, openerWithTokenFrom, type AccessTokenSource } from './connection/access-token.ts';
@@ -41,7 +41,10 @@ export interface ConnectOptions {
   readonly discover?: boolean;
   /** The expected cluster name. The client rejects nodes of any other cluster. The default is the cluster of the first node. */
   readonly cluster?: string;
-  /** The CA and client certificate for `wss://` endpoints. This option is available only in Node.js. */
+  /**
+   * The CA and client certificate for `wss://` endpoints. The client reads the fields for each connection, so getters can
+   * supply a renewed certificate. This option is available only in Node.js.
+   */
   readonly tls?: ClientTls;
   /**
    * The access token to authenticate with. It is required if the cluster has access control enabled. To rotate tokens,
@@ -276,13 +279,12 @@ function thisHost({ tls, accessToken }: ConnectOptions): Host {
   };
 }
 
-function setTimer(delayMs: number, run: () => void): () => void {
-  // `setTimeout` accepts at most 31 bits. A caller with a longer delay wakes up early and sets another timer.
-  const timer = setTimeout(run, Math.min(Math.ceil(delayMs), 2 ** 31 - 1));
+const setTimer = withLongDelays((delayMs, run) => {
+  const timer = setTimeout(run, Math.ceil(delayMs));
   return () => {
     clearTimeout(timer);
   };
-}
+});
 
 /** After the timers and sockets that are ready now: setImmediate in Node, a message to itself in a browser. */
 function planEndOfTurn(): (run: () => void) => void {

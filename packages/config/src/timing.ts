@@ -1,13 +1,14 @@
 import { randomInt } from 'node:crypto';
+import { withLongDelays } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 
 /** For a binding that has no client yet. */
 export const systemRuntime: Runtime = {
   nowMs: () => performance.now(),
-  setTimer: (delayMs, run) => {
+  setTimer: withLongDelays((delayMs, run) => {
     const timer = setTimeout(run, delayMs);
     return () => clearTimeout(timer);
-  },
+  }),
   random: { uint32: () => randomInt(2 ** 32) },
 };
 

@@ -1,10 +1,9 @@
+import { timerMsMax } from '@skerry/base';
 import type { ScrubProgress } from '@skerry/storage-lmdb';
 
 /** The time that one step of the scrub may take, and the pause between steps. */
 const stepBudgetMs = 2;
 const stepPauseMs = 50;
-/** Node.js fires a timer with a longer delay immediately. */
-const timerMsMax = 2 ** 31 - 1;
 
 interface ScrubOptions {
   readonly scrub: (options: { budgetMs: number }) => ScrubProgress;

@@ -64,6 +64,8 @@ const defaults: OpenRequestsOptions = {
 /** The node counts as shared for this long after a request from a second client. */
 const sharedMs = 2_000;
 
+const heldCheckMs = 10_000;
+
 /** An issuer can have any number of identities. Open requests keep their flows when the node forgets the callers. */
 const callersMax = 20_000;
 
@@ -313,7 +315,7 @@ export class OpenRequests {
     awaitingValidation.hold(handle, request);
     flow?.queue.park(open, flow, null);
     if (open.rejectAfterMs !== null && request.timeoutMs !== null)
-      this.#options.schedule(request.timeoutMs, this.#rejectionIfHeld(awaitingValidation, handle));
+      this.#rejectIfHeld(awaitingValidation, handle, request.timeoutMs);
     const ask = (query: ClientRequest): Promise<Answer> => {
       // The query needs a quorum, and the write that follows it changes nothing, so later writes need not wait.
       awaitingValidation.removeFromOrder(handle);
@@ -336,11 +338,13 @@ export class OpenRequests {
       );
   }
 
-  /** The timer outlives the request, so its callback must not keep the request's values. */
-  #rejectionIfHeld(awaitingValidation: HeldWrites, handle: RequestHandle): () => void {
-    return () => {
-      if (awaitingValidation.drop(handle)) this.deliver([{ handle, answer: overloadError }]);
-    };
+  /** The timer outlives the request, so it must not keep the request's values, or last for a timeout of days. */
+  #rejectIfHeld(awaitingValidation: HeldWrites, handle: RequestHandle, afterMs: number): void {
+    this.#options.schedule(Math.min(afterMs, heldCheckMs), () => {
+      if (!awaitingValidation.has(handle)) return;
+      if (afterMs > heldCheckMs) this.#rejectIfHeld(awaitingValidation, handle, afterMs - heldCheckMs);
+      else if (awaitingValidation.drop(handle)) this.deliver([{ handle, answer: overloadError }]);
+    });
   }
 
   /** Holds a request until its queries have responses, and earlier writes of its keys have been passed on. */

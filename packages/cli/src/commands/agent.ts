@@ -2,7 +2,7 @@ import type { Client } from '@skerry/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isUrl } from '../agent/hooks.ts';
 import { logTo } from '../agent/log.ts';
-import { onRun, parseCount, parseDuration, routeOf, withConnection, type CliContext } from '../command.ts';
+import { onRun, parseCount, parseDuration, routeOf, withConnection, parseDelay, type CliContext } from '../command.ts';
 import { clientOf, parsePrefix } from '../delivery/planning.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import { resolveSettings, type ConnectionFlags } from '../settings.ts';
@@ -27,8 +27,6 @@ interface AgentFlags extends ConnectionFlags {
 
 const fileModeDefault = 0o600;
 const onceTimeoutMsDefault = 10_000;
-/** Node runs a timer with a longer delay immediately. */
-const timerMsMax = 2 ** 31 - 1;
 
 const help = `
 The agent writes each version beside --dir, runs --check, switches the link, and runs --reload. If a check, reload or
@@ -109,12 +107,6 @@ function parseText(text: string): string {
 function parseMode(text: string): number {
   if (/^0?[4-7][0-7]{2}$/.test(text)) return Number.parseInt(text, 8);
   throw new InvalidArgumentError('It must be three octal digits that let the owner read, such as 640.');
-}
-
-function parseDelay(text: string): number {
-  const ms = parseDuration(text);
-  if (ms > timerMsMax) throw new InvalidArgumentError(`It must be at most ${timerMsMax} ms.`);
-  return ms;
 }
 
 function parseProbe(text: string): string {

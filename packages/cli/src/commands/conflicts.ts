@@ -5,7 +5,7 @@ import {
   callOptions,
   onLongSession,
   parseCount,
-  parseDuration,
+  parseDelay,
   withConnection,
   withDeadline,
   type CliContext,
@@ -192,7 +192,7 @@ function watchCommand(context: CliContext): Command {
     .description('print each newly discarded write until interrupted')
     .argument('[prefix]', 'key prefix (default: all keys)')
     .option('--from-start', 'print the existing conflicts first')
-    .option('--interval <ms>', 'polling interval in milliseconds', parseDuration, 1_000)
+    .option('--interval <ms>', 'polling interval in milliseconds', parseDelay, 1_000)
     .option('--count <count>', 'exit after this many conflicts', parseCount);
   type WatchFlags = ConnectionFlags & { fromStart?: boolean; interval: number; count?: number };
   return onLongSession<WatchFlags>(context, command, async (session, flags, [prefix = '']) => {

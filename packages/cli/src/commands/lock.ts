@@ -7,6 +7,7 @@ import { CliError, exitCode } from '../exit-code.ts';
 import { runLockedCommand } from '../lock/locked-command.ts';
 import { visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
+import { setTimer } from '../timeout-signal.ts';
 
 const tokenName = 'SKERRY_LOCK_TOKEN';
 /** The grace period between SIGTERM and SIGKILL. */
@@ -130,7 +131,7 @@ async function take(
   { global, wait, timeout, ttl }: LockFlags,
 ): Promise<Hold | number> {
   const deadline = new AbortController();
-  const timer = timeout === undefined ? undefined : setTimeout(() => deadline.abort(), Math.min(timeout, 2 ** 31 - 1));
+  const cancelTimer = timeout === undefined ? undefined : setTimer(timeout, () => deadline.abort());
   const signal = AbortSignal.any([terminal.interrupted, deadline.signal]);
   let obstacle = describe({ reason: 'held', holder: null }, name);
   const onWait = (waiting: Waiting): void => {
@@ -150,7 +151,7 @@ async function take(
     terminal.err(`timeout: could not acquire the lock ${visible(name)}\n`);
     return exitCode.timeout;
   } finally {
-    clearTimeout(timer);
+    cancelTimer?.();
   }
 }
 

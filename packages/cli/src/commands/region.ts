@@ -28,6 +28,7 @@ import { requestOwnRegion } from '../regions/own-region.ts';
 import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
 import { forceWarning, reportVoterChange, voterCell, votersOf } from '../regions/voters.ts';
 import type { ConnectionFlags } from '../settings.ts';
+import { timeoutSignal } from '../timeout-signal.ts';
 
 const pollMs = 500;
 const forceHelp = 'change the voting regions without a majority of them; use it only if that majority is lost for good';
@@ -205,7 +206,7 @@ function waitCommand(context: CliContext): Command {
     .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 2m', parseDuration);
   return onRetryingSession<ConnectionFlags & { timeout?: number }>(context, command, async (session, { timeout }) => {
     const { db, terminal } = session;
-    const expiry = timeout === undefined ? [] : [AbortSignal.timeout(timeout)];
+    const expiry = timeout === undefined ? [] : [timeoutSignal(timeout)];
     const signal = AbortSignal.any([terminal.interrupted, ...expiry]);
     let waiting = '';
     // Nodes behind a silent link can take longer than the timeout to count as unreachable.

@@ -15,6 +15,7 @@ import {
 import { CliError, exitCode } from '../exit-code.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
+import { timeoutSignal } from '../timeout-signal.ts';
 
 /** How long `finalize` waits to report that the other regions have followed. They follow by themselves after that too. */
 const spreadMsMax = 10_000;
@@ -102,7 +103,7 @@ function onAdminSession(
   return onSession<ConnectionFlags & DeadlineFlags>(context, command, async (session, flags) => {
     const { db, terminal } = session;
     const { timeoutMs = flags.wait === false ? 1_000 : undefined } = callOptions(flags, terminal);
-    const deadline = timeoutMs === undefined ? [] : [AbortSignal.timeout(Math.ceil(timeoutMs))];
+    const deadline = timeoutMs === undefined ? [] : [timeoutSignal(timeoutMs)];
     const signal = AbortSignal.any([terminal.interrupted, ...deadline]);
     return body(session, { db, signal, credentials: context.credentials }).catch((error: unknown) => {
       if (deadline[0]?.aborted !== true) throw error;

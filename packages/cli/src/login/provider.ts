@@ -10,6 +10,7 @@ import {
 import { request, type RequestOptions } from '@skerry/sockets';
 import * as oidc from 'openid-client';
 import { CliError, exitCode } from '../exit-code.ts';
+import { timeoutSignal } from '../timeout-signal.ts';
 
 const timeoutSeconds = 10;
 /** The advice of `request` is about the nodes' CA, which the provider need not share. */
@@ -82,7 +83,7 @@ export class Provider {
     return this.#tokens('the login failed', async () => {
       const begun = await oidc.initiateDeviceAuthorization(this.#config, { scope: this.#scopes.join(' ') });
       show(begun.verification_uri, begun.user_code);
-      const expired = AbortSignal.timeout(Math.ceil(begun.expires_in * 1_000));
+      const expired = timeoutSignal(begun.expires_in * 1_000);
       const options = { signal: AbortSignal.any([signal, expired]) };
       return oidc.pollDeviceAuthorizationGrant(this.#config, begun, undefined, options).catch((error: unknown) => {
         throw expired.aborted ? new CliError('the code has expired; run the command again', exitCode.timeout) : error;

@@ -184,13 +184,13 @@ describe('the id of a write', () => {
     for (const { request } of cluster.requests) expect(request.id?.client).toMatch(/^[0-9a-f]{32}$/);
   });
 
-  it('belongs to a session that is at most a day old, so that a pending write has time to be promoted', async () => {
+  it('belongs to a session that is at most 12 hours old, long before a region refuses it', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => applied;
     for (let i = 0; i < 3; i++) {
       void db.set('k', 'v', { consistent: false });
-      await cluster.host.advance(13 * 3_600_000);
+      await cluster.host.advance(7 * 3_600_000);
     }
     const [first, second, third] = cluster.requests.map(({ request }) => request.id);
     expect(second).toMatchObject({ client: first?.client, sequence: 2 });

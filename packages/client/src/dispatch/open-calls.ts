@@ -1,3 +1,4 @@
+import { knowsAddedFields } from '@skerry/protocol';
 import { NumberTable } from '@skerry/base';
 import type { CallEntry, CallRequest, StreamEntry } from './call-entry.ts';
 import type { LocalWrites } from './local-writes.ts';
@@ -39,7 +40,7 @@ export class OpenCalls {
   }
 
   unusedId(): number {
-    do this.#lastId = (this.#lastId + 1) >>> 0;
+    do this.#lastId = nextRequestId(this.#lastId);
     while (this.#byId.has(this.#lastId));
     return this.#lastId;
   }
@@ -197,4 +198,9 @@ function countOpen({ request, pipeline, route }: CallEntry, change: 1 | -1): voi
   if (request.patient) return;
   route.awaited += change;
   if (route.link !== null) route.link.awaiting = route.awaited > 0;
+}
+
+/** Request IDs have 32 bits. A `cancel` message with one of the two highest announces a feature instead. */
+export function nextRequestId(last: number): number {
+  return (last + 1) % knowsAddedFields.requestId;
 }

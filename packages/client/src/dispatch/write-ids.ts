@@ -7,10 +7,10 @@ import type { Link } from '../connection/link.ts';
 import { newClientId, Session } from '../session/session.ts';
 
 /**
- * A session is replaced after this time. A region cannot promote the pending writes of an expired session that began
- * long ago (`timing.sessionIdleQuorumlessMs`), however recent those writes are.
+ * A session is replaced after half of the default `timing.sessionIdleMs`, so that no write is sent in a session that the
+ * region refuses. A refusal costs a round trip, and leaves a retried write undecided.
  */
-const sessionAgeMsMax = 24 * 3_600_000;
+const sessionAgeMsMax = 12 * 3_600_000;
 
 /** Assigns the write IDs of one region, on all routes, so that the region recognizes a retry and applies the write once. */
 export class WriteIds {

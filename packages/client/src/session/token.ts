@@ -78,9 +78,15 @@ export class NodeSeen {
   /** The node has responded to a read that waited for these writes, without `behind`. */
   confirm(partition: number, { positions, dots }: Causality): void {
     const part = this.partitions.get(partition);
-    for (const dot of dots) part?.confirmed.add(dotToText(dot));
+    if (part === undefined) return;
+    for (const dot of dots) part.confirmed.add(dotToText(dot));
+    // The token has dropped the oldest of these writes. If it has not, the node only confirms that write again.
+    for (const oldest of part.confirmed) {
+      if (part.confirmed.size <= 2 * dotsMax) break;
+      part.confirmed.delete(oldest);
+    }
     for (const { origin, sequence } of positions)
-      if (part?.positions.has(origin) === false) part.confirmedPositions.set(origin, sequence);
+      if (!part.positions.has(origin)) part.confirmedPositions.set(origin, sequence);
   }
 }
 

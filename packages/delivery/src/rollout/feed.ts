@@ -1,3 +1,4 @@
+import { timerMsMax } from '@skerry/base';
 import { SkerryError, type WatchBatch } from '@skerry/client';
 import { recordKey } from '@skerry/protocol';
 import type { StoredKeys } from './evidence.ts';
@@ -6,8 +7,6 @@ import { sleep, type RolloutStore } from './store.ts';
 
 /** A reader sees the changes of this interval together, so that its cost does not grow with the number of reports. */
 const batchMs = 100;
-/** The largest delay that timers support. */
-const delayMsMax = 2 ** 31 - 1;
 
 /** Follows the records of a prefix, and the stored values of some of its keys. */
 export class RolloutFeed {
@@ -52,7 +51,7 @@ export class RolloutFeed {
       const woken = new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
-      const cancel = db.runtime.setTimer(Math.max(0, Math.min(waitMs, delayMsMax)), () => this.wake());
+      const cancel = db.runtime.setTimer(Math.max(0, Math.min(waitMs, timerMsMax)), () => this.wake());
       await woken;
       cancel();
     }

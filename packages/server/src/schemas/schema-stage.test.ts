@@ -180,3 +180,13 @@ it('only an operator can skip the schemas, and the replica never sees the field'
   expect(operator.passed.map(({ operation }) => operation)).toEqual([set('app/a', 'app')]);
   expect([writer.passed, writer.answers.get(1)]).toMatchObject([[], { code: 'FORBIDDEN' }]);
 });
+
+it('a write with a timeout of 30 days waits for its validation, and leaves no timer of that length', async () => {
+  const { send, timers, answers, finish, sequences } = setUp();
+  send(set('app/a', 'good'), { timeoutMs: 30 * 86_400_000 });
+  const delays = timers.map(({ delayMs }) => delayMs);
+  expect(Math.max(...delays)).toBeLessThanOrEqual(10_000);
+  for (const { run } of timers.splice(0)) run();
+  await finish();
+  expect([answers.size, sequences()]).toEqual([0, [1]]);
+});

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { timerMsMax } from '@skerry/base';
 import { formatOfKey, type Violation } from '@skerry/protocol';
 import type { ClientLimits } from '../../limits.ts';
 import type { WorkerOutcome, WorkerProcess } from '../../workers/worker-process.ts';
@@ -21,7 +22,6 @@ const batch = { countMax: 64, bytesMax: 64 * 1_024 };
 const queueLimits = { countMax: 8_192, bytesMax: 128 * 2 ** 20, waitMsMax: 30_000 };
 /** A worker enforces the time limits itself. It is killed if it has not responded this long after they have all passed. */
 const graceMs = 5_000;
-const timerMsMax = 2 ** 31 - 1;
 
 type Verdicts = readonly (readonly Violation[])[];
 
