@@ -1,111 +1,17 @@
-import { SeededRandom } from '@skerry/base';
-import type { Client, ConnectOptions } from '@skerry/client';
 import { election, lock, type Hold, type Leader, type Waiting } from '@skerry/recipes';
 import { describe, expect, it } from 'vitest';
-import { drawWorld } from '../draw-users.ts';
-import { System } from '../system.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
-import type { World } from '../world.ts';
-import { withVoters } from './plan.ts';
-import { RoamingProcess } from './roaming-process.ts';
+import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
 const ttlMs = 3_000;
 const global = { scope: 'global', ttlMs } as const;
-const delayMs = { min: 40, max: 40 };
 
-/** Regions of one node, with round trips of 80 ms and no random faults. */
-class Cluster {
-  readonly system: System;
-  readonly #doors: ClientListeners;
-  readonly #random: SeededRandom;
-  readonly #processes: RoamingProcess[] = [];
-
-  constructor(regionCount: number, seed = 1) {
-    this.#random = new SeededRandom(seed);
-    const { replication: _, splits: __, ...drawn } = withVoters(drawWorld(1, new SeededRandom(1)));
-    const plan = {
-      ...drawn,
-      nodeCount: 1,
-      partitionCount: 2,
-      others: Array.from({ length: regionCount - 1 }, () => ({ nodeCount: 1, spareCount: 0, clientCount: 0 })),
-      timing: { tickMs: 20, globalLockTtlMsMax: ttlMs },
-      limits: {},
-      link: { ...drawn.link, delayMs, hasLog: false },
-      voters: { founders: regionCount, outages: 0, losses: 0 },
-    };
-    this.system = new System(plan, this.#random.fork(), { sink: null, position: () => 0 });
-    this.#doors = new ClientListeners(this.system);
-    for (const world of this.system.worlds) for (const machine of world.machines.values()) world.start(machine);
-  }
-
-  get nowMs(): number {
-    return this.system.queue.nowMs;
-  }
-
-  /** One client in each of these regions, counted from 1. */
-  async clients<const T extends readonly number[]>(
-    regions: T,
-    options: Partial<ConnectOptions> = {},
-  ): Promise<{ [K in keyof T]: Client }> {
-    await this.run(2_500);
-    const connecting = regions.map((region) => {
-      const parts = {
-        doors: this.#doors,
-        home: this.#world(region),
-        random: this.#random.fork(),
-        delayMs,
-        clockRate: 1,
-      };
-      const process = new RoamingProcess(this.system, parts);
-      this.#processes.push(process);
-      return process.connect(options);
-    });
-    return (await this.finish(Promise.all(connecting))) as { [K in keyof T]: Client };
-  }
-
-  /** Cuts the region and its clients off from everything else, or heals that cut. */
-  set(region: number, action: 'cut' | 'heal'): void {
-    const world = this.#world(region);
-    for (const other of this.system.worlds.filter((one) => one !== world)) {
-      this.system.links?.[action](world.region, other.region);
-      this.system.links?.[action](other.region, world.region);
-      for (const process of this.#processes) {
-        if (process.home === world) process[action](other);
-        if (process.home === other) process[action](world);
-      }
-    }
-  }
-
-  /** Makes the region unreachable for everybody, while its clients still reach the other regions. */
-  destroy(region: number): void {
-    const world = this.#world(region);
-    this.set(region, 'cut');
-    for (const process of this.#processes)
-      for (const one of this.system.worlds) process[one === world ? 'cut' : 'heal'](one);
-  }
-
-  async run(ms: number): Promise<void> {
-    this.system.owePromises();
-    await this.system.run(this.nowMs + ms);
-  }
-
-  /** Lets virtual time pass until the promise settles. */
-  async finish<T>(promise: Promise<T>, msMax = 30_000): Promise<T> {
-    const state = { isSettled: false };
-    void Promise.allSettled([promise]).then(() => (state.isSettled = true));
-    for (const endMs = this.nowMs + msMax; !state.isSettled; await this.run(10))
-      if (this.nowMs >= endMs) throw new Error(`the call is still open after ${msMax} ms`);
-    return promise;
-  }
-
-  #world(region: number): World {
-    return this.system.worlds[region - 1] as World;
-  }
-}
+/** Regions in which a global lock can have the TTL of these tests. */
+const clusterOf = (regionCount: number, seed = 1): ScriptedCluster =>
+  new ScriptedCluster(regionCount, { seed, timing: { tickMs: 20, globalLockTtlMsMax: ttlMs } });
 
 describe('a global lock in three regions', () => {
   it.each([1, 3])('moves to one of two contenders within its TTL and 2 s of a cut (seed %i)', async (seed) => {
-    const cluster = new Cluster(3, seed);
+    const cluster = clusterOf(3, seed);
     const [holder, ...contenders] = await cluster.clients([1, 2, 3]);
     const old = await cluster.finish(lock(holder, 'l', global));
     const won: { hold: Hold; wasOldLost: boolean }[] = [];
@@ -121,7 +27,7 @@ describe('a global lock in three regions', () => {
   });
 
   it('is acquired and released without waiting for a silent region, and stays held when another one is cut off', async () => {
-    const cluster = new Cluster(3);
+    const cluster = clusterOf(3);
     const [db] = await cluster.clients([1]);
     cluster.set(3, 'cut');
     await cluster.finish((await cluster.finish(lock(db, 'l', global), 1_200)).release(), 300);
@@ -134,14 +40,14 @@ describe('a global lock in three regions', () => {
   });
 
   it('goes to exactly one of several contenders that do not wait', async () => {
-    const cluster = new Cluster(3);
+    const cluster = clusterOf(3);
     const clients = await cluster.clients([1, 2, 3]);
     const holds = await cluster.finish(Promise.all(clients.map((db) => lock(db, 'l', { ...global, wait: false }))));
     expect(holds.filter((hold) => hold !== null)).toHaveLength(1);
   });
 
   it('stays held when a region that is cut off evicts the others and returns', async () => {
-    const cluster = new Cluster(3);
+    const cluster = clusterOf(3);
     const [holder, operator] = await cluster.clients([1, 3]);
     const hold = await cluster.finish(lock(holder, 'l', global));
     await cluster.run(500);
@@ -155,7 +61,7 @@ describe('a global lock in three regions', () => {
   });
 
   it("leaves the application's session alone, so that its reads do not wait for a lost region", async () => {
-    const cluster = new Cluster(3);
+    const cluster = clusterOf(3);
     const [db] = await cluster.clients([1]);
     const token = db.token();
     await cluster.finish(lock(db, 'l', global));
@@ -163,7 +69,7 @@ describe('a global lock in three regions', () => {
   });
 
   it('is observed from every region, and an observer that is cut off sees no leader', async () => {
-    const cluster = new Cluster(3);
+    const cluster = clusterOf(3);
     const clients = await cluster.clients([1, 2, 3]);
     const elections = clients.map((db) => election(db, 'e', db.home, global));
     const seen = elections.map(({ observe }) => {
@@ -189,7 +95,7 @@ describe('a global lock in three regions', () => {
 
 describe('a global lock', () => {
   it('works in a cluster of one region, and rejects a TTL above the maximum and a misspelled scope', async () => {
-    const cluster = new Cluster(1);
+    const cluster = clusterOf(1);
     const [db] = await cluster.clients([1]);
     await cluster.finish(lock(db, 'l', global), 500);
     expect(await cluster.finish(lock(db, 'l', { ...global, wait: false }))).toBeNull();
@@ -198,7 +104,7 @@ describe('a global lock', () => {
   });
 
   it('is lost when an operator deletes its votes', async () => {
-    const cluster = new Cluster(1);
+    const cluster = clusterOf(1);
     const [db] = await cluster.clients([1]);
     const hold = await cluster.finish(lock(db, 'l', global));
     await cluster.finish(db.deletePrefix('skerry/lock/l@global/vote/'));
@@ -207,7 +113,7 @@ describe('a global lock', () => {
   });
 
   it('reports a TTL that is shorter than a ballot', async () => {
-    const cluster = new Cluster(2);
+    const cluster = clusterOf(2);
     const [db] = await cluster.clients([1]);
     const waits: Waiting[] = [];
     const aborter = new AbortController();
@@ -219,7 +125,7 @@ describe('a global lock', () => {
   });
 
   it('needs both of two regions, says which one it waits for, and frees its votes when it is aborted', async () => {
-    const cluster = new Cluster(2);
+    const cluster = clusterOf(2);
     const [db] = await cluster.clients([1]);
     const hold = await cluster.finish(lock(db, 'l', global));
     cluster.set(2, 'cut');
@@ -240,7 +146,7 @@ describe('a global lock', () => {
 
 describe('a regional lock', () => {
   it('that is released in an evicted region leaves the lock of a newer holder elsewhere alone', async () => {
-    const cluster = new Cluster(2);
+    const cluster = clusterOf(2);
     const [first, second] = await cluster.clients([1, 2]);
     const old = await cluster.finish(lock(first, 'l'));
     await cluster.run(500);
@@ -256,7 +162,7 @@ describe('a regional lock', () => {
   });
 
   it('reports its holder and a lost home region, and is acquired in the new home that the application names', async () => {
-    const cluster = new Cluster(2);
+    const cluster = clusterOf(2);
     const [holder, db] = await cluster.clients([1, 1], { failover: false });
     await cluster.finish(lock(holder, 'l', { holder: 'web 1' }));
     const waits: Waiting[] = [];
