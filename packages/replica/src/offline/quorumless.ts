@@ -252,13 +252,17 @@ export class QuorumlessWrites {
 }
 
 /** True if promotion would reject the write. The client must learn that now, and retry in a new session. */
-function hasExpiredSession({ state, turn, clusterTime }: QuorumlessPartition, { client, retry }: WriteId): boolean {
+function hasExpiredSession(partition: QuorumlessPartition, { client, retry }: WriteId): boolean {
+  const { state, turn, clusterTime, regionState } = partition;
   const session = state.sessions.find(client);
   const createdMs = sessionCreatedMs(client);
   if (session === null && createdMs < state.header.sessionQuorumlessHorizonMs) return true;
   // A session that is about to expire could do so between the acknowledgement and the promotion. The client repeats a
   // refused write in a new session, but it could not do that with a retry.
-  const idleMs = clusterTime.at(turn.now.monoMs) - (session?.quorumless === true ? session.lastActiveMs : createdMs);
+  const idleMs =
+    session?.quorumless === true
+      ? clusterTime.at(turn.now.monoMs) - session.lastActiveMs
+      : regionState.time.nowMs() - createdMs;
   return !retry && idleMs > Math.max(sessionIdleMsMin, turn.options.timing.sessionIdleQuorumlessMs / 4);
 }
 

@@ -49,8 +49,9 @@ interface Call {
 interface WithheldResult {
   readonly call: Call;
   readonly outcome: Extract<WriteOutcome, { kind: 'txn' }>;
-  /** The state of the confirming read for each partition on other nodes: sent (`asked`) or completed (`heard`). */
-  readonly remoteReads: Map<PartitionId, 'asked' | 'heard'>;
+  readonly sinceMs: number;
+  /** The state of each partition's confirming read: sent (`asked`) or completed (`heard`). */
+  readonly confirmingReads: Map<PartitionId, 'asked' | 'heard'>;
 }
 
 /**
@@ -176,7 +177,7 @@ export class CrossPartitionCalls {
   #onOutcome(call: Call, outcome: WriteOutcome): void {
     const { waiter, home, deadlineMs } = call;
     if (outcome.kind !== 'txn') return tell(waiter, outcome);
-    const withheld: WithheldResult = { call, outcome, remoteReads: new Map() };
+    const withheld: WithheldResult = { call, outcome, sinceMs: home.turn.now.monoMs, confirmingReads: new Map() };
     if (this.#isVisible(withheld)) return tell(waiter, outcome);
     this.#withheld.push(withheld);
     const { turn } = home;
@@ -192,38 +193,40 @@ export class CrossPartitionCalls {
    * True if, for readers at this node, every participant has applied its part, or has prepared a part that only reads.
    */
   #isVisible(withheld: WithheldResult): boolean {
-    const { txn } = withheld.call;
+    const { txn, home } = withheld.call;
+    const { now, options } = home.turn;
     const branch = withheld.outcome.succeeded ? 'then' : 'otherwise';
     const others = participantsOf(txn).filter((id) => id !== txn.home);
     // `filter` does not stop early, so the reads of all partitions on other nodes start concurrently.
     const areAllConfirmed =
-      others.filter((id) => this.#places.isRemote(id) && !this.#isConfirmedRemotely(withheld, id)).length === 0;
+      others.filter((id) => this.#places.isRemote(id) && !this.#isConfirmedByRead(withheld, id)).length === 0;
     return others.every((id) => {
       if (this.#places.isRemote(id)) return areAllConfirmed;
       const { sessions, crossPartition } = (this.#partitions[id] as Participant).state;
       const { client, sequence } = idAt(txn, id);
       if (sessions.find(client)?.done.has(sequence) === true) return true;
-      return (
-        crossPartition.prepared.has(attemptKey(txn)) && partOf(txn, id)[branch].every(({ kind }) => kind === 'get')
-      );
+      if (crossPartition.prepared.has(attemptKey(txn)))
+        return partOf(txn, id)[branch].every(({ kind }) => kind === 'get');
+      // Either this replica lags, or it has applied its part and the session has expired since. A read covers both.
+      return now.monoMs - withheld.sinceMs > options.timing.forwardRetryMs && this.#isConfirmedByRead(withheld, id);
     });
   }
 
-  #isConfirmedRemotely({ call, outcome, remoteReads }: WithheldResult, id: PartitionId): boolean {
-    if (!remoteReads.has(id)) {
-      remoteReads.set(id, 'asked');
+  #isConfirmedByRead({ call, outcome, confirmingReads }: WithheldResult, id: PartitionId): boolean {
+    if (!confirmingReads.has(id)) {
+      confirmingReads.set(id, 'asked');
       const { compares, then, otherwise } = partOf(call.txn, id);
       const written = (outcome.succeeded ? then : otherwise).find(({ kind }) => kind !== 'get');
       const { key } = written ?? ([...compares, ...then, ...otherwise][0] as { key: string });
       this.#places.readKey(key, {
         isOpen: () => call.waiter.open,
         answer: (answer) => {
-          if (answer.kind === 'error' && answer.code === 'OVERLOADED') remoteReads.delete(id);
-          else remoteReads.set(id, 'heard');
+          if (answer.kind === 'error' && answer.code === 'OVERLOADED') confirmingReads.delete(id);
+          else confirmingReads.set(id, 'heard');
         },
       });
     }
-    return remoteReads.get(id) === 'heard';
+    return confirmingReads.get(id) === 'heard';
   }
 
   /**

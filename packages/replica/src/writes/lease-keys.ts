@@ -114,7 +114,9 @@ export function serveLeaseQuery(
   };
   partition.linearize({ isOpen: responder.isOpen, serve });
   if (timeoutMs !== null)
-    turn.at(turn.now.monoMs + timeoutMs, () => responder.answer({ kind: 'renewed', ended: [], timeout: true }));
+    turn.atDeadline(turn.now.monoMs + timeoutMs, responder.isOpen, () =>
+      responder.answer({ kind: 'renewed', ended: [], timeout: true }),
+    );
   return true;
 }
 
@@ -137,7 +139,7 @@ export function afterGrantRecord(partition: Partition, request: LeaseRequest, wa
       keys: [],
       retry: true,
       timeoutMs: timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - turn.now.monoMs),
-      waiter: new ProxyWaiter(isWanted, (outcome) => (isOvertaken(outcome) ? record(granted) : tell(waiter, granted))),
+      waiter: new ProxyWaiter(isWanted, (outcome) => (needsNewId(outcome) ? record(granted) : tell(waiter, granted))),
     });
   };
   return new ProxyWaiter(isWanted, (outcome) =>
@@ -145,9 +147,12 @@ export function afterGrantRecord(partition: Partition, request: LeaseRequest, wa
   );
 }
 
-/** True if a later command of the same internal client reached the log first (see `InternalCommandIds`). */
-function isOvertaken(outcome: WriteOutcome): boolean {
-  return outcome.kind === 'error' && outcome.code === 'SEQUENCE_ANSWERED';
+/**
+ * True if a later command of the same internal client reached the log first (see `InternalCommandIds`), or the command
+ * waited until that client's session expired.
+ */
+function needsNewId(outcome: WriteOutcome): boolean {
+  return outcome.kind === 'error' && (outcome.code === 'SEQUENCE_ANSWERED' || outcome.code === 'SESSION_EXPIRED');
 }
 
 export function leaseKeysOf(state: StateMachine, lease: string, prefixes: readonly string[]): LeaseKeys {

@@ -1,6 +1,7 @@
 import type { PartitionCore } from '../group/core.ts';
-import { commandBytes, type CommandId } from '../state/command.ts';
+import { commandBytes, commandHead, type CommandId } from '../state/command.ts';
 import type { CommandResult } from '../state/result.ts';
+import { sessionCreatedMs } from '../state/sessions.ts';
 import { InternalCommandIds } from './internal-client.ts';
 import { Renewals } from './renewals.ts';
 import {
@@ -133,6 +134,7 @@ export class Writes {
     for (const write of [...this.#waiting.all()]) {
       const known = this.#knownResult(write.id);
       if (known !== null) this.#answer(this.#waiting.end(write), known);
+      else if (this.#mayBeForgotten(write)) this.#answer(this.#waiting.end(write), { kind: 'undecided' });
     }
   }
 
@@ -257,7 +259,8 @@ export class Writes {
   #giveUpAfter(write: WaitingWrite, waiter: WriteWaiter, timeoutMs: number): void {
     const { turn } = this.#partition;
     const { fenceGraceMs } = turn.options.timing;
-    turn.at(turn.now.monoMs + timeoutMs, () => {
+    const isOpen = (): boolean => waiter.open;
+    turn.atDeadline(turn.now.monoMs + timeoutMs, isOpen, () => {
       if (!waiter.open) return;
       const isLastWaiter = write.waiters.every((other) => other === waiter || !other.open);
       // A write that has reached no log definitely fails. Any other write needs a fence to decide its outcome.
@@ -283,6 +286,16 @@ export class Writes {
     const session = state.sessions.find(id.client);
     if (session === null || !session.done.has(id.sequence)) return null;
     return state.resultOf(session, id) ?? { kind: 'error', code: 'SEQUENCE_ANSWERED' };
+  }
+
+  /**
+   * True if the write may have been applied before its session expired. A resend would be refused, and the caller would
+   * take that for the outcome. A fence only asks for the outcome, so its refusal is accurate.
+   */
+  #mayBeForgotten({ id, command, sends, retry }: WaitingWrite): boolean {
+    if ((sends === 0 && !retry) || commandHead(command)?.kind === 'fence') return false;
+    const { sessions, header } = this.#partition.state;
+    return sessions.find(id.client)?.revived ?? sessionCreatedMs(id.client) < header.sessionHorizonMs;
   }
 
   #answer(waiters: readonly WriteWaiter[], outcome: WriteOutcome): void {

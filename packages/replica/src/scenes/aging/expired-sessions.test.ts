@@ -1,7 +1,9 @@
 import { regionId } from '@skerry/base';
 import { expect, test } from 'vitest';
-import { k1, region } from '../testing/spanning.ts';
-import { get, set, swap, valueOf, World, type Call } from '../testing/world.ts';
+import { newClientAt, stateOf, writeAsNewClient } from '../../testing/aging.ts';
+import { k0, k1, put, region, txn } from '../../testing/spanning.ts';
+import { get, set, swap, valueOf, World, type Call } from '../../testing/world.ts';
+import { leaseKeysOf, withGrantRecord } from '../../writes/lease-keys.ts';
 
 const timing = { sessionIdleMs: 1_000, sessionIdleQuorumlessMs: 4_000 };
 
@@ -54,4 +56,64 @@ test('a lock region is set by a request that waited for longer than the idle tim
   world.run(3_000);
   world.heal();
   expect(world.settle(request)).toEqual({ kind: 'done' });
+});
+
+test('a write that a snapshot contains is undecided, not refused, once its session has expired', () => {
+  const world = new World({ timing, limits: { logKeepEntries: 2 } });
+  const leader = world.awaitLeader();
+  const follower = world.names.find((name) => name !== leader)!;
+  world.run(500);
+  world.passes = (_, to) => to !== follower;
+  const write = world.call(follower, swap('k', 'a', null), { clientId: newClientAt(world, follower) });
+  world.run(50);
+  world.isolate(follower);
+  for (let count = 0; count < 300; count++) writeAsNewClient(world, set('other', 'v'), leader);
+  world.run(3_000);
+  expect(stateOf(world, 0, leader).read('k')).not.toBeNull();
+  expect(world.replica(leader).status().partitions[0]?.firstIndex).toBeGreaterThan(stateOf(world, 0, follower).applied + 1);
+  world.passes = () => true;
+  world.heal();
+  expect(world.settle(write)).toMatchObject({ outcome: 'undecided' });
+});
+
+test('a cross-partition transaction is reported by a node that catches up after its sessions have expired', () => {
+  const world = region({ timing });
+  world.run(3_000);
+  const asked = 'n3';
+  for (const partition of [0, 1, 2]) {
+    if (world.awaitLeader(partition) === asked)
+      world.settle(world.call(asked, { kind: 'transferLeadership', partition, to: world.names[0]! }));
+    world.until(() => ![null, asked].includes(world.leader(partition)));
+  }
+  world.run(100);
+  world.passes = (_, to) => to !== asked;
+  const call = world.call(asked, txn([put(k0, 'a'), put(k1, 'b')]), { clientId: newClientAt(world, asked) });
+  world.run(100);
+  world.isolate(asked);
+  world.run(4_000);
+  // The other participant catches up before the home partition, which has the result.
+  world.passes = (_, to, message) => message.kind !== 'forward' && (to !== asked || !('partition' in message) || message.partition !== 0);
+  world.heal();
+  world.run(1_000);
+  world.passes = (_, __, { kind }) => kind !== 'forward';
+  expect(world.settle(call)).toMatchObject({ kind: 'txn', outcome: 'applied' });
+  expect(valueOf(world.settle(world.call(asked, get(k1, false))))).toBe('b');
+});
+
+test('the key of a grant is recorded although that command waited for longer than the idle time of sessions', () => {
+  const world = new World({ timing });
+  const leader = world.awaitLeader();
+  const follower = world.names.find((name) => name !== leader)!;
+  world.run(500);
+  const operation = { kind: 'leaseGrant', lease: 'l', key: 'k', ttlMs: 60_000 } as const;
+  const id = { client: newClientAt(world, follower), sequence: 1, answeredBelow: 1, retry: false };
+  const request = withGrantRecord({ operation, id, timeoutMs: null });
+  // The first forwarded command is the grant, and the second is its record.
+  let forwards = 0;
+  world.passes = (_, __, { kind }) => kind !== 'forward' || ++forwards === 1;
+  world.linkEvent(follower, (replica, now) => replica.request(1_000, request, now));
+  world.run(3_000);
+  world.passes = () => true;
+  world.run(2_000);
+  expect(leaseKeysOf(stateOf(world, 0, leader), 'l', []).grantKey).toBe('k');
 });

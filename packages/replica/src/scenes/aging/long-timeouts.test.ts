@@ -1,11 +1,13 @@
 import type { Operation } from '@skerry/api';
 import { expect, test, vi } from 'vitest';
-import { k0, region } from '../testing/spanning.ts';
-import { get } from '../testing/world.ts';
+import { k0, k1, put, region, txn } from '../../testing/spanning.ts';
+import { get, set } from '../../testing/world.ts';
 
 const timeoutMs = 30 * 86_400_000;
 
 test.each<[string, Operation]>([
+  ['write', set(k0, 'v')],
+  ['cross-partition transaction', txn([put(k0, 'a'), put(k1, 'b')])],
   ['read', get(k0)],
   ['list', { kind: 'list', prefix: '', after: '', limit: 10, consistent: true, keysOnly: false }],
 ])('a completed %s is not retained until its timeout of 30 days', (_, operation) => {
