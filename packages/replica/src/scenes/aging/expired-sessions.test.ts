@@ -70,7 +70,9 @@ test('a write that a snapshot contains is undecided, not refused, once its sessi
   for (let count = 0; count < 300; count++) writeAsNewClient(world, set('other', 'v'), leader);
   world.run(3_000);
   expect(stateOf(world, 0, leader).read('k')).not.toBeNull();
-  expect(world.replica(leader).status().partitions[0]?.firstIndex).toBeGreaterThan(stateOf(world, 0, follower).applied + 1);
+  expect(world.replica(leader).status().partitions[0]?.firstIndex).toBeGreaterThan(
+    stateOf(world, 0, follower).applied + 1,
+  );
   world.passes = () => true;
   world.heal();
   expect(world.settle(write)).toMatchObject({ outcome: 'undecided' });
@@ -92,7 +94,8 @@ test('a cross-partition transaction is reported by a node that catches up after 
   world.isolate(asked);
   world.run(4_000);
   // The other participant catches up before the home partition, which has the result.
-  world.passes = (_, to, message) => message.kind !== 'forward' && (to !== asked || !('partition' in message) || message.partition !== 0);
+  world.passes = (_, to, message) =>
+    message.kind !== 'forward' && (to !== asked || !('partition' in message) || message.partition !== 0);
   world.heal();
   world.run(1_000);
   world.passes = (_, __, { kind }) => kind !== 'forward';
