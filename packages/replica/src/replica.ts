@@ -290,7 +290,7 @@ export class Replica {
       this.#turn.roundTrips.recordSample(from, message.sentMs);
       return this.#turn.clocks.onResponse(from, message);
     }
-    if (message.kind === 'times') return this.#host.regionState.time.receive(message);
+    if (message.kind === 'times') return this.#host.regionState.time.receive(from, message);
     if (message.kind === 'epoch') return this.#turn.epoch.adopt(message.epoch);
     if (message.kind === 'relay' && isVoterFrame(message.frame))
       return this.#voters.messenger.receive(message.region, message.frame, message.note);

@@ -40,10 +40,8 @@ export class ClusterTime {
    * Continues from an applied entry or snapshot of another leader. This can move the estimate backward, because the node
    * may have kept counting while partitioned from that leader.
    */
-  applied({ index, clusterMs }: TimeReading, nowMs: number): void {
-    if (this.covers(index)) return;
-    this.#index = index;
-    this.reset(clusterMs, nowMs);
+  applied(reading: TimeReading, nowMs: number): void {
+    if (!this.covers(reading.index)) this.follow(reading, nowMs);
   }
 
   /** Records an applied entry whose time came from this estimate. */
@@ -51,11 +49,17 @@ export class ClusterTime {
     this.#index = Math.max(this.#index, index);
   }
 
+  /** Continues from the leader's reading, whether it is higher or lower, unless this node has applied a later entry. */
+  follow({ index, clusterMs }: TimeReading, nowMs: number): void {
+    if (index < this.#index) return;
+    this.#index = index;
+    this.reset(clusterMs, nowMs);
+  }
+
   /** Takes the idle time that a peer has counted. This node has applied the log up to `appliedIndex`. */
   adopt(reading: TimeReading, appliedIndex: number, nowMs: number): void {
-    if (reading.index < this.#index) return;
-    if (reading.index > Math.max(appliedIndex, this.#index)) this.applied(reading, nowMs);
-    else if (reading.clusterMs > this.at(nowMs)) this.reset(reading.clusterMs, nowMs);
+    if (reading.index > Math.max(appliedIndex, this.#index)) this.follow(reading, nowMs);
+    else if (reading.index >= this.#index && reading.clusterMs > this.at(nowMs)) this.reset(reading.clusterMs, nowMs);
   }
 
   reset(clusterMs: number, nowMs: number): void {

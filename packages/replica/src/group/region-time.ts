@@ -1,5 +1,4 @@
 import type { NodeId, PartitionId } from '@skerry/base';
-import type { Raft } from '@skerry/raft';
 import { decoded, encoded, record } from '../state/record.ts';
 import type { StateMachine } from '../state/state-machine.ts';
 import { timesKey } from '../store/keys.ts';
@@ -11,7 +10,7 @@ export interface TimedPartition {
   readonly id: PartitionId;
   readonly state: StateMachine;
   readonly clusterTime: ClusterTime;
-  readonly raft: Raft;
+  readonly leader: NodeId | null;
   readonly isLeader: boolean;
   readonly hasState: boolean;
 }
@@ -22,6 +21,8 @@ const storedLayout = record<TimeReport>(timeReportFields);
 const reportEveryMs = 10_000;
 /** A report after a change of leaders or members waits for this long after the previous one, to combine bursts. */
 const reportPauseMs = 50;
+/** The leader corrects a follower immediately if their estimates differ by more than this. */
+const deviationMsMax = 5_000;
 /**
  * A crash loses the time since the last save. An idle node saves after a tenth of its uptime, within these limits, so
  * that time also passes for a node that keeps crashing.
@@ -113,18 +114,24 @@ export class RegionTime {
     for (const peer of peers) if ((versions.releaseOf(peer) ?? 0) >= 5) this.#turn.send(peer, message);
   }
 
-  receive({ epoch, leadMs, partitions }: TimeReport & { readonly epoch: number }): void {
+  receive(from: NodeId, { epoch, leadMs, partitions }: TimeReport & { readonly epoch: number }): void {
     // In another epoch, the same index names another entry.
     if (epoch !== this.#turn.epoch.value) return;
     this.#leadMs = Math.max(this.#leadMs, leadMs);
     for (const reading of partitions) {
       if (reading.partition !== 0) this.#reportedMs = Math.max(this.#reportedMs, reading.clusterMs);
       const own = this.#partitions[reading.partition];
-      // A leader has put its own, lower time into any later entries, so their leases would expire early.
-      if (own === undefined || (own.isLeader && own.raft.status().lastIndex > reading.index)) continue;
-      own.clusterTime.adopt(reading, own.state.applied, this.#turn.now.monoMs);
+      if (own !== undefined) this.#takeReading(own, from, reading);
     }
     this.#measureLead();
+  }
+
+  /** While a partition has a leader, only that node's clock counts, so a follower's faulty clock expires nothing. */
+  #takeReading({ isLeader, leader, clusterTime, state }: TimedPartition, from: NodeId, reading: TimeReading): void {
+    const { monoMs } = this.#turn.now;
+    if (isLeader) this.#isChanged ||= Math.abs(reading.clusterMs - clusterTime.at(monoMs)) > deviationMsMax;
+    else if (leader === from) clusterTime.follow(reading, monoMs);
+    else if (leader === null) clusterTime.adopt(reading, state.applied, monoMs);
   }
 
   #measureLead(): void {

@@ -40,6 +40,7 @@ interface Machine {
   /** If true, the disk completes no batches. */
   hangs: boolean;
   wallOffsetMs: number;
+  monoOffsetMs: number;
   paused: boolean;
 }
 
@@ -141,6 +142,7 @@ export class World {
         batches: [],
         hangs: false,
         wallOffsetMs: 0,
+        monoOffsetMs: 0,
         paused: false,
       });
     }
@@ -260,6 +262,11 @@ export class World {
 
   setClock(name: string, offsetMs: number): void {
     this.#machine(name).wallOffsetMs = offsetMs;
+  }
+
+  /** Makes the monotonic clock of one node jump forward. */
+  jumpMonotonicClock(name: string, ms: number): void {
+    this.#machine(name).monoOffsetMs += ms;
   }
 
   /** Advances the wall and monotonic clocks of all nodes without running any turns. */
@@ -463,7 +470,7 @@ export class World {
 
   #now(machine: Machine): Now {
     const monoMs = this.#nowMs + this.#skippedMs;
-    return { wallMs: startWallMs + monoMs + machine.wallOffsetMs, monoMs };
+    return { wallMs: startWallMs + monoMs + machine.wallOffsetMs, monoMs: monoMs + machine.monoOffsetMs };
   }
 
   #machine(name: string): Machine {

@@ -116,6 +116,18 @@ it('a short TTL ends on a node that crashes every few seconds', () => {
   expect(read(world, 'k')).toBeNull();
 });
 
+it('a lease does not expire early if the monotonic clock of a follower jumps, even if that node leads later', () => {
+  const world = new World();
+  expect(world.awaitLeader()).toBe('n1');
+  hold(world, 'k', hourMs);
+  world.run(300);
+  world.jumpMonotonicClock('n2', dayMs);
+  world.run(300);
+  transferTo(world, 'n2');
+  world.run(300);
+  expect(read(world, 'k')).toBe('of-k');
+});
+
 it('a lease does not expire early under a leader that has counted more idle time than the one that granted it', () => {
   const world = new World();
   expect(world.awaitLeader()).toBe('n1');
