@@ -119,6 +119,12 @@ export class RegionLog {
 
   /** Deletes at most `limit` records whose entries are all below `until`. */
   trim(origin: ReplicaId, state: OriginState, until: number, limit: number): void {
+    this.#trimStored(origin, state, until, limit);
+    const tail = this.#tails.get(origin);
+    if (tail !== undefined) dropOldest(tail, ({ last }) => last < state.first);
+  }
+
+  #trimStored(origin: ReplicaId, state: OriginState, until: number, limit: number): void {
     let previous: { key: string; bytes: number } | null = null;
     let left = limit;
     const range = {
@@ -154,18 +160,12 @@ export class RegionLog {
   }
 
   #cacheInTail(origin: ReplicaId, appended: TailRecord): void {
-    let tail = this.#tails.get(origin);
-    if (tail === undefined || tail.records.at(-1)?.last !== appended.first - 1) {
-      tail = { records: [], bytes: 0 };
-      this.#tails.set(origin, tail);
-    }
+    const known = this.#tails.get(origin);
+    const tail: Tail = known?.records.at(-1)?.last === appended.first - 1 ? known : { records: [], bytes: 0 };
+    if (tail !== known) this.#tails.set(origin, tail);
     tail.records.push(appended);
     tail.bytes += appended.record.length;
-    if (tail.bytes <= 2 * tailBytes) return;
-    let dropCount = 0;
-    while (tail.bytes > tailBytes && dropCount < tail.records.length - 1)
-      tail.bytes -= (tail.records[dropCount++] as TailRecord).record.length;
-    tail.records.splice(0, dropCount);
+    if (tail.bytes > 2 * tailBytes) dropOldest(tail, () => tail.bytes > tailBytes);
   }
 
   /** The record that holds entry `sequence`, and the later ones. */
@@ -195,6 +195,14 @@ interface Tail {
 }
 
 const tailBytes = 1_024 * 1_024;
+
+/** Drops records while `shouldDrop` holds. The newest stays, so that a read at the end of the log needs no storage. */
+function dropOldest(tail: Tail, shouldDrop: (oldest: TailRecord) => boolean): void {
+  let count = 0;
+  while (count < tail.records.length - 1 && shouldDrop(tail.records[count] as TailRecord))
+    tail.bytes -= (tail.records[count++] as TailRecord).record.length;
+  tail.records.splice(0, count);
+}
 
 function sequenceOf(key: string): number {
   return Number.parseInt(key.slice(-12), 16);
