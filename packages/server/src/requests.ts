@@ -86,6 +86,8 @@ const queueFull: Answer = {
   detail: 'node busy; retry or raise limits.requestsOpenMax',
 };
 
+function ignoreCredit(): void {}
+
 /** The node's table of open requests, and the admit stage of every API: admission control, access control, then schemas. */
 export class OpenRequests {
   readonly #target: RequestTarget;
@@ -271,7 +273,9 @@ export class OpenRequests {
   #addFlow({ flows, owner }: RequestSource, id: number, isPatient: boolean): Flow<OpenRequest> {
     const index = flowIndex(id, isPatient);
     const queue = (this.#queues[index] ??= new AdmissionQueue(this.#hostOfQueue(id), { isPatient }));
-    return (flows[index] = new Flow(queue, isPatient ? () => {} : (requests) => owner.onCredit?.(id, requests)));
+    // A caller's flows outlive its requests. A closure here would keep the owner of the first one, such as a whole HTTP call.
+    const onCredit = isPatient ? undefined : owner.onCredit?.bind(owner, id);
+    return (flows[index] = new Flow(queue, onCredit ?? ignoreCredit));
   }
 
   #hostOfQueue(id: number): AdmissionHost<OpenRequest> {
