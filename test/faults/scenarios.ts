@@ -1,9 +1,11 @@
+import { aging } from './aging/scenario.ts';
 import { backupSize } from './backup-size.ts';
 import { badLines } from './bad-lines.ts';
 import { bank } from './bank.ts';
 import { besideReleased } from './beside-released.ts';
 import { beyondMemory } from './beyond-memory.ts';
 import { brokerFaults } from './broker-faults.ts';
+import { churn } from './churn/scenario.ts';
 import { clockFaults } from './clock-faults.ts';
 import { consoleSize } from './console-size.ts';
 import { corrupt } from './corrupt.ts';
@@ -122,6 +124,8 @@ export const scenarios: readonly Scenario[] = [
   regionCatchUp,
   regionSteady,
   regionModel,
+  aging,
+  churn,
   besideReleased,
   kubernetes,
 ];

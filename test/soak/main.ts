@@ -16,6 +16,7 @@ Searches for bugs with fresh seeds and long tests. Run it on an idle machine, be
               fuzz         malformed input for every decoder
               tests        *.soak.test.ts, wider ranges of seeded tests, and timing assertions
               mutations    mutation tests
+              churn        real nodes under churn, whose heap, descriptors and disk must level off
               faults       the full fault scenarios; some need root or the git history
   --time T  the time limit, such as 90s, 30m or 8h (default: 30m). Jobs that do not fit count as skipped.
   --seed N  repeat the seeds and the job order of an earlier run

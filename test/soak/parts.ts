@@ -36,6 +36,9 @@ const widenedTests = [
 /** A job needs about this long besides its own `--time`: to start, and to finish the seed that is running. */
 const overheadMs = 10_000;
 
+/** In a shorter run of `churn`, the nodes are still warming up when the verdict begins. */
+const churnMinutesMin = 5;
+
 /** Every part of a soak run. `seed` determines all seeds and the order of the jobs. */
 export function partsOf(root: string, seed: number): Part[] {
   const random = new SeededRandom(seed);
@@ -71,7 +74,16 @@ export function partsOf(root: string, seed: number): Part[] {
   const mutations = async (): Promise<Job[]> =>
     shuffled((await listed('planted')).map((name) => `npm run planted -- ${name}`));
   const faults = async (): Promise<Job[]> =>
-    shuffled((await listed('faults')).map((name) => `npm run faults -- ${name} --seed ${freshSeed()}`));
+    shuffled(
+      (await listed('faults'))
+        .filter((name) => name !== 'churn')
+        .map((name) => `npm run faults -- ${name} --seed ${freshSeed()}`),
+    );
+  const churn = async (budgetMs: number): Promise<Job[]> => {
+    // One minute remains to start the nodes, and to finish the last wave.
+    const minutes = Math.floor(budgetMs / 60_000) - 1;
+    return [{ command: `npm run faults -- churn --trials ${Math.max(churnMinutesMin, minutes)}` }];
+  };
 
   return [
     { name: 'simulator', weight: 4, jobs: simulator },
@@ -79,6 +91,7 @@ export function partsOf(root: string, seed: number): Part[] {
     { name: 'fuzz', weight: 1, jobs: fuzz },
     { name: 'tests', weight: 3, jobs: tests },
     { name: 'mutations', weight: 3, jobs: mutations },
+    { name: 'churn', weight: 6, jobs: churn },
     { name: 'faults', weight: 6, jobs: faults },
   ];
 }

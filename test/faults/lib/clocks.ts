@@ -1,10 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Gets the path of libfaketime from the `faketime` program, because its directory depends on the machine. */
+/**
+ * Gets the path of libfaketime from the `faketime` program, because its directory depends on the machine. `-m` selects
+ * the thread-safe library. With the other one, a thread sees the real time while another thread reloads the offset.
+ */
 function findLibrary(): string | null {
-  const { stdout } = spawnSync('faketime', ['-f', '+1h', 'sh', '-c', 'echo $LD_PRELOAD'], { encoding: 'utf8' });
+  const { stdout } = spawnSync('faketime', ['-m', '-f', '+1h', 'sh', '-c', 'echo $LD_PRELOAD'], { encoding: 'utf8' });
   const preloaded = (stdout ?? '').trim().split(/[\s:]+/);
   return preloaded.find((path) => path.includes('libfaketime')) ?? null;
 }
@@ -43,4 +46,23 @@ export class Clocks {
   #fileOf(node: string): string {
     return join(this.#folder, `${node}.clock`);
   }
+}
+
+/**
+ * The environment for a process tree whose wall and monotonic clocks {@link advanceSharedClock} moves together. The
+ * offset is applied below Node.js, so its internal timers see the move too, which patching `Date` and `setTimeout`
+ * would not achieve. Every reading of a clock reads `file`, so no process lags behind another.
+ */
+export function sharedClockEnv(file: string): Record<string, string> {
+  if (library === null) throw new Error('moving clocks needs faketime');
+  writeFileSync(file, '+0\n');
+  return { LD_PRELOAD: library, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_NO_CACHE: '1', DONT_FAKE_MONOTONIC: '0' };
+}
+
+/** Moves the clocks of this process, and of all others with the same {@link sharedClockEnv}. */
+export function advanceSharedClock(seconds: number): void {
+  const file = process.env['FAKETIME_TIMESTAMP_FILE'];
+  if (file === undefined) throw new Error('this process does not run on a shared clock');
+  writeFileSync(`${file}.new`, `+${Number(readFileSync(file, 'utf8')) + seconds}\n`);
+  renameSync(`${file}.new`, file);
 }

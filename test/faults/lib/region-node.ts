@@ -230,7 +230,9 @@ export class RegionNode {
 
   /** The first sample of a metric whose line contains `label`. */
   async metric(name: string, label = ''): Promise<number> {
-    const text = await (await fetch(`${this.adminUrl}/metrics`)).text();
+    const { accessToken } = this.#options;
+    const headers = accessToken === undefined ? {} : { authorization: `Bearer ${accessToken}` };
+    const text = await (await fetch(`${this.adminUrl}/metrics`, { headers })).text();
     const line = text.split('\n').find((candidate) => candidate.startsWith(`${name}{`) && candidate.includes(label));
     if (line === undefined) throw new Error(`${this.name} has no metric ${name}`);
     return Number(line.split(' ').at(-1));
