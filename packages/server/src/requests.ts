@@ -86,8 +86,6 @@ const queueFull: Answer = {
   detail: 'node busy; retry or raise limits.requestsOpenMax',
 };
 
-function ignoreCredit(): void {}
-
 /** The node's table of open requests, and the admit stage of every API: admission control, access control, then schemas. */
 export class OpenRequests {
   readonly #target: RequestTarget;
@@ -274,8 +272,7 @@ export class OpenRequests {
     const index = flowIndex(id, isPatient);
     const queue = (this.#queues[index] ??= new AdmissionQueue(this.#hostOfQueue(id), { isPatient }));
     // A caller's flows outlive its requests. A closure here would keep the owner of the first one, such as a whole HTTP call.
-    const onCredit = isPatient ? undefined : owner.onCredit?.bind(owner, id);
-    return (flows[index] = new Flow(queue, onCredit ?? ignoreCredit));
+    return (flows[index] = new Flow(queue, isPatient ? undefined : owner.onCredit?.bind(owner, id)));
   }
 
   #hostOfQueue(id: number): AdmissionHost<OpenRequest> {

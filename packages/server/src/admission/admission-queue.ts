@@ -38,7 +38,7 @@ export class Flow<R extends Admitted<R>> {
   /** How many requests the client may have open in this queue. `onCredit` reports each change to the client. */
   credit: number = creditDefault;
 
-  constructor(queue: AdmissionQueue<R>, onCredit: (requests: number) => void) {
+  constructor(queue: AdmissionQueue<R>, onCredit: (requests: number) => void = () => {}) {
     this.queue = queue;
     this.onCredit = onCredit;
   }
