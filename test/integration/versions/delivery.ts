@@ -60,7 +60,11 @@ export async function recordDelivery(fixture: string, bin: string): Promise<void
     const db = await region.client(region.nodes, { accessToken: user.accessToken });
     await db.set(lease.key, 'on a lease', { lease: lease.lease });
     const rollout = new OpenRollout({ regions: [region] }, { bin, accessToken: user.accessToken });
-    await rollout.open().finally(() => rollout.close());
+    try {
+      await rollout.open();
+    } finally {
+      await rollout.close();
+    }
     const listings = await listingsOf(region, operator);
     await runAs(region, operator, `backup save ${join(fixturePath(fixture), 'backup.jsonl')} --with-access`);
     await region.stop();
