@@ -1,3 +1,4 @@
+import { ageBugs } from './bugs-age.ts';
 import { clientBugs } from './bugs-client.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
@@ -24,5 +25,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...historyBugs,
   ...frontEndBugs,
   ...rolloutBugs,
+  ...ageBugs,
   ...storageBugs,
 ];

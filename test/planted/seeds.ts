@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds|rollouts`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds|rollouts|age`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -24,6 +24,8 @@ interface Simulator {
   readonly withFrontEnds: unknown;
   /** To one with staged rollouts. */
   readonly withRollouts: unknown;
+  /** To one that lives for months. */
+  readonly withAge: unknown;
   runSeed(
     seed: number,
     options: { readonly adjust?: unknown },
@@ -33,6 +35,7 @@ interface Simulator {
 const [index = '', first = '1', count = '1', worlds = 'simulator'] = process.argv.slice(2);
 const {
   runSeed,
+  withAge,
   withBank,
   withFrontEnds,
   withHistory,
@@ -53,6 +56,7 @@ const adjust = {
   voters: withVoters,
   frontEnds: withFrontEnds,
   rollouts: withRollouts,
+  age: withAge,
   history: (plan: unknown) => withHistory(withThreeRegions(plan)),
 }[worlds];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed++) {
