@@ -92,7 +92,7 @@ function drawWorkload(random: SeededRandom): Partial<Plan> {
     safetyMs: 400,
     clientCount: 1,
     keyCount: 2,
-    thinkMsMax: 120,
+    thinkMsMax: 50,
     pipelineMax: 2,
     callsMax: 5_000,
     moveChance: 0,
