@@ -120,7 +120,7 @@ function drawSeason(random: SeededRandom, character: Character, season: number):
     // The first burst has the largest load, so that it shows which sizes are normal.
     const isFirst = season === 0 && index === 0;
     const hasLeases = !drains || !endsWithoutLeases;
-    const hasLongLease = hasLeases && randomChance(random, 0.35);
+    const hasLongLease = !isFirst && hasLeases && randomChance(random, drains ? 0.15 : 0.5);
     return {
       // The last burst of each season is the same, so that seasons end with comparable live data.
       partition: isFirst || drains ? null : busyPartition,
@@ -148,9 +148,15 @@ function drawIdle(
   { hasLongLease, isFirst }: { readonly hasLongLease: boolean; readonly isFirst: boolean },
 ): IdleStep[] {
   if (isFirst) return [{ ms: randomInt(random, 3, 30) * minuteMs, restart: null }];
-  // The nodes restart more often than any long lease lasts.
+  // The nodes restart more often than any long lease lasts. The end of the short leases and the collection of their
+  // tombstones come first, because these commits would record the idle time.
   if (hasLongLease && !character.keepsLeaders)
-    return Array.from({ length: 2 }, () => ({ ms: 12 * hourMs, restart: drawRestart(random, character, 1) }));
+    return [
+      { ms: 3 * minuteMs, restart: null },
+      { ms: 2 * hourMs, restart: null },
+      { ms: 8 * hourMs, restart: drawRestart(random, character, 1) },
+      { ms: 8 * hourMs, restart: drawRestart(random, character, 1) },
+    ];
   const ms = randomPick(random, [10 * minuteMs, 2 * hourMs, 25 * hourMs, 25 * hourMs, 2 * dayMs, 8 * dayMs]);
   return [{ ms: ms + randomInt(random, 0, ms / 10), restart: drawRestart(random, character, 0.5) }];
 }
