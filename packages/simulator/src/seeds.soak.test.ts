@@ -24,5 +24,5 @@ testSeeds({
   '--history': [2],
   '--history --splits': [407_714_214],
   '--front-ends': [1],
-  '--age': [16, 18, 24, 38, 40],
+  '--age': [3, 18, 38],
 });

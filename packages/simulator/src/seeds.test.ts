@@ -37,7 +37,7 @@ it('a node stops when a disk read fails, instead of treating the record as missi
 });
 
 it('a cluster outlives its retention periods, and its leases still expire', async () => {
-  const { sometimes } = await expectNoViolation(39, '--age');
+  const { sometimes } = await expectNoViolation(33, '--age');
   const events = ['restarted while idle', 'lock lost while idle', 'long lease expired', 'large lease ended'];
   for (const event of [...events, 'idle period without any record to expire'])
     expect(sometimes[event], event).toBeGreaterThan(0);

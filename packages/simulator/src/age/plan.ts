@@ -112,23 +112,22 @@ function drawWorkload(random: SeededRandom): Partial<Plan> {
 
 /** One or two cycles with shorter idle periods, then one that outlasts every retention period. */
 function drawSeason(random: SeededRandom, character: Character, season: number): Cycle[] {
-  const { regionCount, evicts, busyPartition } = character;
+  const { keepsLeaders, regionCount, evicts, busyPartition } = character;
   const count = season === 0 ? 2 : randomPick(random, [2, 2, 2, 3]);
   const endsWithoutLeases = randomChance(random, 0.5);
   return Array.from({ length: count }, (_, index): Cycle => {
     const drains = index === count - 1;
     // The first burst has the largest load, so that it shows which sizes are normal.
     const isFirst = season === 0 && index === 0;
+    // The first leases after a quiet month meet the internal clients that the same leader used before it.
+    const isLarge = isFirst || (keepsLeaders && season === 1 && index === 0) || randomChance(random, 0.1);
     const hasLeases = !drains || !endsWithoutLeases;
     const hasLongLease = !isFirst && hasLeases && randomChance(random, drains ? 0.15 : 0.5);
     return {
       // The last burst of each season is the same, so that seasons end with comparable live data.
       partition: isFirst || drains ? null : busyPartition,
       hasLeases,
-      largeLease:
-        isFirst || (hasLeases && randomChance(random, 0.1))
-          ? randomPick(random, ['expires', 'revoked'] as const)
-          : null,
+      largeLease: hasLeases && isLarge ? randomPick(random, ['expires', 'revoked'] as const) : null,
       longTtlMs: hasLongLease ? randomPick(random, [20 * hourMs, 20 * hourMs, 3 * dayMs, 26 * dayMs]) : null,
       evicted: evicts && randomChance(random, 0.25) ? randomInt(random, 0, regionCount - 1) : null,
       idle: drains ? drawDrain(random, character) : drawIdle(random, character, { hasLongLease, isFirst }),

@@ -11,6 +11,7 @@ import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
 import { takeCensus } from './census.ts';
 import { GrowthChecker } from './growth.ts';
+import { probePrefix } from './leases.ts';
 import { Operator } from './operator.ts';
 import { replicasIn, type Partition } from './replicas.ts';
 import { RetentionChecker } from './retention.ts';
@@ -198,9 +199,14 @@ export class AgeRun {
   }
 
   #collectConflicts(): void {
-    for (const world of this.#system.worlds)
-      for (const entry of storedLedger(world))
+    for (const world of this.#system.worlds) {
+      for (const entry of storedLedger(world)) {
         this.#conflicts.set(`${world.region} ${entry.id}`, conflictIn(world, entry));
+        // Clients write these keys consistently, so only a leader's own delete can be rejected.
+        if (entry.reason === 'rejected' && entry.key.startsWith(probePrefix))
+          this.#timeline.fail('I26', `${world.region} rejected its own delete of the leased key ${entry.key}`);
+      }
+    }
   }
 
   get #hasLeases(): boolean {
