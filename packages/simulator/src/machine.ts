@@ -137,7 +137,7 @@ export class Machine {
       history: plan.history?.enableAtMs === null,
       // A rebuilt region learns the version from the regions in its settings, if there are any.
       ...(plan.finalizeShare !== undefined && (this.incarnation === 1 || regions.length === 0)
-        ? { initialRelease: 3 }
+        ? { initialRelease: plan.initialRelease ?? 3 }
         : {}),
       ...(this.isRestored ? { restoredAs: replicaId(this.replicaNumber + 100 * (50 + this.life)) } : {}),
       regions: regions.map((other) => ({ region: other, urls: [`ws://${other}`] })),

@@ -3,9 +3,17 @@ import { randomChance, randomInt, SeededRandom } from '@skerry/base';
 const planSalt = 131 * 2 ** 33;
 const upgradedShare = 0.4;
 
-/** Some worlds start as an upgraded cluster. */
-export function drawFinalization(seed: number, isForced: boolean = false): { readonly finalizeShare?: number } {
+/**
+ * Some worlds start as an upgraded cluster of cluster version 0.3. `isForced` makes the others start at version 0.4, as a
+ * cluster that the previous release has finalized.
+ */
+export function drawFinalization(
+  seed: number,
+  isForced: boolean = false,
+): { readonly finalizeShare?: number; readonly initialRelease?: number } {
   const random = new SeededRandom(seed + planSalt);
   const isUpgraded = randomChance(random, upgradedShare);
-  return isUpgraded || isForced ? { finalizeShare: randomInt(random, 0, 90) / 100 } : {};
+  const finalizeShare = randomInt(random, 0, 90) / 100;
+  if (isUpgraded) return { finalizeShare };
+  return isForced ? { finalizeShare, initialRelease: 4 } : {};
 }

@@ -81,6 +81,8 @@ export interface Plan extends RegionsPlan {
   readonly legacyRuleShare?: number;
   /** The share of `safetyMs` after which an operator finalizes the upgrade. Absent: the cluster is new, and finalizes by itself. */
   readonly finalizeShare?: number;
+  /** With `finalizeShare`: the cluster version before the finalization. The default is 0.3. */
+  readonly initialRelease?: number;
   /** Present if the regions record history. `enableAtMs` null: from the start. */
   readonly history?: { readonly enableAtMs: number | null; readonly purgeEveryMs: number | null };
   readonly clientCount: number;
