@@ -16,18 +16,24 @@ export function judgeByModel(system: System, conflicts: readonly Conflict[]): Ru
     if (judged.test(key)) byKey.set(key, [...(byKey.get(key) ?? []), write]);
   };
   const lost = new Set(conflicts.map(({ key, loser }) => `${key}=${loser}`));
-  const logged = new Set<string>();
+  /** The names of the writes in the region logs, by key and version. */
+  const logged = new Map<string, string>();
   for (const write of system.worlds.flatMap(({ ownWrites }) => ownWrites?.all ?? [])) {
     const { body } = write.op;
     const ruled = ruledOf(write, body.type === 'register' && lost.has(`${write.key}=${textOf(body.value)}`));
-    logged.add(`${write.key} ${ruled.version}`);
+    logged.set(`${write.key} ${ruled.version}`, ruled.name);
     add(write.key, ruled);
   }
   for (const { observer, index } of system.worlds) {
+    const lastVersions = new Map<string, string>();
     for (const { key, version, home, typed } of observer.committed) {
+      const replaced = logged.get(`${key} ${lastVersions.get(key)}`);
+      lastVersions.set(key, version);
       if (home !== index || typed || logged.has(`${key} ${version}`)) continue;
-      // This write is in no region log, so the model knows only that older registers may lose to it.
-      add(key, { name: version, version, leaves: 'tombstone', takes: [], isSure: false, isInLedger: false });
+      // This write was in no region log, or was trimmed in the turn that applied it. The model knows only that it may have
+      // overwritten its region's previous value, and that older registers may lose to it.
+      const takes = replaced === undefined ? [] : [replaced];
+      add(key, { name: version, version, leaves: 'tombstone', takes, isSure: false, isInLedger: false });
     }
   }
   return [...byKey].flatMap(([key, writes]) =>
