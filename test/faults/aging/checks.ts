@@ -100,6 +100,6 @@ async function revokeLargeLease(db: Client, prefix: string): Promise<void> {
   const lease = await db.lease(hungMs, { key: prefix });
   await Promise.all(Array.from({ length: 200 }, (_, index) => db.set(prefix + index, 'value', { lease: lease.id })));
   await lease.revoke();
-  assert.deepEqual((await db.list(prefix)).entries, []);
-  assert.deepEqual((await db.conflicts(prefix)).entries, []);
+  assert.equal((await db.list(prefix)).entries.length, 0, 'keys remain after the revocation');
+  assert.equal((await db.conflicts(prefix)).entries.length, 0, 'the revocation caused conflicts');
 }

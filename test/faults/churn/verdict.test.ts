@@ -40,8 +40,8 @@ describe.each(resources)('the verdict on %s', (resource) => {
 });
 
 describe('the verdict', () => {
-  it('reports a heap that gains 0.15 MiB a minute in a run of ten minutes, and accepts a tenth of that', () => {
-    const gaining = (perMinute: number) => (index: number) => 1 + (perMinute * mebibyte * index) / 3 / level.heap;
+  it('reports a heap that gains 0.15 MiB a minute in a run of 30 minutes, and accepts a tenth of that', () => {
+    const gaining = (perMinute: number) => (index: number) => 1 + (perMinute * mebibyte * index) / level.heap;
     expect(growing('heap', gaining(0.15))).toEqual(['heap']);
     expect(growing('heap', gaining(0.015))).toEqual([]);
   });

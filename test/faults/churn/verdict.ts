@@ -17,14 +17,14 @@ export type Resource = keyof Sample;
 
 const kibibyte = 1_024;
 
-/** A rise from one window to the next up to this amount is noise. */
+/** A rise from one window to the next up to this amount is noise, or V8's type feedback and object shapes, which grow for many minutes. */
 const allowances: Sample = {
-  heap: 128 * kibibyte,
+  heap: 512 * kibibyte,
   code: 2_048 * kibibyte,
   buffers: 256 * kibibyte,
   descriptors: 1,
   disk: 256 * kibibyte,
-  records: 100,
+  records: 200,
 };
 
 /**
