@@ -9,9 +9,8 @@ const limitedByCount: readonly string[] = [
   // The 256 pages of anti-entropy digests.
   'Digests.#pageKeys',
   'stored records s/b',
-  // Caches with a limit in bytes.
+  // A cache with a limit in bytes.
   'RecordTable.#segments',
-  'RegionLog.#tails[].records',
   // Caches and samples, each with a constant for its limit in the same file.
   'CommitTimes.#marks',
   'DeletedRanges.#ranges',
