@@ -20,7 +20,7 @@ test('a lease keeps nothing of its past renewals', async () => {
     signal.addEventListener('abort', () => {}, { once: true });
     return Promise.resolve(true);
   };
-  const calls = { keepAlive, revoke: () => Promise.resolve() };
+  const calls = { keepAlive, revoke: () => Promise.resolve(), onEnded: () => {} };
   const lease = new Lease({ id: 'l', key: 'k', ttlMs: 3_000 }, { host, calls, grantedMs: host.nowMs() });
   await host.advance(100_000);
   await new Promise(setImmediate);
