@@ -265,7 +265,7 @@ describe('attacks that worked once', () => {
   });
 
   it('I7: a session whose ID is ahead of the cluster time is kept, before cluster version 0.5', () => {
-    const world = new World({ timing: { sessionIdleMs: 20_000 }, keepsPreviousVersion: true });
+    const world = new World({ timing: { sessionIdleMs: 20_000 }, initialRelease: 4 });
     world.awaitLeader();
     world.settle(world.call('n1', set('x', 'y'), { client: 'z' }));
     const birth = 60_000;

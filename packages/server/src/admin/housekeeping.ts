@@ -14,10 +14,6 @@ export const taskNames: Readonly<Record<HousekeepingTask, string>> = {
   regionLogs: 'the trimming of the region logs',
 };
 
-const remedy =
-  'Check that every partition has a quorum and free disk space. If that is so, transfer the leadership with ' +
-  '`skerry member transfer`, and report the bug.';
-
 export function stallText({ partition, task, forMs, refusal }: HousekeepingStall): string {
   const seconds = Math.floor(forMs / 1_000);
   const problem = task === 'leases' ? `is ${seconds} s overdue` : `has made no progress for ${seconds} s`;
@@ -30,5 +26,8 @@ export function housekeepingWarning(
   stall: HousekeepingStall,
 ): Warning & { readonly id: string; readonly title: string } {
   const title = 'Housekeeping is stalled';
-  return { id: `${stall.task} ${stall.partition}`, title, what: `${title}: ${stallText(stall)}.`, todo: remedy };
+  const todo =
+    'Check that every partition has a quorum and free disk space. If so, change the leader with ' +
+    `\`skerry member transfer NODE --partition ${stall.partition}\`, and report the bug.`;
+  return { id: `${stall.task} ${stall.partition}`, title, what: `${title}: ${stallText(stall)}.`, todo };
 }

@@ -17,7 +17,7 @@ test('with the shortest idle time of sessions, Consul and etcd writes succeed af
   await consul.json('PUT /v1/kv/k', '1');
   // The pause is the input: the leader removes idle sessions once a second.
   await delay(1_500);
-  expect(await consul.call('PUT /v1/kv/k', '2')).toMatchObject({ status: 200 });
+  expect(await consul.call('PUT /v1/kv/k', { body: '2' })).toMatchObject({ status: 200 });
   // The same pause precedes the etcd write.
   await delay(1_500);
   expect(await etcd.call('Put', { key: base64('k'), value: base64('3') })).toMatchObject({ code: 0 });

@@ -153,9 +153,9 @@ it('a lease does not expire early under a leader that has counted more idle time
   expect(stateOf(world, 0, 'n2').leases.find('l')).not.toBeNull();
 });
 
-describe.each([
+describe.each<[string, WorldOptions]>([
   ['a finalized cluster', {}],
-  ['a cluster that is not finalized', { keepsPreviousVersion: true }],
+  ['a cluster of version 0.4', { initialRelease: 4 }],
 ])('in %s with one busy and one idle partition', (_, version) => {
   function twoDaysOfWritesTo(key: string, options: WorldOptions): World {
     const world = filled({ ...version, ...options });

@@ -37,9 +37,9 @@ function idle(world: RegionsWorld, ms: number): void {
   world.run(2_500);
 }
 
-describe.each([
+describe.each<[string, RegionsOptions]>([
   ['a finalized cluster', {}],
-  ['a cluster that is not finalized', { upgraded: ['r1', 'r2', 'r3'] }],
+  ['a cluster of version 0.4', { upgraded: ['r1', 'r2', 'r3'], upgradedFrom: 4 }],
 ])('under one leader of %s', (_, options) => {
   it('a lease expires after an idle day, and the cluster then commits nothing', () => {
     const world = started(options);
