@@ -279,13 +279,19 @@ export class Admin {
     timeoutMs: number | null,
     responder: Responder,
   ): Refusal | null {
-    const chosen = this.#partitions.filter(({ id, leader, config }) => {
+    const named = this.#partitions.filter(({ id, leader, config }) => {
       if (partition !== null) return id === partition;
       if (to === null) return leader === this.#turn.options.node;
       return this.#turn.slices.has(id) && !this.#places.isRemote(id) && config.voters.includes(to);
     });
-    if (partition !== null && chosen.length === 0)
+    if (partition !== null && named.length === 0)
       return { code: 'BAD_REQUEST', detail: `partition ${partition} does not exist` };
+    const chosen = named.filter(({ config }) => to !== null || config.voters.length !== 1);
+    if (named[0] !== undefined && chosen.length === 0)
+      return {
+        code: 'BAD_REQUEST',
+        detail: `partition ${named[0].id} has only one voter, so no other node can lead it`,
+      };
     if (to !== null && !chosen.some(({ config }) => config.voters.includes(to)))
       return { code: 'MEMBER_UNKNOWN', detail: `${to} is not a voter` };
     const before: Map<Partition, NodeId | null> = new Map(chosen.map((one) => [one, one.leader]));

@@ -32,3 +32,10 @@ it('a sole voter leads although its log ends with a change of members that nobod
   world.start('n1');
   expect(valueOf(world.settle(world.call('n1', get('k'))))).toBe('later');
 });
+
+it('a transfer of leadership is refused immediately if the partition has no other voter', () => {
+  const world = new World({ nodeCount: 1 });
+  world.awaitLeader();
+  const answer = world.settle(world.call('n1', { kind: 'transferLeadership', partition: null, to: null }), 100);
+  expect(answer).toMatchObject({ code: 'BAD_REQUEST', detail: expect.stringContaining('only one voter') });
+});
