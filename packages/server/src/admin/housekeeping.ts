@@ -27,7 +27,7 @@ export function housekeepingWarning(
 ): Warning & { readonly id: string; readonly title: string } {
   const title = 'Housekeeping is stalled';
   const todo =
-    'Check that every partition has a quorum and free disk space. If so, change the leader with ' +
+    'Check that every partition has a quorum and free disk space. If both are fine, make a follower the leader with ' +
     `\`skerry member transfer NODE --partition ${stall.partition}\`, and report the bug.`;
   return { id: `${stall.task} ${stall.partition}`, title, what: `${title}: ${stallText(stall)}.`, todo };
 }
