@@ -98,10 +98,17 @@ const calls: Readonly<Record<string, (session: Session) => Promise<Result>>> = {
 };
 const names = Object.keys(calls);
 
+interface Round {
+  readonly round: string;
+  readonly catchUpMs: number;
+  readonly watchCatchUpMs?: number;
+  readonly isMeant: (key: string) => boolean;
+}
+
 /** Cuts the link, and returns one session per call. Each has a key of its own, in a partition that `isMeant` selects. */
 async function diverge(
   regions: TwoRegions,
-  { round, catchUpMs, isMeant }: { round: string; catchUpMs: number; isMeant: (key: string) => boolean },
+  { round, catchUpMs, watchCatchUpMs = catchUpMs, isMeant }: Round,
 ): Promise<Session[]> {
   await regions.link('cut');
   const west = await regions.client('west');
@@ -120,7 +127,10 @@ async function diverge(
     return {
       key,
       version: version ?? '',
-      db: await regions.client('west', { token: east.token(), timing: { catchUpMs } }),
+      db: await regions.client('west', {
+        token: east.token(),
+        timing: { catchUpMs: name.includes('watch') ? watchCatchUpMs : catchUpMs },
+      }),
       http: (path, init) =>
         fetch(urlOf('west', path), { ...init, headers: { ...(init?.headers as object), ...session } }),
     };
@@ -162,7 +172,9 @@ describe.each(['local', 'remote', 'split'] as const)('on %s partitions', (layout
       return layout === 'local' || partitionOf(key, 8) >= 4;
     };
     const cut = await diverge(regions, { round: 'cut', catchUpMs: 100, isMeant });
-    const unused = await diverge(regions, { round: 'later', catchUpMs: 0, isMeant });
+    // A watch of a remote partition first asks that partition's node, and says `behind` if the response comes too late.
+    const watchCatchUpMs = layout === 'local' ? 0 : 10_000;
+    const unused = await diverge(regions, { round: 'later', catchUpMs: 0, watchCatchUpMs, isMeant });
     whileCut = await callAll(cut);
     const healing = callAll(await diverge(regions, { round: 'healing', catchUpMs: 60_000, isMeant }));
     await regions.link('heal');
