@@ -101,7 +101,11 @@ export class ExpirySchedule {
   #commandAt(clusterMs: number): Command | null {
     const { state, turn, regionState } = this.#partition;
     const records = collectedKinds.flatMap((kind) => firstDue[kind](this.#partition, clusterMs) ?? []);
-    const work = [...this.#leaseExpiry.removableLeases(clusterMs), ...records].join();
+    // The expiry time distinguishes a lease from an earlier one of the same name.
+    const leases = this.#leaseExpiry
+      .removableLeases(clusterMs)
+      .map((lease) => `${lease}@${state.leases.find(lease)?.expiresMs}`);
+    const work = [...leases, ...records].join();
     if (work === '' || !this.#backoff.tryAttempt(work, turn.now.monoMs)) return null;
     const { sessionIdleMs, sessionIdleQuorumlessMs, tombstoneKeepMs } = turn.options.timing;
     const { receiptCountMax, ledgerCountMax, ledgerAgeMs } = turn.options.limits;

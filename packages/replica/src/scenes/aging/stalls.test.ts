@@ -107,3 +107,11 @@ it('a region log that is not trimmed is reported, unless it waits for a region t
   pass(regions, 110_000);
   expect(stallsOf(world)).toMatchObject([{ task: 'regionLogs' }]);
 });
+
+it('a short lease that is granted again and again under one name expires on time', () => {
+  const world = single();
+  for (let round = 0; round < 8; round++) {
+    expect(world.settle(world.call('n1', grant('l', 100)))).toMatchObject({ outcome: 'applied' });
+    world.until(() => stateOf(world).leases.find('l') === null, 250, `the expiry in round ${round}`);
+  }
+});
