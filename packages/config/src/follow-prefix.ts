@@ -165,5 +165,10 @@ function asBytes({ entries, digest, rollout }: Version): PrefixVersion {
     if (raw.kind === 'unreadable') throw new Error(`${name}: ${raw.why}`);
     return raw.kind === 'register' ? raw.bytes : utf8Encode(JSON.stringify(raw.value));
   };
-  return { values: new Map([...entries].map(([name, raw]) => [name, bytesOf(name, raw)])), digest, rollout };
+  return {
+    values: new Map([...entries].map(([name, raw]) => [name, bytesOf(name, raw)])),
+    digest,
+    rollout,
+    memory: '',
+  };
 }

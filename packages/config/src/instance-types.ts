@@ -32,6 +32,11 @@ export interface PrefixVersion {
   readonly digest: string;
   /** The rollout if this is a candidate, which must not outlast the process. It is null for stored values. */
   readonly rollout: string | null;
+  /**
+   * What the instance knows about stored values: its session token, and the versions of its keys and recent deletes. Save this
+   * opaque text atomically with the values, and pass it to the next process as `memory`. It is empty for a candidate.
+   */
+  readonly memory: string;
 }
 
 /** What an instance runs, and how that is going. */
@@ -51,12 +56,25 @@ export interface InstanceProblem {
   /**
    * The kind of problem.
    * - `unreachable`: the prefix cannot be followed. `code` is `FORBIDDEN` if the token does not cover all of it.
-   * - `behind`: the node may lack data.
+   * - `behind`: the node may lack data, or lacks values that the instance holds.
+   * - `reset`: the instance gave up values that are lost for good, for example after a restore from a backup.
+   * - `empty`: all keys were deleted, and the instance follows.
+   * - `repair`: `verify` found damage, so the version is activated again.
    * - `report`: the instance cannot register or report, so it takes no part in rollouts.
    * - `check`, `activate`, `keep`: that step failed on stored values.
    * - `candidate`: a candidate failed, and the instance returns to stored values.
    */
-  readonly kind: 'unreachable' | 'behind' | 'report' | 'check' | 'activate' | 'keep' | 'candidate';
+  readonly kind:
+    | 'unreachable'
+    | 'behind'
+    | 'reset'
+    | 'empty'
+    | 'repair'
+    | 'report'
+    | 'check'
+    | 'activate'
+    | 'keep'
+    | 'candidate';
   /** A description of the problem. */
   readonly message: string;
   /** The code of the client's error, if one caused the problem. */
@@ -66,29 +84,51 @@ export interface InstanceProblem {
 /**
  * Options for `followPrefix(source, options)`, which returns a {@link PrefixFollower} immediately.
  *
- * The steps `check`, `activate` and `keep` run one at a time, and changes that arrive meanwhile are combined. A step fails
+ * The steps `check`, `activate`, `keep` and `verify` run one at a time, and changes that arrive meanwhile are combined. A step fails
  * by throwing, and must limit its own duration.
  */
 export interface FollowPrefixOptions extends RolloutOptions {
   /**
-   * The values that `keep` received last, in an earlier process. They are activated first, without a check and without
-   * waiting for Skerry, and stay until a node that is not behind has responded.
+   * Directories of the prefix to merge, such as `['default', '{region}']`. A key in a later directory replaces the key of the same
+   * name in an earlier one, and `{region}` stands for the client's home region. By default, the whole prefix is followed.
+   */
+  readonly layers?: readonly string[] | undefined;
+  /**
+   * The stored values that an earlier process saved last. They are activated first, without a check and without waiting for
+   * Skerry. Without `memory`, they stay until a node that is not behind has returned a state that is not empty.
    */
   readonly initial?: ReadonlyMap<string, Uint8Array> | undefined;
+  /**
+   * The {@link PrefixVersion.memory} that was saved with `initial`. It keeps the instance from going back to older values after a
+   * restart. Pass it even if the values are lost or damaged.
+   */
+  readonly memory?: string | undefined;
   /** If false, the follower neither registers nor runs candidates. The default is true. */
   readonly register?: boolean | undefined;
-  /** Checks a new version. The last good stored version is not checked again. `signal` aborts if the version is withdrawn. */
+  /**
+   * Checks a new version. The last good stored version is not checked again. A failure on stored values is retried with a backoff.
+   * `signal` aborts if the version is withdrawn.
+   */
   readonly check?: ((version: PrefixVersion, signal: AbortSignal) => void | Promise<void>) | undefined;
   /**
    * Switches to a version and reloads. A failure on stored values is retried with a backoff. The values can equal those
-   * in use: after a start, after a failure, and when a key changes only its type. `signal` aborts on `close()`.
+   * in use: after a start, a failure or damage, and when a key changes only its type. `signal` aborts on `close()`.
+   * To never go back after a crash, save stored values and their memory before the switch.
    */
   readonly activate: (version: PrefixVersion, signal: AbortSignal) => void | Promise<void>;
   /**
-   * Saves the active version as the next process's `initial`. It follows the activation of stored values, and a
-   * promotion, which activates nothing. It never receives a candidate, or values from a node that may lack data.
+   * Saves checked stored values as the next process's `initial` and `memory`, and as the version to return to. It follows the
+   * activation of stored values, a promotion, and a change of the memory alone. While a candidate runs, it receives each new
+   * stored version without an activation. It never receives a candidate. A failure is retried with a backoff.
    */
   readonly keep?: ((version: PrefixVersion) => void | Promise<void>) | undefined;
+  /**
+   * Compares the active version with what is really installed, and returns a description of the damage, or null if there is none.
+   * After damage, the version is activated again, and a candidate's bake starts over.
+   */
+  readonly verify?: ((version: PrefixVersion) => string | null | Promise<string | null>) | undefined;
+  /** The time between calls of `verify`, in milliseconds. The default is 3000. */
+  readonly verifyIntervalMs?: number | undefined;
   /** Called when the status changes. */
   readonly onStatus?: ((status: InstanceStatus) => void) | undefined;
   /** Called with each problem. */
