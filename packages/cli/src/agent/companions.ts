@@ -1,0 +1,59 @@
+// Small shell processes that accompany the agent's commands, because they have work to do after the agent has died.
+import { spawn, type ChildProcess, type IOType } from 'node:child_process';
+import type { Socket } from 'node:net';
+
+/** Watches over the process group of a command. The function that it returns is called when the shell has exited. */
+export type Guard = (group: number) => () => Promise<void> | void;
+
+/** Finds the standard utilities even if the agent was started without a `PATH`. */
+export function utilityPath(): string {
+  return [process.env['PATH'], '/usr/bin', '/bin'].filter(Boolean).join(':');
+}
+
+/** Starts a script in its own session, where signals to the agent's group or to a command's group do not reach it. */
+export function startCompanion(script: string, stdio: readonly (IOType | number)[]): ChildProcess {
+  const env = { PATH: utilityPath() };
+  const child = spawn('/bin/sh', ['-c', script], { env, cwd: '/', detached: true, stdio: [...stdio] });
+  // Callers recognize a companion that could not start by its missing `pid`.
+  child.on('error', () => {});
+  child.stdin?.on('error', () => {});
+  return child;
+}
+
+/**
+ * Starts a process that copies its input to its output while the agent reads that, and discards the input afterwards.
+ * A daemon that inherits the input can therefore always write. The relay exits when the last writer has gone.
+ */
+export function startRelay(): ChildProcess {
+  const relay = startCompanion('cat; exec cat >/dev/null', ['pipe', 'pipe', 'ignore']);
+  relay.unref();
+  return relay;
+}
+
+/** Each line of input lists the running groups. The input ends when the agent exits, for whatever reason. */
+const killerScript = `
+while read -r line; do groups=$line; done
+for group in $groups; do kill -s KILL -- "-$group"; done`;
+
+const runningGroups = new Set<number>();
+/** All commands share this process, because a health command runs every second. */
+let killer: ChildProcess | null = null;
+
+/** Kills the group if the agent dies first. Nothing else would end a check or a health command that hangs. */
+export const killWithAgent: Guard = (group) => {
+  runningGroups.add(group);
+  announceGroups();
+  return () => {
+    runningGroups.delete(group);
+    announceGroups();
+  };
+};
+
+function announceGroups(): void {
+  if (killer?.pid === undefined || killer.exitCode !== null || killer.signalCode !== null) {
+    killer = startCompanion(killerScript, ['pipe', 'ignore', 'ignore']);
+    killer.unref();
+    (killer.stdin as Socket | null | undefined)?.unref();
+  }
+  killer.stdin?.write(`${[...runningGroups].join(' ')}\n`);
+}
