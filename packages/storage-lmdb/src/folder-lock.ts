@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { linkSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { linkSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { StorageOpenError } from './errors.ts';
 import { becomeHolder, livenessOf, parseHolder, readOrNull } from './lock-holder.ts';
@@ -37,6 +37,11 @@ export function lockFolder(folder: string): () => void {
     held.delete(identity);
     release();
   };
+}
+
+/** Throws if a live process has locked the directory. Unlike `lockFolder`, it writes nothing. */
+export function requireUnlocked(folder: string): void {
+  refuseIfAlive(readOrNull(join(folder, lockFileName)) ?? '', folder);
 }
 
 function identityOf(folder: string): string {
@@ -86,10 +91,20 @@ function refuseIfAlive(content: string, folder: string): void {
 /** False: there is a file of that name. */
 function linkUnlessThere(from: string, to: string): boolean {
   try {
-    linkSync(from, to);
+    linkOrCopy(from, to);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
     throw error;
+  }
+}
+
+/** On a file system without hard links, the lock is still exclusive, but incomplete for a moment. */
+function linkOrCopy(from: string, to: string): void {
+  try {
+    linkSync(from, to);
+  } catch (error) {
+    if (!['EPERM', 'ENOTSUP', 'ENOSYS'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    writeFileSync(to, readFileSync(from), { flag: 'wx' });
   }
 }
