@@ -23,6 +23,9 @@ type CredentialField = Exclude<keyof CredentialSettings, 'rereadToken'>;
 
 export const credentialFields: readonly CredentialField[] = ['tlsCa', 'tlsCert', 'tlsKey', 'accessToken'];
 
+/** A certificate or key file cannot be used now. */
+export class CredentialFileError extends CliError {}
+
 /** Takes each setting from the first source that has it, and reads the PEM files. */
 export function readCredentials(sources: readonly CredentialSettings[]): Credentials {
   const named = (field: CredentialField): string | undefined =>
@@ -77,8 +80,8 @@ function readPem(path: string): string {
   try {
     text = readFileSync(path, 'utf8');
   } catch (error) {
-    throw new CliError(`cannot read ${path}: ${(error as Error).message}`);
+    throw new CredentialFileError(`cannot read ${path}: ${(error as Error).message}`);
   }
-  if (!text.includes('-----BEGIN ')) throw new CliError(`${path} is not a PEM file`);
+  if (!text.includes('-----BEGIN ')) throw new CredentialFileError(`${path} is not a PEM file`);
   return text;
 }

@@ -45,18 +45,19 @@ export function resolveSettings(flags: ConnectionFlags, env: Environment, interr
     splitList(env['SKERRY_ENDPOINTS']) ??
     requireSome('endpoints', file.endpoints);
   const dev = named === undefined ? devState(env) : devStateWith(named, env);
-  const home = flags.home ?? (env['SKERRY_HOME'] || (file.home ?? null));
+  const home = homeOf(flags, env, file);
   const regions = dev?.regions.filter(({ name }, index) => index === 0 || name === home) ?? [];
   const endpoints = named ?? regions.flatMap(({ nodes }) => nodes.map(({ client }) => client));
   const firstRegion = named === undefined ? dev?.regions[0]?.name : undefined;
   const otherEndpoints = clientsOf(dev).filter((client) => !endpoints.includes(client));
   for (const endpoint of endpoints) requireEndpoint(endpoint);
+  const failover = flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true;
   const credentials = readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]);
   return {
     endpoints,
     dev: firstRegion === undefined ? null : { firstRegion, otherEndpoints },
     home,
-    failover: flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true,
+    failover,
     output: outputOf(flags, env, file),
     credentials: withLogin(credentials, endpoints, { env, ...(interrupted && { interrupted }) }),
   };
@@ -65,6 +66,15 @@ export function resolveSettings(flags: ConnectionFlags, env: Environment, interr
 /** Resolves only the output format, for commands that do not connect to a cluster. */
 export function resolveOutput(flags: ConnectionFlags, env: Environment): OutputFormat {
   return outputOf(flags, env, configOf(flags, env));
+}
+
+/** Resolves only the home region that the user named. */
+export function resolveHome(flags: ConnectionFlags, env: Environment): string | null {
+  return homeOf(flags, env, configOf(flags, env));
+}
+
+function homeOf(flags: ConnectionFlags, env: Environment, file: ConfigFile): string | null {
+  return flags.home ?? (env['SKERRY_HOME'] || (file.home ?? null));
 }
 
 function configOf(flags: ConnectionFlags, env: Environment): ConfigFile {

@@ -24,6 +24,8 @@ export interface Terminal {
   readonly interrupted: AbortSignal;
   /** Makes SIGHUP and SIGQUIT abort `interrupted` too, instead of killing the process immediately. */
   trapAllSignals(): void;
+  /** Drops output that cannot be written, for example to a full disk, instead of exiting. */
+  ignoreOutputErrors(): void;
 }
 
 export function processTerminal(): Terminal {
@@ -38,8 +40,10 @@ export function processTerminal(): Terminal {
   // EPIPE, as in `skerry kv ls | head`, means that the reader has exited. That is not a failure.
   const { stdout, stderr } = process;
   let outClosed = false;
+  let ignoresOutputErrors = false;
   stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') {
+      if (ignoresOutputErrors) return;
       // For example, the output is redirected to a full disk. Exit, because all further output would be lost too.
       stderr.write(`skerry: cannot write standard output: ${error.message}\n`);
       process.exit(exitCode.failure);
@@ -93,6 +97,9 @@ export function processTerminal(): Terminal {
     trapAllSignals: () => {
       process.on('SIGHUP', interrupt);
       process.on('SIGQUIT', interrupt);
+    },
+    ignoreOutputErrors: () => {
+      ignoresOutputErrors = true;
     },
   };
 }

@@ -1,216 +1,204 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import type * as Files from 'node:fs/promises';
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
-import { Installer, type InstallerOptions } from './installer.ts';
-import { VersionedDirectory } from './versioned-directory.ts';
+import { describe, expect, test } from 'vitest';
+import { A, B, C, candidate, hostOf, layouts, release, textsIn, versionOf } from '../testing/agent-host.ts';
+import { Reloader } from './reloader.ts';
 
-/** When `callsLeft` reaches 0, the next file operation never starts, as if the process had been killed before it. */
-const crash = vi.hoisted(() => ({ callsLeft: Infinity, onCrash: (): void => {} }));
+describe.each(layouts)('with the layout %s', (layout) => {
+  test('a version that fails its check is never switched to, and the reason has the last lines of the output', async () => {
+    const host = hostOf(layout);
+    await host.start({ check: 'seq 1 9; grep -q A "$SKERRY_DIR/main"' });
+    await host.install(A);
+    await expect(host.install(B)).rejects.toThrow('check exited with 1: 5 | 6 | 7 | 8 | 9');
+    await host.start();
+    expect([host.content(), host.loaded]).toEqual([A, [A]]);
+  });
 
-vi.mock('node:fs/promises', async (importOriginal) => {
-  const real = await importOriginal<typeof Files>();
-  const mortal = (['chmod', 'mkdir', 'open', 'rename', 'rm', 'symlink'] as const).map((name) => [
-    name,
-    (...args: unknown[]): unknown =>
-      crash.callsLeft-- > 0 ? Reflect.apply(real[name], real, args) : new Promise(() => crash.onCrash()),
-  ]);
-  return { ...real, ...Object.fromEntries(mortal) };
-});
+  test('equal content causes no reload: at a promotion, after a restart, or with other modes', async () => {
+    const host = hostOf(layout);
+    await host.start();
+    await host.install(A);
+    await host.install(B, candidate);
+    await host.installer.keep(versionOf(B));
+    await host.start();
+    const { mtimeMs } = host.stat('main');
+    await host.start({ fileMode: 0o664, executable: ['only-*', '*extra'] });
+    expect(host.loaded).toEqual([A, B]);
+    expect(['main', 'sub', 'sub/extra', 'only-B'].map((path) => host.stat(path).mode)).toEqual([
+      0o664, 0o755, 0o664, 0o775,
+    ]);
+    expect([statSync(host.statePath).mode & 0o777, host.stat('main').mtimeMs]).toEqual([0o755, mtimeMs]);
+    await host.start({ executable: ['**extra'] });
+    expect(['sub/extra', 'only-B'].map((path) => host.stat(path).mode)).toEqual([0o700, 0o600]);
+  });
 
-const version = (name: string): Record<string, string> => ({ main: name, 'sub/extra': name, [`only-${name}`]: name });
+  test('a failed reload runs again after a restart', async () => {
+    const host = hostOf(layout);
+    const options = { env: {}, timeoutMs: 30_000, stateDirectory: host.statePath, log: () => {} };
+    await host.start({ reloader: new Reloader({ ...options, command: 'echo not running; false' }) });
+    await expect(host.install(A)).rejects.toThrow('reload exited with 1: not running');
+    await host.start();
+    expect(host.loaded).toEqual([A]);
+  });
 
-/** A host whose application appends the file `main` to `loaded` at each reload. */
-class Host {
-  readonly root = createTestDirectory('agent');
-  readonly dir = join(this.root, 'shop');
-  #installer: Installer | null = null;
-  #stop = (): void => {};
-
-  constructor() {
-    onTestFinished(() => {
-      this.#stop();
-      removeTestDirectory(this.root);
-    });
-  }
-
-  /** Stops the previous agent without any cleanup, and starts another. */
-  async start(options: Partial<InstallerOptions> = {}, fileMode = 0o600): Promise<void> {
-    this.#stop();
-    const directory = await VersionedDirectory.open(this.dir, { prefix: options.prefix ?? 'shop/', fileMode });
-    const installer = new Installer(directory, {
-      prefix: 'shop/',
-      check: undefined,
-      reload: 'cat "$SKERRY_DIR/main" >> "$ROOT/loaded"',
-      env: { PATH: process.env['PATH'], ROOT: this.root },
-      timeoutMs: 30_000,
-      log: () => {},
-      ...options,
-    });
-    this.#stop = () => directory.close();
-    this.#installer = installer;
-    const values = await installer.initial();
-    if (values !== undefined) await installer.activate({ values, digest: '', rollout: null });
-  }
-
-  async install(
-    texts: Readonly<Record<string, string>>,
-    origin: 'stored' | 'candidate' | 'promoted' = 'stored',
-  ): Promise<void> {
-    const values = new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
-    const next = { values, digest: '', rollout: origin === 'stored' ? null : 'r1' };
-    await this.#installer?.check(next, new AbortController().signal);
-    await this.#installer?.activate(next);
-    if (origin !== 'candidate') await this.#installer?.keep({ ...next, rollout: null });
-  }
-
-  read(name: string): string {
-    return existsSync(join(this.root, name)) ? readFileSync(join(this.root, name), 'utf8') : '';
-  }
-
-  content(): Record<string, string> {
-    const paths = readdirSync(`${this.dir}/`, { recursive: true, encoding: 'utf8' });
-    const files = paths.filter((path) => statSync(join(this.dir, path)).isFile());
-    return Object.fromEntries(files.map((path) => [path, this.read(`shop/${path}`)]));
-  }
-}
-
-test.each(['stored', 'candidate'] as const)(
-  'a crash at any step of a switch to a %s version leaves a complete version, which a restart has loaded',
-  async (origin) => {
-    const seen = new Set<string>();
-    for (let calls = 0, hasCrashed = true; hasCrashed; calls++) {
-      const host = new Host();
+  test('a change that is written without --reload is reloaded by the next agent, but a first version is not', async () => {
+    const host = hostOf(layout);
+    for (const texts of [A, B]) {
+      await host.start({ reloader: null });
+      await host.install(texts);
       await host.start();
-      // The switch to C then also removes a version.
-      for (const name of ['A', 'B']) await host.install(version(name));
-      const crashed = new Promise<true>((resolve) => (crash.onCrash = () => resolve(true)));
-      crash.callsLeft = calls;
-      hasCrashed = (await Promise.race([host.install(version('C'), origin), crashed])) === true;
-      crash.callsLeft = Infinity;
-      const left = host.read('shop/main');
-      expect(host.content()).toEqual(version(left));
-      seen.add(`${left} on disk, ${host.read('loaded').at(-1)} loaded`);
-
-      await host.start();
-      const restored = host.read('shop/main');
-      expect(origin === 'candidate' ? ['B'] : [left, 'C']).toContain(restored);
-      expect([host.content(), host.read('loaded').at(-1)]).toEqual([version(restored), restored]);
-      await host.install(version('C'));
-      expect(host.content()).toEqual(version('C'));
     }
-    expect([...seen]).toEqual(['B on disk, B loaded', 'C on disk, B loaded', 'C on disk, C loaded']);
-  },
-);
+    expect(host.loaded).toEqual([B]);
+  });
 
-test('a version that fails its check is never switched to, and the reason has the last lines of the output', async () => {
-  const host = new Host();
-  await host.start({ check: 'seq 1 9; grep -q A "$SKERRY_DIR/main"' });
-  await host.install(version('A'));
-  await expect(host.install(version('B'))).rejects.toThrow('check exited with 1: 5 | 6 | 7 | 8 | 9');
-  await host.start();
-  expect([host.content(), host.read('loaded')]).toEqual([version('A'), 'A']);
-});
-
-test('equal content causes no reload: at a promotion, after a restart, or with another mode', async () => {
-  const host = new Host();
-  await host.start();
-  await host.install(version('A'), 'promoted');
-  await host.start();
-  await host.start({}, 0o664);
-  expect(host.read('loaded')).toBe('A');
-  const modes = ['shop/main', 'shop/sub', '.shop.skerry'].map((path) => statSync(join(host.root, path)).mode & 0o777);
-  expect(modes).toEqual([0o664, 0o755, 0o755]);
-});
-
-test('a failed reload runs again after a restart', async () => {
-  const host = new Host();
-  await host.start({ reload: 'echo not running; false' });
-  await expect(host.install(version('A'))).rejects.toThrow('reload exited with 1: not running');
-  await host.start();
-  expect(host.read('loaded')).toBe('A');
-});
-
-test('a change that is written without --reload is reloaded by the next agent, but a first version is not', async () => {
-  const host = new Host();
-  for (const name of ['A', 'B']) {
-    await host.start({ reload: undefined });
-    await host.install(version(name));
+  test('old versions are removed, except the stored one and, behind a link, the one before the current', async () => {
+    const host = hostOf(layout);
     await host.start();
+    await host.install(A);
+    for (const name of 'BCDE') await host.install(release(name), candidate);
+    const versions = join(host.statePath, 'versions');
+    const kept = readdirSync(versions).map((name) => textsIn(join(versions, name))['main']);
+    expect(kept.toSorted()).toEqual(layout === 'link' ? ['A', 'D', 'E'] : ['A']);
+  });
+
+  test('the memory is saved with stored values, also under a candidate, and an empty one does not erase it', async () => {
+    const host = hostOf(layout);
+    await host.start();
+    await host.installer.activate(versionOf(A, { memory: 'first' }));
+    expect((await host.start()).memory).toBe('first');
+    await host.installer.keep(versionOf(A, { memory: 'second' }));
+    await host.install(C, candidate);
+    expect((await host.start()).memory).toBe('second');
+    await host.install(C, candidate);
+    await host.installer.keep(versionOf(B, { memory: 'hotfix' }));
+    expect(host.content()).toEqual(C);
+    expect([(await host.start()).memory, host.content()]).toEqual(['hotfix', B]);
+  });
+
+  test('the files and the memory of another prefix, other layers or another home region are not a start', async () => {
+    const host = hostOf(layout, { layers: ['default', '{region}'] });
+    await host.start({ home: 'north' });
+    await host.install(A, { memory: 'north' });
+    for (const other of [{ prefix: 'other/' }, { layers: ['default'] }, { home: 'south' }])
+      expect(await host.start(other)).toEqual({});
+    expect(host.log.at(-1)).toContain('it holds the keys of shop/default/, shop/north/');
+    expect([(await host.start()).memory, host.installer.home]).toEqual(['north', 'north']);
+    await expect(host.install({ 'a//b': '' })).rejects.toThrow('the key "shop/default/a//b" or "shop/north/a//b"');
+  });
+
+  test('names with shell syntax are ordinary files, and an empty key that ends with a slash is a directory', async () => {
+    const host = hostOf(layout);
+    const files = { main: '$(touch ran)', '$(touch ran); `id` \n*': 'x', '-rf': 'y', ['n'.repeat(255)]: 'z' };
+    await host.start({ check: 'true' });
+    await host.install({ ...files, 'empty/': '', '': '' });
+    expect(host.content()).toEqual(files);
+    expect(readdirSync(join(host.dir, 'empty'))).toEqual([]);
+    expect(readdirSync(host.root).toSorted()).toEqual(layout === 'link' ? ['.shop.skerry', 'shop'] : ['shop']);
+    await host.start();
+    expect([await host.installer.verify(), host.loaded.length]).toEqual([null, 1]);
+  });
+
+  test('files inherit the group of a setgid directory, also if earlier versions did not', async ({ skip }) => {
+    skip(process.getuid?.() !== 0, 'only root can give a directory to another group');
+    const host = hostOf(layout, { fileMode: 0o640 });
+    await host.start();
+    await host.install(A);
+    const volume = layout === 'link' ? host.root : host.dir;
+    chownSync(volume, 0, 2_000);
+    chmodSync(volume, 0o2770);
+    await host.start();
+    expect([host.stat('main').gid, host.loaded]).toEqual([2_000, [A]]);
+    await host.install(B);
+    expect(statSync(host.statePath).gid).toBe(2_000);
+    expect([host.stat('sub'), host.stat('sub/extra')]).toMatchObject([
+      { gid: 2_000, mode: 0o2750 },
+      { gid: 2_000, mode: 0o640 },
+    ]);
+  });
+
+  test('a second agent on one directory is refused', async () => {
+    const host = hostOf(layout);
+    await host.start();
+    await expect(hostOf(layout, {}, host.root).start()).rejects.toThrow('another agent manages');
+  });
+
+  test('a directory keeps its layout by default, and is refused with the other one', async () => {
+    const host = hostOf(layout);
+    await host.start();
+    await host.install(A);
+    const other = layout === 'link' ? 'volume' : 'link';
+    await expect(host.start({ layout: other })).rejects.toThrow(`has the layout ${layout}, not ${other}`);
+    const target = readlinkSync(host.linkPath);
+    await host.start({ layout: undefined });
+    expect([readlinkSync(host.linkPath), host.loaded]).toEqual([target, [A]]);
+  });
+});
+
+test.each([
+  '../outside',
+  '/absolute',
+  'a//b',
+  '.',
+  'a\0b',
+  'main/below',
+  'x'.repeat(256),
+  'full/',
+  '',
+  '..data',
+  '..a/b',
+])('the key %j is reported, and the previous version stays', async (path) => {
+  const host = hostOf('volume');
+  await host.start();
+  await host.install(A);
+  await expect(host.install({ ...B, [path]: 'B' })).rejects.toThrow(
+    `the key ${JSON.stringify(`shop/${path}`)} cannot be a file`,
+  );
+  expect(host.content()).toEqual(A);
+});
+
+test('the default layout is a link for a new path, and a volume for an empty directory or mount point', async () => {
+  const [fresh, mounted] = [hostOf('link'), hostOf('volume')];
+  mkdirSync(join(mounted.dir, 'lost+found'), { recursive: true });
+  for (const host of [fresh, mounted]) {
+    await host.start({ layout: undefined });
+    await host.install(A);
+    expect(textsIn(host.linkPath)).toEqual(A);
   }
-  expect(host.read('loaded')).toBe('B');
+  expect(readlinkSync(fresh.dir)).toMatch(/^\.shop\.skerry\//);
+  expect(readdirSync(mounted.dir)).toContain('lost+found');
 });
 
-test('a restart leaves a candidate even if the stored version was edited', async () => {
-  const host = new Host();
-  await host.start();
-  await host.install(version('A'));
-  writeFileSync(join(host.dir, 'main'), 'edited');
-  await host.install(version('C'), 'candidate');
-  await host.start();
-  expect(host.read('shop/main')).toBe('edited');
-});
-
-test('a file that was edited stays until the stored values arrive, and is then replaced', async () => {
-  const host = new Host();
-  await host.start();
-  await host.install(version('A'));
-  writeFileSync(join(host.dir, 'main'), 'edited');
-  await host.start();
-  expect(host.read('shop/main')).toBe('edited');
-  await host.install(version('A'));
-  expect([host.content(), host.read('loaded')]).toEqual([version('A'), 'AA']);
-});
-
-test('old versions are removed, except the stored one and the one before the current', async () => {
-  const host = new Host();
-  await host.start();
-  await host.install(version('A'));
-  for (const name of ['B', 'C', 'D', 'E']) await host.install(version(name), 'candidate');
-  const kept = readdirSync(join(host.root, '.shop.skerry/versions'));
-  expect(kept.map((name) => host.read(`.shop.skerry/versions/${name}/main`)).toSorted()).toEqual(['A', 'D', 'E']);
-});
-
-test.each(['../outside', '/absolute', 'a//b', '.', 'a\0b', 'main/below', 'x'.repeat(256), 'full/', ''])(
-  'the key %j is reported, and the previous version stays',
-  async (path) => {
-    const host = new Host();
-    await host.start();
-    await host.install(version('A'));
-    await expect(host.install({ ...version('B'), [path]: 'B' })).rejects.toThrow(
-      `the key ${JSON.stringify(`shop/${path}`)} cannot be a file`,
-    );
-    expect(host.content()).toEqual(version('A'));
-  },
-);
-
-test('names with shell syntax are ordinary files, and an empty key that ends with a slash is a directory', async () => {
-  const host = new Host();
-  const files = { main: '$(touch "$ROOT/ran")', '$(touch ran); `id` \n*': 'x', '-rf': 'y' };
-  await host.start({ check: 'true' });
-  await host.install({ ...files, 'empty/': '', '': '' });
-  expect(host.content()).toEqual(files);
-  expect(readdirSync(join(host.dir, 'empty'))).toEqual([]);
-  expect(readdirSync(host.root).toSorted()).toEqual(['.shop.skerry', 'loaded', 'shop']);
-});
-
-test('a directory or a foreign link at the path is refused and left unchanged', async () => {
-  const host = new Host();
+test('a directory with files, a foreign link and the volume of another program are refused and left unchanged', async () => {
+  const [host, linked] = [hostOf('volume'), hostOf('link')];
   mkdirSync(host.dir);
   writeFileSync(join(host.dir, 'mine'), 'kept');
-  symlinkSync('shop', join(host.root, 'link'));
-  await expect(host.start()).rejects.toThrow(/shop is a directory, .* such as .*shop\/current/);
-  await expect(VersionedDirectory.open(join(host.root, 'link'), { prefix: 'shop/', fileMode: 0o600 })).rejects.toThrow(
-    'link is a link to shop',
-  );
-  expect([host.content(), readdirSync(host.root).toSorted()]).toEqual([{ mine: 'kept' }, ['link', 'shop']]);
+  symlinkSync(host.dir, linked.dir);
+  await expect(host.start({ layout: undefined })).rejects.toThrow(/shop is a directory, .* such as .*shop\/current/);
+  await expect(host.start({ layout: 'link' })).rejects.toThrow('Use --layout volume');
+  await expect(linked.start({ layout: undefined })).rejects.toThrow(`shop is a link to ${host.dir}`);
+  symlinkSync('..2026_01_02_03_04_05.678', host.linkPath);
+  await expect(host.start()).rejects.toThrow('is a volume that another program manages');
+  expect([readdirSync(host.dir).toSorted(), readdirSync(host.root)]).toEqual([['..data', 'mine'], ['shop']]);
 });
 
-test('a second agent on one directory is refused', async () => {
-  const host = new Host();
+test('with --check, a file that names --dir causes one warning', async () => {
+  const host = hostOf('volume');
+  const warnings = (): string[] => host.log.filter((line) => line.startsWith('warning'));
+  const including = { 'nginx.conf': `include ${host.dir}/sites/*;` };
   await host.start();
-  await expect(VersionedDirectory.open(`${host.dir}/`, { prefix: 'shop/', fileMode: 0o600 })).rejects.toThrow(
-    'another agent manages',
-  );
+  await host.install(including);
+  await host.start({ check: 'true' });
+  await host.install({ main: `${host.dir}-other/x /mnt${host.dir}/x` });
+  expect(warnings()).toEqual([]);
+  for (const texts of [A, B]) await host.install({ ...texts, ...including });
+  expect(warnings()).toEqual([expect.stringContaining(`"nginx.conf" names ${host.dir}`)]);
 });

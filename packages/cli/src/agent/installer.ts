@@ -1,92 +1,191 @@
-import type { PrefixVersion } from '@skerry/config';
-import { fileSetProblem, type FileSet } from './file-set.ts';
+import type { FollowPrefixOptions, PrefixVersion } from '@skerry/config';
+import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
+import { needsHome, prefixesOf } from './layers.ts';
 import type { Log } from './log.ts';
-import type { VersionedDirectory } from './versioned-directory.ts';
+import type { Reloader } from './reloader.ts';
+import type { Origin, VersionedDirectory } from './versioned-directory.ts';
 
 export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly prefix: string;
+  /** The directories of the prefix to merge. Empty for the whole prefix. */
+  readonly layers: readonly string[];
+  /** The home region, if the user named one. */
+  readonly home: string | null;
   readonly check: string | undefined;
-  readonly reload: string | undefined;
-  /** The time limit of each run of `check` and `reload`. */
+  /** The time limit of each run of `check`. */
   readonly timeoutMs: number;
+  /** Null without `--reload`. */
+  readonly reloader: Pick<Reloader, 'prepare' | 'awaitEarlier' | 'run'> | null;
   readonly log: Log;
+  /** Called after a repair that the follower does not learn of. */
+  readonly onRepair: (message: string) => void;
 }
 
 /** The steps that `followPrefix` runs, one at a time, to put a version into use. A step fails by throwing the reason. */
 export class Installer {
+  /**
+   * The region that `{region}` stands for, once it is known. It is saved with the files, so that a restart during an outage does
+   * not switch to the overrides of the region that responds.
+   */
+  home: string | null;
   readonly #directory: VersionedDirectory;
   readonly #options: InstallerOptions;
+  /** The files whose absolute paths the last check warned of. */
+  #naming = new Set<string>();
+  #returnProblem: string | null = null;
 
   constructor(directory: VersionedDirectory, options: InstallerOptions) {
     this.#directory = directory;
     this.#options = options;
+    this.home = needsHome(options.layers) ? (options.home ?? directory.record?.home ?? null) : null;
   }
 
-  /** The stored version that an earlier process left. Activating it ends a candidate, and completes a pending reload. */
-  async initial(): Promise<FileSet | undefined> {
+  /** What an earlier process left. Activating `initial` ends a candidate, and completes a pending reload. */
+  async start(): Promise<Pick<FollowPrefixOptions, 'initial' | 'memory'>> {
     const directory = this.#directory;
+    const { reloader, log } = this.#options;
+    if ((await reloader?.awaitEarlier()) === true) await this.#requireReload();
+    const foreign = this.#foreignSource();
+    const memory = (foreign === null && directory.record?.memory) || undefined;
+    let problem = `it holds ${foreign}`;
     try {
-      return await directory.readStored();
+      if (foreign === null) return { initial: await directory.readStored(), memory };
     } catch (error) {
-      const message = `cannot start from the version on disk: ${(error as Error).message}`;
-      this.#options.log('problem', message, { kind: 'initial' });
+      problem = (error as Error).message;
+      await this.#requireReload();
     }
+    log('problem', `cannot start from the version on disk: ${problem}`, { kind: 'initial' });
     // Nothing is activated until Skerry responds, and the link must not stay on a candidate that long.
-    if (directory.stored !== null && directory.stored !== directory.current) {
-      await directory.setReloadPending(true);
-      await directory.switchTo(directory.stored);
-    }
-    return undefined;
+    await this.#returnToRecorded();
+    return { memory };
   }
 
   async check({ values }: PrefixVersion, signal: AbortSignal): Promise<void> {
     const { check, env, timeoutMs } = this.#options;
-    const version = await this.#write(values);
+    const path = await this.#directory.stage(this.#valid(values));
     if (check === undefined) return;
-    const checked = { ...env, SKERRY_DIR: this.#directory.pathOf(version) };
-    await runHook(check, { name: 'check', env: checked, timeoutMs, signal });
+    this.#warnOfAbsolutePaths(values);
+    await runHook(check, { name: 'check', env: { ...env, SKERRY_DIR: path }, timeoutMs, signal });
   }
 
   /** A shutdown does not interrupt this step, because half a reload can leave the application in any state. */
-  async activate({ values, digest, rollout }: PrefixVersion): Promise<void> {
+  async activate(version: PrefixVersion): Promise<void> {
     const directory = this.#directory;
-    const { reload, env, timeoutMs, log } = this.#options;
-    const version = await this.#write(values);
-    // The mark precedes the switch, so a link to any other version means a candidate, and a restart completes the switch.
-    if (rollout === null) await directory.markStored(version, values);
-    if (version !== directory.current) {
-      // A run of --once without --reload leaves the reload to the next agent, unless no application can have read the files yet.
-      const mayBeLoaded = reload !== undefined || directory.current !== null;
-      if (mayBeLoaded && !directory.hasSameContent(version)) await directory.setReloadPending(true);
-      await directory.switchTo(version);
-      log('switched', `switched to ${describeVersion(digest, rollout)}`, { version: digest, rollout });
+    const { reloader, log } = this.#options;
+    const { digest, rollout } = version;
+    const before = directory.current;
+    const isFirst = before === null && directory.record === null;
+    try {
+      await this.#install(version);
+    } catch (error) {
+      // The application must not stay on a candidate because newer stored values cannot be written.
+      if (await this.#returnToRecorded()) await this.#reload({});
+      throw error;
     }
-    await this.#removeUnused(version);
-    if (reload === undefined || !directory.isReloadPending) return;
-    await runHook(reload, { name: 'reload', env: { ...env, SKERRY_DIR: directory.path }, timeoutMs, mayDetach: true });
-    await directory.setReloadPending(false);
-    log('reloaded', 'reloaded', { version: digest });
+    if (directory.current !== before)
+      log('switched', `switched to ${describeVersion(digest, rollout)}`, { version: digest, rollout });
+    // A run of --once without --reload leaves the reload to the next agent, unless no application can have read the files yet.
+    if (reloader === null && isFirst) directory.state.markReloaded();
+    await this.#reload({ version: digest });
   }
 
-  /** Makes a promoted candidate the stored version. */
-  async keep({ values }: PrefixVersion): Promise<void> {
-    await this.#directory.markStored(await this.#directory.write(values), values);
+  async keep(version: PrefixVersion): Promise<void> {
+    await this.#directory.save(this.#valid(version.values), this.#originOf(version));
   }
 
-  async #write(files: FileSet): Promise<string> {
-    const problem = fileSetProblem(files, this.#options.prefix);
+  /** Describes the damage of the active version, which `activate` then repairs, or returns null. */
+  async verify(): Promise<string | null> {
+    const damage = await this.#directory.damage();
+    if (damage === null) await this.#maintainReturn();
+    else await this.#requireReload();
+    return damage;
+  }
+
+  async #install(version: PrefixVersion): Promise<void> {
+    const files = this.#valid(version.values);
+    if (version.rollout === null) return this.#directory.installStored(files, this.#originOf(version));
+    await this.#directory.state.ensure();
+    await this.#options.reloader?.prepare();
+    await this.#directory.installCandidate(files);
+  }
+
+  async #reload(fields: object): Promise<void> {
+    const { state, path } = this.#directory;
+    const { reloader, log } = this.#options;
+    if (reloader === null || !state.isReloadPending) return;
+    await reloader.run(path);
+    state.markReloaded();
+    log('reloaded', 'reloaded', fields);
+  }
+
+  /** Without the mark on disk, the reload is lost only if this process dies before it. */
+  async #requireReload(): Promise<void> {
+    await this.#directory.state.markReloadPending().catch(() => {});
+  }
+
+  /** Returns true if the link has moved to the intact files of the last good stored version. */
+  async #returnToRecorded(): Promise<boolean> {
+    const { log } = this.#options;
+    try {
+      const outcome = await this.#directory.returnToRecorded();
+      if (outcome === null) return false;
+      log('switched', `switched to the last good stored version${outcome === 'intact' ? '' : ', without a reload'}`);
+      return outcome === 'intact';
+    } catch (error) {
+      const message = `cannot return to the last good stored version: ${(error as Error).message}`;
+      log('problem', message, { kind: 'activate' });
+      return false;
+    }
+  }
+
+  /** The active version is intact, so a failure here is no reason to activate it again. The next call retries. */
+  async #maintainReturn(): Promise<void> {
+    const { log, onRepair } = this.#options;
+    try {
+      const damage = await this.#directory.maintainReturn();
+      if (damage !== null) onRepair(`restored the version to return to: ${damage}`);
+      this.#returnProblem = null;
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (this.#returnProblem !== (code ?? message))
+        log('problem', `cannot prepare the return from a candidate: ${message}`, { kind: 'keep' });
+      this.#returnProblem = code ?? message;
+    }
+  }
+
+  /** Describes the source of the recorded files if this agent follows another one, and otherwise returns null. */
+  #foreignSource(): string | null {
+    const { record } = this.#directory;
+    if (record === null) return null;
+    const [recorded, own] = [record, { ...this.#options, home: this.home }].map((one) => prefixesOf(one).join(', '));
+    return recorded === own ? null : `the keys of ${recorded}`;
+  }
+
+  #originOf({ memory }: PrefixVersion): Origin {
+    const { prefix, layers } = this.#options;
+    const saved = this.#foreignSource() === null ? this.#directory.record?.memory : undefined;
+    return { prefix, layers, home: this.home, memory: memory || (saved ?? '') };
+  }
+
+  #valid(files: FileSet): FileSet {
+    const prefixes = prefixesOf({ ...this.#options, home: this.home });
+    const problem = fileSetProblem(files, prefixes, this.#directory.layout.name);
     if (problem !== null) throw new Error(problem);
-    const version = await this.#directory.write(files);
-    await this.#removeUnused(version);
-    return version;
+    return files;
   }
 
-  /** An old version that cannot be removed must not hold up a new one. */
-  async #removeUnused(wanted: string): Promise<void> {
-    await this.#directory.removeUnused(wanted).catch((error: Error) => {
-      this.#options.log('problem', `cannot remove an old version: ${error.message}`, { kind: 'cleanup' });
-    });
+  #warnOfAbsolutePaths(files: FileSet): void {
+    const { path } = this.#directory;
+    const naming = filesNaming(files, path);
+    const [first, ...others] = naming.filter((name) => !this.#naming.has(name));
+    this.#naming = new Set(naming);
+    if (first === undefined) return;
+    const subject = `${JSON.stringify(first)}${others.length === 0 ? ' names' : ` and ${others.length} more files name`}`;
+    const message =
+      `warning: ${subject} ${path}. During --check, that path still leads to the old version, ` +
+      'so the check may test the wrong files. Use relative paths';
+    this.#options.log('problem', message, { kind: 'absolute-path' });
   }
 }
 

@@ -3,4 +3,5 @@ export const agentMetricHelp = {
   agent_version_info: 'Always 1, by version. On a candidate, the label `rollout` has its ID.',
   agent_state: '1 for baking, healthy or unhealthy and 0 for the other two, by state.',
   agent_last_contact_timestamp_seconds: 'Unix time of the last contact with Skerry. Absent before the first.',
+  agent_repairs_total: 'Times that the agent found its files deleted or changed, and began to restore them.',
 } as const;

@@ -1,6 +1,6 @@
 import type { InstanceStatus } from '@skerry/config';
 import { listen, makeServer } from '@skerry/sockets';
-import { Gauge, Registry } from 'prom-client';
+import { Counter, Gauge, Registry } from 'prom-client';
 import { CliError } from '../exit-code.ts';
 import { agentMetricHelp } from './metric-help.ts';
 
@@ -8,6 +8,7 @@ export interface AgentStatus {
   /** Null while the agent starts. */
   readonly status: InstanceStatus | null;
   readonly sinceContactMs: number | null;
+  readonly repairs: number;
 }
 
 export interface MetricsAddress {
@@ -30,10 +31,12 @@ export async function serveMetrics(address: MetricsAddress, status: () => AgentS
   return () => server.close().closeAllConnections();
 }
 
-function registryOf({ status, sinceContactMs }: AgentStatus): Registry {
+function registryOf({ status, sinceContactMs, repairs }: AgentStatus): Registry {
   const registry = new Registry();
   const gauge = (name: keyof typeof agentMetricHelp, ...labelNames: string[]): Gauge =>
     new Gauge({ name: `skerry_${name}`, help: agentMetricHelp[name], labelNames, registers: [registry] });
+  const help = agentMetricHelp.agent_repairs_total;
+  new Counter({ name: 'skerry_agent_repairs_total', help, registers: [registry] }).inc(repairs);
   if (sinceContactMs !== null) gauge('agent_last_contact_timestamp_seconds').set((Date.now() - sinceContactMs) / 1_000);
   if (status === null) return registry;
   const { version, rollout, state } = status;

@@ -11,20 +11,29 @@ import {
 import { CliError, exitCode } from '../exit-code.ts';
 import { probeHealth } from './hooks.ts';
 import { describeVersion, Installer, type InstallerOptions } from './installer.ts';
+import { needsHome } from './layers.ts';
 import type { MetricsAddress } from './metrics.ts';
-import { VersionedDirectory } from './versioned-directory.ts';
+import { Reloader } from './reloader.ts';
+import { VersionedDirectory, type DirectoryOptions } from './versioned-directory.ts';
 
-export interface AgentOptions extends InstallerOptions, Omit<RolloutOptions, 'health'> {
+export interface AgentOptions
+  extends
+    Omit<InstallerOptions, 'reloader' | 'onRepair'>,
+    Omit<DirectoryOptions, 'onCleanupError'>,
+    Omit<RolloutOptions, 'health'> {
   readonly dir: string;
-  readonly fileMode: number;
+  readonly reload: string | undefined;
   readonly health: string | undefined;
   readonly metrics: MetricsAddress | null;
   /** With `--once`, how long to wait for Skerry. Otherwise null. */
   readonly onceTimeoutMs: number | null;
-  readonly connect: () => Promise<Client>;
+  /** Connects with this home region, or with the default one if it is null. */
+  readonly connect: (home: string | null) => Promise<Client>;
   readonly signal: AbortSignal;
 }
 
+/** These problems are events, so a repetition is a new one. The other kinds repeat with each retry. */
+const eventKinds: ReadonlySet<InstanceProblem['kind']> = new Set(['candidate', 'repair', 'reset', 'empty']);
 const pollMs = 50;
 /** A node's restart or an election interrupts the contact for less than this. */
 const silenceMsMax = 3_000;
@@ -32,7 +41,11 @@ const contactCheckMs = 500;
 
 /** Runs until `signal` aborts or, with `--once`, until the directory has a version. */
 export async function runAgent(options: AgentOptions): Promise<void> {
-  const directory = await VersionedDirectory.open(options.dir, { prefix: options.prefix, fileMode: options.fileMode });
+  const directory = await VersionedDirectory.open(options.dir, {
+    ...options,
+    onCleanupError: ({ message }) =>
+      options.log('problem', `cannot remove an old version: ${message}`, { kind: 'cleanup' }),
+  });
   try {
     await new Agent(directory, options).run();
   } finally {
@@ -46,6 +59,7 @@ class Agent {
   readonly #installer: Installer;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
+  #repairs = 0;
   /**
    * The last problem of each kind since the status was last healthy. It keeps retries from logging the same problem
    * again.
@@ -55,16 +69,24 @@ class Agent {
   constructor(directory: VersionedDirectory, options: AgentOptions) {
     this.#directory = directory;
     this.#options = options;
-    this.#installer = new Installer(directory, options);
+    const { reload: command } = options;
+    const stateDirectory = directory.state.path;
+    this.#installer = new Installer(directory, {
+      ...options,
+      reloader: command === undefined ? null : new Reloader({ ...options, command, stateDirectory }),
+      onRepair: (message) => this.#onProblem({ kind: 'repair', message }),
+    });
   }
 
   async run(): Promise<void> {
     const { prefix, onceTimeoutMs, log } = this.#options;
     const stopMetrics = await this.#serveMetrics();
     try {
-      log('started', `keeping ${prefix} in ${this.#directory.path}`, { prefix, dir: this.#directory.path });
-      const initial = await this.#installer.initial();
-      this.#follower = followPrefix(this.#options.connect, { ...this.#followOptions(initial === undefined), initial });
+      const { path, layout } = this.#directory;
+      log('started', `keeping ${prefix} in ${path}`, { prefix, dir: path, layout: layout.name });
+      const left = await this.#installer.start();
+      const options = { ...this.#followOptions(left.initial === undefined), ...left };
+      this.#follower = followPrefix(() => this.#connect(), options);
       if (onceTimeoutMs !== null) await this.#syncOnce(this.#follower, onceTimeoutMs);
       else await this.#logContact(this.#follower);
     } finally {
@@ -72,6 +94,13 @@ class Agent {
       await this.#follower?.close();
     }
     log('stopped', 'stopped');
+  }
+
+  async #connect(): Promise<Client> {
+    const { connect, layers, home } = this.#options;
+    const client = await connect(this.#installer.home ?? home);
+    if (needsHome(layers)) this.#installer.home ??= client.home;
+    return client;
   }
 
   /** Logs when Skerry becomes unreachable, and when it is back, until the agent stops. */
@@ -99,10 +128,11 @@ class Agent {
   }
 
   #followOptions(isFirstStart: boolean): FollowPrefixOptions {
-    const { prefix, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
+    const { prefix, layers, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
     const env = { ...this.#options.env, SKERRY_DIR: this.#directory.path };
     return {
       prefix,
+      layers: layers.length === 0 ? undefined : layers,
       instance,
       register: this.#options.onceTimeoutMs === null,
       health: health === undefined ? undefined : (signal) => probeHealth(health, { env, signal }),
@@ -112,18 +142,25 @@ class Agent {
       check: (version, signal) => this.#step(this.#check(version, signal, isFirstStart)),
       activate: (version) => this.#step(this.#installer.activate(version)),
       keep: (version) => this.#step(this.#installer.keep(version)),
+      verify: this.#options.onceTimeoutMs === null ? () => this.#installer.verify() : undefined,
       onStatus: (status) => {
         const { version, rollout, state, reason } = status;
         if (state === 'healthy') this.#problems.clear();
         if (version === null && reason === null) return;
         log('state', `${describeVersion(version, rollout)}: ${state}${reason === null ? '' : `: ${reason}`}`, status);
       },
-      onProblem: (problem) => {
-        const { kind, message } = problem;
-        if (this.#problems.get(kind)?.message !== message || kind === 'candidate') log('problem', message, problem);
-        this.#problems.set(kind, problem);
-      },
+      onProblem: (problem) => this.#onProblem(problem),
     };
+  }
+
+  #onProblem(problem: InstanceProblem): void {
+    const { kind, message } = problem;
+    if (kind === 'repair') this.#repairs++;
+    // Each retry writes a version under a new name, which a message of the file system contains.
+    const essence = (text = ''): string => text.replace(/[\d._]*[\da-f]{32}-[\da-f]{8}/g, '');
+    if (eventKinds.has(kind) || essence(this.#problems.get(kind)?.message) !== essence(message))
+      this.#options.log('problem', message, problem);
+    this.#problems.set(kind, problem);
   }
 
   async #step(step: Promise<void>): Promise<void> {
@@ -143,7 +180,9 @@ class Agent {
     do {
       const reason = await Promise.race([follower.synced, delay(pollMs, undefined, { signal, ref: false })]);
       if (reason === null) return;
-      if (reason !== undefined) throw new CliError(reason, exitCode.refused);
+      // The follower would retry a failed check.
+      const failure = reason ?? this.#problems.get('check')?.message;
+      if (failure !== undefined) throw new CliError(failure, exitCode.refused);
     } while (this.#isInStep || (performance.now() < deadlineMs && !isDenied()));
     const failure = this.#problems.get('activate');
     if (failure !== undefined) throw new CliError(failure.message, exitCode.refused);
@@ -160,6 +199,7 @@ class Agent {
     return serveMetrics(this.#options.metrics, () => ({
       status: this.#follower?.status ?? null,
       sinceContactMs: this.#follower?.sinceContactMs ?? null,
+      repairs: this.#repairs,
     }));
   }
 }

@@ -1,231 +1,286 @@
-import { randomBytes } from 'node:crypto';
-import { chmod, lstat, mkdir, open, readdir, readFile, readlink, rename, rm, symlink } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
-import { lockFolder, StorageOpenError } from '@skerry/storage-lmdb';
+import { basename, join, resolve } from 'node:path';
 import { CliError } from '../exit-code.ts';
-import { digestOf, isDirectoryPath, parentsOf, type FileSet } from './file-set.ts';
+import { chooseLayout } from './choose-layout.ts';
+import { lstatOrNull, namesIn, removeTree, systemDisk, type Disk } from './disk.ts';
+import { digestOf, type FileSet, type LayoutName } from './file-set.ts';
+import type { Layout } from './layout.ts';
+import { ModificationTimes } from './modification-times.ts';
+import { Permissions, type PermissionOptions } from './permissions.ts';
+import { StateDirectory } from './state-directory.ts';
+import { RecordFile, type StoredRecord } from './stored-record.ts';
+import { VersionTree, type TreeContext } from './version-tree.ts';
 
-export interface DirectoryOptions {
-  readonly prefix: string;
-  readonly fileMode: number;
+export interface DirectoryOptions extends PermissionOptions {
+  /** By default, the layout follows from what the path holds. */
+  readonly layout?: LayoutName | undefined;
+  readonly disk?: Disk | undefined;
+  /** Called if an old version cannot be removed, which never holds up a new one. */
+  readonly onCleanupError: (error: Error) => void;
 }
 
-/** The content of `stored.json`. It lists the paths, because a check or the application may add files to a version. */
-interface StoredRecord extends DirectoryOptions {
-  readonly version: string;
-  readonly paths: readonly string[];
-}
+/** What the record says about stored values, besides their files. */
+export type Origin = Pick<StoredRecord, 'prefix' | 'layers' | 'home' | 'memory'>;
 
 /**
- * The files behind `--dir`. For `/srv/shop`, they are:
+ * The versions behind `--dir`. Each method compares the disk with what it should hold, and does only what is missing. Repeating a call
+ * therefore completes it after a failure or a crash, and repairs damage.
  *
- *     /srv/shop                          a relative link to the version in use
- *     /srv/.shop.skerry/versions/NAME    a version; NAME is the digest of its files and a random suffix
- *     /srv/.shop.skerry/stored.json      names the last good stored version
- *     /srv/.shop.skerry/reload-pending   exists from before a switch until its reload has succeeded
- *
- * Nothing refers to a version until it is complete, and each step is synced before the next one.
+ * Nothing refers to a version until it is complete and synced. The record names stored values before the link does, so a link to any
+ * other version means a candidate or an unfinished switch.
  */
 export class VersionedDirectory {
-  /** The absolute path of the link. */
+  /** The absolute path of `--dir`. */
   readonly path: string;
-  /** The version that the link points to. */
-  current: string | null = null;
-  /** The last stored version that passed its check. */
-  stored: string | null = null;
-  isReloadPending = false;
-  readonly #statePath: string;
+  readonly layout: Layout;
+  readonly state: StateDirectory;
+  readonly #context: TreeContext;
   readonly #options: DirectoryOptions;
-  readonly #directoryMode: number;
-  /** The version before `current`. It is kept for a reader that resolved the link just before the switch. */
-  #previous: string | null = null;
-  /** The versions that this process wrote or verified, by digest. */
-  readonly #known = new Map<string, string>();
-  /** The version of an earlier process whose files were found unchanged. */
-  #verified: string | null = null;
-  #record: StoredRecord | null = null;
-  #unlock: () => void = () => {};
+  readonly #records: RecordFile;
+  readonly #times: ModificationTimes;
+  /** The versions that are still needed, by name. */
+  readonly #trees = new Map<string, VersionTree>();
+  /** The version that the link should select. */
+  #active: VersionTree | null = null;
+  /** The last version that was written and not yet switched to. */
+  #staged: VersionTree | null = null;
+  /** The link layout keeps the version before the active one, for a reader that resolved the link just before the switch. */
+  #previous: VersionTree | null = null;
 
   private constructor(path: string, options: DirectoryOptions) {
+    const { disk = systemDisk } = options;
     this.path = resolve(path);
-    this.#statePath = join(dirname(this.path), `.${basename(this.path)}.skerry`);
     this.#options = options;
-    // A class of users that may read the files may also enter the directories.
-    const readable = options.fileMode & 0o044;
-    this.#directoryMode = 0o700 | readable | (readable >> 2);
+    this.#context = { disk, permissions: new Permissions(disk, options) };
+    this.layout = chooseLayout(this.path, options.layout, this.#context);
+    this.state = new StateDirectory(this.layout, this.#context);
+    const mirroredMode = this.layout.name === 'link' ? options.fileMode : null;
+    this.#records = new RecordFile(this.state.path, { disk, mirroredMode });
+    this.#times = new ModificationTimes(disk);
   }
 
-  /** Locks the directory against other agents. Throws if the path holds anything that an agent did not create. */
+  /** Locks the directory against other agents. Throws if the path holds anything that an agent must not replace. */
   static async open(path: string, options: DirectoryOptions): Promise<VersionedDirectory> {
-    const directory = new VersionedDirectory(path, options);
+    let directory: VersionedDirectory | undefined;
     try {
-      await directory.#load();
-      return directory;
+      directory = new VersionedDirectory(path, options);
+      await directory.state.ensure();
     } catch (error) {
-      directory.close();
-      if (error instanceof CliError) throw error;
-      if (error instanceof StorageOpenError) throw new CliError(`another agent manages ${path}: ${error.message}`);
-      throw new CliError(`cannot use --dir ${path}: ${(error as Error).message}`);
+      directory?.close();
+      throw error instanceof CliError ? error : new CliError(`cannot use --dir ${path}: ${(error as Error).message}`);
     }
-  }
-
-  async #load(): Promise<void> {
-    const current = await this.#linkedVersion();
-    await mkdir(this.#state('versions'), { recursive: true });
-    this.#unlock = lockFolder(this.#statePath);
-    for (const path of [this.#statePath, this.#state('versions')]) await chmod(path, this.#directoryMode);
-    await syncDirectory(dirname(this.path));
-    this.current = current;
-    this.#record = parseRecord(await unlessMissing(readFile(this.#state('stored.json'), 'utf8')));
-    this.stored = this.#record?.version ?? null;
-    this.isReloadPending = (await unlessMissing(lstat(this.#state('reload-pending')))) !== null;
-  }
-
-  async #linkedVersion(): Promise<string | null> {
-    const stats = await unlessMissing(lstat(this.path));
-    if (stats === null) return null;
-    const target = stats.isSymbolicLink() ? await readlink(this.path) : null;
-    if (target !== null && target === this.#targetOf(basename(target))) return basename(target);
-    const kind = target === null ? (stats.isDirectory() ? 'a directory' : 'a file') : `a link to ${target}`;
-    throw new CliError(
-      `${this.path} is ${kind}, but the agent must create --dir as its own symbolic link; nothing was changed. ` +
-        `Move it away${stats.isDirectory() ? `, or use a path inside it, such as ${join(this.path, 'current')}` : ''}.`,
-    );
+    directory.#records.load();
+    directory.#times.latest = directory.record?.mtime ?? 0;
+    directory.#active = directory.#linked;
+    return directory;
   }
 
   close(): void {
-    this.#unlock();
+    this.state.close();
   }
 
-  /** Reads the stored version that an earlier process left, if there is one. Throws if it cannot be used. */
+  get record(): StoredRecord | null {
+    return this.#records.record;
+  }
+
+  /** The name of the version that the link selects now. */
+  get current(): string | null {
+    return this.layout.linked();
+  }
+
+  /** Reads the recorded version. Throws if it is damaged. */
   async readStored(): Promise<FileSet | undefined> {
-    if (this.#record === null) return undefined;
-    const { version, paths, prefix, fileMode } = this.#record;
-    if (prefix !== this.#options.prefix) throw new Error(`it holds the prefix ${prefix}`);
-    const files = new Map<string, Uint8Array>();
-    for (const path of paths)
-      files.set(path, isDirectoryPath(path) ? new Uint8Array() : await readFile(join(this.pathOf(version), path)));
+    return this.#stored?.read(this.record?.paths ?? []);
+  }
+
+  /** Returns the path of an intact directory with these files, which must have passed `fileSetProblem`. */
+  async stage(files: FileSet): Promise<string> {
+    return (await this.#obtain(files)).root;
+  }
+
+  /** Records stored values without a switch. If another version is in use, this one is prepared for a return. */
+  async save(files: FileSet, origin: Origin): Promise<void> {
+    const tree = await this.#obtain(files);
+    const active = this.#active;
+    if (active !== null && tree !== active && tree !== this.#stored) await this.#prepareReturn(tree, active);
+    await this.#record(tree, origin);
+    await this.#removeUnused();
+  }
+
+  /** Records stored values and switches to them. */
+  async installStored(files: FileSet, origin: Origin): Promise<void> {
+    const next = await this.#obtain(files);
+    const isRecorded = next === this.#stored && this.#records.damage() === null;
+    if (!isRecorded && next !== this.#linked) await this.layout.prepare(next, this.#linked?.files ?? null);
+    const needsReload = await this.#prepareReaders(next);
+    await this.#record(next, origin).catch((error: unknown) => {
+      // Only the memory is new, which must not prevent a return on a full disk. The follower saves it again.
+      if (!isRecorded) throw error;
+    });
+    if (needsReload) await this.state.markReloadPending();
+    await this.#switchTo(next);
+  }
+
+  /** Switches to a candidate, after preparing everything that the return from it needs. */
+  async installCandidate(files: FileSet): Promise<void> {
+    const next = await this.#obtain(files);
+    const needsReload = await this.#prepareReaders(next);
+    if (next !== this.#linked) await this.layout.prepare(next, this.#linked?.files ?? null);
+    await this.#secureReturn(next, next !== this.#linked);
+    if (needsReload) await this.state.markReloadPending();
+    await this.#switchTo(next);
+  }
+
+  /**
+   * Switches to the recorded version if another one is in use, and needs no free space for it. This is the last resort when stored
+   * values cannot be installed, so it accepts an edited version, but not a partial one. Returns null if there is nothing to do.
+   */
+  async returnToRecorded(): Promise<'intact' | 'unverified' | null> {
+    const [stored, linked] = [this.#stored, this.#linked];
+    if (stored === null || stored === linked) return null;
+    const found = await stored.readAsFound(this.record?.paths ?? []);
+    const isIntact = stored.files !== null && digestOf(found) === stored.digest;
+    if (!isIntact && linked === null) return null;
+    this.state.ensureLock();
+    const shown = new VersionTree(stored.name, stored.root, this.#context);
+    shown.expect(found);
+    if (await this.#prepareReaders(shown)) await this.state.markReloadPending().catch(() => {});
+    await this.#switchTo(isIntact ? stored : shown);
+    return isIntact ? 'intact' : 'unverified';
+  }
+
+  /** Describes the first difference between the disk and the active version, or returns null. */
+  async damage(): Promise<string | null> {
+    const active = this.#active;
+    if (active?.files == null) return null;
+    const { linkPath } = this.layout;
+    const stateDamage = this.state.damage() ?? this.#records.damage();
+    if (stateDamage !== null) return stateDamage;
+    if (this.current !== active.name)
+      return `${linkPath} ${lstatOrNull(linkPath) === null ? 'is missing' : 'was replaced'}`;
+    const damage = await active.damage();
+    if (damage === null) return this.layout.exposureDamage(active.files);
+    return `${damage.path === '' ? active.root : join(this.path, damage.path)} ${damage.kind}`;
+  }
+
+  /** Restores what a return needs, without touching the active version. Returns the damage of the version to return to, if any. */
+  async maintainReturn(): Promise<string | null> {
+    this.state.ensureLock();
+    const [active, stored] = [this.#active, this.#stored];
+    if (active === null || stored?.files == null || stored === active) return null;
+    const damage = await stored.damage();
+    if (damage === null) {
+      this.state.prepareMark();
+      await this.layout.prepare(stored, active.files);
+      return null;
+    }
+    await this.#secureReturn(active, true);
+    await this.#removeUnused();
+    return `${stored.pathOf(damage.path)} ${damage.kind}`;
+  }
+
+  get #linked(): VersionTree | null {
+    return this.#treeOf(this.current);
+  }
+
+  get #stored(): VersionTree | null {
+    return this.#treeOf(this.record?.version ?? null);
+  }
+
+  #treeOf(name: string | null): VersionTree | null {
+    if (name === null) return null;
+    const tree = this.#trees.get(name) ?? new VersionTree(name, '', this.#context);
+    tree.root = this.layout.locate(name);
+    this.#trees.set(name, tree);
+    return tree;
+  }
+
+  /** Returns an intact version with these files, and writes one if there is none. */
+  async #obtain(files: FileSet): Promise<VersionTree> {
+    await this.state.ensure();
     const digest = digestOf(files);
-    if (!version.startsWith(digest)) throw new Error(`a file in ${this.pathOf(version)} was edited`);
-    this.#verified = version;
-    if (fileMode === this.#options.fileMode) this.#known.set(digest, version);
-    return files;
+    const known = [...new Set([this.#linked, this.#stored, this.#active, this.#staged])].filter(
+      (tree) => tree !== null,
+    );
+    const equal = known.filter((tree) => tree.digest === digest);
+    for (const tree of equal) {
+      tree.expect(files);
+      if ((await tree.damage()) === null) return tree;
+    }
+    // Removing first frees the space of a version that failed its check, or that a crash left unfinished.
+    if (this.#staged?.digest !== digest) this.#staged = null;
+    await this.#removeUnused();
+    this.#staged = await this.#write(files, known, equal[0] ?? null);
+    return this.#staged;
   }
 
-  /** Whether the current version is known to have the same files as another, whatever their permissions. */
-  hasSameContent(version: string): boolean {
-    return this.current === this.#verified && this.current?.split('-')[0] === version.split('-')[0];
-  }
-
-  pathOf(version: string): string {
-    return this.#state('versions', version);
-  }
-
-  /** Returns the version with these files, and writes it if necessary. The paths must have passed `fileSetProblem`. */
-  async write(files: FileSet): Promise<string> {
-    const digest = digestOf(files);
-    const known = this.#known.get(digest);
-    if (known !== undefined) return known;
-    const version = `${digest}-${randomBytes(4).toString('hex')}`;
-    const root = this.pathOf(version);
-    const directories = ['', ...new Set([...files.keys()].flatMap(parentsOf))].map((path) => join(root, path));
+  async #write(files: FileSet, sources: readonly VersionTree[], predecessor: VersionTree | null): Promise<VersionTree> {
+    const name = this.layout.nameFor(digestOf(files));
+    const tree = new VersionTree(name, this.layout.locate(name), this.#context);
     try {
-      for (const path of directories) {
-        await mkdir(path);
-        await chmod(path, this.#directoryMode);
-      }
-      for (const [path, content] of files)
-        if (!isDirectoryPath(path)) await writeSynced(join(root, path), content, this.#options.fileMode);
-      for (const path of [...directories, this.#state('versions')]) await syncDirectory(path);
+      await tree.write(files, sources, predecessor);
     } catch (error) {
-      await rm(root, { recursive: true, force: true });
+      await this.#removeUnused();
       throw error;
     }
-    this.#known.set(digest, version);
-    return version;
+    this.#trees.set(name, tree);
+    return tree;
   }
 
-  async markStored(version: string, files: FileSet): Promise<void> {
-    if (version === this.stored) return;
-    const record: StoredRecord = { ...this.#options, version, paths: [...files.keys()] };
-    await this.#replace(this.#state('stored.json'), (draft) => writeSynced(draft, JSON.stringify(record), 0o600));
-    this.stored = version;
+  /**
+   * The version to return to shares files only with the candidate. The files that the candidate changes are copies, so that their
+   * originals are really deleted: a watcher of a single file waits for that event.
+   */
+  async #secureReturn(candidate: VersionTree, mustRewrite: boolean): Promise<void> {
+    const [stored, record] = [this.#stored, this.record];
+    if (stored?.files == null || record === null) throw new Error('there is no intact stored version to return to');
+    if (stored === candidate) return this.#record(stored, record);
+    const isUsable = !mustRewrite && (await stored.damage()) === null;
+    const tree = isUsable ? stored : await this.#write(stored.files, [candidate], stored);
+    await this.#prepareReturn(tree, candidate);
+    await this.#record(tree, record);
   }
 
-  async switchTo(version: string): Promise<void> {
-    await this.#replace(this.path, (draft) => symlink(this.#targetOf(version), draft));
-    this.#previous = this.current;
-    this.current = version;
+  async #prepareReturn(tree: VersionTree, from: VersionTree): Promise<void> {
+    this.state.prepareMark();
+    await this.layout.prepare(tree, from.files);
+    await this.#times.assign(tree, { root: from.root, tree: from });
   }
 
-  async setReloadPending(isPending: boolean): Promise<void> {
-    if (isPending === this.isReloadPending) return;
-    if (isPending) await this.#replace(this.#state('reload-pending'), (draft) => writeSynced(draft, '', 0o600));
-    else await rm(this.#state('reload-pending'), { force: true });
-    this.isReloadPending = isPending;
+  #record({ name, files }: VersionTree, { prefix, layers, home, memory }: Origin): Promise<void> {
+    const paths = [...(files?.keys() ?? [])];
+    return this.#records.save({ version: name, prefix, layers, home, memory, paths, mtime: this.#times.latest });
   }
 
-  /** Removes all versions except `wanted` and the current, previous and stored ones. */
-  async removeUnused(wanted: string | null = null): Promise<void> {
-    const used = new Set([wanted, this.current, this.#previous, this.stored]);
-    for (const [digest, version] of this.#known) if (!used.has(version)) this.#known.delete(digest);
-    for (const version of await readdir(this.#state('versions')))
-      if (!used.has(version)) await rm(this.pathOf(version), { recursive: true, force: true });
+  /** Sets the modification times for a switch to `next`. Returns whether the switch changes anything that a reader sees. */
+  async #prepareReaders(next: VersionTree): Promise<boolean> {
+    const linked = this.#linked;
+    return (await this.#times.assign(next, { root: this.path, tree: linked })) || linked?.digest !== next.digest;
   }
 
-  #state(...names: readonly string[]): string {
-    return join(this.#statePath, ...names);
+  async #switchTo(next: VersionTree): Promise<void> {
+    const before = this.#linked;
+    if (before?.name !== next.name) {
+      await this.layout.switchTo(next);
+      if (this.layout.name === 'link') this.#previous = before;
+    }
+    this.#active = this.#treeOf(next.name);
+    this.#staged = null;
+    await this.layout.expose(next).catch(async () => {
+      // On a full disk, a new entry in `--dir` may need the space of the old version.
+      await this.#removeUnused();
+      await this.layout.expose(next);
+    });
+    await this.#removeUnused();
   }
 
-  /** The link is relative, so containers can mount its volume at different paths. */
-  #targetOf(version: string): string {
-    return join(basename(this.#statePath), 'versions', version);
-  }
-
-  async #replace(path: string, create: (draft: string) => Promise<void>): Promise<void> {
-    const draft = this.#state('draft');
-    await rm(draft, { force: true });
-    await create(draft);
-    await rename(draft, path);
-    await syncDirectory(dirname(path));
-  }
-}
-
-/** A damaged record counts as missing, so that the agent still starts. */
-function parseRecord(text: string | null): StoredRecord | null {
-  try {
-    return JSON.parse(text ?? '') as StoredRecord | null;
-  } catch {
-    return null;
-  }
-}
-
-async function unlessMissing<T>(operation: Promise<T>): Promise<T | null> {
-  try {
-    return await operation;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw error;
-  }
-}
-
-async function writeSynced(path: string, content: Uint8Array | string, mode: number): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
-  try {
-    await file.writeFile(content);
-    // The umask would narrow a mode that is passed to `open`.
-    await file.chmod(mode);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
+  async #removeUnused(): Promise<void> {
+    const trees = [this.#linked, this.#stored, this.#active, this.#staged, this.#previous];
+    const used = new Set([...trees.map((tree) => tree?.name), this.#records.mirrored]);
+    for (const name of this.#trees.keys()) if (!used.has(name)) this.#trees.delete(name);
+    const inState = ['versions', 'links'].flatMap((kind) =>
+      namesIn(join(this.state.path, kind)).map((name) => join(this.state.path, kind, name)),
+    );
+    for (const path of [...inState, ...this.layout.published()])
+      if (!used.has(basename(path))) await removeTree(this.#context.disk, path).catch(this.#options.onCleanupError);
   }
 }

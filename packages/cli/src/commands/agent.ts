@@ -1,16 +1,22 @@
 import type { Client } from '@skerry/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import type { LayoutName } from '../agent/file-set.ts';
 import { isUrl } from '../agent/hooks.ts';
+import { layersProblem, splitLayers } from '../agent/layers.ts';
 import { logTo } from '../agent/log.ts';
 import { onRun, parseCount, parseDuration, routeOf, withConnection, parseDelay, type CliContext } from '../command.ts';
+import { CredentialFileError } from '../credentials.ts';
 import { clientOf, parsePrefix } from '../delivery/planning.ts';
 import { CliError, exitCode } from '../exit-code.ts';
-import { resolveSettings, type ConnectionFlags } from '../settings.ts';
+import { resolveOutput, resolveHome, resolveSettings, type ConnectionFlags } from '../settings.ts';
 
 interface AgentFlags extends ConnectionFlags {
   readonly prefix: string;
   readonly dir: string;
+  readonly layout?: LayoutName;
+  readonly layers?: readonly string[];
   readonly mode?: number;
+  readonly executable?: readonly string[];
   readonly instance?: string;
   readonly check?: string;
   readonly reload?: string;
@@ -29,9 +35,19 @@ const fileModeDefault = 0o600;
 const onceTimeoutMsDefault = 10_000;
 
 const help = `
-The agent writes each version beside --dir, runs --check, switches the link, and runs --reload. If a check, reload or
-health check fails on the candidate of a staged rollout, it returns to the last good stored version, and the rollout is
-aborted. It also returns to that version when it stops or restarts, even while Skerry is unreachable.
+The agent writes each version to a hidden directory, runs --check, switches to it atomically, and runs --reload. If a
+check, reload or health check fails on the candidate of a staged rollout, it returns to the last good stored version,
+and the rollout is aborted. It also returns to that version when it stops or restarts, even while Skerry is unreachable.
+Every few seconds, it restores deleted or edited files and reloads.
+
+With --layout volume, --dir is a directory that changes like a Kubernetes ConfigMap volume, which file watchers can
+follow. This is the default if --dir is an empty directory or already has that layout. With --layout link, --dir is a
+symbolic link, and its parent directory must be writable.
+
+--layers merges directories of the prefix, and a later one replaces files of the same name. {region} stands for --home,
+or else for the home region of the first connection, which the agent saves.
+
+In a pattern of --executable, * matches within one segment of a file's path, and ** matches anything.
 
 Commands run in /bin/sh. SKERRY_DIR is the new version for --check, and --dir for the others. The token needs the
 actions read, watch and report on the whole prefix.
@@ -39,14 +55,17 @@ actions read, watch and report on the whole prefix.
 With --once, the exit code is 2 if the version fails its check or reload, and 3 if neither Skerry nor the disk has one.
 
 Examples:
-  skerry agent --prefix shop/ --dir /etc/shop/current --reload "nginx -s reload" --health http://127.0.0.1:8080/healthz
-  skerry agent --prefix shop/ --dir /config/current --once`;
+  skerry agent --prefix shop/ --dir /etc/shop --layout volume --reload "nginx -s reload" --health http://127.0.0.1:8080/healthz
+  skerry agent --prefix shop/ --dir /config --layers "default,{region}" --home north --once`;
 
 export function agentCommand(context: CliContext): Command {
   const command = new Command('agent')
     .requiredOption('--prefix <prefix>', 'prefix to keep as files; it must end with /', parsePrefix)
-    .requiredOption('--dir <path>', 'symbolic link to create; its parent directory must be writable', parseText)
+    .requiredOption('--dir <path>', 'where the application reads the files', parseText)
+    .addOption(new Option('--layout <layout>', 'how --dir switches between versions').choices(['volume', 'link']))
+    .option('--layers <directories>', 'merge these directories of the prefix, such as default,{region}', parseLayers)
     .option('--mode <octal>', 'permissions of the files (default: 600)', parseMode)
+    .option('--executable <pattern>', 'make the matching files executable; repeatable', parsePatterns)
     .option('--instance <name>', 'name in rollouts (default: the host name)', parseText)
     .option('--check <command>', 'validate a new version before the switch', parseText)
     .option('--reload <command>', 'make the application load the files after a switch', parseText)
@@ -66,20 +85,26 @@ export function agentCommand(context: CliContext): Command {
 async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promise<number> {
   if (flags.timeout !== undefined && flags.once !== true)
     throw new CliError('--timeout needs --once; to limit --check and --reload, use --command-timeout');
-  const { output } = resolveSettings(flags, terminal.env);
+  if (flags.once === true) resolveSettings(flags, terminal.env);
+  else requireValidSettings(flags, terminal.env);
   terminal.trapAllSignals();
+  terminal.ignoreOutputErrors();
   const { runAgent } = await import('../agent/run-agent.ts');
   const ended = new AbortController();
-  const connectClient = async (): Promise<Client> => {
+  const connectClient = async (home: string | null): Promise<Client> => {
     // The files are read again, because a certificate or the settings may have been replaced.
-    const settings = resolveSettings(flags, terminal.env, ended.signal);
+    const settings = resolveSettings({ ...flags, ...(home !== null && { home }) }, terminal.env, ended.signal);
     const { endpoints, ...route } = routeOf(settings);
     return clientOf({ db: await connect(endpoints, ended.signal, { ...settings.credentials, ...route }) });
   };
   await runAgent({
     prefix: flags.prefix,
     dir: flags.dir,
+    layout: flags.layout,
+    layers: flags.layers ?? [],
+    home: resolveHome(flags, terminal.env),
     fileMode: flags.mode ?? fileModeDefault,
+    executable: flags.executable ?? [],
     instance: flags.instance,
     check: flags.check,
     reload: flags.reload,
@@ -92,10 +117,32 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
     onceTimeoutMs: flags.once === true ? (flags.timeout ?? onceTimeoutMsDefault) : null,
     connect: connectClient,
     env: terminal.env,
-    log: logTo(terminal, output),
+    log: logTo(terminal, resolveOutput(flags, terminal.env)),
     signal: terminal.interrupted,
   }).finally(() => ended.abort());
   return exitCode.valid;
+}
+
+/** Another service may write the token or a certificate later. Until then, the agent runs from its files and retries. */
+function requireValidSettings(flags: AgentFlags, env: CliContext['terminal']['env']): void {
+  try {
+    resolveSettings(flags, { ...env, SKERRY_ACCESS_TOKEN_FILE: '' });
+  } catch (error) {
+    if (!(error instanceof CredentialFileError)) throw error;
+  }
+}
+
+function parseLayers(text: string): string[] {
+  const layers = splitLayers(text);
+  const problem = layersProblem(layers);
+  if (problem !== null) throw new InvalidArgumentError(`It ${problem}.`);
+  return layers;
+}
+
+function parsePatterns(text: string, before: readonly string[] = []): string[] {
+  if (/^\.?\/|\/$/.test(text))
+    throw new InvalidArgumentError('It must match the paths of files relative to --dir, such as bin/* or **.sh.');
+  return [...before, parseText(text)];
 }
 
 /** An unset shell variable must not turn a check into a command that always passes. */

@@ -1,0 +1,134 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { PrefixVersion } from '@skerry/config';
+import { onTestFinished } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { contentOrNull, statOrNull } from '../agent/disk.ts';
+import type { LayoutName } from '../agent/file-set.ts';
+import { Installer, type InstallerOptions } from '../agent/installer.ts';
+import { VersionedDirectory, type DirectoryOptions } from '../agent/versioned-directory.ts';
+
+export type Texts = Readonly<Record<string, string>>;
+export type HostOptions = Partial<InstallerOptions & DirectoryOptions>;
+
+export const layouts = ['volume', 'link'] as const;
+export const candidate = { rollout: 'r1' } as const;
+
+/** Two releases differ in two files, have one file in common, and each has one of its own. */
+export function release(name: string): Texts {
+  return { main: name, 'sub/extra': name, common: 'same', [`only-${name}`]: name };
+}
+
+export const A: Texts = release('A');
+export const B: Texts = release('B');
+export const C: Texts = release('C');
+
+/** A host that lasts until the end of the test. */
+export function hostOf(layout: LayoutName, defaults: HostOptions = {}, root = createTestDirectory('agent')): AgentHost {
+  const host = new AgentHost(root, layout, defaults);
+  onTestFinished(() => {
+    host.stop();
+    removeTestDirectory(root);
+  });
+  return host;
+}
+
+export function versionOf(texts: Texts, fields: Partial<PrefixVersion> = {}): PrefixVersion {
+  const values = new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
+  return { values, digest: '', rollout: null, memory: '', ...fields };
+}
+
+/** The files that a reader finds below a directory, without the hidden entries of the volume layout. */
+export function textsIn(directory: string, below = ''): Texts {
+  const entries = readdirSync(join(directory, below)).flatMap((name): [string, string][] => {
+    const path = join(below, name);
+    const stats = below === '' && name.startsWith('..') ? null : statOrNull(join(directory, path));
+    if (stats?.isDirectory() === true) return Object.entries(textsIn(directory, path));
+    return stats?.isFile() === true ? [[path, readFileSync(join(directory, path), 'utf8')]] : [];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** Runs the steps of successive agents on one real directory, in the order of `followPrefix`, with an application that records its reloads. */
+export class AgentHost {
+  readonly root: string;
+  readonly dir: string;
+  readonly statePath: string;
+  /** The link that switches. */
+  readonly linkPath: string;
+  /** The files that the application read at each reload. */
+  readonly loaded: Texts[] = [];
+  readonly log: string[] = [];
+  readonly #defaults: HostOptions;
+  #running: { readonly directory: VersionedDirectory; readonly installer: Installer } | null = null;
+
+  constructor(root: string, layout: LayoutName, defaults: HostOptions = {}) {
+    this.root = root;
+    this.dir = join(root, 'shop');
+    this.statePath = layout === 'link' ? join(root, '.shop.skerry') : join(this.dir, '..skerry');
+    this.linkPath = layout === 'link' ? this.dir : join(this.dir, '..data');
+    this.#defaults = { layout, ...defaults };
+  }
+
+  get installer(): Installer {
+    if (this.#running === null) throw new Error('no agent is running');
+    return this.#running.installer;
+  }
+
+  /** Stops the previous agent without any cleanup, starts another, and activates the version on disk. */
+  async start(overrides: HostOptions = {}): ReturnType<Installer['start']> {
+    this.stop();
+    const log = (message: string): void => void this.log.push(message);
+    const options: InstallerOptions & DirectoryOptions = {
+      prefix: 'shop/',
+      layers: [],
+      home: null,
+      fileMode: 0o600,
+      executable: [],
+      check: undefined,
+      env: { PATH: process.env['PATH'] },
+      timeoutMs: 30_000,
+      reloader: {
+        prepare: async () => {},
+        awaitEarlier: async () => false,
+        run: async (path) => void this.loaded.push(textsIn(path)),
+      },
+      log: (_, message) => log(message),
+      onRepair: log,
+      onCleanupError: ({ message }) => log(message),
+      ...this.#defaults,
+      ...overrides,
+    };
+    const directory = await VersionedDirectory.open(this.dir, options);
+    this.#running = { directory, installer: new Installer(directory, options) };
+    const left = await this.installer.start();
+    if (left.initial !== undefined) await this.installer.activate(versionOf({}, { values: left.initial }));
+    return left;
+  }
+
+  stop(): void {
+    this.#running?.directory.close();
+    this.#running = null;
+  }
+
+  /** Checks and activates a version, and keeps it unless it is a candidate. */
+  async install(texts: Texts, fields: Partial<PrefixVersion> = {}): Promise<void> {
+    const version = versionOf(texts, fields);
+    await this.installer.check(version, new AbortController().signal);
+    await this.installer.activate(version);
+    if (version.rollout === null) await this.installer.keep(version);
+  }
+
+  content(): Texts {
+    return textsIn(this.dir);
+  }
+
+  read(path: string): string | null {
+    return contentOrNull(join(this.linkPath, path))?.toString() ?? null;
+  }
+
+  stat(path: string): { readonly ino: number; readonly mtimeMs: number; readonly mode: number; readonly gid: number } {
+    const { ino, mtimeMs, mode, gid } = statSync(join(this.dir, path));
+    return { ino, mtimeMs, mode: mode & 0o7777, gid };
+  }
+}
