@@ -618,6 +618,11 @@ export class Replica {
     return this.#turn.versions.cluster.release;
   }
 
+  /** True if the cluster version is at least `release`, or a new cluster may still get there by itself. */
+  mayReachVersion(release: Release): boolean {
+    return this.#turn.versions.mayReach(release);
+  }
+
   upgradeStatus(): UpgradeStatus {
     return this.#upgrade.status();
   }

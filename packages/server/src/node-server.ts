@@ -92,7 +92,7 @@ export class NodeServer {
     const tls = (callers: ServerTls['callers']): ServerTls | null =>
       certificates === null ? null : { certificates, callers };
     this.#node = nodeId(config.node);
-    this.access = new NodeAccess(config, log, () => this.#replica?.clusterVersion ?? unversionedRelease);
+    this.access = new NodeAccess(config, log, () => this.#replica);
     const schemas = new SchemaStage(this.access.schemas, regionId(config.region));
     const callerOf = (token: string | null): Caller => this.access.callerOf(token);
     this.#requests = new OpenRequests(

@@ -18,7 +18,7 @@ beforeEach(() => {
     config,
     log,
     certificates: null,
-    access: new NodeAccess(config, log, () => 5),
+    access: new NodeAccess(config, log, () => ({ clusterVersion: 5, mayReachVersion: () => true })),
     origins: new Origins([]),
   };
 });

@@ -15,6 +15,8 @@ export interface RequestAccess {
   readonly isOn?: boolean;
   /** The release whose formats the cluster writes. Default: this release. */
   readonly clusterVersion?: () => Release;
+  /** True if a new cluster may still reach that version by itself. Default: false. */
+  readonly mayReachVersion?: (release: Release) => boolean;
   /** The current time in milliseconds, from any origin. */
   readonly nowMs: () => number;
 }
@@ -41,6 +43,19 @@ export interface Sender {
 export function needsFinalization(what: string): string {
   return `${what} need cluster version 0.4 or later; upgrade every node, then run skerry upgrade finalize`;
 }
+
+const recordsUnavailable: Answer = {
+  kind: 'error',
+  code: 'UPGRADE_FIRST',
+  detail: needsFinalization('plan, apply and rollouts'),
+};
+
+/** A new cluster needs no upgrade, so the client retries. */
+const versionUnsettled: Answer = {
+  kind: 'error',
+  code: 'NO_LEADER',
+  detail: 'this new cluster has not settled its version yet, which needs a leader and contact with all of its regions',
+};
 
 /**
  * Authenticates, rate-limits, authorizes and audits a request. Every request except the node's own passes through here.
@@ -71,7 +86,7 @@ export function checkAccess(
     return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, audited);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
   if (usesRecords && access.clusterVersion !== undefined && access.clusterVersion() < 4)
-    return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization('plan, apply and rollouts') } };
+    return { answer: access.mayReachVersion?.(4) === true ? versionUnsettled : recordsUnavailable };
   const queries = leaseQueries(request, rights);
   const verdict = queries === null ? auditDecision(decision, audited) : checkLeases(decision, queries, audited);
   return usesRecords ? withRecordCheck(recordCheck(request), verdict) : verdict;

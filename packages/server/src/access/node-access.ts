@@ -1,8 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isJwt } from '@skerry/base';
 import type { LoginOptions } from '@skerry/protocol';
-import type { Storage } from '@skerry/replica';
-import type { Release } from '@skerry/replica';
+import { unversionedRelease, type Release, type Replica, type Storage } from '@skerry/replica';
 import type { Logger } from 'pino';
 import type { ServerConfig } from '../config.ts';
 import type { OpenRequests } from '../requests.ts';
@@ -40,6 +39,7 @@ export class NodeAccess implements RequestAccess {
   readonly schemas: Schemas;
   readonly audit: Audit;
   readonly clusterVersion: () => Release;
+  readonly mayReachVersion: (release: Release) => boolean;
   readonly #cluster: string;
   #log: Logger;
   #keyCache: SigningKeyCache | null = null;
@@ -48,8 +48,13 @@ export class NodeAccess implements RequestAccess {
 
   readonly nowMs = (): number => Date.now();
 
-  constructor(config: AccessSettings, log: Logger, clusterVersion: () => Release) {
-    this.clusterVersion = clusterVersion;
+  constructor(
+    config: AccessSettings,
+    log: Logger,
+    replica: () => Pick<Replica, 'clusterVersion' | 'mayReachVersion'> | null,
+  ) {
+    this.clusterVersion = () => replica()?.clusterVersion ?? unversionedRelease;
+    this.mayReachVersion = (release) => replica()?.mayReachVersion(release) ?? true;
     this.#cluster = config.cluster;
     const { nowMs } = this;
     const issuers = new Issuers({
