@@ -8,6 +8,7 @@ import type { ProgramAnswer } from './program.ts';
 import type { LeasesAnswer } from './leases.ts';
 import type { ValidationAnswer } from './validation.ts';
 import type { ValueView } from './value-types.ts';
+import type { WholeProgress } from './whole-watch.ts';
 
 export type { Outcome } from './outcome.ts';
 
@@ -139,6 +140,7 @@ export type WatchAnswer = {
   /** The cursor was too old (or ''): these events are the current state; keys not among them are gone. `last`: the state ends here. */
   readonly reset?: 'more' | 'last';
   readonly behind?: true;
+  readonly whole?: WholeProgress;
 };
 
 export interface WatchEvent {

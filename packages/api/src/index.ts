@@ -10,6 +10,8 @@ export {
 } from './errors.ts';
 export type * from './operations.ts';
 export type * from './answers.ts';
+export * from './system-keys.ts';
+export * from './whole-watch.ts';
 export type * from './front-end.ts';
 export * from './history.ts';
 export * from './leases.ts';

@@ -6,6 +6,7 @@ import type { LeaseGrantOperation, LeasesOperation } from './leases.ts';
 import type { LockRegionOperation } from './lock-regions.ts';
 import type { ValidateOperation } from './validation.ts';
 import type { ValueChange, ValueType } from './value-types.ts';
+import type { WholeRequest } from './whole-watch.ts';
 
 /**
  * The requests that a client can send to a node. `answers.ts` has the responses.
@@ -217,6 +218,7 @@ export type ControlOperation =
       readonly prefix: boolean;
       /** Continues after this cursor; null starts now; '' first sends the current state. */
       readonly cursor: string | null;
+      readonly whole?: WholeRequest;
     }
   | ChangesOperation
   | { readonly kind: 'status' }

@@ -104,7 +104,7 @@ export interface InstanceReport {
   readonly rollout: string | null;
   /** On a candidate, `healthy` means that the checks have passed for the whole bake time. */
   readonly state: 'baking' | 'healthy' | 'unhealthy';
-  /** Why it is unhealthy. */
+  /** Why it is unhealthy. In another state, a remark: it holds values that its region lacks, or it has repaired its files. */
   readonly reason: string | null;
   /** A rollout whose candidate it dropped when it lost an earlier lease. It will not run it again, so a stage should not select it. */
   readonly declines?: string;

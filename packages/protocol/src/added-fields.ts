@@ -18,6 +18,9 @@ export const regionsFeature = 'regions';
 /** The node accepts `message` on a write, `flags` in a transaction, and the operations on the history. */
 export const historyFeature = 'history';
 
+/** The node accepts `whole` on a watch. Responses have that field only in reply to it. */
+export const wholeFeature = 'whole';
+
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write, so that a client that only reads sends nothing. */
 export const schemasFeature = 'schemas';
 
@@ -38,7 +41,7 @@ export function renewalTimeIn(features: readonly string[]): number | null {
 /** A node's reply to {@link knowsAddedFields}: the request fields that it accepts. */
 export const nodeFeatures: FeaturesMessage = {
   kind: 'features',
-  features: [afterFeature, regionsFeature, historyFeature],
+  features: [afterFeature, regionsFeature, historyFeature, wholeFeature],
 };
 
 /** Returns the response as a client of 0.1 or 0.2 can read it. */

@@ -31,6 +31,7 @@ export {
   renewalField,
   renewalTimeIn,
   schemasFeature,
+  wholeFeature,
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,

@@ -1,4 +1,4 @@
-import { isClientId, replicaIdMax, type ClientId, type NodeId, type RegionId, type ReplicaId } from '@skerry/base';
+import { isClientId, type ClientId, type NodeId, type RegionId } from '@skerry/base';
 import { changeFields, isErrorCode, valueTypes, type ErrorCode } from '@skerry/api';
 import { historyAnswers, historyOperations, historyRecords } from './history-layouts.ts';
 import { lockRegionAnswers, lockRegionOperations, lockRegionRule } from './lock-region-layouts.ts';
@@ -54,7 +54,9 @@ import type {
   WatchEvent,
   WriteId,
 } from '@skerry/api';
+import { afterPartition, dot, position, replica } from './session-layouts.ts';
 import { validationAnswers, validationOperations, validationRecords } from './validation-layouts.ts';
+import { wholeProgressLayout, wholeRequestLayout, wholeWatchRecords } from './whole-watch-layouts.ts';
 
 const leasePattern = /^[A-Za-z0-9._-]{1,64}$/;
 const decimalPattern = /^(?:0|-?[1-9][0-9]*)$/;
@@ -63,7 +65,6 @@ const nodeName: Field<NodeId> = name('node');
 const regionName: Field<RegionId> = name('region');
 const uint = integer(0);
 const positive = integer(1);
-const replica = integer(0, replicaIdMax) as Field<number> as unknown as Field<ReplicaId>;
 const lease: Field<string> = checkedText('lease id', (value) => leasePattern.test(value));
 const errorCode: Field<ErrorCode> = checkedText('error code', isErrorCode);
 const bytesOrNil = nullable(binary);
@@ -164,7 +165,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
         skipSchema,
       },
     ],
-    watch: [6, { key: keyText, prefix: bool, cursor: textOrNil }],
+    watch: [6, { key: keyText, prefix: bool, cursor: textOrNil, whole: added(wholeRequestLayout) }],
     receipt: [7, { receipt: text, wait: bool }],
     resolve: [8, { ticket: text }],
     leaseGrant: [9, { lease, ttlMs: positive, key: keyText, session: added(sessionSettingsLayout) }],
@@ -205,14 +206,7 @@ export const writeIdLayout: RecordField<Omit<WriteId, 'idempotency'>> = record<O
   },
 );
 
-const position = record<Causality['positions'][number]>('position', { origin: replica, sequence: uint });
-const dot = record<Causality['dots'][number]>('dot', { replica, sequence: uint });
 const causality: RecordField<Causality> = record<Causality>('causality', {
-  positions: list(position),
-  dots: list(dot),
-});
-const afterPartition = record<After['partitions'][number]>('after partition', {
-  partition: uint,
   positions: list(position),
   dots: list(dot),
 });
@@ -349,7 +343,16 @@ export const answerLayout: UnionField<Answer> = union<Answer>('answer', {
   status: [6, { status: nodeStatus }],
   done: [7, {}],
   error: [8, { code: errorCode, detail: text, ticket: optional(text) }],
-  watch: [9, { events: list(watchEvent), cursor: text, reset: optional(oneOf('more', 'last')), behind }],
+  watch: [
+    9,
+    {
+      events: list(watchEvent),
+      cursor: text,
+      reset: optional(oneOf('more', 'last')),
+      behind,
+      whole: added(wholeProgressLayout),
+    },
+  ],
   regions: [10, { regions: list(regionStatus) }],
   renewed: [11, { ended: list(lease), timeout: bool }],
   voters: [
@@ -422,6 +425,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   share,
   listEntry,
   watchEvent,
+  ...wholeWatchRecords,
   txnResult,
   conflictEntry,
   regionStatus,

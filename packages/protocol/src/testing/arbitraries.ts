@@ -99,6 +99,15 @@ const afters: fc.Arbitrary<After> = fc.record(
   },
   { requiredKeys: ['waitMs', 'partitions'] },
 );
+const partitionId = fc.nat(65_535);
+const txnMarks = few(fc.record({ name: text, partitions: few(partitionId) }));
+const wholeRequest = fc.record({ prefixes: few(text), sync: fc.boolean(), seen: afters.map((one) => one.partitions) });
+const wholeProgress = fc.record({
+  parts: few(fc.record({ partition: partitionId, txns: txnMarks, inDoubt: fc.boolean() })),
+  spans: few(fc.record({ count: uint, partition: partitionId, txns: txnMarks })),
+  synced: few(partitionId),
+  final: few(partitionId),
+});
 const milliseconds = fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => value + 0);
 
 const sessionSettings = {
@@ -133,7 +142,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
     { kind: kind('txn'), compares: few(compare), then: few(txnOperation), otherwise: few(txnOperation) },
     { message: text, skipSchema },
   ),
-  fc.record({ kind: kind('watch'), key: text, prefix: fc.boolean(), cursor: nullable(text) }),
+  record({ kind: kind('watch'), key: text, prefix: fc.boolean(), cursor: nullable(text) }, { whole: wholeRequest }),
   fc.record({ kind: kind('receipt'), receipt: text, wait: fc.boolean() }),
   fc.record({ kind: kind('resolve'), ticket: text }),
   record({ kind: kind('leaseGrant'), lease, ttlMs: positive, key: text }, { session: fc.record(sessionSettings) }),
@@ -388,7 +397,7 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
   record({ kind: kind('error'), code: fc.constantFrom(...errorCodes), detail: text }, { ticket: text }),
   record(
     { kind: kind('watch'), events: few(entry), cursor: text },
-    { reset: fc.constantFrom('more' as const, 'last' as const) },
+    { reset: fc.constantFrom('more' as const, 'last' as const), whole: wholeProgress },
   ),
   fc.record({
     kind: kind('regions'),

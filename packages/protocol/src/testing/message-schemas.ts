@@ -60,6 +60,22 @@ const replica = z
   .min(0)
   .max(replicaIdMax)
   .transform((value) => value as ReplicaId);
+const position = z.strictObject({ origin: replica, sequence: uint });
+const dot = z.strictObject({ replica, sequence: uint });
+const causality = z.strictObject({ positions: z.array(position), dots: z.array(dot) });
+const partitionId = z.int().min(0).max(65_535);
+const txnMarks = z.array(z.strictObject({ name: text, partitions: z.array(partitionId) }));
+const wholeRequestSchema = z.strictObject({
+  prefixes: z.array(key),
+  sync: z.boolean(),
+  seen: z.array(causality.extend({ partition: uint })),
+});
+const wholeProgressSchema = z.strictObject({
+  parts: z.array(z.strictObject({ partition: partitionId, txns: txnMarks, inDoubt: z.boolean() })),
+  spans: z.array(z.strictObject({ count: uint, partition: partitionId, txns: txnMarks })),
+  synced: z.array(partitionId),
+  final: z.array(partitionId),
+});
 const decimal = z.string().regex(/^(?:0|-?[1-9][0-9]*)$/);
 const requestId = z.int().min(0).max(0xffff_ffff);
 const outcome = z.enum(['applied', 'refused', 'notApplied', 'undecided']);
@@ -167,7 +183,13 @@ const operation = z.discriminatedUnion('kind', [
     message,
     skipSchema,
   }),
-  z.strictObject({ kind: z.literal('watch'), key, prefix: z.boolean(), cursor: text.nullable() }),
+  z.strictObject({
+    kind: z.literal('watch'),
+    key,
+    prefix: z.boolean(),
+    cursor: text.nullable(),
+    whole: wholeRequestSchema.exactOptional(),
+  }),
   z.strictObject({ kind: z.literal('receipt'), receipt: text, wait: z.boolean() }),
   z.strictObject({ kind: z.literal('resolve'), ticket: text }),
   ...leaseOperationSchemas({ text, key, lease }),
@@ -229,9 +251,6 @@ const operation = z.discriminatedUnion('kind', [
 ]);
 const writeId = z.strictObject({ client, sequence: positive, answeredBelow: positive, retry: z.boolean() });
 
-const position = z.strictObject({ origin: replica, sequence: uint });
-const dot = z.strictObject({ replica, sequence: uint });
-const causality = z.strictObject({ positions: z.array(position), dots: z.array(dot) });
 const after = z.strictObject({
   waitMs: uint.nullable(),
   partitions: z.array(causality.extend({ partition: uint })),
@@ -383,6 +402,7 @@ const answer = z.discriminatedUnion('kind', [
     cursor: text,
     reset: z.enum(['more', 'last']).exactOptional(),
     behind,
+    whole: wholeProgressSchema.exactOptional(),
   }),
   z.strictObject({ kind: z.literal('regions'), regions: z.array(regionStatus) }),
 ]);

@@ -51,6 +51,16 @@ export class CausalityWaits {
     return positions.length + dots.length === 0 && !state.regions.arrivals.holdsBack(key, own.positions);
   }
 
+  /** The positions of `after` whose entries have not all been applied. Null while that cannot be told, as before a split. */
+  unappliedPositions(after: Causality): Causality['positions'] | null {
+    const { regions } = this.#partition.state;
+    const own = this.#forThisPartition(after);
+    if (own === null || regions.isReplacing()) return null;
+    return own.positions.filter(
+      ({ origin, sequence }) => regions.arrivals.appliedUpTo(origin, regions.taken(origin)) < sequence,
+    );
+  }
+
   wait(request: CausalWait): void {
     this.#waiting.push(request);
     if (showsPending(request.operation)) return;

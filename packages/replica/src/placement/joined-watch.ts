@@ -1,4 +1,5 @@
 import type { NodeId, PartitionId } from '@skerry/base';
+import { noProgress, type StatePart, type WholeProgress } from '@skerry/api';
 import { formatCursor, isFromOtherEpoch, parseCursor, withEpoch, type CursorPositions } from '../reads/cursors.ts';
 import { behindAfterMs } from '../reads/leader-contact.ts';
 import { stateBroken, type WatchOperation } from '../reads/feed-watcher.ts';
@@ -29,6 +30,7 @@ interface Source {
   isWaiting: boolean;
   /** The client has received part of this source's state. */
   isStatePartlySent: boolean;
+  hasResponded: boolean;
 }
 
 /** The maximum number of events that may be buffered while the state is sent. Beyond it, the watch starts over. */
@@ -55,12 +57,17 @@ export class JoinedWatch {
   readonly #silentSinceMs: Map<PartitionId, number> = new Map();
   /** Partitions that have been silent for too long, or whose source reports `behind`. */
   readonly #behind: Set<PartitionId> = new Set();
+  /** For a whole watch, the parts of the state so far. */
+  #stateParts: StatePart[] = [];
+  /** False for a plain watch, and once a source has turned out to be a node older than 0.5, which marks no transactions. */
+  #isWhole: boolean;
   /** Incremented to cancel scheduled retries. */
   #generation = 0;
 
   constructor(context: Context, watch: ClientWatch) {
     this.#context = context;
     this.#watch = watch;
+    this.#isWhole = watch.operation.whole !== undefined;
     const { options, slices } = context.turn;
     const { cursor } = watch.operation;
     const known = cursor ? parseCursor(cursor, options.region, slices) : null;
@@ -123,7 +130,7 @@ export class JoinedWatch {
       onAnswer: (answer) => (answer.kind === 'watch' ? this.#onPage(source, answer) : this.#onSourceLost(source)),
       onEnd: () => this.#onSourceLost(source),
     });
-    const source: Source = { partitions, sent, isWaiting: false, isStatePartlySent: false };
+    const source: Source = { partitions, sent, isWaiting: false, isStatePartlySent: false, hasResponded: false };
     this.#sources.add(source);
   }
 
@@ -157,6 +164,12 @@ export class JoinedWatch {
       if (page.behind === true) this.#behind.add(id);
       else this.#behind.delete(id);
     }
+    if (this.#isWhole && !source.hasResponded && page.whole === undefined) {
+      this.#isWhole = false;
+      // The client learns from a state without `whole` that it must not wait for marks.
+      if (this.#unsent.length === 0) return this.#startOver();
+    }
+    source.hasResponded = true;
     if (page.reset !== undefined) return this.#sendsState(source) ? this.#sendState(source, page) : this.#startOver();
     this.#buffered.push({ source, page });
     if (this.#unsent.length > 0) {
@@ -180,20 +193,25 @@ export class JoinedWatch {
       return this.#watch.onOver();
     }
     this.#buffered = [];
+    this.#stateParts = [];
     this.#positions.fill(null);
     this.#unsent = this.#watch.partitions;
     this.#requestState();
   }
 
-  #sendState(source: Source, { events, cursor, reset }: WatchPage): void {
+  #sendState(source: Source, { events, cursor, reset, whole }: WatchPage): void {
     source.isWaiting = source.isStatePartlySent = reset === 'more';
     if (reset === 'last') {
       this.#advance(source, cursor);
+      this.#stateParts.push(...(whole?.parts ?? []));
       this.#unsent = this.#unsent.filter((id) => !source.partitions.includes(id));
     }
     this.#isStatePartlySent = this.#unsent.length > 0;
-    if (this.#isStatePartlySent) return this.#send({ kind: 'watch', events, cursor: '', reset: 'more' });
-    this.#send({ kind: 'watch', events, cursor: this.#cursor(), reset: 'last' });
+    if (this.#isStatePartlySent) return this.#send({ kind: 'watch', events, cursor: '', reset: 'more' }, noProgress);
+    this.#send(
+      { kind: 'watch', events, cursor: this.#cursor(), reset: 'last' },
+      { ...noProgress, parts: this.#stateParts },
+    );
     if (this.#buffered.length > 0) this.#sendChanges();
   }
 
@@ -202,10 +220,13 @@ export class JoinedWatch {
     // Positions advance only now, because a client that resumes from an earlier page must still get these changes.
     for (const { source, page } of buffered) this.#advance(source, page.cursor);
     const more = buffered.some(({ source }) => source.isWaiting) ? { more: true as const } : {};
-    this.#send({ kind: 'watch', events: buffered.flatMap(({ page }) => page.events), cursor: this.#cursor(), ...more });
+    const pages = buffered.map(({ page }) => page);
+    const events = pages.flatMap((page) => page.events);
+    this.#send({ kind: 'watch', events, cursor: this.#cursor(), ...more }, joinProgress(pages));
   }
 
-  #send(page: WatchPage): void {
+  #send(plain: WatchPage, whole: WholeProgress): void {
+    const page = this.#isWhole ? { ...plain, whole } : plain;
     const marked: WatchPage = this.#behind.size > 0 ? { ...page, behind: true } : page;
     this.#context.turn.answer(this.#watch.handle, marked);
   }
@@ -233,4 +254,14 @@ export class JoinedWatch {
   #cursor(): string {
     return withEpoch(this.#cursorWithoutEpoch(), this.#context.turn);
   }
+}
+
+function joinProgress(pages: readonly WatchPage[]): WholeProgress {
+  const all = pages.map(({ whole }) => whole ?? noProgress);
+  return {
+    parts: [],
+    spans: all.flatMap(({ spans }) => spans),
+    synced: all.flatMap(({ synced }) => synced),
+    final: all.flatMap(({ final }) => final),
+  };
 }

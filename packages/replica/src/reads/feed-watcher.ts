@@ -1,5 +1,13 @@
 import type { PartitionId } from '@skerry/base';
-import type { Answer, ControlOperation, WatchEvent } from '@skerry/api';
+import {
+  noProgress,
+  type Answer,
+  type ControlOperation,
+  type WatchEvent,
+  type WatchSpan,
+  type WholeProgress,
+  type WholeRequest,
+} from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
@@ -7,10 +15,12 @@ import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import type { CursorPositions, CursorFormatter } from './cursors.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
+import type { TxnMarks } from './txn-marks.ts';
 import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-events.ts';
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
-import { sharedEvents, Watcher, type EntryChanges, type ChangesOrigin, type WatchHost } from './watcher.ts';
+import { sharedEvents, Watcher, type EntryChanges, type WatchHost } from './watcher.ts';
+import { PartitionProgress } from './whole-progress.ts';
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
@@ -30,6 +40,9 @@ export interface FeedHost extends WatchHost {
   readonly overwritten: OverwrittenValues;
   /** The watchers that are sending the current state. They add and remove themselves. */
   readonly sendingState: Set<FeedWatcher>;
+  readonly txnMarks: TxnMarks;
+  /** Has the watcher send a page even without events. */
+  report(watcher: FeedWatcher): void;
 }
 
 interface FeedStart extends WatchTarget {
@@ -47,6 +60,9 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   readonly key: string;
   readonly prefix: boolean;
   readonly within: Narrowed['within'];
+  readonly whole: WholeRequest | undefined;
+  /** Null unless this is a whole watch. */
+  progress: PartitionProgress | null = null;
   /**
    * The partitions that the watcher covers as a source of a `JoinedWatch`, or null for a client's watch of all
    * partitions.
@@ -64,13 +80,15 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
    * both, so the watcher waits.
    */
   #awaitsSplit = false;
+  #hasSentPage = false;
 
-  constructor(host: FeedHost, handle: RequestHandle, { key, prefix, within, scope, positions }: FeedStart) {
+  constructor(host: FeedHost, handle: RequestHandle, { key, prefix, within, whole, scope, positions }: FeedStart) {
     super(handle);
     this.#host = host;
     this.key = key;
     this.prefix = prefix;
     this.within = within;
+    this.whole = whole;
     this.scope = scope;
     this.#positions = positions;
     // A watcher that is up to date queues live changes immediately, however long its first page has to wait.
@@ -94,8 +112,16 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     return this.#isInScope(partition) && (this.prefix || partition.turn.slices.partitionOf(this.key) === partition.id);
   }
 
-  accepts({ partition, index }: ChangesOrigin): boolean {
+  accepts({ origin: { partition, index }, events }: EntryChanges<PendingEvent>): boolean {
+    if (events.length === 0 && !this.#sendsSpans) return false;
     return this.scope?.has(partition) !== false && this.isLive && index > (this.#positions[partition] as number);
+  }
+
+  startProgress(): void {
+    const { key, prefix, within, whole } = this;
+    if (whole === undefined) return;
+    const host = { isOpen: () => this.isOpen, onProgress: () => this.#host.report(this) };
+    this.progress = new PartitionProgress({ key, prefix, within, whole }, this.#sources(), host);
   }
 
   nextPage(room: PageRoom): WatchPage | null {
@@ -180,6 +206,27 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       if (this.#isInScope(one)) positions[one.id] = Math.max(positions[one.id] as number, one.state.applied);
   }
 
+  get #sendsSpans(): boolean {
+    return this.whole !== undefined && this.prefix && this.#host.turn.slices.count > 1;
+  }
+
+  /** Adds the field `whole`, if this is a whole watch and there is something to report. */
+  #withProgress(page: WatchPage, spans: readonly WatchSpan[] = []): WatchPage {
+    if (this.progress === null) return page;
+    const whole: WholeProgress = {
+      ...noProgress,
+      spans,
+      ...(this.isLive && page.reset === undefined && this.progress.take()),
+    };
+    const isDue = !this.#hasSentPage || spans.length + whole.synced.length + whole.final.length > 0;
+    this.#hasSentPage = true;
+    if (page.reset !== 'last') return isDue ? { ...page, whole } : page;
+    const parts = this.#sources().map((one) =>
+      this.#host.txnMarks.statePart(one, this, this.#positions[one.id] as number),
+    );
+    return { ...page, whole: { ...whole, parts } };
+  }
+
   #page(events: readonly WatchEvent[], reset?: 'more' | 'last'): WatchPage {
     if (reset === undefined && !this.isReplaying) this.advanceToApplied();
     const { cursor } = this;
@@ -189,11 +236,16 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
 
   #livePage(room: PageRoom): WatchPage | null {
     // Watchers whose only queued item is the same unfiltered entry share one page.
-    const liveChanges = this.queued.length === 1 && this.within === undefined ? this.queued[0] : undefined;
+    const isShared =
+      this.queued.length === 1 &&
+      this.within === undefined &&
+      !this.#sendsSpans &&
+      !(this.isReportDue && this.progress !== null);
+    const liveChanges = isShared ? this.queued[0] : undefined;
     const last = this.#host.lastLivePage;
     if (last === null || last.news !== liveChanges) {
       const page = this.#buildLivePage(room);
-      if (liveChanges?.pages != null && page !== null && page.reset === undefined)
+      if (liveChanges?.pages != null && page !== null && page.reset === undefined && page.whole === undefined)
         this.#host.lastLivePage = { news: liveChanges, page };
       return page;
     }
@@ -206,15 +258,22 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   #buildLivePage(room: PageRoom): WatchPage | null {
     const batch = new EventBatch();
     const liveChanges = this.takeQueued();
-    for (const { events } of liveChanges)
+    const { partitions, txnMarks } = this.#host;
+    for (const { origin, events } of liveChanges) {
       for (const event of events) {
         if (!isWithin(event.change.key, this)) continue;
         if (event.isPurged) return this.#statePage(this.beginReset(), room);
         batch.add(event);
       }
-    const page = this.#page(sharedEvents(batch.events, liveChanges));
+      if (!this.#sendsSpans) continue;
+      const partition = partitions[origin.partition] as Partition;
+      if (!txnMarks.covers(partition, origin.index)) return this.#statePage(this.beginReset(), room);
+      batch.endSpan(partition.id, txnMarks.between(partition, this, [origin.index, origin.index]).get(origin.index));
+    }
+    const page = this.#withProgress(this.#page(sharedEvents(batch.events, liveChanges)), batch.spans);
     // An empty page would reveal that a hidden key has changed.
-    return this.within !== undefined && page.events.length === 0 && !this.isReportDue ? null : page;
+    const isEmpty = page.events.length === 0 && page.whole === undefined && !this.isReportDue;
+    return (this.within !== undefined || this.#sendsSpans) && isEmpty ? null : page;
   }
 
   #statePage(state: WatchState, room: PageRoom): WatchPage | null {
@@ -223,18 +282,21 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       this.#host.end(this, stateBroken);
       return null;
     }
-    if (!state.isDone) return this.#page(events, 'more');
+    if (!state.isDone) return this.#withProgress(this.#page(events, 'more'));
     this.#host.sendingState.delete(this);
     this.state = null;
     this.#positions = state.positions;
     this.isReplaying = this.#sources().some(({ id, state: { applied } }) => state.positions[id] !== applied);
-    return this.#page(events, 'last');
+    // Progress that came during the state needs a page of its own.
+    this.isReplaying ||= this.progress?.isDue === true;
+    return this.#withProgress(this.#page(events, 'last'));
   }
 
   /** The next page of the changes that the watcher missed, each in order. */
   #replayPage(fullRoom: PageRoom): WatchPage | null {
     const batch = new EventBatch();
     const room = { ...fullRoom };
+    const { txnMarks } = this.#host;
     for (const partition of this.#sources()) {
       const position = this.#positions[partition.id] as number;
       const ranges = feedRanges(this.#host.partitions, partition, position + 1);
@@ -242,8 +304,23 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
       if (position >= partition.state.applied) continue;
       const name = JSON.stringify(['feed', partition.id, this.key, this.prefix, this.within]);
       const quiet = this.#host.cache.getOrCreate(name, quietSpansBytes, () => new QuietSpans());
+      // The marks from before a split name the partitions of that time.
+      if (this.#sendsSpans && ranges.length > 1) return this.#statePage(this.beginReset(), fullRoom);
+      const marks = this.#sendsSpans
+        ? txnMarks.between(partition, this, [position + 1, partition.state.applied])
+        : null;
+      /** Adds the marks of the entries before `index`, which changed no watched key. */
+      const addEmptySpans = (index: number): void => {
+        for (const [at, txns] of marks ?? []) {
+          if (at >= index) return;
+          batch.endSpan(partition.id, txns);
+          marks?.delete(at);
+        }
+      };
       for (const { index, changes } of readFeed(partition, ranges, { target: this, quiet })) {
-        if (!hasRoom(room)) return this.#page(batch.events);
+        if (!hasRoom(room)) return this.#withProgress(this.#page(batch.events), batch.spans);
+        if (marks !== null && !txnMarks.covers(partition, index)) return this.#statePage(this.beginReset(), fullRoom);
+        addEmptySpans(index);
         for (const change of changes) {
           // A purge from before a split is recorded in the partition that had the key then.
           if (ranges.some(({ source }) => source.state.values.history.isPurged(change)))
@@ -252,12 +329,15 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
           room.events--;
           room.bytes -= event === null ? 0 : eventBytes(event);
         }
+        if (marks !== null) batch.endSpan(partition.id, marks.get(index));
+        marks?.delete(index);
         this.#positions[partition.id] = index;
       }
+      addEmptySpans(Number.POSITIVE_INFINITY);
       this.#positions[partition.id] = Math.max(position, partition.state.applied);
     }
     this.isReplaying = false;
-    return this.#page(batch.events);
+    return this.#withProgress(this.#page(batch.events), batch.spans);
   }
 
   #sources(): readonly Partition[] {

@@ -18,7 +18,7 @@ import { errorAnswer } from '../writes/answers.ts';
 import { historyDisabled } from './history-queries.ts';
 import { isWithin } from './narrowed.ts';
 import type { PageRoom } from './watch-state.ts';
-import { sharedEvents, Watcher, type EntryChanges, type ChangesOrigin, type WatchHost } from './watcher.ts';
+import { sharedEvents, Watcher, type EntryChanges, type WatchHost } from './watcher.ts';
 
 /** A page of live changes is larger than a replayed page, so that a watcher keeps up with the writes of a busy turn. */
 const livePageBytes = 1_024 * 1_024;
@@ -61,7 +61,7 @@ export class RevisionWatcher extends Watcher<RevisionEvent> {
     return id === 0;
   }
 
-  accepts({ revisionBefore }: ChangesOrigin): boolean {
+  accepts({ origin: { revisionBefore } }: EntryChanges<RevisionEvent>): boolean {
     this.#advanceTo(revisionBefore);
     return !this.isReplaying;
   }

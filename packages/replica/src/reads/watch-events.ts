@@ -1,14 +1,19 @@
-import { contentBytes, type WatchEvent } from '@skerry/api';
+import { contentBytes, type TxnMark, type WatchEvent, type WatchSpan, type WholeRequest } from '@skerry/api';
 import { compareStamps, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import type { Change } from '../state/values/feed.ts';
 import { entryFieldsOf, viewOf } from '../state/values/view.ts';
-import type { Narrowed } from './narrowed.ts';
+import { isWithin, type Narrowed } from './narrowed.ts';
 
 /** The keys that a watch covers. */
 export interface WatchTarget extends Narrowed {
   readonly key: string;
   readonly prefix: boolean;
+  readonly whole?: WholeRequest | undefined;
+}
+
+export function isWatched(key: string, target: WatchTarget): boolean {
+  return (target.prefix ? key.startsWith(target.key) : key === target.key) && isWithin(key, target);
 }
 
 /** The size that an event counts for in addition to its key and value. */
@@ -24,6 +29,13 @@ export function eventOf(key: string, value: Value | null): WatchEvent | null {
   return value === null || view === null
     ? null
     : { key, version: stampToText(valueStamp(value)), ...entryFieldsOf(view) };
+}
+
+/** The event of a key in a watch's state. The state of a whole watch includes tombstones. */
+export function stateEventOf(key: string, value: Value | null, { whole }: WatchTarget): WatchEvent | null {
+  const event = eventOf(key, value);
+  if (event !== null || value === null || whole === undefined) return event;
+  return { key, value: null, version: stampToText(valueStamp(value)) };
 }
 
 /** A partition's records and feed can still contain keys that a split has moved to another partition. */
@@ -69,6 +81,8 @@ export class PendingEvent {
 /** The events of one response. */
 export class EventBatch {
   readonly events: WatchEvent[] = [];
+  readonly spans: WatchSpan[] = [];
+  #spannedCount = 0;
   /** Keys whose last event has the current value of a merging type. A merge can change that value without changing its version. */
   #keysWithCurrentValue: Set<string> | null = null;
 
@@ -81,5 +95,12 @@ export class EventBatch {
     else this.#keysWithCurrentValue?.delete(key);
     this.events.push(event);
     return event;
+  }
+
+  /** Ends the events of one log entry, which applied its partition's part of `txns`. */
+  endSpan(partition: number, txns: readonly TxnMark[] = []): void {
+    const count = this.events.length - this.#spannedCount;
+    if (count > 0 || txns.length > 0) this.spans.push({ count, partition, txns });
+    this.#spannedCount = this.events.length;
   }
 }

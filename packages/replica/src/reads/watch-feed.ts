@@ -3,8 +3,7 @@ import type { Partition } from '../partition.ts';
 import { decodeChanges, resolveChange, type Change } from '../state/values/feed.ts';
 import type { QuietSpans } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
-import { isWithin } from './narrowed.ts';
-import { belongsTo, type WatchTarget } from './watch-events.ts';
+import { belongsTo, isWatched, type WatchTarget } from './watch-events.ts';
 
 /** The log entries `first` to `last`, whose changes are in the feed of `source`. */
 export interface FeedRange {
@@ -46,14 +45,12 @@ export function* readFeed(
   ranges: readonly FeedRange[],
   { target, quiet }: { readonly target: WatchTarget; readonly quiet: QuietSpans },
 ): Iterable<{ readonly index: number; readonly changes: readonly Change[] }> {
-  const isWatched = ({ key }: { readonly key: string }): boolean =>
-    (target.prefix ? key.startsWith(target.key) : key === target.key) &&
-    isWithin(key, target) &&
-    belongsTo(partition, key);
+  const isIncluded = ({ key }: { readonly key: string }): boolean =>
+    isWatched(key, target) && belongsTo(partition, key);
   for (const range of ranges) {
     let quietAfter = range.first - 1;
     for (const { index, bytes } of recordsIn(range, quiet)) {
-      const changes = decodeChanges(bytes).filter(isWatched);
+      const changes = decodeChanges(bytes).filter(isIncluded);
       if (changes.length === 0) continue;
       quiet.add(quietAfter, index - 1);
       quietAfter = index;

@@ -5,10 +5,11 @@ import type { Partition } from '../partition.ts';
 import { userRange } from '../state/stored.ts';
 import type { ScannedRecord } from '../state/values/deleted-ranges.ts';
 import type { AppliedChange } from '../state/values/feed.ts';
+import { decodeKeyRecord } from '../state/values/key-record.ts';
 import type { CursorPositions } from './cursors.ts';
 import { isWithin } from './narrowed.ts';
 import type { ReadCache } from './read-cache.ts';
-import { belongsTo, eventBytes, eventOf, eventOverheadBytes, type WatchTarget } from './watch-events.ts';
+import { belongsTo, eventBytes, eventOf, eventOverheadBytes, stateEventOf, type WatchTarget } from './watch-events.ts';
 
 /** The remaining capacity of a page. */
 export interface PageRoom {
@@ -111,9 +112,18 @@ export class WatchState {
   nextPage(room: PageRoom, cache: ReadCache): readonly WatchEvent[] | null {
     if (this.#overwritten.size > 0) return this.#readPage({ ...room });
     // The rest of the state is current, so the page is the same for all watches at this position.
-    const { key, prefix, within } = this.#target;
+    const { key, prefix, within, whole } = this.#target;
     const unsent = this.#unsent.map(({ id }) => id);
-    const name = JSON.stringify(['state', key, prefix, within, unsent, this.#after, room.events, room.bytes]);
+    const name = JSON.stringify([
+      whole === undefined ? 'state' : 'whole state',
+      key,
+      prefix,
+      within,
+      unsent,
+      this.#after,
+      room.events,
+      room.bytes,
+    ]);
     const known = cache.find<StatePage>(name);
     if (known !== undefined) return this.#advancePast(known);
     const reservation = cache.reserve<StatePage>(name, { key, prefix });
@@ -156,19 +166,19 @@ export class WatchState {
   /** Yields the rest of the partition. A key counts as sent only when the caller requests the next one. */
   *#read(partition: Partition): Iterable<Pick<Overwritten, 'event' | 'stamp' | 'bytes'>> {
     const { state } = partition;
-    const { key: watched, prefix, within = [watched] } = this.#target;
+    const { key: watched, prefix } = this.#target;
     if (!prefix) {
       if (belongsTo(partition, watched))
-        yield { event: eventOf(watched, state.read(watched)?.value ?? null), bytes: 0 };
+        yield { event: stateEventOf(watched, state.read(watched)?.value ?? null, this.#target), bytes: 0 };
       return;
     }
     if (this.#after !== null) {
-      for (const record of recordsAfter(partition, within, this.#after)) {
+      for (const record of recordsAfter(partition, this.#target, this.#after)) {
         const key = record.key.slice(state.keys.userFrom.length);
         if (!belongsTo(partition, key)) continue;
         yield (
           this.#overwritten.get(key) ?? {
-            event: eventOf(key, record.decode()),
+            event: stateEventOf(key, record.decode(), this.#target),
             bytes: record.key.length + record.value.length,
           }
         );
@@ -193,10 +203,18 @@ export class WatchState {
   }
 }
 
-function* recordsAfter({ state }: Partition, prefixes: readonly string[], after: string): Iterable<ScannedRecord> {
-  for (const prefix of prefixes) {
+function* recordsAfter(
+  { state }: Partition,
+  { key, within = [key], whole }: WatchTarget,
+  after: string,
+): Iterable<Omit<ScannedRecord, 'record'>> {
+  for (const prefix of within) {
     const range = userRange(state.keys, prefix, after);
-    if (compareText(range.from, range.to) < 0) yield* state.visibleRecords(range);
+    if (compareText(range.from, range.to) >= 0) continue;
+    if (whole === undefined) yield* state.visibleRecords(range);
+    else
+      for (const record of state.keyRecords(range))
+        yield { ...record, decode: () => decodeKeyRecord(record.value).value };
   }
 }
 

@@ -8,6 +8,7 @@ import type { PageRoom } from './watch-state.ts';
 
 /** One log entry's changes to a key, prefix or interval. All of its watchers share this object, and there can be thousands. */
 export interface EntryChanges<Event> {
+  readonly origin: ChangesOrigin;
   readonly events: Event[];
   bytes: number;
   /**
@@ -113,7 +114,7 @@ export abstract class Watcher<Event> {
   abstract isSource(partition: Partition): boolean;
 
   /** True if the watcher queues the changes of this entry. */
-  abstract accepts(origin: ChangesOrigin): boolean;
+  abstract accepts(changes: EntryChanges<Event>): boolean;
 
   /** null: there is nothing to send yet, or the watch has ended. */
   abstract nextPage(room: PageRoom): Page | null;

@@ -3,15 +3,18 @@ import type { Answer, ChangesOperation } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { eventSize, latestEvents, type RevisionEvent } from '../state/history/replay.ts';
 import type { AppliedBatch } from '../state/state-machine.ts';
+import { writesOf } from '../state/transactions/cross-partition-txn.ts';
 import type { RequestHandle } from '../turn/replica-api.ts';
 import type { Turn } from '../turn/turn.ts';
 import { errorAnswer } from '../writes/answers.ts';
 import { CursorFormatter, isFromOtherEpoch, parseCursor, type CursorPositions } from './cursors.ts';
 import { FeedWatcher, type FeedHost, type WatchOperation } from './feed-watcher.ts';
 import { LeaderContact } from './leader-contact.ts';
+import { narrowedTo } from './narrowed.ts';
 import type { ReadCache } from './read-cache.ts';
 import { RevisionWatcher } from './revision-watcher.ts';
 import { singlePartitionRequired } from './revisions.ts';
+import { TxnMarks } from './txn-marks.ts';
 import { belongsTo, eventOverheadBytes, PendingEvent } from './watch-events.ts';
 import { WatchIndex } from './watch-index.ts';
 import { OverwrittenValues } from './watch-state.ts';
@@ -66,6 +69,8 @@ export class Watches {
   /** Watchers that queued changes while they waited for their client. */
   readonly #backedUp: Set<Watcher<unknown>> = new Set();
   readonly #periodic: Set<RevisionWatcher> = new Set();
+  /** Whole watchers whose client has seen positions that this node may lack. */
+  readonly #awaitingFinal: Set<FeedWatcher> = new Set();
   readonly #contact: LeaderContact = new LeaderContact((partition) => {
     for (const watcher of this.#byHandle.values()) if (watcher.isSource(partition)) this.#forcePage(watcher);
   });
@@ -85,6 +90,8 @@ export class Watches {
       cache,
       cursors: new CursorFormatter(turn),
       lastLivePage: null,
+      txnMarks: new TxnMarks(),
+      report: (watcher) => this.#forcePage(watcher),
       overwritten: new OverwrittenValues(),
       sendingState: new Set(),
       replaying: new Set(),
@@ -105,18 +112,22 @@ export class Watches {
   /** Returns false if the cursor is invalid. */
   start(
     handle: RequestHandle,
-    { key, prefix, within, cursor }: Omit<WatchOperation, 'kind'>,
+    operation: Omit<WatchOperation, 'kind'>,
     scope: ReadonlySet<PartitionId> | null = null,
   ): boolean {
     const { options, slices } = this.#turn;
+    const { key, prefix, whole, cursor } = operation;
+    const within = narrowedTo(whole?.prefixes ?? [], operation);
     const positions =
       cursor === null || cursor === '' ? this.#appliedPositions() : parseCursor(cursor, options.region, slices);
     if (positions === null) return false;
-    const watcher = new FeedWatcher(this.#host, handle, { key, prefix, within, scope, positions });
+    const watcher = new FeedWatcher(this.#host, handle, { key, prefix, within, whole, scope, positions });
     if (cursor === '' || (scope === null && isFromOtherEpoch(cursor, this.#turn))) watcher.beginReset();
     else if (cursor !== null) watcher.verifyCursor();
     this.#byHandle.set(handle, watcher);
     this.#feedWatchers.add(watcher, watcher);
+    if (whole !== undefined && whole.seen.length > 0) this.#awaitingFinal.add(watcher);
+    watcher.startProgress();
     this.#wake(watcher);
     return true;
   }
@@ -145,6 +156,7 @@ export class Watches {
     } else {
       this.#feedWatchers.delete(watcher, watcher);
       this.#host.sendingState.delete(watcher);
+      this.#awaitingFinal.delete(watcher);
       watcher.state?.close();
     }
   }
@@ -171,17 +183,23 @@ export class Watches {
     partition: PartitionId | null,
   ): { readonly handle: RequestHandle; readonly operation: WatchOperation }[] {
     const { slices } = this.#turn;
+    if (partition !== null) this.#host.txnMarks.forget(partition);
     if ((partition ?? 0) === 0)
       for (const watcher of this.#revisionWatchers.all)
         this.#end(watcher, partition === 0 ? replicaGone : singlePartitionRequired);
     return [...this.#feedWatchers.all].flatMap((watcher) => {
-      const { handle, key, prefix, within, scope } = watcher;
+      const { handle, key, prefix, within, whole, scope } = watcher;
       if (partition !== null && (scope?.has(partition) === false || (!prefix && slices.partitionOf(key) !== partition)))
         return [];
       if (watcher.endIfStateIsPartial()) return [];
       this.stop(handle);
       // The feed still has the watcher's queued changes.
-      return [{ handle, operation: { kind: 'watch' as const, key, prefix, within, cursor: watcher.cursor } }];
+      return [
+        {
+          handle,
+          operation: { kind: 'watch' as const, key, prefix, within, ...(whole && { whole }), cursor: watcher.cursor },
+        },
+      ];
     });
   }
 
@@ -202,6 +220,7 @@ export class Watches {
     if (monoMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = monoMs;
     for (const partition of this.#partitions) this.#contact.check(partition);
+    for (const { progress } of this.#awaitingFinal) progress?.tick();
     for (const { handle, sentMs, operation } of this.#periodic)
       if (monoMs - sentMs >= (operation.progressEveryMs as number)) this.requestProgress(handle);
     for (const watcher of this.#backedUp) {
@@ -212,6 +231,7 @@ export class Watches {
   }
 
   onApplied(partition: Partition, batch: AppliedBatch): void {
+    this.#host.txnMarks.onApplied(partition, batch);
     if (this.#feedWatchers.all.size > 0) this.#offerFeed(partition, batch);
     if (this.#revisionWatchers.all.size > 0 && partition.id === 0) this.#offerRevisions(partition, batch);
   }
@@ -221,6 +241,7 @@ export class Watches {
    * skipped.
    */
   onSnapshotInstalled(partition: Partition): void {
+    this.#host.txnMarks.forget(partition.id);
     for (const watcher of this.#feedWatchers.all) watcher.onSnapshotInstalled(partition);
     if (partition.id === 0) this.#restartRevisions(partition);
   }
@@ -242,13 +263,19 @@ export class Watches {
 
   #offerFeed(partition: Partition, batch: AppliedBatch): void {
     const byGroup: ChangesByGroup<PendingEvent> = new Map();
+    const origin = { partition: partition.id, index: batch.index, revisionBefore: 0 };
     for (const change of batch.changes) {
       const groups = this.#feedWatchers.matching(change.key);
       if (groups.length === 0 || !belongsTo(partition, change.key)) continue;
       const bytes = eventOverheadBytes + change.key.length + (change.value?.length ?? 0);
-      addChange(byGroup, groups, { event: new PendingEvent(partition, change), bytes });
+      addChange(byGroup, groups, { origin, event: new PendingEvent(partition, change), bytes });
     }
-    this.#offer(byGroup, { partition: partition.id, index: batch.index, revisionBefore: 0 });
+    // A whole watcher must also learn of a transaction's part that changed nothing, such as a delete of a missing key.
+    for (const { txn, branch } of batch.txnParts)
+      for (const write of writesOf(txn, branch))
+        if (write.partition === partition.id)
+          for (const watchers of this.#feedWatchers.matching(write.key)) changesOf(byGroup, watchers, origin);
+    this.#offer(byGroup);
     if (this.#host.sendingState.size > 0) this.#retainOverwritten(partition, batch);
     if (batch.index % progressEveryEntries !== 0) return;
     for (const watcher of this.#feedWatchers.all)
@@ -259,9 +286,10 @@ export class Watches {
     const mark = markOf(partition);
     if (mark.discontinuities !== this.#mark.discontinuities) return this.#restartRevisions(partition);
     const byGroup: ChangesByGroup<RevisionEvent> = new Map();
+    const origin = { partition: partition.id, index, revisionBefore: this.#mark.revision };
     for (const event of latestEvents(partition.state, (key) => this.#revisionWatchers.matching(key).length > 0))
-      addChange(byGroup, this.#revisionWatchers.matching(event.change.key), { event, bytes: eventSize(event) });
-    this.#offer(byGroup, { partition: partition.id, index, revisionBefore: this.#mark.revision });
+      addChange(byGroup, this.#revisionWatchers.matching(event.change.key), { origin, event, bytes: eventSize(event) });
+    this.#offer(byGroup);
     this.#mark = mark;
   }
 
@@ -273,10 +301,10 @@ export class Watches {
     this.#mark = markOf(partition);
   }
 
-  #offer<Event>(byGroup: ChangesByGroup<Event>, origin: ChangesOrigin): void {
+  #offer<Event>(byGroup: ChangesByGroup<Event>): void {
     for (const [watchers, liveChanges] of byGroup) {
       for (const watcher of watchers) {
-        if (!watcher.accepts(origin)) continue;
+        if (!watcher.accepts(liveChanges)) continue;
         (watcher.isWaiting ? this.#backedUp : this.#sendQueue).add(watcher);
         watcher.queued.push(liveChanges);
         watcher.queuedBytes += liveChanges.bytes;
@@ -345,15 +373,24 @@ export class Watches {
 function addChange<Event>(
   byGroup: ChangesByGroup<Event>,
   groups: readonly ReadonlySet<Watcher<Event>>[],
-  { event, bytes }: { readonly event: Event; readonly bytes: number },
+  { origin, event, bytes }: { readonly origin: ChangesOrigin; readonly event: Event; readonly bytes: number },
 ): void {
   for (const watchers of groups) {
-    let liveChanges = byGroup.get(watchers);
-    if (liveChanges === undefined)
-      byGroup.set(watchers, (liveChanges = { events: [], bytes: 0, pages: watchers.size > 1 ? [] : null }));
+    const liveChanges = changesOf(byGroup, watchers, origin);
     liveChanges.events.push(event);
     liveChanges.bytes += bytes;
   }
+}
+
+function changesOf<Event>(
+  byGroup: ChangesByGroup<Event>,
+  watchers: ReadonlySet<Watcher<Event>>,
+  origin: ChangesOrigin,
+): EntryChanges<Event> {
+  let liveChanges = byGroup.get(watchers);
+  if (liveChanges === undefined)
+    byGroup.set(watchers, (liveChanges = { origin, events: [], bytes: 0, pages: watchers.size > 1 ? [] : null }));
+  return liveChanges;
 }
 
 function pageBytes({ events }: Page): number {

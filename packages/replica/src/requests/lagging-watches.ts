@@ -66,7 +66,8 @@ export class LaggingWatches {
       if (answer.kind !== 'watch') this.#all.delete(handle);
       else {
         if (answer.reset !== undefined) lagging.state = answer.reset === 'last' ? 'complete' : 'partial';
-        lagging.lastPage = answer;
+        const { whole: _, ...repeatable } = answer;
+        lagging.lastPage = repeatable;
         one.answer = { ...answer, behind: true };
       }
     }

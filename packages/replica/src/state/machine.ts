@@ -16,7 +16,7 @@ import type { Regions } from './regions/regions.ts';
 import type { Fields } from './record.ts';
 import type { CommandResult, TxnResult } from './result.ts';
 import type { Session, Sessions } from './sessions.ts';
-import type { TxnAttemptName } from './transactions/cross-partition-txn.ts';
+import type { CrossPartitionTxn, TxnAttemptName } from './transactions/cross-partition-txn.ts';
 import type { CrossPartitionState } from './transactions/cross-partition-state.ts';
 import type { Values } from './values/values.ts';
 
@@ -27,6 +27,8 @@ export interface EntryOutcome {
   readonly settled: { readonly dot: Dot; readonly key: string }[];
   /** The cross-partition transactions that are known to have ended, and whose home is another partition. */
   readonly ended: TxnAttemptName[];
+  /** The cross-partition transactions whose part this entry applied. */
+  readonly txnParts: { readonly txn: CrossPartitionTxn; readonly branch: 'then' | 'otherwise' }[];
   membersChanged: boolean;
   regionsChanged: boolean;
   /** Conflicts that a full ledger dropped before their retention ended. */

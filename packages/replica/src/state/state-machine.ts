@@ -360,5 +360,13 @@ function withResultKey(result: CommandResult, command: ClientCommand): CommandRe
 }
 
 function emptyOutcome(): EntryOutcome {
-  return { results: [], settled: [], ended: [], membersChanged: false, regionsChanged: false, conflictsDropped: 0 };
+  return {
+    results: [],
+    settled: [],
+    ended: [],
+    txnParts: [],
+    membersChanged: false,
+    regionsChanged: false,
+    conflictsDropped: 0,
+  };
 }

@@ -25,6 +25,7 @@ import {
   type Operation,
   type TxnOperation,
   type ValueChange,
+  wholePrefixesMax,
 } from '@skerry/api';
 import { isVersion } from '../state/transactions/txn-layout.ts';
 
@@ -90,6 +91,8 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
     case 'changes':
       return refusalOfHistory(operation, limits);
     case 'watch':
+      if (operation.whole !== undefined && !arePartsOf(operation, operation.whole.prefixes))
+        return { code: 'BAD_REQUEST', detail: `a watch takes at most ${wholePrefixesMax} prefixes, all under its own` };
       if (operation.prefix)
         return isWellFormed(operation.key)
           ? null
@@ -240,4 +243,13 @@ function fieldsOf(change: ValueChange): readonly (readonly [string, keyof FieldK
   const wanted = 'action' in change ? `${change.type}.${change.action}` : change.type;
   const found = changeFields.find(([name]) => name === wanted);
   return Object.entries(found?.[1] ?? {});
+}
+
+function arePartsOf(
+  { key, prefix }: { readonly key: string; readonly prefix: boolean },
+  parts: readonly string[],
+): boolean {
+  return (
+    parts.length <= wholePrefixesMax && parts.every((part) => prefix && part.startsWith(key) && isWellFormed(part))
+  );
 }

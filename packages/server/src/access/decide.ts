@@ -237,9 +237,24 @@ const filterWatch: ResponseFilter = (answer, rights) => {
   if (answer.kind !== 'watch') return answer;
   const events = filterList(answer.events, ({ key }) => rights.may('watch', key));
   if (events === answer.events) return answer;
+  if (answer.whole !== undefined) {
+    let at = 0;
+    const spans = answer.whole.spans.map((span) => {
+      const visible = answer.events.slice(at, (at += span.count)).filter(({ key }) => rights.may('watch', key));
+      return { ...span, count: visible.length };
+    });
+    const whole = { ...answer.whole, spans: spans.filter(({ count, txns }) => count > 0 || txns.length > 0) };
+    if (
+      whole.spans.length + whole.synced.length + whole.final.length > 0 ||
+      answer.reset !== undefined ||
+      answer.more === true
+    )
+      return { ...answer, events, whole };
+  }
   // Send even an empty page if the next page of a state or backlog waits for it, or if it reports `behind`.
   const isNeeded = events.length > 0 || answer.reset !== undefined || answer.more === true || answer.behind === true;
-  return isNeeded ? { ...answer, events } : null;
+  if (!isNeeded) return null;
+  return { ...answer, events, ...(answer.whole && { whole: { ...answer.whole, spans: [] } }) };
 };
 
 const filterReadable: ResponseFilter = (answer, rights) => {

@@ -2,8 +2,10 @@ import { compareText } from '@skerry/base';
 import {
   deliveryPrefix,
   isEmptyInterval,
+  isSystemKey,
   prefixEnd,
   recordKinds,
+  systemPrefix,
   recordsUnder,
   type KeyInterval,
 } from '@skerry/protocol';
@@ -24,12 +26,7 @@ export interface AccessRule {
   readonly allow: readonly AccessAction[];
 }
 
-/** The prefix of the system keys. Clients can use only the delivery records among them. */
-export const systemPrefix = '\u0000skerry/';
-
-export function isSystemKey(key: string): boolean {
-  return key.startsWith(systemPrefix);
-}
+export { isSystemKey, systemPrefix };
 
 /** The union of a caller's rules. Rules only allow; there are no deny rules. */
 export class Rights {

@@ -333,6 +333,7 @@ function applyBranch(machine: Machine, { txn, votes }: Preparation, end: Ending)
   const vote = votes.find((one) => one.partition === machine.partition);
   if (end === 'neither' || vote === undefined) return;
   machine.values.history.note = txn.id.note ?? null;
+  machine.outcome.txnParts.push({ txn, branch: end });
   const lastWrites: Map<string, Exclude<TxnOperation, { kind: 'get' }> | ReleaseHeldWrite> = new Map();
   for (const operation of partOf(txn, machine.partition)[end])
     if (operation.kind !== 'get') lastWrites.set(operation.key, operation);

@@ -1,3 +1,4 @@
+import { systemPrefix } from '@skerry/api';
 import { prefixEnd, type SessionInfo, type SessionSettings } from '@skerry/api';
 import { ByteReader, ByteWriter, compareText } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
@@ -13,7 +14,6 @@ import { LockDelays } from './lock-delays.ts';
 export const internalLeasePrefix = '~';
 
 /** The prefix of Skerry's own keys. */
-const systemPrefix = '\u0000skerry/';
 
 /** A lease with fewer keys ends in one step, so its keys are not cached. */
 const cachedKeysMin = 64;

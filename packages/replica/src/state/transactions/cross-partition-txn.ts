@@ -195,6 +195,16 @@ export function writeSetOf(
   return written.size < 2 ? undefined : { name: attemptKey(txn), writes: [...writes.values()] };
 }
 
+/** The keys that a branch writes, each with its partition. */
+export type TxnWrites = readonly { readonly key: string; readonly partition: PartitionId }[];
+
+export function writesOf(txn: CrossPartitionTxn, branch: 'then' | 'otherwise'): TxnWrites {
+  const first = txn.compares.length + (branch === 'then' ? 0 : txn.then.length);
+  return txn[branch].flatMap(({ kind, key }, i) =>
+    kind === 'get' ? [] : { key, partition: txn.places[first + i] as PartitionId },
+  );
+}
+
 export function attemptKey({ id, home, plan }: TxnAttemptName): string {
   return `${hex(home + plan * planUnit, 4)}/${id.client}/${hex(id.sequence, 12)}`;
 }

@@ -1,0 +1,84 @@
+import type { After, WholeRequest } from '@skerry/api';
+import type { Partition } from '../partition.ts';
+import { isWatched, type WatchTarget } from './watch-events.ts';
+
+/** Heartbeats count as evidence only if they arrive this long after the request, because an earlier one may predate the write. */
+const heartbeatDelayMs = 4_000;
+
+interface ProgressHost {
+  readonly isOpen: () => boolean;
+  /** There is progress to report. */
+  readonly onProgress: () => void;
+}
+
+/** Finds out for a whole watch when its partitions are `synced` and `final`; see `WholeProgress`. */
+export class PartitionProgress {
+  readonly #request: WholeRequest;
+  readonly #host: ProgressHost;
+  readonly #startMs: number;
+  /** Partitions that have caught up with their leader, and may still receive positions of `seen`. */
+  readonly #awaited: Set<Partition> = new Set();
+  #synced: number[] = [];
+  #final: number[] = [];
+
+  constructor(
+    target: WatchTarget & { readonly whole: WholeRequest },
+    partitions: readonly Partition[],
+    host: ProgressHost,
+  ) {
+    const { sync, seen } = (this.#request = target.whole);
+    this.#host = host;
+    this.#startMs = partitions[0]?.turn.now.monoMs ?? 0;
+    for (const partition of partitions) {
+      const { isOpen } = host;
+      const run = (): void => {
+        this.#synced.push(partition.id);
+        host.onProgress();
+      };
+      if (sync) partition.lockedKeyReads.whenReadable((key) => isWatched(key, target), { run, isOpen });
+      if (seen.length > 0) partition.linearize({ serve: () => this.#awaited.add(partition), isOpen });
+    }
+  }
+
+  get isDue(): boolean {
+    return this.#synced.length + this.#final.length > 0;
+  }
+
+  tick(): void {
+    for (const partition of this.#awaited) {
+      if (mayStillArrive(partition, this.#request.seen, this.#startMs + heartbeatDelayMs)) continue;
+      this.#awaited.delete(partition);
+      this.#final.push(partition.id);
+      this.#host.onProgress();
+    }
+  }
+
+  /** Returns the progress since the last call. The watcher must have sent everything that its partitions have applied. */
+  take(): { readonly synced: readonly number[]; readonly final: readonly number[] } {
+    const progress = { synced: this.#synced, final: this.#final };
+    [this.#synced, this.#final] = [[], []];
+    return progress;
+  }
+}
+
+/**
+ * False if the partition has all of `seen` that still exists. A missing entry is lost for good when every region that is not evicted
+ * has reported, since `sinceMs`, that it has no more of that log than this region.
+ */
+function mayStillArrive(partition: Partition, seen: After['partitions'], sinceMs: number): boolean {
+  const { id, turn, state, causality, links } = partition;
+  if (!turn.isSynchronized) return true;
+  const wanted = seen.find((one) => one.partition === id % turn.slices.roots);
+  const missing = wanted === undefined ? [] : causality.unappliedPositions(wanted);
+  if (missing === null) return true;
+  if (missing.length === 0) return false;
+  return [...state.header.regions.keys()].some((region) => {
+    if (state.regions.isEvicted(region)) return false;
+    const report = links.heartbeats.of(region);
+    if (report === null || report.atMs < sinceMs || !links.heartbeats.isFresh(region)) return true;
+    return missing.some(
+      ({ origin }) =>
+        report.heartbeat.origin === origin || (report.positions.get(origin) ?? 0) > state.regions.taken(origin),
+    );
+  });
+}
