@@ -60,6 +60,8 @@ import {
   toShown,
 } from './values.ts';
 import { watchBatches } from './operations/watch.ts';
+import { WholeWatcher } from './operations/whole-watch.ts';
+import type { WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
 
 const listLimitDefault = 256;
 /** Documents whose editor is remembered. */
@@ -269,6 +271,11 @@ export class Client extends HistoryCalls {
     return watchBatches({ regions: this.#regions, host: this.#host }, checked, options, (event) =>
       toEntry(event, form),
     );
+  }
+
+  /** Watches a key or several prefixes from their current state, so that each transaction arrives entirely or not at all. */
+  watchWhole(targets: readonly string[], options: WholeWatchOptions = {}): WholeWatch {
+    return new WholeWatcher({ regions: this.#regions, host: this.#host }, targets, options);
   }
 
   /** Starts building an atomic transaction: `db.txn().if(…).then(…).else(…).commit()`. */

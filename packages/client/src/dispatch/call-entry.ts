@@ -11,6 +11,7 @@ import type {
 import type { Call, Settlement } from './call.ts';
 import type { SkerryError } from '../errors.ts';
 import type { Session } from '../session/session.ts';
+import type { NodeSeen } from '../session/token.ts';
 import type { Route } from './route.ts';
 import type { Pipeline, SendQueue } from './send-queue.ts';
 import type { Traits } from './traits.ts';
@@ -49,8 +50,19 @@ export interface Stream {
   readonly partition: number | null;
   /** True if the stream never fails over. */
   readonly staysHome: boolean;
-  readonly onAnswer: (answer: Answer) => void;
+  /** Changes each request before it is sent. */
+  readonly adjust?: ((request: StreamRequest) => StreamRequest) | undefined;
+  /** `from` is null if the client made up the answer. */
+  readonly onAnswer: (answer: Answer, from: NodeSeen | null) => void;
   readonly onClosed: (error: SkerryError) => void;
+}
+
+/** A request of a stream, with what is known about the node that gets it. */
+export interface StreamRequest {
+  readonly operation: ControlOperation;
+  readonly after: After;
+  readonly node: NodeSeen;
+  readonly features: ReadonlySet<string>;
 }
 
 type Settle = (result: CallResult<Settlement>) => void;

@@ -130,6 +130,10 @@ export class Regions {
     return this.#current.region;
   }
 
+  get catchUpMs(): number {
+    return this.#options.catchUpMs;
+  }
+
   /** The region that consistent calls speak for; '' before it is settled. */
   get home(): RegionId {
     return this.#selector.home ?? this.#options.pinned?.region ?? ('' as RegionId);

@@ -63,7 +63,7 @@ export class Streams {
 
   /** Gives each watch an error as if a node had sent it. */
   fail(error: Extract<Answer, { readonly kind: 'error' }>): void {
-    for (const { stream } of [...this.#all]) stream.onAnswer(error);
+    for (const { stream } of [...this.#all]) stream.onAnswer(error, null);
   }
 
   clear(): void {
@@ -87,18 +87,22 @@ export class Streams {
       return;
     }
     const { open, main, oldNodes, catchUpMs } = this.#parts;
-    const operation = entry.stream.operation(link.welcome.region);
-    const cursor = operation.kind === 'watch' ? operation.cursor : null;
+    const asked = entry.stream.operation(link.welcome.region);
+    const cursor = asked.kind === 'watch' ? asked.cursor : null;
     if (cursor === '' && oldNodes.holdsState(entry, catchUpMs, () => this.resend(entry, main.link))) return;
     if (--this.#room === 0) link.measure(() => this.#goOn(link));
     const requestId = open.add(entry, this.#host.nowMs());
     entry.isBehind = false;
-    const partitions = main.views.missing(entry.stream.partition);
+    const { node } = main.views;
+    const { partition, adjust } = entry.stream;
+    const missing = main.views.missing(partition);
+    const waitMs = node.stuck.has(partition) ? 0 : Number.isFinite(catchUpMs) ? Math.ceil(catchUpMs) : null;
+    const request = { operation: asked, after: { partitions: missing, waitMs }, node, features: link.features };
+    const { operation, after } = adjust?.(request) ?? request;
+    const { partitions } = after;
     // A watch that starts from now shows no state, and must not be delayed.
     const waits = partitions.length > 0 && cursor !== null && !isOld(link);
     entry.unchecked = waits ? [] : partitions;
-    const waitMs = Number.isFinite(catchUpMs) ? Math.ceil(catchUpMs) : null;
-    const after = { partitions, waitMs: main.views.node.stuck.has(entry.stream.partition) ? 0 : waitMs };
     link.send({ kind: 'request', requestId, operation, timeoutMs: null, ...(waits && { after }) }, 256);
   }
 
@@ -107,13 +111,13 @@ export class Streams {
     const { partition, onAnswer } = entry.stream;
     if (answer.kind !== 'watch') {
       open.remove(entry);
-      return onAnswer(answer);
+      return onAnswer(answer, main.views.node);
     }
     entry.isBehind = answer.behind === true;
     main.views.token.fold(partition, main.views.node);
-    if (answer.reset === undefined || main.views.node.hasAll(entry.unchecked)) return onAnswer(answer);
+    if (answer.reset === undefined || main.views.node.hasAll(entry.unchecked)) return onAnswer(answer, main.views.node);
     if (answer.reset === 'last') oldNodes.whenCaughtUp(entry, () => this.#restart(entry));
-    onAnswer({ ...answer, behind: true });
+    onAnswer({ ...answer, behind: true }, main.views.node);
   }
 
   #restart(entry: StreamEntry): void {

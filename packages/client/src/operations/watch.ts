@@ -7,6 +7,7 @@ import {
   type Answer,
   type ControlOperation,
   type WatchEvent,
+  type WholeProgress,
 } from '@skerry/protocol';
 import { checkKinds } from '../arguments.ts';
 import { retryDelayMs } from '../dispatch/call.ts';
@@ -14,6 +15,7 @@ import { SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 import type { Stream } from '../dispatch/call-entry.ts';
 import type { Regions } from '../failover/regions.ts';
+import type { NodeSeen } from '../session/token.ts';
 import type { WatchBatch, WatchOptions } from '../types.ts';
 
 /** The limit on unread batches. At the limit, the watch closes its stream, and later resumes from its cursor. */
@@ -25,6 +27,11 @@ const overloadedMsMax = 5_000;
 /** What an event takes beside its key and value, about. */
 const eventOverheadBytes = 64;
 
+export interface WatchParts {
+  readonly regions: Regions;
+  readonly host: Host;
+}
+
 /**
  * Yields batches of changes to a key or prefix. The watch resumes automatically on another node from its last cursor,
  * so no event is lost or repeated. If the node has to start over, for example in another region, the batch has `reset`
@@ -34,13 +41,13 @@ const eventOverheadBytes = 64;
  * current state is unread.
  */
 export async function* watchBatches<E>(
-  { regions, host }: { regions: Regions; host: Host },
+  parts: WatchParts,
   key: string,
   options: Omit<WatchOptions, 'as'>,
   shown: (event: WatchEvent) => E,
 ): AsyncGenerator<Omit<WatchBatch, 'events'> & { readonly events: readonly E[] }, void, undefined> {
   checkKinds(options);
-  const source = new WatchSource({ regions, host }, key, options);
+  const source = new WatchSource(parts, key, { ...options, adjust: undefined });
   const onAbort = (): void => {
     source.fail(new SkerryError({ code: 'ABORTED', definite: true }));
   };
@@ -48,8 +55,12 @@ export async function* watchBatches<E>(
   options.signal?.addEventListener('abort', onAbort, { once: true });
   try {
     for (;;) {
-      const batch = await source.next();
-      yield { ...batch, events: batch.events.map(shown) };
+      const page = source.shift();
+      if (page === null) await source.changed();
+      else {
+        const { node: _, whole: __, knowsWhole: ___, ...batch } = page;
+        yield { ...batch, events: batch.events.map(shown) };
+      }
     }
   } finally {
     options.signal?.removeEventListener('abort', onAbort);
@@ -57,9 +68,17 @@ export async function* watchBatches<E>(
   }
 }
 
-type RawBatch = Omit<WatchBatch, 'events'> & { readonly events: readonly WatchEvent[] };
+export interface RawBatch extends Omit<WatchBatch, 'events'> {
+  readonly events: readonly WatchEvent[];
+  /** What the node that sent the batch has applied. */
+  readonly node: NodeSeen;
+  readonly whole: WholeProgress | undefined;
+  /** The request had the field `whole`. */
+  readonly knowsWhole: boolean;
+}
 
-class WatchSource {
+/** Keeps one watch open across reconnects, and buffers its batches. */
+export class WatchSource {
   readonly #regions: Regions;
   readonly #host: Host;
   readonly #key: string;
@@ -83,12 +102,19 @@ class WatchSource {
   #region = '' as RegionId;
   /** The last state may be older than what the session has seen, so the watch asks for a new one when it resumes. */
   #isBehind = false;
+  #knowsWhole = false;
   readonly #stream: Stream;
 
   constructor(
-    { regions, host }: { regions: Regions; host: Host },
+    { regions, host }: WatchParts,
     key: string,
-    { prefix = false, cursor, bufferBytesMax = bufferBytesMaxDefault, failover }: WatchOptions,
+    {
+      prefix = false,
+      cursor,
+      bufferBytesMax = bufferBytesMaxDefault,
+      failover,
+      adjust,
+    }: WatchOptions & Pick<Stream, 'adjust'>,
   ) {
     this.#regions = regions;
     this.#host = host;
@@ -107,7 +133,14 @@ class WatchSource {
         if (this.#isBehind || (this.#cursor !== null && isCursorOfOtherRegion(this.#cursor, region))) this.#cursor = '';
         return { kind: 'watch', key: this.#key, prefix: this.#prefix, cursor: this.#cursor };
       },
-      onAnswer: (answer) => this.#take(answer),
+      adjust:
+        adjust &&
+        ((request) => {
+          const adjusted = adjust(request);
+          this.#knowsWhole = 'whole' in adjusted.operation;
+          return adjusted;
+        }),
+      onAnswer: (answer, node) => this.#take(answer, node),
       onClosed: (error) => {
         this.fail(error);
       },
@@ -115,19 +148,24 @@ class WatchSource {
     this.#close = regions.open(this.#stream);
   }
 
-  async next(): Promise<RawBatch> {
-    for (;;) {
-      const batch = this.#waiting.shift();
-      if (batch !== undefined) {
-        this.#waitingBytes -= batchBytes(batch);
-        return batch;
-      }
-      if (this.#failure !== null) throw this.#failure;
+  /** The next batch, or null if none has arrived. Throws once the watch has failed and no batch is left. */
+  shift(): RawBatch | null {
+    const batch = this.#waiting.shift() ?? null;
+    if (batch !== null) this.#waitingBytes -= batchBytes(batch);
+    else if (this.#failure !== null) throw this.#failure;
+    return batch;
+  }
+
+  /** Resolves when a batch arrives, the watch fails, or {@link wake} is called. */
+  changed(): Promise<void> {
+    return new Promise<void>((resolve) => {
+      this.#wake = resolve;
       this.#close ??= this.#regions.open(this.#stream);
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-    }
+    });
+  }
+
+  wake(): void {
+    this.#wake?.();
   }
 
   fail(error: SkerryError): void {
@@ -142,12 +180,12 @@ class WatchSource {
     this.#close = null;
   }
 
-  #take(answer: Answer): void {
+  #take(answer: Answer, node: NodeSeen | null): void {
     if (answer.kind === 'error') {
       this.#retryAfter(answer);
       return;
     }
-    if (answer.kind !== 'watch') return;
+    if (answer.kind !== 'watch' || node === null) return;
     this.#failures = 0;
     this.#overloadedSinceMs = null;
     if (answer.reset !== undefined) this.#isBehind = answer.behind === true || (this.#resetting && this.#isBehind);
@@ -158,6 +196,9 @@ class WatchSource {
       events,
       cursor,
       region: this.#region,
+      node,
+      whole: answer.whole,
+      knowsWhole: this.#knowsWhole,
       ...(reset && { reset }),
       ...(reset && !this.#resetting && { resetBegins: true }),
       ...((answer.behind === true || (reset && this.#isBehind)) && { behind: true }),

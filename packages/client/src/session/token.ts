@@ -150,6 +150,50 @@ export class SessionToken {
     }
   }
 
+  /** Merges all positions of `node`, also those of logs without entries. Unlike {@link fold}, it serves any number of tokens. */
+  absorb(node: NodeSeen): void {
+    for (const [partition, { positions }] of node.partitions)
+      this.add([{ partition, positions: listOf(positions), dots: [] }]);
+  }
+
+  merge(other: SessionToken): void {
+    for (const [partition, { positions, dots }] of other.#partitions)
+      this.add([{ partition, positions: listOf(positions), dots }]);
+  }
+
+  add(partitions: After['partitions']): void {
+    for (const { partition, positions, dots } of partitions) {
+      const part = this.#of(partition);
+      for (const { origin, sequence } of positions) {
+        if ((part.positions.get(origin) ?? -1) >= sequence) continue;
+        part.positions.delete(origin);
+        part.positions.set(origin, sequence);
+      }
+      part.dots.push(...dots);
+      part.version++;
+      if (part.positions.size > originsMax) dropOldestOrigins(part.positions);
+    }
+  }
+
+  /** Like {@link missing} for all partitions, but it leaves the node's record, which belongs to the client's session, unchanged. */
+  lackedBy(node: NodeSeen): After['partitions'] {
+    return [...this.#partitions].flatMap(([partition, part]) => {
+      const missing = missingIn(part, node.partitions.get(partition));
+      return missing.positions.length + missing.dots.length > 0 ? { partition, ...missing } : [];
+    });
+  }
+
+  /** True if the token has entries of some logs, and the node knows none of the token's logs. */
+  isUnknownTo(node: NodeSeen): boolean {
+    const parts = [...this.#partitions];
+    const isKnown = ([partition, { positions }]: (typeof parts)[number]): boolean =>
+      [...positions.keys()].some((origin) => node.partitions.get(partition)?.positions.has(origin));
+    return (
+      parts.some(([, { positions }]) => [...positions.values()].some((sequence) => sequence > 0)) &&
+      !parts.some(isKnown)
+    );
+  }
+
   /** A quorum-less write of this session was accepted. */
   wrote(partition: number, dot: Dot): void {
     const part = this.#of(partition);
@@ -237,6 +281,10 @@ export class SessionToken {
     if (part === undefined) this.#partitions.set(partition, (part = { positions: new Map(), dots: [], version: 0 }));
     return part;
   }
+}
+
+function listOf(positions: ReadonlyMap<ReplicaId, number>): Causality['positions'] {
+  return Array.from(positions, ([origin, sequence]) => ({ origin, sequence }));
 }
 
 /** Keeps the last {@link originsMax} positions of each hash range. */

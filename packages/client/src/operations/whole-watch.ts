@@ -1,0 +1,234 @@
+import { wholeFeature, wholePrefixesMax, type WatchEvent } from '@skerry/protocol';
+import type { StreamRequest } from '../dispatch/call-entry.ts';
+import { SkerryError } from '../errors.ts';
+import { SessionToken, type NodeSeen } from '../session/token.ts';
+import type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from '../whole-watch-types.ts';
+import { checkKey, checkPrefix, toEntry } from '../values.ts';
+import { TransactionGate } from './transaction-gate.ts';
+import { WatchSource, type RawBatch, type WatchParts } from './watch.ts';
+
+/** How long parts of a transaction, or the confirmation of a state, may be missing before the watch acts. */
+const patienceMs = 1_000;
+
+/** A state that is being received, or waits until it is known to be whole. */
+interface PendingState {
+  readonly events: WatchEvent[];
+  isComplete: boolean;
+  /** A partition has not confirmed it in time. */
+  isLate: boolean;
+}
+
+/** Follows keys or prefixes so that each transaction appears entirely or not at all (I24). */
+export class WholeWatcher implements WholeWatch {
+  readonly #parts: WatchParts;
+  readonly #targets: readonly string[];
+  readonly #options: WholeWatchOptions;
+  /** The longest common prefix of the targets. */
+  readonly #key: string;
+  /** The log positions behind the delivered events, apart from those that `#node` has reported since. */
+  #token = new SessionToken();
+  #node: NodeSeen | null = null;
+  /** The watch also waits for the client's session, until it has had a state that covers it. */
+  #joinsSession = true;
+  #source: WatchSource | null = null;
+  #gate = new TransactionGate([]);
+  #state: PendingState | null = null;
+  /** The partitions of the last state that may still receive positions of the token. Null if the node does not report that. */
+  #unfinished: Set<number> | null = null;
+  #cursor = '';
+  #coverage: Coverage = 'complete';
+  /** The node knows none of the token's logs. The watch then does not wait for them, so `behind` is about the node itself. */
+  #isForeign = false;
+  #isWhole = false;
+  /** The last delivered batch, without its events. */
+  #last: Omit<WholeBatch, 'events' | 'isState'> | null = null;
+  #latest: RawBatch | null = null;
+  #cancelTimer: (() => void) | null = null;
+
+  constructor(parts: WatchParts, targets: readonly string[], options: WholeWatchOptions) {
+    if (targets.length === 0 || (targets.length > 1 && options.prefix !== true))
+      throw new TypeError('specify one key, or at least one prefix');
+    this.#parts = parts;
+    this.#targets = targets.map((target) => (options.prefix === true ? checkPrefix(target) : checkKey(target)));
+    this.#options = options;
+    this.#key = commonPrefixOf(this.#targets);
+    for (const token of options.tokens ?? []) this.#token.merge(new SessionToken(token));
+  }
+
+  get token(): string {
+    this.#absorb(this.#node);
+    return this.#token.text('');
+  }
+
+  acceptLoss(): void {
+    this.#token = new SessionToken();
+    this.#node = this.#latest?.node ?? null;
+    this.#joinsSession = this.#isForeign = false;
+    this.#open('');
+  }
+
+  async *[Symbol.asyncIterator](): AsyncGenerator<WholeBatch, void, undefined> {
+    const { signal } = this.#options;
+    const aborted = (): SkerryError => new SkerryError({ code: 'ABORTED', definite: true });
+    const onAbort = (): void => this.#source?.fail(aborted());
+    signal?.addEventListener('abort', onAbort, { once: true });
+    try {
+      this.#open('');
+      for (;;) {
+        if (signal?.aborted === true) throw aborted();
+        const source = this.#source as WatchSource;
+        const page = source.shift();
+        if (page === null) await source.changed();
+        const batch = this.#batchOf(page === null ? [] : this.#take(page));
+        if (batch !== null) yield batch;
+      }
+    } finally {
+      signal?.removeEventListener('abort', onAbort);
+      this.#cancelTimer?.();
+      this.#source?.stop();
+    }
+  }
+
+  /** An empty cursor asks for the state. Any other begins a round of the gate. */
+  #open(cursor: string): void {
+    this.#source?.stop();
+    this.#source?.wake();
+    if (cursor !== '') this.#gate.beginRound();
+    else this.#state = { events: [], isComplete: false, isLate: false };
+    const { prefix = false, failover } = this.#options;
+    const options = { prefix, cursor, ...(failover !== undefined && { failover }) };
+    this.#source = new WatchSource(this.#parts, this.#key, { ...options, adjust: (request) => this.#adjust(request) });
+  }
+
+  #adjust(request: StreamRequest): StreamRequest {
+    const { operation, after, node, features } = request;
+    if (operation.kind !== 'watch') return request;
+    this.#absorb(this.#node);
+    const awaited = new SessionToken();
+    awaited.merge(this.#token);
+    if (this.#joinsSession) awaited.add(after.partitions);
+    const partitions = this.#isForeign ? [] : awaited.lackedBy(node);
+    // A watch that has already waited in vain does not wait again.
+    const waitMs = this.#coverage === 'complete' ? this.#parts.regions.catchUpMs : 0;
+    const adjusted = { ...request, after: { partitions, waitMs: Number.isFinite(waitMs) ? Math.ceil(waitMs) : null } };
+    if (!features.has(wholeFeature)) return adjusted;
+    const isNarrowed = this.#targets.length > 1 && this.#targets.length <= wholePrefixesMax;
+    const sync = operation.cursor !== '' && this.#gate.wantsSync;
+    return {
+      ...adjusted,
+      operation: { ...operation, whole: { prefixes: isNarrowed ? this.#targets : [], sync, seen: partitions } },
+    };
+  }
+
+  /** Returns the events that may take effect. */
+  #take(page: RawBatch): readonly WatchEvent[] {
+    const { reset, whole, node } = page;
+    const isForeign = this.#isUnknownTo(node);
+    if (page.resetBegins === true) {
+      if (this.#targets.length > 1 && whole === undefined) throw tooOld();
+      this.#state = { events: [], isComplete: false, isLate: false };
+    }
+    if (isForeign !== this.#isForeign || (reset === undefined && this.#isStateOutdatedBy(page))) {
+      this.#isForeign = isForeign;
+      this.#open('');
+      return [];
+    }
+    this.#latest = page;
+    this.#cursor = page.cursor;
+    if (reset === undefined) {
+      for (const partition of whole?.final ?? []) this.#unfinished?.delete(partition);
+      this.#isWhole ||= whole !== undefined;
+      return this.#gate.take(page.events, whole?.spans ?? [], whole?.synced ?? []);
+    }
+    if (reset === 'last') this.#completeState(page);
+    return page.events;
+  }
+
+  /** True if the page shows that the node has, or lacks, other data than when it sent the state. */
+  #isStateOutdatedBy({ behind, whole, knowsWhole }: RawBatch): boolean {
+    if (this.#coverage !== 'complete' && this.#coverage !== 'replaced') return behind !== true;
+    // The held parts of transactions can be completed only by a node that marks them.
+    if (!knowsWhole && this.#gate.wantsSync) return true;
+    return behind === true && whole !== undefined && whole.final.length > 0;
+  }
+
+  #completeState({ behind, whole, node }: RawBatch): void {
+    if (this.#targets.length > 1 && whole === undefined) throw tooOld();
+    (this.#state as PendingState).isComplete = true;
+    this.#isWhole = whole !== undefined;
+    this.#gate = new TransactionGate(whole?.parts ?? []);
+    this.#unfinished = whole === undefined ? null : new Set(whole.parts.map(({ partition }) => partition));
+    if (this.#isForeign) this.#coverage = behind === true ? 'unrelated' : 'replaced';
+    else this.#coverage = behind === true ? 'partial' : 'complete';
+    if (this.#coverage === 'complete') this.#joinsSession = false;
+    if (!this.#isForeign) {
+      this.#absorb(this.#node);
+      this.#node = node;
+    }
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+    if (this.#gate.wantsSync) this.#open(this.#cursor);
+  }
+
+  /** Adds the released events to the pending state, or returns them. Null if there is nothing new to deliver. */
+  #batchOf(released: readonly WatchEvent[]): WholeBatch | null {
+    const state = this.#state;
+    const gate = this.#gate;
+    let events =
+      this.#targets.length === 1
+        ? released
+        : released.filter(({ key }) => this.#targets.some((target) => key.startsWith(target)));
+    if (state !== null) for (const event of events) state.events.push(event);
+    if (this.#latest === null || state?.isComplete === false) return null;
+    const isWaiting = state !== null && !gate.isStateWhole && !(state.isLate && gate.seemsStateWhole);
+    if (!gate.isEmpty || isWaiting) this.#cancelTimer ??= this.#parts.host.setTimer(patienceMs, () => this.#onTimer());
+    if (isWaiting) return null;
+    if (state !== null) [events, this.#state] = [state.events, null];
+    const { region, behind, node } = this.#latest;
+    if (!this.#isForeign && node !== this.#node) {
+      this.#absorb(this.#node);
+      this.#node = node;
+    }
+    const isLost = this.#coverage === 'partial' && this.#unfinished?.size === 0 && gate.isEmpty;
+    const coverage = isLost ? 'lost' : this.#coverage;
+    const last = this.#last;
+    const isSame = last?.coverage === coverage && last.isBehind === (behind === true) && last.isWhole === this.#isWhole;
+    if (state === null && events.length === 0 && isSame) return null;
+    this.#last = { region, coverage, isBehind: behind === true, isWhole: this.#isWhole };
+    return { ...this.#last, isState: state !== null, events: events.map((event) => toEntry(event, 'bytes')) };
+  }
+
+  #onTimer(): void {
+    this.#cancelTimer = null;
+    if (this.#state?.isComplete === false) return;
+    if (this.#state !== null) this.#state.isLate = true;
+    if (this.#gate.hasOverdue()) this.#open(this.#cursor);
+    this.#source?.wake();
+  }
+
+  #isUnknownTo(node: NodeSeen): boolean {
+    if (node === this.#node) return false;
+    this.#absorb(this.#node);
+    return this.#token.isUnknownTo(node);
+  }
+
+  #absorb(node: NodeSeen | null): void {
+    if (node !== null) this.#token.absorb(node);
+  }
+}
+
+function tooOld(): SkerryError {
+  return new SkerryError({
+    code: 'UPGRADE_FIRST',
+    detail: 'a watch of several prefixes requires nodes of version 0.5',
+  });
+}
+
+function commonPrefixOf([first = '', ...others]: readonly string[]): string {
+  let common = '';
+  for (const character of first) {
+    if (!others.every((other) => other.startsWith(common + character))) break;
+    common += character;
+  }
+  return common;
+}

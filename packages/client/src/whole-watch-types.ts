@@ -1,0 +1,47 @@
+import type { WatchedChange } from './types.ts';
+
+/** Options for `db.watchWhole()`. */
+export interface WholeWatchOptions {
+  /** If true, the targets are prefixes. Otherwise there must be exactly one, which is a key. */
+  readonly prefix?: boolean;
+  /** The {@link WholeWatch.token} of each earlier watch, possibly of another process. Each state is compared with them. */
+  readonly tokens?: readonly string[];
+  /** Stops the watch when aborted. */
+  readonly signal?: AbortSignal;
+  /** If false, the watch stays in the home region. */
+  readonly failover?: boolean;
+}
+
+/**
+ * How a state relates to everything that the watch delivered before, and to its `tokens`.
+ * - `complete`: the state includes all of it.
+ * - `partial`: the node may lack some of it. A new state follows when the node has caught up.
+ * - `lost`: the node lacks some of it for good, because the region that had it was evicted, rebuilt or restored.
+ * - `unrelated`: the node knows none of it, and is itself still catching up.
+ * - `replaced`: the node knows none of it and is up to date, so the cluster was replaced or restored from a backup.
+ */
+export type Coverage = 'complete' | 'partial' | 'lost' | 'unrelated' | 'replaced';
+
+/** A batch of a whole watch. Together with the batches since the last state, it has each transaction entirely or not at all. */
+export interface WholeBatch {
+  /** The changes, in order for each key. A state also has the recent deletes. */
+  readonly events: readonly WatchedChange<Uint8Array>[];
+  /** The events are a complete state, and replace all earlier ones. */
+  readonly isState: boolean;
+  /** The coverage of the last state. */
+  readonly coverage: Coverage;
+  /** The node may lack data, for example because a partition has no leader. */
+  readonly isBehind: boolean;
+  /** False if the node is older than 0.5. A transaction over several partitions can then arrive in parts. */
+  readonly isWhole: boolean;
+  /** The region that served the batch. */
+  readonly region: string;
+}
+
+/** A watch for programs that keep a copy of some keys, such as `@skerry/config`. Iterate over it once. */
+export interface WholeWatch extends AsyncIterable<WholeBatch> {
+  /** An opaque session token that covers the delivered batches, except those that are `unrelated` or `replaced`. */
+  readonly token: string;
+  /** Forgets what was `lost` or `replaced`. The token then covers only the last state, and a new state follows. */
+  acceptLoss(): void;
+}
