@@ -14,12 +14,15 @@ export interface Cached {
   readonly home: string | null;
   /** By name: the key without its prefix. */
   readonly entries: ReadonlyMap<string, Kept>;
+  /** See `memory.ts`. A cache of 0.4 has none, and 0.4 ignores it. */
+  readonly memory?: string | undefined;
 }
 
 interface Payload {
   readonly binding: Binding;
   readonly savedMs: number;
   readonly home?: string;
+  readonly memory?: string | undefined;
   /** Registers in base64; all else as JSON. */
   readonly entries: readonly { readonly key: string; readonly register?: string; readonly plain?: unknown }[];
 }
@@ -36,11 +39,16 @@ const headOf = (body: string): string => `skerry-config 1 ${createHash('sha256')
  * Writes beside the file and renames, so that a reader finds the old one or the new one, whatever crashes when; for the
  * owner alone, since configuration has secrets.
  */
-export async function writeCache(file: string, binding: Binding, { savedMs, home, entries }: Cached): Promise<void> {
+export async function writeCache(
+  file: string,
+  binding: Binding,
+  { savedMs, home, entries, memory }: Cached,
+): Promise<void> {
   const payload: Payload = {
     binding,
     savedMs,
     ...(home === null ? {} : { home }),
+    memory,
     entries: [...entries].map(([name, raw]) => ({
       key: keyStartOf(binding) + name,
       ...(raw.kind === 'register' ? { register: Buffer.from(raw.bytes).toString('base64') } : { plain: raw.value }),
@@ -85,5 +93,5 @@ export async function readCache(file: string, binding: Binding): Promise<Cached 
       ? { kind: 'plain', value: plain }
       : { kind: 'register', bytes: new Uint8Array(Buffer.from(register, 'base64')) },
   ]);
-  return { savedMs: payload.savedMs, home: payload.home ?? null, entries: new Map(entries) };
+  return { savedMs: payload.savedMs, home: payload.home ?? null, entries: new Map(entries), memory: payload.memory };
 }

@@ -1,6 +1,6 @@
 import { compareText } from '@skerry/base';
 import { reportLeaseMs, type RolloutStart } from '@skerry/protocol';
-import type { Layered } from './layers.ts';
+import type { Layered } from './stored-versions.ts';
 import type { LayerState } from './store-state.ts';
 
 /*
@@ -45,6 +45,8 @@ export interface Trial {
 export interface Overrides {
   readonly rollout: string;
   readonly values: ReadonlyMap<string, Uint8Array | null>;
+  /** Some of the values are promoted, and have not arrived as stored ones yet. */
+  readonly hasPromoted: boolean;
 }
 
 /** How long a candidate outlasts a rollout that ended without an abort or a promotion, either of which may still be on its way. */
@@ -66,6 +68,7 @@ export class Candidates {
   /** Promoted candidates, which hide the versions that they replace. The last one stays, because a failover can bring a deleted key back. */
   #promoted: Trial[] = [];
   #resets = 0;
+  #losses = 0;
   /** When a watch of the stored keys last started over, which can hide changes. */
   #resetMs = Number.NEGATIVE_INFINITY;
   /** When {@link step} must run again even without news. */
@@ -109,6 +112,12 @@ export class Candidates {
   step(stored: Layered, nowMs: number): Overrides | null {
     const resets = stored.layers.reduce((sum, [, layer]) => sum + layer.resets, 0);
     if (resets !== this.#resets) [this.#resets, this.#resetMs] = [resets, nowMs];
+    // The versions that these candidates replace may be among the lost ones.
+    if (stored.losses > this.#losses) {
+      this.drop();
+      this.#promoted = [];
+    }
+    this.#losses = stored.losses;
     this.dueMs = Number.POSITIVE_INFINITY;
     if (this.trial !== null) this.#review(this.trial, stored, nowMs);
     this.#begin(stored);
@@ -119,7 +128,8 @@ export class Candidates {
     const rollout = (this.trial ?? held.findLast(({ changes }) => changes.length > 0)?.trial)?.id;
     if (rollout === undefined) return null;
     const changes = [...held.flatMap((one) => one.changes), ...(this.trial?.changes ?? [])];
-    return { rollout, values: new Map(changes.map(({ key, bytes }) => [key, bytes])) };
+    const hasPromoted = held.some((one) => one.changes.length > 0);
+    return { rollout, values: new Map(changes.map(({ key, bytes }) => [key, bytes])), hasPromoted };
   }
 
   #begin(stored: Layered): void {

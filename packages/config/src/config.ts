@@ -1,17 +1,20 @@
 import type { Client, Runtime, SkerryError } from '@skerry/client';
-import { readCache, writeCache, type Cached, type Kept } from './cache.ts';
+import { CacheFile } from './cache-file.ts';
 import type { Binding, Format, Raw } from './entries.ts';
 import type { InstanceClient, InstanceProblem, RolloutOptions } from './instance-types.ts';
 import { Instance } from './instance.ts';
 import { judge, type Verdict } from './judge.ts';
-import { bindingOf, Layers, type Layered } from './layers.ts';
+import { bindingOf, Layers } from './layers.ts';
+import { decodeMemory } from './memory.ts';
 import { describeIssues, type ConfigIssue, type StandardSchema } from './schema.ts';
 import { causeOf, followSource, messageOf } from './source.ts';
+import type { Layered } from './stored-versions.ts';
 import { passed, systemRuntime } from './timing.ts';
 import { versionOf, type Version } from './version.ts';
 
 /** The parts of a client that {@link bindConfig} uses. `home` is needed only for `{region}`. */
-export type ConfigClient = Pick<Client, 'watch' | 'close'> & { readonly home?: string };
+export type ConfigClient = Pick<Client, 'watch' | 'close'> &
+  Partial<Pick<Client, 'watchWhole'>> & { readonly home?: string };
 /**
  * A client, or a function that connects one. You remain responsible for closing a client that you pass. A function is
  * retried until it succeeds, and {@link Config.close} closes its client.
@@ -52,12 +55,14 @@ export interface ConfigProblem {
   /**
    * The kind of problem.
    * - `invalid`: the stored values fail validation. The last valid configuration stays in effect.
-   * - `behind`: the cluster returned older values than were read before, for example after the loss of a region. The
-   *   newer values stay in effect. At startup: the region may lack data, so a cached configuration stays in effect.
+   * - `behind`: the cluster returned older values than were read before, by this process or the one that wrote the cache,
+   *   for example after the loss of a region. The newer values stay in effect. At startup also: the region may lack data.
+   * - `reset`: such values are lost for good, for example after a restore from a backup, so the stored ones took their place.
+   * - `empty`: all keys under the prefix were deleted.
    * - `unreachable`: the cluster is unreachable, rejects the access token, or did not respond in time at startup.
    * - `cache`: the cache file cannot be read or written.
    */
-  readonly kind: 'invalid' | 'behind' | 'unreachable' | 'cache';
+  readonly kind: 'invalid' | 'behind' | 'reset' | 'empty' | 'unreachable' | 'cache';
   /** A description of the problem. */
   readonly message: string;
   /** The validation issues. The list is empty unless `kind` is `invalid`. */
@@ -82,8 +87,6 @@ export class ConfigError extends Error {
 }
 
 const startTimeoutMsDefault = 3_000;
-/** Keys that a problem names. */
-const keysNamedMax = 5;
 
 /**
  * Binds a key or a prefix to a schema, and keeps the configuration up to date. Resolves with the configuration from the
@@ -111,7 +114,7 @@ export class Config<T> {
   readonly #binding: Binding;
   readonly #schema: StandardSchema<T>;
   readonly #format: Format;
-  readonly #file: string | null;
+  readonly #cache: CacheFile | null;
   readonly #ended = new AbortController();
   readonly #changeListeners = new Set<(value: T) => void>();
   readonly #problemListeners = new Set<(problem: ConfigProblem) => void>();
@@ -119,7 +122,7 @@ export class Config<T> {
     readonly value: T;
     readonly origin: 'store' | 'cache';
     readonly savedMs: number;
-    readonly text: string;
+    readonly digest: string;
   } | null = null;
   /** Why what is in the store is not what `value` has. */
   #problem: ConfigProblem | null = null;
@@ -131,21 +134,19 @@ export class Config<T> {
   #invalid: ConfigProblem | null = null;
   /** The cluster has shown a state that was not marked `behind`. */
   #hasSeenAll = false;
-  /** What this process last wrote to the cache. */
-  #saved: { readonly text: string; readonly home: string | null } | null = null;
-  /** Ends with the last write of the cache. */
-  #written: Promise<void> = Promise.resolve();
+  /** The cache was consulted, and holds no values. */
+  #isCacheEmpty = false;
   #following: Promise<void> = Promise.resolve();
 
   /** @internal Use {@link bindConfig} to create a configuration. */
   constructor({ key, prefix, schema, format = 'json', cache, rollout, onProblem }: ConfigOptions<T>, runtime: Runtime) {
     this.#binding = bindingOf(key, prefix);
-    this.#layers = new Layers(this.#binding, runtime);
+    this.#layers = new Layers(this.#binding, { runtime, onNotice: (notice) => this.#tell({ ...notice, issues: [] }) });
     this.#runtime = runtime;
     this.#instance = rollout === undefined ? null : this.#newInstance(rollout);
     this.#schema = schema;
     this.#format = format;
-    this.#file = cache ?? null;
+    this.#cache = cache === undefined ? null : new CacheFile(cache, this.#binding, runtime);
     if (onProblem !== undefined) this.#problemListeners.add(onProblem);
   }
 
@@ -218,7 +219,7 @@ export class Config<T> {
   async close(): Promise<void> {
     this.#ended.abort();
     await this.#following;
-    await this.#written;
+    await this.#cache?.close();
   }
 
   /** @internal */
@@ -260,13 +261,21 @@ export class Config<T> {
   async #follow(source: ConfigSource, settled: () => void): Promise<void> {
     const { signal } = this.#ended;
     const instance = this.#instance;
+    if (this.#cache !== null) {
+      // A cache that cannot be read is reported only when its values are needed.
+      const cached = await this.#cache.read().catch(() => null);
+      this.#layers.memory = cached && decodeMemory(cached.memory ?? '', cached.entries);
+    }
     const follow = (client: ConfigClient, succeeded: () => void): Promise<void> => {
       const watch = (register?: () => void): Promise<void> =>
-        this.#layers.follow(client, signal, async (state) => {
-          await this.#judge(state);
-          succeeded();
-          settled();
-          if (this.#hasSeenAll) register?.();
+        this.#layers.follow(client, {
+          signal,
+          onState: async (state) => {
+            const isUsed = await this.#judge(state);
+            succeeded();
+            settled();
+            if (isUsed && (state.isTrusted || this.#hasSeenAll)) register?.();
+          },
         });
       return instance === null ? watch() : instance.during(asInstanceClient(client), watch);
     };
@@ -275,41 +284,45 @@ export class Config<T> {
     await instance?.close();
   }
 
-  async #judge(state: Layered): Promise<void> {
-    const { entries, isBehind, region } = state;
-    this.#hasSeenAll ||= !isBehind;
-    // The cache has no versions to compare with, so it stays in effect until a node that is not behind has responded.
-    if (!this.#hasSeenAll) {
-      if (this.#good === null) await this.#takeCached();
-      const isCached = this.#good?.origin === 'cache';
-      const message = `${region} may lack data${isCached ? '; keeping the cached configuration' : ''}`;
-      if (this.#problem?.message !== message) this.#report({ kind: 'behind', message, issues: [] });
-      if (isCached) return;
+  /** Resolves with false if the cached configuration stays in effect instead. */
+  async #judge(state: Layered): Promise<boolean> {
+    const { version, isBehind, isTrusted, region } = state;
+    if (this.#good === null && (!isTrusted || isBehind)) await this.#takeCached();
+    // A cache without a memory has no versions to compare with.
+    if (!isTrusted && this.#good?.origin === 'cache' && !this.#isCacheEmpty) {
+      this.#reportBehind(`${region} ${isBehind ? 'may lack data' : 'has no values'}; keeping the cached configuration`);
+      return false;
     }
+    this.#hasSeenAll ||= !isBehind;
     if (this.#instance !== null) {
       await this.#instance.take(state);
       if (this.#instance.failure === null) this.#noteValid(state);
       else this.#problem = this.#invalid;
-      return;
+      return true;
     }
-    const result = await this.#validate(entries);
-    if ('issues' in result) return this.#report(invalid(result.issues));
-    this.#noteValid(state);
-    const text = textOf(entries);
-    if (this.#good?.text === text && this.#isSaved(text)) return;
-    this.#use(result.value, text);
-    if (this.#hasSeenAll) this.#save(entries, text);
+    const result = await this.#validate(version.entries);
+    if ('issues' in result) this.#report(invalid(result.issues));
+    else {
+      if (this.#cache !== null) await this.#save(version);
+      this.#noteValid(state);
+      this.#use(result.value, version.digest);
+    }
+    return true;
   }
 
-  #noteValid({ olderKeys, region }: Layered): void {
-    if (olderKeys.length > 0) this.#reportBehind(olderKeys, region);
-    else if (this.#hasSeenAll) this.#problem = null;
+  #noteValid({ gap, region }: Layered): void {
+    const kept = this.#good?.origin === 'cache' ? '; keeping the cached configuration' : '';
+    const message = gap ?? (this.#hasSeenAll ? null : `${region} may lack data${kept}`);
+    if (message === null) this.#problem = null;
+    else this.#reportBehind(message);
   }
 
-  #use(validated: T, text: string): void {
-    const isNew = this.#good?.text !== text;
+  #use(validated: T, digest: string): void {
+    const isNew = this.#good?.digest !== digest;
+    // A node that may lack data does not confirm the cached values.
+    if (!isNew && !this.#hasSeenAll) return;
     const value = isNew ? validated : (this.#good?.value ?? validated);
-    this.#good = { value, origin: 'store', savedMs: Date.now(), text };
+    this.#good = { value, origin: 'store', savedMs: Date.now(), digest };
     // What a listener throws is its own failure, and not one of the store.
     if (isNew) for (const listener of this.#changeListeners) queueMicrotask(() => listener(value));
   }
@@ -323,20 +336,23 @@ export class Config<T> {
       // The reason is shown on other people's screens, and the errors of JSON.parse quote the value.
       throw new Error(problem.message.replace(/Unexpected token .*? is not valid JSON/gs, 'not valid JSON'));
     };
-    const activate = ({ entries }: Version, value: T): void => {
-      const text = textOf(entries);
-      if (text !== this.#good?.text) this.#use(value, text);
+    const activate = async (version: Version, value: T): Promise<void> => {
+      if (version.digest === this.#good?.digest) return;
+      if (version.rollout === null && this.#cache !== null) await this.#save(version);
+      this.#use(value, version.digest);
     };
-    const keep = ({ entries }: Version): void => {
-      const text = textOf(entries);
+    const keep = async (version: Version): Promise<void> => {
       if (this.#problem?.kind === 'invalid') this.#problem = null;
-      this.#use(this.value, text);
-      this.#save(entries, text);
+      if (version.digest === this.#good?.digest) this.#use(this.value, version.digest);
+      if (this.#cache !== null) await this.#save(version);
     };
     const onProblem = ({ kind, ...problem }: InstanceProblem): void => {
       if (kind !== 'check') this.#tell({ kind: kind === 'report' ? 'unreachable' : 'invalid', issues: [], ...problem });
     };
-    return new Instance({ ...options, runtime: this.#runtime }, { check, activate, keep, onProblem });
+    return new Instance(
+      { ...options, runtime: this.#runtime },
+      { check, activate, keep, onProblem, isCheckFinal: true },
+    );
   }
 
   #validate(entries: ReadonlyMap<string, Raw>): Promise<Verdict<T>> {
@@ -344,44 +360,36 @@ export class Config<T> {
   }
 
   async #takeCached(): Promise<void> {
-    if (this.#file === null) return;
+    const cache = this.#cache;
+    if (cache === null) return;
     try {
-      const cached = await readCache(this.#file, this.#binding);
+      const cached = await cache.read();
       // The store may have come meanwhile.
       if (cached === null || this.#good !== null) return;
       const home = this.#layers.region;
       if (home !== null && cached.home !== home)
-        throw new Error(`${this.#file} caches the configuration of another region than ${home}`);
+        throw new Error(`${cache.path} caches the configuration of another region than ${home}`);
       const result = await this.#validate(cached.entries);
       if ('issues' in result)
-        throw new Error(`the cached configuration in ${this.#file} is invalid: ${describeIssues(result.issues)}`);
-      this.#good ??= { value: result.value, origin: 'cache', savedMs: cached.savedMs, text: textOf(cached.entries) };
-      this.#instance?.seed(versionOf(cached.entries), result.value);
+        throw new Error(`the cached configuration in ${cache.path} is invalid: ${describeIssues(result.issues)}`);
+      const version = { ...versionOf(cached.entries), memory: () => cached.memory ?? '' };
+      this.#good ??= { value: result.value, origin: 'cache', savedMs: cached.savedMs, digest: version.digest };
+      this.#isCacheEmpty = cached.entries.size === 0;
+      this.#instance?.seed(version, result.value);
     } catch (error) {
       this.#tell({ kind: 'cache', message: messageOf(error), issues: [] });
     }
   }
 
-  #isSaved(text: string): boolean {
-    return this.#saved?.text === text && this.#saved.home === this.#layers.region;
+  /** Stored values are saved before they are used, so that a crash cannot take the application back to older ones (I24). */
+  async #save(version: Version): Promise<void> {
+    // A node that may lack data neither confirms the cached values, nor shows that there are none.
+    if (!this.#hasSeenAll && (version.entries.size === 0 || version.digest === this.#good?.digest)) return;
+    const onError = (error: unknown): void => this.#tell({ kind: 'cache', message: messageOf(error), issues: [] });
+    await this.#cache?.save(version, { home: this.#layers.region, onError });
   }
 
-  #save(entries: ReadonlyMap<string, Raw>, text: string): void {
-    const home = this.#layers.region;
-    const cached: Cached = { savedMs: this.savedMs, home, entries: entries as ReadonlyMap<string, Kept> };
-    this.#saved = { text, home };
-    const file = this.#file;
-    if (file === null) return;
-    this.#written = this.#written
-      .then(() => writeCache(file, this.#binding, cached))
-      .catch((error: unknown) => {
-        this.#tell({ kind: 'cache', message: messageOf(error), issues: [] });
-      });
-  }
-
-  #reportBehind(keys: readonly string[], region: string): void {
-    const named = keys.length > keysNamedMax ? [...keys.slice(0, keysNamedMax), '…'] : keys;
-    const message = `${region} returned older values than were read before; keeping the newer values of: ${named.join(', ')}`;
+  #reportBehind(message: string): void {
     if (this.#problem?.message !== message) this.#report({ kind: 'behind', message, issues: [] });
   }
 
@@ -397,12 +405,4 @@ export class Config<T> {
 
 function invalid(issues: readonly ConfigIssue[]): ConfigProblem {
   return { kind: 'invalid', message: `the configuration is invalid: ${describeIssues(issues)}`, issues };
-}
-
-/** Equal for equal entries. */
-function textOf(entries: ReadonlyMap<string, Raw>): string {
-  const sorted = [...entries].toSorted(([a], [b]) => (a < b ? -1 : 1));
-  return JSON.stringify(
-    sorted.map(([key, raw]) => [key, raw.kind === 'register' ? Buffer.from(raw.bytes).toString('base64') : raw]),
-  );
 }

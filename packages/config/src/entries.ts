@@ -1,4 +1,4 @@
-import { readText, utf8Decode } from '@skerry/base';
+import { equalBytes, readText, utf8Decode } from '@skerry/base';
 import type { View } from '@skerry/client';
 import type { ConfigIssue } from './schema.ts';
 
@@ -8,6 +8,14 @@ export type Raw =
   /** JSON: what a value of another type shows. */
   | { readonly kind: 'plain'; readonly value: unknown }
   | { readonly kind: 'unreadable'; readonly why: string };
+
+/** Null stands for a missing key. */
+export function isSameRaw(a: Raw | null, b: Raw | null): boolean {
+  if (a === b) return true;
+  if (a === null || b === null) return false;
+  if (a.kind !== 'register' && b.kind !== 'register') return JSON.stringify(a) === JSON.stringify(b);
+  return a.kind === 'register' && b.kind === 'register' && equalBytes(a.bytes, b.bytes);
+}
 
 /** How the bytes of a register are parsed: as JSON, as text, or by a function that throws on invalid input. */
 export type Format = 'json' | 'text' | ((bytes: Uint8Array) => unknown);

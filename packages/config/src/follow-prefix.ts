@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
-import type { Runtime, WatchBatch, WatchOptions } from '@skerry/client';
-import type { Raw } from './entries.ts';
+import type { Runtime } from '@skerry/client';
+import type { Binding, Raw } from './entries.ts';
 import type {
   FollowPrefixOptions,
   InstanceClient,
@@ -10,8 +10,10 @@ import type {
   PrefixVersion,
 } from './instance-types.ts';
 import { Instance } from './instance.ts';
-import { Layers, type Layered, type Watcher } from './layers.ts';
+import { Layers } from './layers.ts';
+import { decodeMemory, withTypes } from './memory.ts';
 import { causeOf, followSource, type Source } from './source.ts';
+import type { Layered } from './stored-versions.ts';
 import { passed, systemRuntime } from './timing.ts';
 import { versionOf, type Version } from './version.ts';
 
@@ -40,14 +42,19 @@ class Follower implements PrefixFollower {
   /** The client whose watch has delivered the prefix and has not failed since. */
   #client: InstanceClient | null = null;
   #contactMs: number | null = null;
-  #hasSeenAll = false;
-  #wasBehind = false;
+  /** The instance has the stored values, or knows how its own differ from them. */
+  #mayRegister = false;
+  #behindMessage: string | null = null;
 
   constructor(source: Source<InstanceClient>, options: FollowPrefixOptions) {
-    const { prefix, initial, check, activate, keep, onStatus } = options;
+    const { prefix, initial, memory = '', check, activate, keep, verify, verifyIntervalMs, onStatus } = options;
     const runtime = options.runtime ?? (typeof source === 'function' ? systemRuntime : source.runtime);
     this.#options = options;
     this.#runtime = runtime;
+    this.#layers = new Layers(bindingOfLayers(prefix, options.layers), {
+      runtime,
+      onNotice: (notice) => this.#tell(notice),
+    });
     this.#instance = new Instance<void>(
       { ...options, runtime },
       {
@@ -57,17 +64,22 @@ class Follower implements PrefixFollower {
         },
         activate: (version, _, signal) => activate(asBytes(version), signal),
         keep: (version) => keep?.(asBytes(version)),
+        verify: verify && ((version) => verify(asBytes(version))),
+        verifyIntervalMs,
+        isCheckFinal: false,
         onStatus,
         onProblem: (problem) => this.#tell(problem),
       },
     );
-    if (prefix.includes('{region}')) throw new TypeError('the prefix of a rollout cannot contain {region}');
-    this.#layers = new Layers({ prefix });
     this.synced = new Promise((resolve) => {
       this.#onSynced = resolve;
     });
+    const values = new Map(
+      [...(initial ?? [])].map(([name, bytes]): [string, Raw] => [name, { kind: 'register', bytes }]),
+    );
+    this.#layers.memory = decodeMemory(memory, values);
     if (initial !== undefined)
-      this.#instance.seed(versionOf(new Map([...initial].map(([name, bytes]) => [name, { kind: 'register', bytes }]))));
+      this.#instance.seed({ ...versionOf(withTypes(values, this.#layers.memory)), memory: () => memory });
     const following = followSource(source, {
       runtime,
       signal: this.#ended.signal,
@@ -98,15 +110,25 @@ class Follower implements PrefixFollower {
   }
 
   async #follow(client: InstanceClient, succeeded: () => void): Promise<void> {
-    const watcher = { watch: (key: string, options: WatchOptions<'bytes'>) => watchWhole(client, key, options) };
+    const onResponse = (): void => {
+      this.#client = client;
+      this.#noteContact();
+      succeeded();
+    };
     await this.#instance.during(client, async (register) => {
       try {
-        await this.#layers.follow(watcher as Watcher, this.#ended.signal, async (state) => {
-          this.#client = client;
-          this.#noteContact();
-          succeeded();
-          // The watch does not wait for the steps, so that it sees a hotfix or a further change meanwhile.
-          void this.#take(state).then(() => this.#options.register !== false && this.#hasSeenAll && register());
+        await this.#layers.follow(client, {
+          signal: this.#ended.signal,
+          verify: (targets, signal) => requireRights(client, targets, signal),
+          onState: async (state) => {
+            onResponse();
+            // The watch does not wait for the steps, so that it sees a hotfix or a further change meanwhile.
+            void this.#take(state).then(() => this.#options.register !== false && this.#mayRegister && register());
+          },
+          onIncomplete: (gap) => {
+            onResponse();
+            this.#noteBehind(gap ?? 'the node lacks values that were read before');
+          },
         });
       } finally {
         this.#client = null;
@@ -115,14 +137,20 @@ class Follower implements PrefixFollower {
   }
 
   async #take(state: Layered): Promise<void> {
-    const isBehind = state.isBehind || state.olderKeys.length > 0;
-    if (isBehind && !this.#wasBehind) this.#tell({ kind: 'behind', message: `${state.region} may lack data` });
-    this.#wasBehind = isBehind;
-    this.#hasSeenAll ||= !state.isBehind;
-    // The initial values have no versions to compare with.
-    if (!this.#hasSeenAll && this.#options.initial !== undefined) return;
+    const { gap, isBehind, isTrusted, region } = state;
+    // Initial values without a memory have no versions to compare with.
+    const isDoubted = !isTrusted && (this.#options.initial?.size ?? 0) > 0;
+    const doubt = isDoubted ? `${region} has no keys under ${this.#options.prefix}; keeping the earlier values` : null;
+    this.#noteBehind(gap ?? (isBehind ? `${region} may lack data` : doubt));
+    if (isDoubted) return;
+    this.#mayRegister ||= isTrusted || !isBehind;
     await this.#instance.take(state);
-    this.#onSynced(this.#instance.failure);
+    if (gap === null) this.#onSynced(this.#instance.failure);
+  }
+
+  #noteBehind(message: string | null): void {
+    if (message !== null && message !== this.#behindMessage) this.#tell({ kind: 'behind', message });
+    this.#behindMessage = message;
   }
 
   async #noteContacts(): Promise<void> {
@@ -141,34 +169,47 @@ class Follower implements PrefixFollower {
   }
 }
 
+function bindingOfLayers(prefix: string, layers: readonly string[] = []): Binding {
+  if (typeof prefix === 'string' && prefix.includes('{region}'))
+    throw new TypeError('the prefix of a rollout cannot contain {region}; name it in layers');
+  if (!Array.isArray(layers) || !layers.every((layer) => typeof layer === 'string' && /[^/]/.test(layer)))
+    throw new TypeError("layers must be a list of directories, such as ['default', '{region}']");
+  if (layers.length === 0) return { prefix };
+  return { prefixes: layers.map((layer: string) => prefix + (layer.endsWith('/') ? layer : `${layer}/`)) };
+}
+
 /**
- * A watch omits forbidden keys, and sends its state again when the rules change. Each state is therefore followed by a watch of the
+ * A watch omits forbidden keys, and sends its state again when the rules change. Each state is therefore followed by a watch of each
  * prefix as a single key, which fails unless one rule covers all of it. Missing rights then never look like missing keys.
  */
-async function* watchWhole(
-  client: InstanceClient,
-  prefix: string,
-  options: WatchOptions<'bytes'>,
-): AsyncGenerator<WatchBatch<Uint8Array>, void, undefined> {
-  for await (const batch of client.watch(prefix, options)) {
-    if (batch.reset === 'last') {
-      const probe = client.watch(prefix, { ...options, prefix: false });
-      await probe.next();
-      await probe.return();
-    }
-    yield batch;
+async function requireRights(client: InstanceClient, prefixes: readonly string[], signal: AbortSignal): Promise<void> {
+  for (const prefix of prefixes) {
+    const probe = client.watch(prefix, { prefix: false, as: 'bytes', signal });
+    await probe.next();
+    await probe.return();
   }
 }
 
-function asBytes({ entries, digest, rollout }: Version): PrefixVersion {
+const asBytesCache = new WeakMap<Version, PrefixVersion>();
+
+/** Each step, and each of the periodic verifications, gets the same object for the same version. */
+function asBytes(version: Version): PrefixVersion {
+  const known = asBytesCache.get(version);
+  if (known !== undefined) return known;
+  const { entries, digest, rollout, memory } = version;
   const bytesOf = (name: string, raw: Raw): Uint8Array => {
     if (raw.kind === 'unreadable') throw new Error(`${name}: ${raw.why}`);
     return raw.kind === 'register' ? raw.bytes : utf8Encode(JSON.stringify(raw.value));
   };
-  return {
-    values: new Map([...entries].map(([name, raw]) => [name, bytesOf(name, raw)])),
+  const values = new Map([...entries].map(([name, raw]) => [name, bytesOf(name, raw)]));
+  const converted = {
+    values,
     digest,
     rollout,
-    memory: '',
+    get memory() {
+      return memory();
+    },
   };
+  asBytesCache.set(version, converted);
+  return converted;
 }

@@ -1,7 +1,8 @@
 import type { Client, Runtime, SkerryError } from '@skerry/client';
 
 /** The parts of a client that an instance uses. */
-export type InstanceClient = Pick<Client, 'watch' | 'close' | 'home' | 'lease' | 'set' | 'runtime' | 'connection'>;
+export type InstanceClient = Pick<Client, 'watch' | 'close' | 'home' | 'lease' | 'set' | 'runtime' | 'connection'> &
+  Partial<Pick<Client, 'watchWhole'>>;
 
 /** Makes a binding an instance, which reports its state and takes part in staged rollouts. */
 export interface RolloutOptions {
@@ -49,6 +50,8 @@ export interface InstanceStatus {
   readonly state: 'baking' | 'healthy' | 'unhealthy';
   /** Why the instance is unhealthy, or null. */
   readonly reason: string | null;
+  /** What an operator should know although it is no failure: the instance holds values that its region lacks, or has repaired this version. */
+  readonly note: string | null;
 }
 
 /** A problem of an instance. The instance continues, and retries what can be retried. */

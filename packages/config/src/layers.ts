@@ -1,21 +1,16 @@
-import type { Client, Runtime } from '@skerry/client';
+import { SkerryError, type Runtime } from '@skerry/client';
 import type { Binding } from './entries.ts';
-import { StoreState, type Bound, type LayerState } from './store-state.ts';
-import { systemRuntime } from './timing.ts';
-
-/** The parts of a client that a binding reads through. `home` is needed only for `{region}`. */
-export type Watcher = Pick<Client, 'watch'> & { readonly home?: string };
-
-/** The overlaid entries of a binding, and the layers that they come from. */
-export interface Layered extends Bound {
-  readonly layers: readonly (readonly [target: string, state: LayerState])[];
-  /** False if the target is a single key. */
-  readonly isPrefix: boolean;
-}
+import { plainFeed, type Feed, type Watcher } from './feed.ts';
+import type { Memory } from './memory.ts';
+import { StoredVersions, type FeedView, type Layered, type Notice } from './stored-versions.ts';
 
 const regionPlaceholder = '{region}';
 /** The client has no event for `setHome()`, and its watches need not move when the home changes. */
 const homeCheckMs = 1_000;
+/** A restore writes its keys in many steps, so the state of a replaced cluster is taken once it has not changed for this long. */
+const settleMs = 3_000;
+/** Ends that wait for a prefix that never stops changing. */
+const settleMsMax = 60_000;
 
 /** Validates the options `key` and `prefix`. */
 export function bindingOf(key: string | undefined, prefix: string | readonly string[] | undefined): Binding {
@@ -28,37 +23,56 @@ export function bindingOf(key: string | undefined, prefix: string | readonly str
   return prefixes.length === 1 ? { prefix: first } : { prefixes };
 }
 
-/** Watches each key or prefix of a binding, and overlays their entries by name: a later prefix overrides an earlier one. */
+export interface LayersOwner {
+  readonly runtime: Runtime;
+  readonly onNotice: (notice: Notice) => void;
+}
+
+export interface Following {
+  readonly signal: AbortSignal;
+  /** Called for each complete version, one call at a time. */
+  readonly onState: (state: Layered) => Promise<void>;
+  /** Called when a node has responded, but lacks values of which the instance has only the versions. */
+  readonly onIncomplete?: (gap: string | null) => void;
+  /** Runs before a state of these keys or prefixes is used, and fails the watch by throwing. */
+  readonly verify?: (targets: readonly string[], signal: AbortSignal) => Promise<void>;
+}
+
+/** Watches the keys or prefixes of a binding, which may depend on the client's home region. */
 export class Layers {
   readonly #templates: readonly string[];
   readonly #isPrefix: boolean;
-  readonly #runtime: Runtime;
-  /** By key or prefix. A state outlives its watch, so that values do not go back after a reconnect. */
-  readonly #states = new Map<string, StoreState>();
+  readonly #owner: LayersOwner;
+  /** It outlives the watches, so that values do not go back after a reconnect. */
+  #versions: StoredVersions | null = null;
+  /** The memory of an earlier process. Set it before the first call of {@link follow}. */
+  memory: Memory | null = null;
   /** The region that `{region}` stands for. It is null before the first connection, and if the binding has no `{region}`. */
   region: string | null = null;
 
-  constructor(binding: Binding, runtime: Runtime = systemRuntime) {
-    this.#runtime = runtime;
+  constructor(binding: Binding, owner: LayersOwner) {
+    this.#owner = owner;
     this.#templates = 'prefixes' in binding ? binding.prefixes : ['key' in binding ? binding.key : binding.prefix];
     this.#isPrefix = !('key' in binding);
   }
 
-  /** Calls `onState` for each complete state, one call at a time, until a watch ends or fails. */
-  async follow(client: Watcher, signal: AbortSignal, onState: (state: Layered) => Promise<void>): Promise<void> {
+  /** Runs until a watch ends or fails. */
+  async follow(client: Watcher, following: Following): Promise<void> {
     const isRegional = this.#templates.some((template) => template.includes(regionPlaceholder));
-    if (!isRegional) return this.#watchAll(client, signal, onState);
+    if (!isRegional) return this.#watchAll(client, following);
+    const { runtime } = this.#owner;
+    const { signal } = following;
     do {
       if (!client.home) throw new TypeError(`${regionPlaceholder} requires a client with a home region`);
       this.region = client.home;
       const moved = new AbortController();
       const checkHome = (): void => {
-        if (client.home === this.region) cancel = this.#runtime.setTimer(homeCheckMs, checkHome);
+        if (client.home === this.region) cancel = runtime.setTimer(homeCheckMs, checkHome);
         else moved.abort();
       };
-      let cancel = this.#runtime.setTimer(homeCheckMs, checkHome);
+      let cancel = runtime.setTimer(homeCheckMs, checkHome);
       try {
-        await this.#watchAll(client, AbortSignal.any([signal, moved.signal]), onState);
+        await this.#watchAll(client, { ...following, signal: AbortSignal.any([signal, moved.signal]) });
       } catch (error) {
         if (!moved.signal.aborted) throw error;
       } finally {
@@ -67,51 +81,78 @@ export class Layers {
     } while (client.home !== this.region && !signal.aborted);
   }
 
-  async #watchAll(client: Watcher, signal: AbortSignal, onState: (state: Layered) => Promise<void>): Promise<void> {
-    const { region } = this;
-    const resolved = this.#templates.map((template) => template.split(regionPlaceholder).join(region ?? ''));
-    const targets = new Set(resolved);
-    for (const target of this.#states.keys()) if (!targets.has(target)) this.#states.delete(target);
-    const latest = new Map<string, LayerState>();
-    const stop = new AbortController();
-    const options = { prefix: this.#isPrefix, cursor: '', as: 'bytes' as const };
-    let delivered = Promise.resolve();
-    const watch = async (target: string): Promise<void> => {
-      const store = this.#states.get(target) ?? new StoreState();
-      this.#states.set(target, store);
-      for await (const batch of client.watch(target, { ...options, signal: AbortSignal.any([signal, stop.signal]) })) {
-        const state = await store.take(batch);
-        if (state === null) continue;
-        latest.set(target, state);
-        // Defaults without their overrides are a configuration that nobody stored.
-        if (latest.size < targets.size) continue;
-        const layers = (): Layered['layers'] => resolved.map((each) => [each, latest.get(each) as LayerState]);
-        delivered = delivered.then(() => onState(overlay(layers(), this.#isPrefix)));
-        await delivered;
+  /** Uses one watch for all layers, so that their changes arrive together. A client or node older than 0.5 needs one for each. */
+  async #watchAll(client: Watcher, following: Following): Promise<void> {
+    const versions = this.#versionsNow();
+    const targets = [...new Set(versions.targets)];
+    const separately = targets.map((target) => [target]);
+    if (client.watchWhole === undefined || targets.length === 1) await this.#watch(client, separately, following);
+    else
+      for (let isUpgraded = true; isUpgraded;) {
+        try {
+          return void (await this.#watch(client, [targets], following));
+        } catch (error) {
+          if (!(error instanceof SkerryError && error.code === 'UPGRADE_FIRST')) throw error;
+        }
+        isUpgraded = await this.#watch(client, separately, following);
       }
+  }
+
+  #versionsNow(): StoredVersions {
+    const targets = this.#templates.map((template) => template.split(regionPlaceholder).join(this.region ?? ''));
+    const earlier = this.#versions;
+    if (earlier !== null && JSON.stringify(earlier.targets) === JSON.stringify(targets)) return earlier;
+    const memory = earlier === null ? this.memory : earlier.memoryFor(targets);
+    this.#versions = new StoredVersions({ targets, isPrefix: this.#isPrefix }, memory, this.#owner.onNotice);
+    return this.#versions;
+  }
+
+  /** Runs one watch for each group of targets. Resolves with true if there are several, and their node has been upgraded. */
+  async #watch(client: Watcher, groups: readonly (readonly string[])[], following: Following): Promise<boolean> {
+    const versions = this.#versions as StoredVersions;
+    const { runtime } = this.#owner;
+    const stop = new AbortController();
+    const options = { prefix: this.#isPrefix, signal: AbortSignal.any([following.signal, stop.signal]) };
+    const feedOf = (targets: readonly string[]): Feed =>
+      client.watchWhole?.(targets, { ...options, tokens: versions.tokens }) ??
+      plainFeed(client, targets[0] ?? '', options);
+    const views = groups.map((targets): FeedView => ({ feed: feedOf(targets), targets, latest: null }));
+    versions.setFeeds(views);
+    let cancelSettle = (): void => {};
+    let replacedSinceMs: number | null = null;
+    let queue = Promise.resolve();
+    /** Makes a change, and delivers the resulting version. */
+    const update = (change: () => void | Promise<void>): Promise<void> =>
+      (queue = queue.then(async () => {
+        cancelSettle();
+        await change();
+        replacedSinceMs = versions.isReplaced && !stop.signal.aborted ? (replacedSinceMs ?? runtime.nowMs()) : null;
+        if (replacedSinceMs !== null) {
+          const accept = (): void => void update(() => versions.acceptReplacement()).catch(() => {});
+          cancelSettle = runtime.setTimer(
+            Math.max(0, Math.min(settleMs, replacedSinceMs + settleMsMax - runtime.nowMs())),
+            accept,
+          );
+        }
+        const state = versions.current();
+        if (state !== null) await following.onState(state);
+        else if (views.every(({ latest }) => latest !== null)) following.onIncomplete?.(versions.gap());
+      }));
+    const watch = async (view: FeedView): Promise<boolean> => {
+      for await (const batch of view.feed) {
+        if (views.length > 1 && batch.isWhole && view.latest?.isWhole === false) return true;
+        if (batch.isState) await following.verify?.(view.targets, options.signal);
+        await update(() => versions.take(view, batch));
+      }
+      return false;
     };
-    const watches = [...targets].map(watch);
+    const watches = views.map(watch);
     try {
-      await Promise.race(watches);
+      return await Promise.race(watches);
     } finally {
       stop.abort();
-      await Promise.allSettled(watches);
+      await Promise.allSettled([...watches, queue]);
+      cancelSettle();
     }
   }
-}
-
-/** The resulting entries are keyed by name: the key without its prefix. */
-function overlay(layers: Layered['layers'], isPrefix: boolean): Layered {
-  const states = layers.map(([, state]) => state);
-  const lagging = states.find(({ isBehind, olderKeys }) => isBehind || olderKeys.length > 0);
-  return {
-    entries: new Map(
-      layers.flatMap(([prefix, { entries }]) => [...entries].map(([key, raw]) => [key.slice(prefix.length), raw])),
-    ),
-    olderKeys: [...new Set(states.flatMap(({ olderKeys }) => olderKeys))],
-    isBehind: states.some(({ isBehind }) => isBehind),
-    region: (lagging ?? states[0])?.region ?? '',
-    layers,
-    isPrefix,
-  };
 }

@@ -10,6 +10,7 @@ import {
   type RolloutKeys,
 } from '@skerry/protocol';
 import type { Candidates } from './candidates.ts';
+import { plainFeed } from './feed.ts';
 import type { InstanceClient } from './instance-types.ts';
 import { StoreState, type LayerState } from './store-state.ts';
 import { backoffMs, passed, waitAtMost } from './timing.ts';
@@ -149,11 +150,11 @@ export class Registration {
   async *#states(key: string, prefix: boolean, signal: AbortSignal): AsyncGenerator<RecordState, void, undefined> {
     const store = new StoreState();
     const everSet = new Set<string>();
-    for await (const batch of this.#client.watch(key, { prefix, cursor: '', as: 'bytes', signal })) {
+    for await (const batch of plainFeed(this.#client, key, { prefix, signal })) {
       for (const event of batch.events) if (event.value !== null) everSet.add(event.key);
-      const state = await store.take(batch);
+      await store.take(batch);
       if (signal.aborted) return;
-      if (state !== null) yield { held: state.held, everSet };
+      yield { held: store.state.held, everSet };
     }
   }
 

@@ -2,6 +2,7 @@ import { utf8Decode, utf8Encode } from '@skerry/base';
 import type { WatchBatch } from '@skerry/client';
 import { describe, expect, it } from 'vitest';
 import { bindConfig } from './config.ts';
+import { plainFeed } from './feed.ts';
 import type { StandardSchema } from './schema.ts';
 import { StoreState } from './store-state.ts';
 
@@ -34,12 +35,13 @@ function change(region: string, entries: Parameters<typeof events>[0]): Batch {
 async function shown(...batches: readonly Batch[]): Promise<string[]> {
   const store = new StoreState();
   const lines: string[] = [];
-  for (const batch of batches) {
-    const bound = await store.take(batch);
-    const entries = [...(bound?.entries ?? [])].map(
-      ([key, raw]) => `${key}=${raw.kind === 'register' ? utf8Decode(raw.bytes) : raw.kind}`,
+  const client = { watch: (() => batches) as never };
+  for await (const batch of plainFeed(client, '', { prefix: true, signal: new AbortController().signal })) {
+    await store.take(batch);
+    const entries = [...store.state.held].map(
+      ([key, { raw }]) => `${key}=${raw.kind === 'register' ? utf8Decode(raw.bytes) : raw.kind}`,
     );
-    lines.push(`${entries.toSorted().join(' ')} | ${bound?.olderKeys.join(' ')}`);
+    lines.push(`${entries.toSorted().join(' ')} | ${store.state.olderKeys.join(' ')}`);
   }
   return lines;
 }
@@ -95,8 +97,9 @@ describe('a bound configuration', () => {
     const client = {
       watch: async function* () {
         for (const batch of batches) {
+          const released = new Promise<void>((resolve) => (next = resolve));
           yield batch;
-          await new Promise<void>((resolve) => (next = resolve));
+          await released;
         }
       } as never,
       close: () => Promise.resolve(),

@@ -1,94 +1,141 @@
 import { compareText } from '@skerry/base';
-import type { WatchBatch } from '@skerry/client';
-import { rawOfView, type Raw } from './entries.ts';
+import type { WatchedChange } from '@skerry/client';
+import { isSameRaw, rawOfView, type Raw } from './entries.ts';
+import type { FeedBatch } from './feed.ts';
 
-interface Entry {
+export interface Entry {
   readonly raw: Raw;
   readonly version: string;
 }
 
-/** What is bound, as it is to be judged. */
-export interface Bound {
-  readonly entries: ReadonlyMap<string, Raw>;
-  /** Keys of which something newer was read before than the store shows now; that is what `entries` has. */
-  readonly olderKeys: readonly string[];
-  /** The node reports that it may lack data. */
-  readonly isBehind: boolean;
-  /** Who shows it. */
-  readonly region: string;
-}
-
-/** The state of one watched key or prefix, with what an instance needs to compare it with a candidate. */
-export interface LayerState extends Bound {
-  /** `entries` with their versions. */
+/** What an instance knows of one key or prefix. It never goes back, and outlasts watches and processes. */
+export interface Knowledge {
+  /** The newest value of each key. */
   readonly held: ReadonlyMap<string, Entry>;
   /** The versions of the latest deletes, by key. */
   readonly deleted: ReadonlyMap<string, string>;
+  /** The highest version that was dropped from `deleted`. An unknown key that is no newer may be one of those. */
+  readonly forgotten: string;
+}
+
+/** The state of one watched key or prefix, with what an instance needs to compare it with a candidate. */
+export interface LayerState extends Knowledge {
+  /** The keys for which the node shows something older than `held` or `deleted`. */
+  readonly olderKeys: readonly string[];
   /** How often the watch has started over, each of which can hide changes. */
   readonly resets: number;
 }
 
+/** Stands for a value of which only the version survived a restart. */
+export const lostValue: Raw = { kind: 'unreadable', why: 'the saved value is missing or damaged' };
+
+/** A value, or a tombstone if `raw` is null. */
+interface Shown {
+  readonly raw: Raw | null;
+  readonly version: string;
+}
+
 const deletedMax = 1_000;
+export const noKnowledge: Knowledge = { held: new Map(), deleted: new Map(), forgotten: '' };
 
 /**
- * The entries that a watch has told of, none of which goes back. Region 1 is lost with a value that it had sent to nobody: region 2
- * shows the one before it, and the newer one stays until region 2 has it too, or something newer still.
+ * Merges what nodes show of one key or prefix, so that no key goes back (I24). Suppose that region 1 is lost with a transaction
+ * that it had not replicated. Region 2 shows the older values and lacks the delete, so the newer ones stay until it has caught up,
+ * while its own later changes take effect. Both sides consist of whole transactions, and so does their merge.
  */
 export class StoreState {
-  #shown = new Map<string, Entry>();
-  /** What was given out last. */
-  #held = new Map<string, Entry>();
-  readonly #deleted = new Map<string, string>();
-  #states = 0;
-  #isBehind = false;
-  /** The last batch was marked `behind`, and was no part of a state. */
-  #wasChangeBehind = false;
+  state: LayerState;
+  /** Counts the changes of the knowledge. */
+  revision = 0;
+  #shown = new Map<string, Shown>();
+  #stateCount = 0;
 
-  /** null: there is more to come before it can be judged. */
-  async take({ events, reset, resetBegins, behind, region }: WatchBatch<Uint8Array>): Promise<LayerState | null> {
-    if (resetBegins === true) this.#shown = new Map();
-    if (reset === 'last') this.#states++;
-    const wasBehind = this.#isBehind;
-    // A node of 0.2 marks only the state, so an unmarked change right after the state does not mean that it has caught up.
-    if (reset !== undefined || behind === true || events.length === 0 || this.#wasChangeBehind)
-      this.#isBehind = behind === true;
-    this.#wasChangeBehind = reset === undefined && behind === true;
-    const hasCaughtUp = wasBehind && !this.#isBehind;
+  constructor(known: Knowledge = noKnowledge) {
+    this.state = { ...known, olderKeys: [], resets: 0 };
+  }
+
+  /** The node shows no key. */
+  get isShownEmpty(): boolean {
+    return ![...this.#shown.values()].some(({ raw }) => raw !== null);
+  }
+
+  /** `events` are those of the batch that belong to this key or prefix. */
+  async take(batch: FeedBatch, events: readonly WatchedChange<Uint8Array>[] = batch.events): Promise<void> {
+    const shown = batch.isState ? new Map<string, Shown>() : this.#shown;
     for (const { key, value, view, version } of events) {
-      if (value !== null) this.#shown.set(key, { raw: { kind: 'register', bytes: value }, version });
-      else if (view !== undefined) this.#shown.set(key, { raw: await rawOfView(view), version });
-      else this.#delete(key, version);
+      const raw: Raw | null = value !== null ? { kind: 'register', bytes: value } : view ? await rawOfView(view) : null;
+      shown.set(key, { raw, version });
     }
-    // A state is good or bad as a whole.
-    if (reset === 'more' || (events.length === 0 && reset === undefined && !hasCaughtUp)) return null;
-    const olderKeys = [...this.#held].filter(([key, held]) => this.#isOlder(key, held)).map(([key]) => key);
-    const newest = new Map(this.#shown);
-    for (const key of olderKeys) newest.set(key, this.#held.get(key) as Entry);
-    this.#held = newest;
-    return {
-      entries: new Map([...newest].map(([key, { raw }]) => [key, raw])),
-      olderKeys,
-      isBehind: this.#isBehind,
-      region,
-      held: newest,
-      deleted: this.#deleted,
-      resets: this.#states - 1,
-    };
+    this.#shown = shown;
+    if (batch.isState) this.#stateCount++;
+    this.#merge(batch);
   }
 
-  #delete(key: string, version: string): void {
-    this.#shown.delete(key);
-    this.#deleted.delete(key);
-    this.#deleted.set(key, version);
-    const [oldest = ''] = this.#deleted.keys();
-    if (this.#deleted.size > deletedMax) this.#deleted.delete(oldest);
-    const held = this.#held.get(key);
-    if (held !== undefined && compareText(held.version, version) < 0) this.#held.delete(key);
+  /** Gives up everything that the node does not show. */
+  adopt(): void {
+    this.state = { ...this.state, ...noKnowledge };
+    this.#merge({ coverage: 'complete', isBehind: false });
+    this.revision++;
   }
 
-  /** A key that is missing was deleted, unless the state is known to be an older one. */
-  #isOlder(key: string, held: Entry): boolean {
-    const shown = this.#shown.get(key);
-    return shown === undefined ? this.#isBehind : compareText(shown.version, held.version) < 0;
+  #merge({ coverage, isBehind }: Pick<FeedBatch, 'coverage' | 'isBehind'>): void {
+    const before = this.state;
+    const held = new Map(before.held);
+    const deleted = new Map(before.deleted);
+    const olderKeys: string[] = [];
+    const lacksData = coverage === 'unknown' ? isBehind : coverage !== 'complete';
+    let isChanged = false;
+    for (const key of new Set([...held.keys(), ...this.#shown.keys()])) {
+      const version = deleted.get(key);
+      const mine: Shown | undefined = held.get(key) ?? (version === undefined ? undefined : { raw: null, version });
+      // A node that has everything shows no trace of a key whose tombstone was collected.
+      const theirs = this.#shown.get(key) ?? { raw: null, version: lacksData ? '' : (mine?.version ?? '') };
+      if (mine?.version === theirs.version && isSameRaw(mine.raw, theirs.raw)) continue;
+      if (!wins(theirs, mine ?? { raw: null, version: lacksData ? before.forgotten : '' }, coverage)) {
+        if (!isSameRaw(mine?.raw ?? null, theirs.raw)) olderKeys.push(key);
+        continue;
+      }
+      isChanged = true;
+      deleted.delete(key);
+      if (theirs.raw !== null) held.set(key, theirs as Entry);
+      else {
+        held.delete(key);
+        deleted.set(key, theirs.version);
+      }
+    }
+    const forgotten = this.#limit(deleted, before.forgotten);
+    if (isChanged) this.revision++;
+    const known = isChanged ? { held, deleted, forgotten } : before;
+    this.state = { ...known, olderKeys, resets: Math.max(0, this.#stateCount - 1) };
+  }
+
+  /** Drops the oldest deletes beyond the limit, and returns the highest version that was ever dropped. */
+  #limit(deleted: Map<string, string>, forgotten: string): string {
+    if (deleted.size <= deletedMax) return forgotten;
+    const dropped = [...deleted].toSorted(([, a], [, b]) => compareText(a, b)).slice(0, -deletedMax);
+    for (const [key] of dropped) {
+      deleted.delete(key);
+      if (this.#shown.get(key)?.raw === null) this.#shown.delete(key);
+    }
+    const [, newest = ''] = dropped.at(-1) ?? [];
+    return compareText(newest, forgotten) > 0 ? newest : forgotten;
+  }
+}
+
+function wins(theirs: Shown, mine: Shown, coverage: FeedBatch['coverage']): boolean {
+  const order = compareText(theirs.version, mine.version);
+  switch (coverage) {
+    case 'complete':
+      return true;
+    case 'unknown':
+      return order >= 0;
+    case 'partial':
+    case 'lost':
+      // A merge can change a counter or a set without changing its version, so an equal version may still be older.
+      return order > 0 || (order === 0 && mine.raw === lostValue);
+    case 'unrelated':
+    case 'replaced':
+      // The versions of another cluster say nothing about ours.
+      return false;
   }
 }

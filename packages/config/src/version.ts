@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Overrides } from './candidates.ts';
 import type { Raw } from './entries.ts';
-import type { Layered } from './layers.ts';
 
 /** Everything that an instance runs at one time. */
 export interface Version {
@@ -11,7 +10,15 @@ export interface Version {
   readonly digest: string;
   /** The rollout, if some entries are not the stored ones. */
   readonly rollout: string | null;
+  /** The text to save with stored values (see `memory.ts`). It is empty for a candidate. */
+  readonly memory: () => string;
 }
+
+/** The keys and prefixes of a binding with their values, in order. */
+type HeldLayers = readonly (readonly [
+  target: string,
+  layer: { readonly held: ReadonlyMap<string, { readonly raw: Raw }> },
+])[];
 
 export function versionOf(entries: ReadonlyMap<string, Raw>, rollout: string | null = null): Version {
   const hash = createHash('sha256');
@@ -19,14 +26,25 @@ export function versionOf(entries: ReadonlyMap<string, Raw>, rollout: string | n
     if (raw.kind === 'register') hash.update(JSON.stringify([name, raw.bytes.length])).update(raw.bytes);
     else hash.update(JSON.stringify([name, raw]));
   }
-  return { entries, digest: hash.digest('hex').slice(0, 16), rollout };
+  return { entries, digest: hash.digest('hex').slice(0, 16), rollout, memory: () => '' };
+}
+
+/** Overlays the layers by name, which is the key without its prefix. A later layer overrides an earlier one. */
+export function entriesOf(layers: HeldLayers): Map<string, Raw> {
+  const entries = new Map<string, Raw>();
+  for (const [target, { held }] of layers)
+    for (const [key, { raw }] of held) entries.set(key.slice(target.length), raw);
+  return entries;
 }
 
 /** Changes each layer before they are overlaid, so a candidate's default stays below a stored override, as after the promotion. */
-export function overridden({ layers, isPrefix }: Layered, { rollout, values }: Overrides): Version {
+export function overridden(
+  { layers, isPrefix }: { readonly layers: HeldLayers; readonly isPrefix: boolean },
+  { rollout, values }: Overrides,
+): Version {
   const entries = new Map<string, Raw>();
-  for (const [target, layer] of layers) {
-    for (const [key, raw] of layer.entries) if (!values.has(key)) entries.set(key.slice(target.length), raw);
+  for (const [target, { held }] of layers) {
+    for (const [key, { raw }] of held) if (!values.has(key)) entries.set(key.slice(target.length), raw);
     for (const [key, bytes] of values) {
       if (bytes !== null && (isPrefix ? key.startsWith(target) : key === target))
         entries.set(key.slice(target.length), { kind: 'register', bytes });

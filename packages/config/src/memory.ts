@@ -1,0 +1,93 @@
+import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { utf8Decode } from '@skerry/base';
+import type { Raw } from './entries.ts';
+import { lostValue, type Knowledge } from './store-state.ts';
+import { entriesOf, versionOf } from './version.ts';
+
+/*
+ * The memory is what an instance saves beside its values, so that a restart does not make it go back (I24). It is compressed JSON
+ * in base64. It repeats only the values that the saved ones do not contain: those that a later layer hides, and those of other
+ * types than a register, which the agent saves as JSON.
+ */
+
+export interface Memory {
+  /** The session tokens of the watches. */
+  readonly tokens: readonly string[];
+  /** By key or prefix, in the order of the layers. */
+  readonly layers: readonly (readonly [target: string, known: Knowledge])[];
+}
+
+interface SavedLayer {
+  readonly target: string;
+  readonly names: readonly string[];
+  /** In the order of `names`. */
+  readonly versions: readonly string[];
+  /** Registers are in base64. */
+  readonly values: readonly (readonly [name: string, value: string | Raw])[];
+  readonly deleted: readonly (readonly [key: string, version: string])[];
+  readonly forgotten: string;
+}
+
+interface Saved {
+  readonly format: 1;
+  readonly tokens: readonly string[];
+  /** The digest of the values that belong to this memory. */
+  readonly digest: string;
+  readonly layers: readonly SavedLayer[];
+}
+
+export function encodeMemory({ tokens, layers }: Memory, digest: string): string {
+  const isHidden = (name: string, at: number): boolean =>
+    layers.slice(at + 1).some(([target, { held }]) => held.has(target + name));
+  const savedLayers = layers.map(([target, { held, deleted, forgotten }], at): SavedLayer => {
+    const entries = Array.from(held, ([key, entry]) => ({ name: key.slice(target.length), ...entry }));
+    const values = entries
+      .filter(({ name, raw }) => raw.kind !== 'register' || isHidden(name, at))
+      .map(
+        ({ name, raw }) => [name, raw.kind === 'register' ? Buffer.from(raw.bytes).toString('base64') : raw] as const,
+      );
+    const [names, versions] = [entries.map(({ name }) => name), entries.map(({ version }) => version)];
+    return { target, names, versions, values, deleted: [...deleted], forgotten };
+  });
+  const saved: Saved = { format: 1, tokens, digest, layers: savedLayers };
+  return deflateRawSync(JSON.stringify(saved)).toString('base64');
+}
+
+/** Null if the text is damaged or has an unknown format. If `values` are not the ones that were saved with it, they count as lost. */
+export function decodeMemory(text: string, values: ReadonlyMap<string, Raw>): Memory | null {
+  try {
+    const saved = JSON.parse(inflateRawSync(Buffer.from(text, 'base64')).toString()) as Saved;
+    if ((saved.format as number) !== 1) return null;
+    const layersWith = (given: typeof values): Memory['layers'] =>
+      saved.layers.map((layer) => [layer.target, knowledgeOf(layer, given)]);
+    const layers = layersWith(values);
+    const isIntact = versionOf(entriesOf(layers)).digest === saved.digest;
+    return { tokens: [...saved.tokens], layers: isIntact ? layers : layersWith(new Map()) };
+  } catch {
+    return null;
+  }
+}
+
+/** The values with the types that they had before they were saved as bytes. */
+export function withTypes(values: ReadonlyMap<string, Raw>, memory: Memory | null): ReadonlyMap<string, Raw> {
+  const typed = entriesOf(memory?.layers ?? []);
+  const isSavedAs = (raw: Raw, saved: Raw): boolean =>
+    raw.kind === 'plain' && saved.kind === 'register' && JSON.stringify(raw.value) === utf8Decode(saved.bytes);
+  return new Map(
+    Array.from(values, ([name, saved]) => {
+      const raw = typed.get(name);
+      return [name, raw !== undefined && isSavedAs(raw, saved) ? raw : saved];
+    }),
+  );
+}
+
+function knowledgeOf(layer: SavedLayer, values: ReadonlyMap<string, Raw>): Knowledge {
+  const own = new Map(layer.values);
+  const held = layer.names.map((name, at) => {
+    const value = own.get(name) ?? values.get(name) ?? lostValue;
+    const raw: Raw =
+      typeof value === 'string' ? { kind: 'register', bytes: new Uint8Array(Buffer.from(value, 'base64')) } : value;
+    return [layer.target + name, { raw, version: layer.versions[at] ?? '' }] as const;
+  });
+  return { held: new Map(held), deleted: new Map(layer.deleted), forgotten: layer.forgotten };
+}

@@ -1,0 +1,190 @@
+import type { Feed, FeedBatch } from './feed.ts';
+import { encodeMemory, type Memory } from './memory.ts';
+import { lostValue, noKnowledge, StoreState, type Knowledge, type LayerState } from './store-state.ts';
+import { entriesOf, versionOf, type Version } from './version.ts';
+
+/** The stored values of a binding, and the layers that they come from. */
+export interface Layered {
+  readonly version: Version;
+  readonly layers: readonly (readonly [target: string, state: LayerState])[];
+  /** False if the target is a single key. */
+  readonly isPrefix: boolean;
+  /** The node reports that it may lack data. */
+  readonly isBehind: boolean;
+  /** The region that shows the values. */
+  readonly region: string;
+  /** Says which values the instance holds although its region lacks them. Null if there are none. */
+  readonly gap: string | null;
+  /** Values without a memory, as 0.4 saved them, may be replaced: a state that was neither behind nor empty has arrived. */
+  readonly isTrusted: boolean;
+  /** Changes whenever the memory is worth saving. */
+  readonly revision: string;
+  /** How often the instance has given up values. */
+  readonly losses: number;
+}
+
+/** Something that the instance did, and its operator should know. */
+export interface Notice {
+  readonly kind: 'reset' | 'empty';
+  readonly message: string;
+}
+
+/** A watch, its targets, and its latest batch. */
+export interface FeedView {
+  readonly feed: Feed;
+  readonly targets: readonly string[];
+  latest: FeedBatch | null;
+}
+
+const keysNamedMax = 5;
+
+/** Turns the batches of an instance's watches into the versions that it may run (I24). It has no I/O and no timers. */
+export class StoredVersions {
+  readonly targets: readonly string[];
+  readonly #isPrefix: boolean;
+  readonly #onNotice: (notice: Notice) => void;
+  readonly #states: Map<string, StoreState>;
+  /** The tokens of earlier watches. */
+  #tokens: readonly string[];
+  #views: readonly FeedView[] = [];
+  #isTrusted: boolean;
+  #wasEmpty: boolean;
+  #losses = 0;
+  #last: Pick<Layered, 'revision' | 'version'> | null = null;
+
+  /** `memory` is ignored unless it is about the same targets. */
+  constructor(
+    { targets, isPrefix }: { readonly targets: readonly string[]; readonly isPrefix: boolean },
+    memory: Memory | null,
+    onNotice: (notice: Notice) => void,
+  ) {
+    const isOwn = JSON.stringify(memory?.layers.map(([target]) => target)) === JSON.stringify(targets);
+    const known = new Map(isOwn ? memory?.layers : []);
+    this.targets = targets;
+    this.#isPrefix = isPrefix;
+    this.#onNotice = onNotice;
+    this.#states = new Map(targets.map((target) => [target, new StoreState(known.get(target))]));
+    this.#tokens = isOwn ? (memory?.tokens ?? []) : [];
+    this.#isTrusted = isOwn;
+    this.#wasEmpty = entriesOf(this.#layers()).size === 0;
+  }
+
+  /** Session tokens that together cover everything that the instance holds. */
+  get tokens(): readonly string[] {
+    const current = this.#views.map(({ feed }) => feed.token).filter((token) => token !== '');
+    return current.length > 0 ? [...new Set(current)] : this.#tokens;
+  }
+
+  /** All watches are on a cluster that replaced the earlier one, and it has values. */
+  get isReplaced(): boolean {
+    const hasValues = [...this.#states.values()].some((state) => !state.isShownEmpty);
+    const holdsValues = this.#layers().some(([, { held }]) => held.size > 0);
+    return this.#views.every(({ latest }) => latest?.coverage === 'replaced') && (hasValues || !holdsValues);
+  }
+
+  /** What still applies after a change of the home region. */
+  memoryFor(targets: readonly string[]): Memory {
+    const known = (target: string): Knowledge => this.#states.get(target)?.state ?? noKnowledge;
+    return { tokens: this.tokens, layers: targets.map((target) => [target, known(target)]) };
+  }
+
+  /** The watches must have been started with {@link tokens}. */
+  setFeeds(views: readonly FeedView[]): void {
+    this.#tokens = this.tokens;
+    this.#views = views;
+  }
+
+  async take(view: FeedView, batch: FeedBatch): Promise<void> {
+    for (const target of view.targets) {
+      const events =
+        view.targets.length === 1 ? batch.events : batch.events.filter(({ key }) => key.startsWith(target));
+      await this.#states.get(target)?.take(batch, events);
+    }
+    view.latest = batch;
+    if (batch.coverage === 'lost')
+      this.#giveUp(
+        [view],
+        `values that this instance had read are lost, because their region was evicted, rebuilt or restored`,
+      );
+  }
+
+  /** Takes the state of the cluster that replaced the earlier one. */
+  acceptReplacement(): void {
+    this.#giveUp(this.#views, 'the cluster was replaced, or restored from a backup');
+  }
+
+  /** Null while there is no complete version. */
+  current(): Layered | null {
+    const batches = this.#views.map(({ latest }) => latest);
+    // Defaults without their overrides are a configuration that nobody stored.
+    if (!batches.every((batch) => batch !== null)) return null;
+    const layers = this.#layers();
+    if (layers.some(([, { held }]) => [...held.values()].some(({ raw }) => raw === lostValue))) return null;
+    const entries = entriesOf(layers);
+    const lagging = batches.find(({ isBehind, coverage }) => isBehind || coverage === 'replaced');
+    const { region = '' } = lagging ?? batches[0] ?? {};
+    const isBehind = lagging !== undefined;
+    this.#isTrusted ||= !isBehind && entries.size > 0;
+    if (entries.size === 0 && !this.#wasEmpty && this.#isPrefix)
+      this.#onNotice({ kind: 'empty', message: `all keys under ${this.targets.join(', ')} were deleted` });
+    this.#wasEmpty = entries.size === 0;
+    const revision = JSON.stringify([this.targets, ...[...this.#states.values()].map((state) => state.revision)]);
+    if (this.#last?.revision !== revision) this.#last = { revision, version: this.#versionOf(entries, layers) };
+    const { version } = this.#last;
+    const gap = this.gap();
+    return {
+      version,
+      layers,
+      isPrefix: this.#isPrefix,
+      isBehind,
+      region,
+      gap,
+      isTrusted: this.#isTrusted,
+      revision,
+      losses: this.#losses,
+    };
+  }
+
+  /** See {@link Layered.gap}. */
+  gap(): string | null {
+    const keys = this.#olderKeys(this.targets);
+    const batches = this.#views.flatMap(({ latest }) => latest ?? []);
+    const { region, coverage } = batches.find((batch) => batch.coverage !== 'complete') ?? batches[0] ?? {};
+    if (keys.length === 0) return null;
+    if (coverage === 'replaced' || coverage === 'unrelated')
+      return `${region} knows nothing of the data that was read before, as after a loss or a restore; keeping the values of: ${named(keys)}`;
+    return `${region} returned older values than were read before; keeping the newer values of: ${named(keys)}`;
+  }
+
+  #versionOf(entries: Version['entries'], layers: Layered['layers']): Version {
+    const stored = versionOf(entries);
+    let memory: string | undefined;
+    // A later token covers these values too, so it is read only when the memory is saved.
+    return { ...stored, memory: () => (memory ??= encodeMemory({ tokens: this.tokens, layers }, stored.digest)) };
+  }
+
+  #giveUp(views: readonly FeedView[], cause: string): void {
+    const targets = views.flatMap((view) => view.targets);
+    const keys = this.#olderKeys(targets);
+    for (const target of targets) this.#states.get(target)?.adopt();
+    for (const view of views) {
+      view.latest &&= { ...view.latest, coverage: 'complete', isBehind: false };
+      view.feed.acceptLoss();
+    }
+    this.#losses++;
+    if (keys.length > 0)
+      this.#onNotice({ kind: 'reset', message: `${cause}; taking the stored state, which differs in: ${named(keys)}` });
+  }
+
+  #olderKeys(targets: readonly string[]): readonly string[] {
+    return [...new Set(targets.flatMap((target) => this.#states.get(target)?.state.olderKeys ?? []))];
+  }
+
+  #layers(): Layered['layers'] {
+    return this.targets.map((target) => [target, (this.#states.get(target) as StoreState).state]);
+  }
+}
+
+function named(keys: readonly string[]): string {
+  return (keys.length > keysNamedMax ? [...keys.slice(0, keysNamedMax), '…'] : keys).join(', ');
+}
