@@ -30,7 +30,7 @@ export class Instance {
   readonly shape: InstanceShape;
   values: Values = new Map();
   /** What a restart finds on its disk. */
-  kept: PrefixVersion['values'] | undefined;
+  kept: Pick<PrefixVersion, 'values' | 'memory'> | undefined;
   readonly #fleet: Fleet;
   #caller: Caller | null = null;
   #isDead = false;
@@ -41,7 +41,7 @@ export class Instance {
   /** The rollouts that it has seen fail or be aborted. */
   readonly #condemned = new Set<Rollout>();
 
-  constructor(fleet: Fleet, shape: InstanceShape, kept?: PrefixVersion['values']) {
+  constructor(fleet: Fleet, shape: InstanceShape, kept?: Instance['kept']) {
     this.#fleet = fleet;
     this.shape = shape;
     this.kept = kept;
@@ -63,14 +63,15 @@ export class Instance {
       new Map([...values].map(([key, value]) => [key, textOf(value)]));
     followPrefix(db, {
       ...rollout,
-      initial: this.kept,
+      initial: this.kept?.values,
+      memory: this.kept?.memory,
       check: (version) => {
         if (!this.#accepts(valuesOf(version))) throw new Error('invalid');
       },
       activate: (version) => this.#run(valuesOf(version)),
       keep: (version) => {
         this.#fleet.checker.requireStored(`the cache of ${name}`, valuesOf(version));
-        this.kept = version.values;
+        this.kept = version;
       },
     });
   }
