@@ -5,6 +5,7 @@ export { withAge } from './age/plan.ts';
 export { withBank, withUsers } from './draw-users.ts';
 export { withFrontEnds } from './front-ends/plan.ts';
 export { withHistory, withThreeRegions } from './history/plan.ts';
+export { withInstances, type InstancesChoices } from './instances/plan.ts';
 export { withPlacement } from './placement.ts';
 export { EventQueue } from './event-queue.ts';
 export { withReturns } from './returns/plan.ts';

@@ -43,6 +43,8 @@ const unsentBytesMax = 16 * 1_024 * 1_024;
 export class Links {
   readonly faults = { loss: false, duplicates: false, reordering: false };
   readonly logs: LinkLogs;
+  /** Called with each frame that leaves for the region `to`. */
+  onFrame: (to: RegionId, frame: Uint8Array) => void = () => {};
   readonly #options: LinksOptions;
   readonly #directions: Map<string, Direction> = new Map();
   /** The node at the other end, by `machine|region`. */
@@ -155,6 +157,7 @@ export class Links {
     if (direction.cut) return;
     // Copy the frame, as the production link does, because it may be a view of a buffer that the node reuses.
     const own = frame.slice();
+    this.onFrame(direction.to, own);
     if (direction.first.length < keptMax) direction.first.push(own);
     else {
       direction.last.push(own);

@@ -62,13 +62,14 @@ interface Settings {
   readonly history: boolean;
   readonly 'front-ends': boolean;
   readonly rollouts: boolean;
+  readonly instances: boolean;
   readonly age: boolean;
   readonly upgrade: boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--age] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--age] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -87,6 +88,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --history   three small regions record history, which is trimmed and purged; other modes keep their own shapes
   --front-ends clients use program, range and changes as the etcd and Consul APIs do, while operators move lock regions
   --rollouts  controllers and instances run staged rollouts, with crashes, concurrent starts, aborts and hotfixes
+  --instances instances must run whole versions and never go back, through failovers, restarts and restored clusters
   --age       bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
   --upgrade   every world starts as an upgraded cluster that an operator finalizes at a random moment; combines with any mode
   --shrink    make the broken world of a seed smaller, for so long at most, and write regressions/seed-N.json
@@ -257,6 +259,7 @@ function parse(argv: readonly string[]): Settings | null {
     history: false,
     'front-ends': false,
     rollouts: false,
+    instances: false,
     age: false,
     upgrade: false,
     shrink: false,

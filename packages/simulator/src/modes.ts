@@ -2,6 +2,7 @@ import { withAge } from './age/plan.ts';
 import { withBank, withUsers } from './draw-users.ts';
 import { withFrontEnds } from './front-ends/plan.ts';
 import { withHistory, withThreeRegions } from './history/plan.ts';
+import { withInstances } from './instances/plan.ts';
 import { withLastingFaults } from './lasting-faults.ts';
 import { withPlacement } from './placement.ts';
 import { withEvictions } from './plan-regions.ts';
@@ -26,6 +27,7 @@ export const modeNames = [
   'history',
   'front-ends',
   'rollouts',
+  'instances',
   'age',
   'upgrade',
 ] as const;
@@ -51,11 +53,13 @@ function shapeOf({
   history,
   'front-ends': frontEnds,
   rollouts,
+  instances,
   age,
 }: Modes): (plan: Plan) => Plan {
   if (age) return withAge;
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;
+  if (instances) return withInstances;
   const adjust = (drawn: Plan): Plan => {
     if (voters) return withVoters(drawn);
     if (survivors) return withSoleSurvivor(drawn);

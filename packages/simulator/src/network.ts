@@ -54,6 +54,8 @@ export class Network {
   readonly faults: MessageFaults = { lossy: false, duplicates: false, reordering: false };
   /** How long a frame takes. */
   delayMs: Range;
+  /** The partition whose Raft messages are all lost, so that only it has no quorum. */
+  silencedPartition: number | null = null;
   readonly #options: NetworkOptions;
   readonly #directions: Map<string, Direction> = new Map();
   readonly #pairs: Map<string, Pair> = new Map();
@@ -90,7 +92,8 @@ export class Network {
     return [...this.#directions.values()].every(({ lastArrivalMs }) => lastArrivalMs < this.#options.queue.nowMs);
   }
 
-  send(from: Machine, to: NodeId, messages: readonly PeerMessage[]): void {
+  send(from: Machine, to: NodeId, all: readonly PeerMessage[]): void {
+    const messages = all.filter((message) => message.kind !== 'raft' || message.partition !== this.silencedPartition);
     const pair = this.#pairs.get(pairName(from.name, to));
     if (pair === undefined || pair.connection === null || this.#believed.get(`${from.name}|${to}`) !== pair.connection)
       return;

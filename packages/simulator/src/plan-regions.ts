@@ -43,6 +43,39 @@ export interface RegionsPlan {
   readonly frontEnds?: VotersPlan;
   /** Present in the `--rollouts` mode, which has its own workload and checker. */
   readonly rollouts?: RolloutsPlan;
+  /** Present in the `--instances` mode, which has its own workload and checker. */
+  readonly instances?: InstancesPlan;
+}
+
+export const disasterKinds = [
+  // All regions start empty, and a writer then restores the keys of an older backup.
+  'clusterRestored',
+  // All regions start with `--restored` on older copies of their disks.
+  'clusterRewound',
+  // All regions start empty, and writers then store new values.
+  'clusterReplaced',
+  // All regions start empty, and stay so.
+  'clusterEmptied',
+  // One region is lost with writes that only it had. It is evicted, starts empty, or starts on older copies of its disks.
+  'regionEvicted',
+  'regionRebuilt',
+  'regionRewound',
+  // One region starts empty, and the others have all of its writes.
+  'regionRefilled',
+] as const;
+export type DisasterKind = (typeof disasterKinds)[number];
+
+export interface InstancesPlan {
+  readonly count: number;
+  /** Half of the instances merge two layers. Otherwise all read the whole prefix. */
+  readonly hasLayers: boolean;
+  /** Instances crash, and restart from their disks. */
+  readonly hasRestarts: boolean;
+  /** Instances are cut off from their home region, or from all regions. */
+  readonly hasOutages: boolean;
+  readonly hasRollouts: boolean;
+  /** What happens in the middle of the run. The disasters of one region need several regions. */
+  readonly disaster: DisasterKind | null;
 }
 
 export interface RolloutsPlan {

@@ -122,9 +122,10 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 type OwnWorkload = Pick<FrontEndsRun, 'run' | 'violations' | 'callCount'>;
 
 async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnWorkload | null> {
-  const { voters, rollouts, frontEnds } = system.plan;
+  const { voters, rollouts, instances, frontEnds } = system.plan;
   if (voters !== undefined) return new (await import('./voters/run.ts')).VotersRun(system, voters, random);
   if (rollouts !== undefined) return new (await import('./rollouts/run.ts')).RolloutsRun(system, rollouts, random);
+  if (instances !== undefined) return new (await import('./instances/run.ts')).InstancesRun(system, instances, random);
   return frontEnds === undefined ? null : new FrontEndsRun(system, frontEnds, random);
 }
 

@@ -1,5 +1,5 @@
 import type { SeededRandom } from '@skerry/base';
-import { connectWith, SkerryError, type Client } from '@skerry/client';
+import { connectWith, SkerryError, type Client, type ConnectOptions } from '@skerry/client';
 import { DeliveryError } from '@skerry/delivery';
 import type { System } from '../system.ts';
 import { ClientListeners } from '../users/client-listeners.ts';
@@ -31,7 +31,7 @@ export class Fleet {
     this.#doors = listeners;
   }
 
-  async connect(world: World, random: SeededRandom): Promise<Caller> {
+  async connect(world: World, random: SeededRandom, options: Partial<ConnectOptions> = {}): Promise<Caller> {
     const { queue } = this.system;
     const shape = { delayMs: { min: 0.1, max: 0.5 }, bytesPerMs: 125_000 };
     const roads = { to: new Road(queue, random.fork(), shape), from: new Road(queue, random.fork(), shape) };
@@ -42,16 +42,21 @@ export class Fleet {
       onRun: () => this.system.owePromises(),
     });
     const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
-    return { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000 }), process };
+    return { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000, ...options }), process };
   }
 
   /** Runs a task beside the others. A refusal or a failed call is an ordinary end. */
   spawn(task: Promise<unknown>): void {
-    task.catch((error: Error) => {
+    void this.attempt(task);
+    this.system.owePromises();
+  }
+
+  /** Resolves when the task has ended, also by a refusal or a failed call. */
+  async attempt(task: Promise<unknown>): Promise<void> {
+    await task.catch((error: Error) => {
       if (error instanceof SkerryError || error instanceof DeliveryError) this.system.trace.line(error.message);
       else this.checker.violate('crash', error.stack ?? error.message);
     });
-    this.system.owePromises();
   }
 }
 

@@ -1,13 +1,12 @@
 import { randomChance, randomInt, randomPick, type RegionId, type SeededRandom } from '@skerry/base';
-import type { ControlOperation, StorageRecord } from '@skerry/replica';
+import type { ControlOperation } from '@skerry/replica';
 import { ask } from '../clients/retrying-read.ts';
 import type { Links } from '../links.ts';
-import type { Machine } from '../machine.ts';
+import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { VotersPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import type { World } from '../world.ts';
 
-type Disks = ReadonlyMap<Machine, readonly StorageRecord[]>;
 type Order = Extract<ControlOperation, { kind: 'addRegion' | 'evictRegion' | 'forceVoters' }>;
 
 interface OperatorOptions {
@@ -88,14 +87,8 @@ export class Operator {
     this.#lost.push(world.region);
     trace.line(`fault ${world.region} is ${backup === null ? 'rebuilt' : 'restored'}`);
     sometimes.saw(backup === null ? 'region rebuilt' : 'region put back, and told');
-    const machines = [...world.machines.values()];
-    world.putBack(backup ?? new Map(machines.map((machine) => [machine, []])), { position: 0, ledger: [] });
-    for (const machine of machines) {
-      if (backup === null) {
-        world.wipe(machine);
-        machine.bootstrap = [...world.members];
-      }
-      machine.isRestored = backup !== null;
+    loseDisks(world, backup);
+    for (const machine of world.machines.values()) {
       queue.after(randomInt(random, 1, 500), () => {
         if (!machine.isUp) world.start(machine);
       });
@@ -121,10 +114,4 @@ export class Operator {
       },
     });
   }
-}
-
-function backupOf({ machines }: World): Disks {
-  const copy = ({ storage }: Machine): StorageRecord[] =>
-    Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
-  return new Map(Array.from(machines.values(), (machine) => [machine, copy(machine)]));
 }

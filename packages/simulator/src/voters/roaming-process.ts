@@ -1,5 +1,5 @@
 import { assertPresent, type RegionId, type SeededRandom } from '@skerry/base';
-import { connectWith, type Client, type ConnectOptions, type Host } from '@skerry/client';
+import { connectWith, type Client, type ConnectOptions, type Host, type Runtime } from '@skerry/client';
 import type { Machine } from '../machine.ts';
 import type { Range } from '../range.ts';
 import type { System } from '../system.ts';
@@ -53,6 +53,11 @@ export class RoamingProcess {
       openSocket: process.openSocket,
       random: process.random,
     };
+  }
+
+  /** The process's clock, timers and random numbers. */
+  get runtime(): Runtime {
+    return this.#host;
   }
 
   /** True during a pause, and at the instant that it ends. */

@@ -1,0 +1,160 @@
+import type { Values } from '../rollouts/checker.ts';
+import { describeWrite, type Ledger, type Write } from './ledger.ts';
+
+/** Values that start with this text come from rollouts. */
+export const candidateMark = 'candidate';
+
+/** A version that an instance has begun to run. */
+export interface Run {
+  /** By name: the key without the prefix and the layer. */
+  readonly values: Values;
+  /** The instance says that no value is a candidate's. */
+  readonly isStored: boolean;
+}
+
+/** A way in which a version breaks I24. */
+export interface Finding {
+  readonly kind: 'unknown value' | 'torn' | 'went back' | 'leftover' | 'silent reset' | 'empty';
+  readonly message: string;
+}
+
+/** By key, the number of a write. 0 stands for the time before the key's first write. */
+type Positions = ReadonlyMap<string, number>;
+/** Selects the writes that can explain a version. */
+type History = (write: Write) => boolean;
+
+const surviving: History = ({ isLost }) => !isLost;
+
+/**
+ * Checks I24 for one instance, across its restarts, from only the versions that it runs and the writes in the ledger.
+ *
+ * A value identifies its write. A missing key could stem from any of its deletes, and a key below an override from any write. So the
+ * checker collects the possible writes of each key, and accepts a version if some choice among them is whole and goes back nowhere.
+ */
+export class VersionChecker {
+  /** The regions that the instance has read from. */
+  readonly regions: Set<string> = new Set();
+  /** The instance has run a version that only the surviving writes explain, so it must not run a lost one again. */
+  hasGivenUp = false;
+  readonly #ledger: Ledger;
+  readonly #layers: readonly string[];
+  /** The oldest write of each key that can explain the versions so far. */
+  #floors: Positions = new Map();
+  #hasRunValues = false;
+  #hasReportedReset = false;
+
+  /** `layers` are the directories that the instance merges, each with its slash. `['']` is the whole prefix. */
+  constructor(ledger: Ledger, layers: readonly string[]) {
+    this.#ledger = ledger;
+    this.#layers = layers;
+  }
+
+  /** The instance has reported the problem `reset`. */
+  noteReset(): void {
+    this.#hasReportedReset ||= this.#ledger.loss !== null;
+  }
+
+  /** Returns what is wrong with the version, or null. */
+  check(run: Run): Finding | null {
+    const { loss } = this.#ledger;
+    if (run.values.size === 0 && this.#hasRunValues && loss?.isTotal === true)
+      return { kind: 'empty', message: 'it runs the empty prefix of a replaced cluster' };
+    this.#hasRunValues ||= run.values.size > 0;
+    if (this.hasGivenUp) return this.#advance(this.#explain(run, surviving, this.#floors));
+    const beforeLoss: History = ({ number }) => loss?.isTotal !== true || number <= loss.lastWrite;
+    const held = this.#explain(run, beforeLoss, this.#floors);
+    if (loss === null || !('kind' in held)) return this.#advance(held);
+    const taken = this.#explain(run, surviving, this.#survivingFloors());
+    if ('kind' in taken) return taken.kind === 'leftover' && held.kind === 'torn' && !loss.isTotal ? held : taken;
+    const asIfNothingLost = this.#explain(run, surviving, this.#floors);
+    this.hasGivenUp = true;
+    this.#floors = taken;
+    if (this.#hasReportedReset || !('kind' in asIfNothingLost)) return null;
+    return { kind: 'silent reset', message: `it has not reported a reset, but ${asIfNothingLost.message}` };
+  }
+
+  #advance(result: Positions | Finding): Finding | null {
+    if ('kind' in result) return result;
+    this.#floors = result;
+    return null;
+  }
+
+  /** A loss excuses going back to the last surviving write of a key, and no further. */
+  #survivingFloors(): Positions {
+    const lower = (key: string, floor: number): number =>
+      this.#ledger.writesOf(key).findLast(({ number, isLost }) => !isLost && number <= floor)?.number ?? 0;
+    return new Map([...this.#floors].map(([key, floor]) => [key, lower(key, floor)]));
+  }
+
+  /** Returns the new floors, or the reason why `history` does not explain the version. */
+  #explain(run: Run, history: History, floors: Positions): Positions | Finding {
+    const choices = new Map<string, number[]>();
+    for (const [key, shown] of this.#shownKeys(run)) {
+      const writes = this.#ledger.writesOf(key);
+      const matching = writes.filter(({ changes }) => shown === undefined || changes.get(key) === shown);
+      const numbers = matching.filter(history).map(({ number }) => number);
+      if (typeof shown !== 'string') numbers.unshift(0);
+      const [source] = matching;
+      if (numbers.length === 0)
+        return source === undefined
+          ? { kind: 'unknown value', message: `nobody stored ${key}=${shown}` }
+          : { kind: 'leftover', message: `${key} is left over from the lost ${describeWrite(source)}` };
+      const floor = floors.get(key) ?? 0;
+      const allowed = numbers.filter((number) => number >= floor);
+      if (allowed.length === 0) {
+        const newer = describeWrite(writes.find(({ number }) => number === floor) as Write);
+        return { kind: 'went back', message: `${key} is ${shown ?? 'missing'} after it has run ${newer}` };
+      }
+      choices.set(key, allowed);
+    }
+    return this.#findTear(choices, history) ?? new Map([...choices].map(([key, [oldest = 0]]) => [key, oldest]));
+  }
+
+  /** What the version says about each key: its value, null if it is missing, or undefined if an override or a candidate hides it. */
+  #shownKeys({ values, isStored }: Run): Map<string, string | null | undefined> {
+    const shown = new Map<string, string | null | undefined>();
+    for (const key of this.#ledger.keys) if (this.#layers.some((layer) => key.startsWith(layer))) shown.set(key, null);
+    for (const [name, value] of values) {
+      const keys = this.#layers.map((layer) => layer + name);
+      const wrote = (key: string): boolean =>
+        this.#ledger.writesOf(key).some(({ changes }) => changes.get(key) === value);
+      const isCandidate = !isStored && value.startsWith(candidateMark);
+      const source = isCandidate ? keys.length : Math.max(0, keys.findLastIndex(wrote));
+      for (const [index, key] of keys.entries())
+        if (index <= source) shown.set(key, index === source ? value : undefined);
+    }
+    return shown;
+  }
+
+  /**
+   * Removes each key's newest choice while it needs a newer write of another key than that key's choices have. A newer write of one key
+   * never makes another key's choice torn, so the version is whole exactly if every key keeps a choice.
+   */
+  #findTear(choices: ReadonlyMap<string, number[]>, history: History): Finding | null {
+    const exemptUpTo = this.#ledger.lastRepairedIn(this.regions);
+    const tearAt = (key: string, newest: number): string | null => {
+      const writes = this.#ledger.writesOf(key).filter((write) => history(write) && write.number <= newest);
+      // A region's own writes of a key arrive in order everywhere. An earlier write from another region may still be on its way.
+      for (const write of writes.filter(
+        ({ number, region }) => number > exemptUpTo && region === writes.at(-1)?.region,
+      )) {
+        const lacking = [...write.changes.keys()].find(
+          (other) => (choices.get(other)?.at(-1) ?? Infinity) < write.number,
+        );
+        if (lacking !== undefined) return `${key} has reached ${describeWrite(write)}, but ${lacking} has not`;
+      }
+      return null;
+    };
+    for (let isStable = false; !isStable;) {
+      isStable = true;
+      for (const [key, numbers] of choices) {
+        const tear = tearAt(key, numbers.at(-1) ?? 0);
+        if (tear === null) continue;
+        if (numbers.length === 1) return { kind: 'torn', message: tear };
+        numbers.pop();
+        isStable = false;
+      }
+    }
+    return null;
+  }
+}

@@ -1,0 +1,133 @@
+import { randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import { ask } from '../clients/retrying-read.ts';
+import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
+import type { DisasterKind } from '../plan-regions.ts';
+import { storedValues } from '../rollouts/operator.ts';
+import type { World } from '../world.ts';
+import type { Write } from './ledger.ts';
+import { commit, type Stage } from './stage.ts';
+import type { Writers } from './writers.ts';
+
+/**
+ * Destroys the disks of one region or of all. The other faults of the cluster must be healed meanwhile, but not those of the instances.
+ * Every region has every write at the start, and the doomed writes cannot leave their regions, so the ledger knows exactly what is lost.
+ */
+export class Disaster {
+  readonly #stage: Stage;
+  readonly #writers: Writers;
+  readonly #random: SeededRandom;
+
+  constructor(stage: Stage, writers: Writers, random: SeededRandom) {
+    this.#stage = stage;
+    this.#writers = writers;
+    this.#random = random;
+  }
+
+  /** Leaves the writers running, unless the cluster stays empty. */
+  async strike(kind: DisasterKind): Promise<void> {
+    await this.#writers.pause();
+    await this.#writers.settle();
+    await (kind.startsWith('cluster') ? this.#loseCluster(kind) : this.#loseRegion(kind));
+    this.#stage.system.sometimes.saw(counterNames[kind]);
+    if (kind !== 'clusterEmptied') this.#writers.resume();
+  }
+
+  async #loseCluster(kind: DisasterKind): Promise<void> {
+    const [stage, writers] = [this.#stage, this.#writers];
+    const { worlds, trace } = stage.system;
+    const keys = await storedValues(await stage.clientIn(writers.pipeline));
+    const disks = new Map(worlds.map((world) => [world, kind === 'clusterRewound' ? backupOf(world) : null]));
+    const backedUp = stage.ledger.lastWrite;
+    await this.#writeDoomed();
+    this.#lose(kind, stage.ledger.lose(kind === 'clusterRestored' || kind === 'clusterRewound' ? backedUp : 0, null));
+    await this.#restart(disks);
+    if (kind === 'clusterRewound') return;
+    await stage.sleep(randomInt(this.#random, 0, 2_500));
+    if (kind === 'clusterReplaced') return writers.fill();
+    if (kind === 'clusterEmptied') return;
+    trace.line(`writer restores the keys as of write ${backedUp}`);
+    while ((await commit(await stage.clientIn(writers.pipeline), keys)) !== 'applied') await stage.sleep(100);
+    await writers.settle();
+  }
+
+  async #loseRegion(kind: DisasterKind): Promise<void> {
+    const [stage, writers] = [this.#stage, this.#writers];
+    const others = stage.living.filter((world) => world !== writers.pipeline);
+    const victim = randomPick(this.#random, others);
+    const backup = kind === 'regionRewound' ? backupOf(victim) : null;
+    const replicated = stage.ledger.lastWrite;
+    this.#setLinks(victim, 'cut');
+    if (kind !== 'regionRefilled') await this.#writeDoomed();
+    const lost = kind === 'regionRefilled' ? [] : stage.ledger.lose(replicated, victim.region);
+    this.#lose(`${kind} ${victim.region}`, lost);
+    writers.leave(victim, lost);
+    if (kind === 'regionEvicted') return this.#evict(victim);
+    await this.#restart(new Map([[victim, backup]]));
+    // Instances find the region serving before it has recovered anything from the others.
+    await stage.sleep(randomInt(this.#random, 0, 2_500));
+    this.#setLinks(victim, 'heal');
+  }
+
+  async #writeDoomed(): Promise<void> {
+    const writers = this.#writers;
+    writers.mayMove = false;
+    writers.resume();
+    for (let left = randomInt(this.#random, 2, 5); left > 0; left--) {
+      writers.hurry();
+      await this.#stage.sleep(randomInt(this.#random, 50, 200));
+    }
+    await writers.pause();
+    await this.#stage.sleep(randomInt(this.#random, 0, 100));
+    writers.mayMove = true;
+  }
+
+  #lose(what: string, lost: readonly Write[]): void {
+    const numbers = lost.map(({ number }) => number).sort((a, b) => a - b);
+    this.#stage.system.trace.line(`fault ${what}; lost writes: ${numbers.join(' ') || 'none'}`);
+  }
+
+  /** Restarts the regions from these backups, or empty. */
+  async #restart(backups: ReadonlyMap<World, Disks | null>): Promise<void> {
+    for (const [world, backup] of backups) loseDisks(world, backup);
+    await this.#stage.closeClients();
+    // Frames of the old nodes must not reach the new ones.
+    await this.#stage.sleep(randomInt(this.#random, 1_000, 1_500));
+    for (const world of backups.keys()) for (const machine of world.machines.values()) world.start(machine);
+  }
+
+  async #evict(victim: World): Promise<void> {
+    const stage = this.#stage;
+    for (const machine of victim.machines.values()) victim.crash(machine, true);
+    victim.members.clear();
+    stage.living = stage.living.filter((world) => world !== victim);
+    await stage.closeClients();
+    await stage.sleep(randomInt(this.#random, 0, 2_000));
+    let isDone = false;
+    ask({
+      world: this.#writers.pipeline,
+      random: this.#random,
+      request: { operation: { kind: 'evictRegion', region: victim.region }, timeoutMs: 3_000 },
+      pickNode: ({ members }) => randomPick(this.#random, [...members]),
+      onAnswer: ({ kind }) => (isDone = kind === 'done'),
+    });
+    await stage.until(() => isDone);
+    stage.system.trace.line(`fault ${victim.region} is evicted`);
+  }
+
+  #setLinks({ region }: World, action: 'cut' | 'heal'): void {
+    const { links, trace } = this.#stage.system;
+    trace.line(`fault ${action} the links of ${region}`);
+    for (const pair of links?.pairs ?? []) if (pair.includes(region)) links?.[action](...pair);
+  }
+}
+
+const counterNames = {
+  clusterRestored: 'cluster restored from a backup',
+  clusterRewound: 'cluster restored in place',
+  clusterReplaced: 'cluster replaced',
+  clusterEmptied: 'cluster left empty',
+  regionEvicted: 'region evicted',
+  regionRebuilt: 'region rebuilt',
+  regionRewound: 'region put back, and told',
+  regionRefilled: 'region refilled without loss',
+} as const;

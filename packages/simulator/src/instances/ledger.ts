@@ -1,0 +1,97 @@
+/** A new value, or null for a delete, by key without the prefix. */
+export type Changes = ReadonlyMap<string, string | null>;
+
+/** One transaction or single write. It counts from when it is sent, because an instance can see it before its writer has a response. */
+export interface Write {
+  /** Counts from 1. Writes of the same key are causally ordered, so this is their order in every region. */
+  readonly number: number;
+  readonly region: string;
+  readonly changes: Changes;
+  /** Its writer knows that it was applied. */
+  isAcknowledged: boolean;
+  /** No region has it any more. */
+  isLost: boolean;
+}
+
+/** Values were lost for good. */
+export interface Loss {
+  /** All regions lost their data, so no later write ever existed together with a lost one. */
+  readonly isTotal: boolean;
+  /** The number of the last write before the loss. */
+  readonly lastWrite: number;
+}
+
+/** What the writers of one run have stored, and what became of it. */
+export class Ledger {
+  /** A run has at most one loss. */
+  loss: Loss | null = null;
+  /** The number of the last write. */
+  lastWrite = 0;
+  readonly #byKey = new Map<string, Write[]>();
+  /** By region: the last write that anti-entropy may have carried there. */
+  readonly #repairedUpTo = new Map<string, number>();
+
+  get keys(): string[] {
+    return [...this.#byKey.keys()];
+  }
+
+  /** The writes of a key, oldest first. */
+  writesOf(key: string): readonly Write[] {
+    return this.#byKey.get(key) ?? [];
+  }
+
+  /** The value of the last write that was not lost, or null. */
+  valueOf(key: string): string | null {
+    const last = this.writesOf(key).findLast(({ isLost }) => !isLost);
+    return last?.changes.get(key) ?? null;
+  }
+
+  /** Describes a key whose stored value is not that of its last surviving write, provided that this was acknowledged. */
+  contradiction(stored: ReadonlyMap<string, string>): string | null {
+    for (const key of this.keys) {
+      const last = this.writesOf(key).findLast(({ isLost }) => !isLost);
+      if (last?.isAcknowledged === false || (stored.get(key) ?? null) === this.valueOf(key)) continue;
+      return `the store has ${key}=${stored.get(key)} after ${last === undefined ? 'the loss of its writes' : describeWrite(last)}`;
+    }
+    return null;
+  }
+
+  add(region: string, changes: Changes): Write {
+    const write = { number: ++this.lastWrite, region, changes, isAcknowledged: false, isLost: false };
+    for (const key of changes.keys()) this.#byKey.set(key, [...this.writesOf(key), write]);
+    return write;
+  }
+
+  /** Removes a write that was definitely not applied. */
+  withdraw(write: Write): void {
+    for (const key of write.changes.keys())
+      this.#byKey.set(
+        key,
+        this.writesOf(key).filter((other) => other !== write),
+      );
+  }
+
+  /** Marks the writes after number `after` as lost, in one region or, if that is null, in all. Returns those writes. */
+  lose(after: number, region: string | null): Write[] {
+    this.loss = { isTotal: region === null, lastWrite: this.lastWrite };
+    const all = new Set([...this.#byKey.values()].flat());
+    const lost = [...all].filter((write) => write.number > after && (region === null || write.region === region));
+    for (const write of lost) write.isLost = true;
+    return lost;
+  }
+
+  /** Anti-entropy sends keys to the region, which can therefore show part of any write so far. */
+  noteAntiEntropy(region: string): void {
+    this.#repairedUpTo.set(region, this.lastWrite);
+  }
+
+  /** The last write that one of these regions may show in part, or 0. */
+  lastRepairedIn(regions: Iterable<string>): number {
+    return Math.max(0, ...Array.from(regions, (region) => this.#repairedUpTo.get(region) ?? 0));
+  }
+}
+
+export function describeWrite({ number, region, changes }: Write): string {
+  const parts = [...changes].map(([key, value]) => (value === null ? `-${key}` : `${key}=${value}`));
+  return `write ${number} in ${region} (${parts.join(' ')})`;
+}

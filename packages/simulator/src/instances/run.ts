@@ -1,0 +1,181 @@
+import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import { decodeLinkFrame } from '@skerry/replica';
+import type { InstancesPlan } from '../plan-regions.ts';
+import { prefix, valuesText, type Values } from '../rollouts/checker.ts';
+import { storedValues } from '../rollouts/operator.ts';
+import type { System } from '../system.ts';
+import { isFinalized } from '../upgrade.ts';
+import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
+import { Disaster } from './disaster.ts';
+import { Instance } from './instance.ts';
+import { ClusterFaults, disturb } from './outages.ts';
+import { Stage } from './stage.ts';
+import { keyIn, Writers } from './writers.ts';
+
+const runMsMax = 180_000;
+const convergeMsMax = 40_000;
+/** How long a change may take to reach a connected instance while a partition that it does not touch has no quorum. */
+const deliveryMsMax = 3_000;
+const lookEveryMs = 200;
+
+/** Runs the `--instances` mode: writers and instances under faults and a disaster, after which every instance must run the stored values. */
+export class InstancesRun {
+  readonly #stage: Stage;
+  readonly #random: SeededRandom;
+  readonly #writers: Writers;
+  readonly #instances: readonly Instance[];
+  /** What the script is waiting for, or null once it has ended. */
+  #step: string | null = 'the first write';
+
+  constructor(system: System, plan: InstancesPlan, random: SeededRandom) {
+    const stage = new Stage(system, plan, random.fork());
+    this.#stage = stage;
+    this.#random = random;
+    this.#writers = new Writers(stage, random.fork());
+    this.#instances = Array.from({ length: plan.count }, (_, index) => {
+      const home = system.worlds[index % system.worlds.length] as World;
+      const [isBinding, hasLayers] = [randomChance(random, 0.3), randomChance(random, 0.5) && plan.hasLayers];
+      const name = `${isBinding ? 'binding' : 'follower'}-${index + 1}`;
+      system.trace.line(`${name} lives in ${home.region} and reads ${hasLayers ? 'two layers' : 'the whole prefix'}`);
+      return new Instance(stage, { name, home, isBinding, hasLayers }, random.fork());
+    });
+  }
+
+  get violations(): RunViolation[] {
+    return this.#stage.fleet.checker.violations;
+  }
+
+  get callCount(): number {
+    return this.#stage.ledger.lastWrite;
+  }
+
+  async run(): Promise<void> {
+    const { system, ledger, fleet } = this.#stage;
+    if (system.links !== null)
+      system.links.onFrame = (to, frame) => {
+        const { kind } = decodeLinkFrame(frame);
+        if (kind !== 'keys' && kind !== 'values') return;
+        ledger.noteAntiEntropy(to);
+        system.sometimes.saw('state exchanged');
+      };
+    for (const world of system.worlds) for (const machine of world.machines.values()) world.start(machine);
+    void this.#play()
+      .catch((error: Error) => fleet.checker.violate('crash', error.stack ?? error.message))
+      .finally(() => (this.#step = null));
+    system.owePromises();
+    while (this.#step !== null && system.queue.nowMs < runMsMax) await system.run(system.queue.nowMs + lookEveryMs);
+    if (this.#step !== null) fleet.checker.violate('liveness', `the run still waits for ${this.#step}`);
+  }
+
+  async #play(): Promise<void> {
+    const [stage, random, writers] = [this.#stage, this.#random, this.#writers];
+    const { system, plan, fleet } = stage;
+    await stage.until(() => system.machines.every(isFinalized));
+    await writers.fill();
+    writers.start();
+    let faults = new ClusterFaults(stage, random.fork());
+    const delayLinksFrom = (world: World, forMs: number): void => faults.delayLinksFrom(world, forMs);
+    const disturbing = this.#instances.map((one) =>
+      disturb(one, { stage, random: random.fork(), writers, delayLinksFrom }),
+    );
+    await stage.sleep(system.plan.safetyMs / 2);
+    let disasterMs = 0;
+    if (plan.disaster !== null) {
+      this.#step = `the end of the disaster ${plan.disaster}`;
+      faults.heal();
+      disasterMs = system.queue.nowMs;
+      await new Disaster(stage, writers, random.fork()).strike(plan.disaster);
+      faults = new ClusterFaults(stage, random.fork());
+    }
+    await stage.sleep(system.plan.safetyMs / 2);
+    this.#step = 'the last writes';
+    system.trace.line('the faults end');
+    fleet.isStopped = true;
+    faults.heal();
+    await Promise.all([writers.pause(), ...disturbing]);
+    this.#step = 'the stored values';
+    if (plan.disaster === 'clusterEmptied') return this.#requireReports(disasterMs);
+    if (await this.#converge()) await this.#probeLostQuorum();
+  }
+
+  /** No step fails on stored values here, so no instance has a reason to run anything else. */
+  async #converge(): Promise<boolean> {
+    const stage = this.#stage;
+    const endMs = stage.system.queue.nowMs + convergeMsMax;
+    for (let quiet = 0; quiet < 3; await stage.sleep(lookEveryMs)) {
+      const difference = await this.#difference();
+      quiet = difference === null ? quiet + 1 : 0;
+      if (difference === null || stage.system.queue.nowMs < endMs) continue;
+      stage.violate('diverged', `${convergeMsMax} ms after the last fault, ${difference}`);
+      return false;
+    }
+    return true;
+  }
+
+  async #difference(): Promise<string | null> {
+    const stage = this.#stage;
+    const all = await Promise.all(stage.living.map(async (world) => storedValues(await stage.clientIn(world))));
+    if (new Set(all.map(valuesText)).size > 1) return `the regions store ${all.map(valuesText).join(' and ')}`;
+    const contradiction = stage.ledger.contradiction(all[0] as Values);
+    if (contradiction !== null) return contradiction;
+    for (const instance of this.#instances) {
+      const [runs, stored] = [instance.values ?? new Map<string, string>(), instance.viewOf(all[0] as Values)];
+      const names = [...new Set([...runs.keys(), ...stored.keys()])].filter(
+        (name) => runs.get(name) !== stored.get(name),
+      );
+      const show = (values: Values): string =>
+        names.map((name) => `${name}=${values.get(name) ?? 'missing'}`).join(' ');
+      if (names.length > 0) return `${instance.shape.name} runs ${show(runs)}, but the store has ${show(stored)}`;
+    }
+    return null;
+  }
+
+  /** In a cluster that stays empty, an instance keeps its values and must say that they are not the stored ones. */
+  async #requireReports(sinceMs: number): Promise<void> {
+    const isSilent = ({ values, behindMs }: Instance): boolean => (values?.size ?? 0) > 0 && behindMs < sinceMs;
+    await this.#stage.sleep(1_000);
+    await this.#stage.until(() => !this.#instances.some(isSilent), convergeMsMax);
+    for (const { shape } of this.#instances.filter(isSilent))
+      this.#stage.violate(
+        'diverged',
+        `${shape.name} runs values that the empty cluster lacks, and does not report 'behind'`,
+      );
+  }
+
+  /** Takes the quorum from one partition in the middle of a transaction. A change of other partitions must still arrive. */
+  async #probeLostQuorum(): Promise<void> {
+    const [stage, random] = [this.#stage, this.#random];
+    const { plan, trace, sometimes } = stage.system;
+    const world = stage.living.find(({ members }) => members.size > 1);
+    if (world === undefined || plan.partitionCount === 1) return;
+    this.#step = 'a write beside a partition without a quorum';
+    const silenced = randomInt(random, 1, plan.partitionCount - 1);
+    const working = [...Array(plan.partitionCount).keys()].filter((partition) => partition !== silenced);
+    const changesOf = (name: string, partitions: readonly number[]): Values =>
+      new Map(
+        partitions.map((one) => [
+          keyIn(`${prefix}default/${name}`, one, plan.partitionCount).slice(prefix.length),
+          name,
+        ]),
+      );
+    const stuck = stage.store(world, changesOf('stuck', [randomPick(random, working), silenced]));
+    await stage.sleep(randomInt(random, 0, 40));
+    trace.line(`fault partition ${silenced} of ${world.region} has no quorum`);
+    world.network.silencedPartition = silenced;
+    const local = this.#instances.filter(({ region, shape }) => region === world.region && shape.home === world);
+    await stage.sleep(randomInt(random, 0, 1_000));
+    await stage.store(world, changesOf('free', working.slice(-2)));
+    const lacksIt = ({ values }: Instance): boolean => ![...(values?.values() ?? [])].includes('free');
+    await stage.until(() => !local.some(lacksIt), deliveryMsMax);
+    for (const { shape } of local.filter(lacksIt))
+      stage.violate(
+        'delayed',
+        `${shape.name} lacks a write that does not touch partition ${silenced}, which has no quorum`,
+      );
+    if (local.length > 0) sometimes.saw('delivery checked beside a partition without a quorum');
+    world.network.silencedPartition = null;
+    await stuck;
+    await this.#converge();
+  }
+}

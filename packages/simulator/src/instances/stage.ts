@@ -1,0 +1,108 @@
+import type { SeededRandom } from '@skerry/base';
+import type { Client, TxnResponse } from '@skerry/client';
+import type { InstancesPlan } from '../plan-regions.ts';
+import { prefix, type Values } from '../rollouts/checker.ts';
+import { Fleet } from '../rollouts/fleet.ts';
+import type { System } from '../system.ts';
+import { ClientListeners } from '../users/client-listeners.ts';
+import type { World } from '../world.ts';
+import { candidateMark } from './checker.ts';
+import { describeWrite, Ledger, type Changes, type Write } from './ledger.ts';
+
+const pollMs = 50;
+
+/** What the writers, instances and faults of one run share. */
+export class Stage {
+  readonly system: System;
+  readonly plan: InstancesPlan;
+  readonly listeners: ClientListeners;
+  readonly fleet: Fleet;
+  readonly ledger: Ledger = new Ledger();
+  /** The values of the rollouts whose promotion was sent. */
+  readonly promoted: Set<string> = new Set();
+  /** The regions that are not gone for good. */
+  living: readonly World[];
+  readonly #random: SeededRandom;
+  #clients = new Map<World, Promise<Client>>();
+
+  constructor(system: System, plan: InstancesPlan, random: SeededRandom) {
+    this.system = system;
+    this.plan = plan;
+    this.listeners = new ClientListeners(system);
+    this.fleet = new Fleet(system, this.listeners);
+    this.living = system.worlds;
+    this.#random = random;
+  }
+
+  /** Reports a violation of I24, also in the trace, where it then follows its cause. */
+  violate(kind: string, message: string): void {
+    this.system.trace.line(`violation I24 ${kind}: ${message}`);
+    this.fleet.checker.violate('I24', `${kind}: ${message}`);
+  }
+
+  /** True if one of the values comes from a rollout whose promotion was not sent. */
+  isCandidate(values: Values): boolean {
+    return [...values.values()].some((value) => value.startsWith(candidateMark) && !this.promoted.has(value));
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.system.queue.after(ms, () => {
+        resolve();
+        this.system.owePromises();
+      });
+    });
+  }
+
+  /** Waits until `isDone` or for `msMax`. Returns whether it is done. */
+  async until(isDone: () => boolean, msMax: number = Infinity): Promise<boolean> {
+    const { queue } = this.system;
+    for (const endMs = queue.nowMs + msMax; !isDone() && queue.nowMs < endMs;) await this.sleep(pollMs);
+    return isDone();
+  }
+
+  /** The client that writers and operators use in a region. It never fails over. */
+  clientIn(world: World): Promise<Client> {
+    const client =
+      this.#clients.get(world) ??
+      this.fleet.connect(world, this.#random.fork(), { failover: false }).then(({ db }) => db);
+    this.#clients.set(world, client);
+    return client;
+  }
+
+  /** Closes those clients, whose sessions would wait for lost writes. */
+  async closeClients(): Promise<void> {
+    const clients = [...this.#clients.values()];
+    this.#clients = new Map();
+    for (const client of clients) await (await client).close();
+  }
+
+  /** Enters a write in the ledger and the trace. Call it just before the write is sent. */
+  record({ region }: World, changes: Changes): Write {
+    const write = this.ledger.add(region, changes);
+    this.system.trace.line(`writer sends ${describeWrite(write)}`);
+    return write;
+  }
+
+  /** Stores the changes atomically. Returns false if the outcome is unknown, so that no later write of these keys has a known order. */
+  async store(world: World, changes: Changes): Promise<boolean> {
+    const db = await this.clientIn(world);
+    const write = this.record(world, changes);
+    const outcome = await commit(db, changes);
+    this.system.trace.line(`writer learns that write ${write.number} is ${outcome}`);
+    write.isAcknowledged = outcome === 'applied';
+    if (outcome === 'notApplied') this.ledger.withdraw(write);
+    return outcome !== 'undecided';
+  }
+}
+
+/** Writes the changes without entering them in the ledger. */
+export async function commit(db: Client, changes: Changes): Promise<TxnResponse['outcome']> {
+  const then = [...changes].map(([key, value]) =>
+    value === null ? { delete: prefix + key } : { set: prefix + key, value },
+  );
+  const [only] = then;
+  if (only === undefined || then.length > 1) return (await db.txn({ then })).outcome;
+  const { outcome } = await (only.set === undefined ? db.delete(only.delete) : db.set(only.set, only.value));
+  return outcome ?? 'undecided';
+}

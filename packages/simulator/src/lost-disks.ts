@@ -1,0 +1,25 @@
+import type { StorageRecord } from '@skerry/replica';
+import type { Machine } from './machine.ts';
+import type { World } from './world.ts';
+
+/** The records on each disk of a region. */
+export type Disks = ReadonlyMap<Machine, readonly StorageRecord[]>;
+
+export function backupOf({ machines }: World): Disks {
+  const copy = ({ storage }: Machine): StorageRecord[] =>
+    Array.from(storage.scan({ from: '', to: '\uffff' }), ({ key, value }) => ({ key, value: value.slice() }));
+  return new Map(Array.from(machines.values(), (machine) => [machine, copy(machine)]));
+}
+
+/** Stops all nodes of the region. They will start from `backup` with `--restored`, or as a new, empty region if that is null. */
+export function loseDisks(world: World, backup: Disks | null): void {
+  const machines = [...world.machines.values()];
+  world.putBack(backup ?? new Map(machines.map((machine) => [machine, []])), { position: 0, ledger: [] });
+  for (const machine of machines) {
+    if (backup === null) {
+      world.wipe(machine);
+      machine.bootstrap = [...world.members];
+    }
+    machine.isRestored = backup !== null;
+  }
+}
