@@ -1,8 +1,8 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { followPrefix } from './follow-prefix.ts';
 import type { FollowPrefixOptions, InstanceProblem, PrefixFollower, PrefixVersion } from './instance-types.ts';
-import { FakeRollouts, keys } from './testing/fake-rollouts.ts';
+import { bakeMs, FakeRollouts, keys } from './testing/fake-rollouts.ts';
 
 const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
 let cluster: FakeRollouts;
@@ -120,4 +120,109 @@ test('keys that a lost right hides are not removed', async () => {
   cluster.reset();
   expect(await stepsWithin(5_000)).toEqual([]);
   expect(problems[0]).toMatchObject({ kind: 'unreachable', code: 'FORBIDDEN' });
+});
+
+test('a stored version whose check failed is checked again with a backoff, and reported once', async () => {
+  await follow();
+  failing = ['check 3'];
+  await cluster.deliver(['shop/a', '3']);
+  expect(await stepsWithin(4_000)).toEqual(['check 3', 'check 3', 'check 3', 'check 3']);
+  expect([follower.status.state, problems.length]).toEqual(['unhealthy', 1]);
+  failing = [];
+  expect(await stepsWithin(5_000)).toEqual(['check 3', 'activate 3', 'keep 3']);
+  expect(follower.status.state).toBe('healthy');
+});
+
+test('a version that could not be kept is kept later', async () => {
+  failing = ['keep 1'];
+  await follow();
+  failing = [];
+  expect(await stepsWithin(10_000)).toEqual(['keep 1']);
+});
+
+describe('a hotfix of another key under a candidate', () => {
+  /** The values of `a` and `b` that each step received. */
+  const both = (name: string) => (version: PrefixVersion) =>
+    step(`${name} b=${utf8Decode(version.values.get('b') ?? utf8Encode(''))}`)(version);
+
+  beforeEach(async () => {
+    cluster.set('shop/b', 'on');
+    await follow({ check: both('check'), activate: both('activate'), keep: both('keep') });
+    await start();
+    await stepsWithin(1_000);
+  });
+
+  test('is kept before the application sees it, and stays after a return', async () => {
+    await cluster.deliver(['shop/b', 'off']);
+    const steps = ['check b=off 1', 'keep b=off 1', 'check b=off 2?', 'activate b=off 2?'];
+    expect(await stepsWithin(1_000)).toEqual(steps);
+    void follower.close();
+    expect(await stepsWithin(1_000)).toEqual(['activate b=off 1']);
+  });
+
+  test('that cannot be installed leaves the instance on the last good version, unhealthy, until it can', async () => {
+    failing = ['keep b=off 1', 'activate b=off 1'];
+    await cluster.deliver(['shop/b', 'off']);
+    expect(await stepsWithin(1_000)).toContain('activate b=off 2?');
+    await cluster.deliver([keys.abort('r1'), JSON.stringify({ reason: '', author: null, timeMs: 0 })]);
+    expect((await stepsWithin(450)).slice(-2)).toEqual(['activate b=off 1', 'activate b=on 1']);
+    expect(follower.status).toMatchObject({ state: 'unhealthy', rollout: null, reason: 'activate b=off 1 failed' });
+    failing = [];
+    expect(await stepsWithin(10_000)).toEqual(['activate b=off 1', 'keep b=off 1']);
+    expect(follower.status.state).toBe('healthy');
+  });
+});
+
+describe('damage', () => {
+  let damage: string[];
+
+  beforeEach(async () => {
+    damage = [];
+    await follow({ verify: () => damage.shift() ?? null, verifyIntervalMs: 1_000 });
+  });
+
+  test('is repaired by another activation, which the report mentions until the next version', async () => {
+    expect(await stepsWithin(5_000)).toEqual([]);
+    damage = ['a was edited'];
+    expect(await stepsWithin(2_000)).toEqual(['activate 1']);
+    expect(problems).toEqual([{ kind: 'repair', message: 'a was edited' }]);
+    expect(cluster.report).toMatchObject({ state: 'healthy', reason: 'repaired: a was edited' });
+    await cluster.deliver(['shop/a', '3']);
+    await pass(1_000);
+    expect(cluster.report).toMatchObject({ state: 'healthy', reason: null });
+  });
+
+  test('that cannot be repaired makes the instance unhealthy', async () => {
+    [damage, failing] = [['a was deleted'], ['activate 1']];
+    await pass(2_000);
+    expect(cluster.report).toMatchObject({ state: 'unhealthy', version: null });
+  });
+
+  test('to a candidate starts its bake again', async () => {
+    await start();
+    await pass(bakeMs - 1_500);
+    damage = ['a was edited'];
+    await pass(bakeMs - 500);
+    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'baking' });
+    await pass(3_000);
+    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'healthy' });
+  });
+});
+
+test('layers are merged by name, and keys outside them are not delivered', async () => {
+  for (const key of ['default/a', 'default/b', 'north/a', 'south/b']) cluster.set(`shop/${key}`, key);
+  let delivered: PrefixVersion['values'] = new Map();
+  await follow({ layers: ['default', '{region}/'], activate: ({ values }) => void (delivered = values) });
+  expect(Array.from(delivered, ([name, value]) => `${name} ${utf8Decode(value)}`)).toEqual([
+    'a north/a',
+    'b default/b',
+  ]);
+  expect(cluster.report?.reads.map(({ key }) => key)).toEqual(['shop/default/', 'shop/north/']);
+});
+
+test('values that were saved without a memory wait for a state that is not empty', async () => {
+  cluster.set('shop/a', null);
+  expect(await follow({ initial: new Map([['a', utf8Encode('0')]]) })).toEqual(['activate 0']);
+  await cluster.deliver(['shop/a', '3']);
+  expect(await stepsWithin(1_000)).toEqual(['check 3', 'activate 3', 'keep 3']);
 });

@@ -1,4 +1,4 @@
-import { deflateRawSync, inflateRawSync } from 'node:zlib';
+import { deflateSync, inflateSync } from 'node:zlib';
 import { utf8Decode } from '@skerry/base';
 import type { Raw } from './entries.ts';
 import { lostValue, type Knowledge } from './store-state.ts';
@@ -50,13 +50,13 @@ export function encodeMemory({ tokens, layers }: Memory, digest: string): string
     return { target, names, versions, values, deleted: [...deleted], forgotten };
   });
   const saved: Saved = { format: 1, tokens, digest, layers: savedLayers };
-  return deflateRawSync(JSON.stringify(saved)).toString('base64');
+  return deflateSync(JSON.stringify(saved)).toString('base64');
 }
 
 /** Null if the text is damaged or has an unknown format. If `values` are not the ones that were saved with it, they count as lost. */
 export function decodeMemory(text: string, values: ReadonlyMap<string, Raw>): Memory | null {
   try {
-    const saved = JSON.parse(inflateRawSync(Buffer.from(text, 'base64')).toString()) as Saved;
+    const saved = JSON.parse(inflateSync(Buffer.from(text, 'base64')).toString()) as Saved;
     if ((saved.format as number) !== 1) return null;
     const layersWith = (given: typeof values): Memory['layers'] =>
       saved.layers.map((layer) => [layer.target, knowledgeOf(layer, given)]);

@@ -45,6 +45,7 @@ export class TransactionGate {
       const latest = new Map(txns.flatMap((mark) => mark.partitions.map((other) => [other, mark] as const)));
       for (const mark of new Set(latest.values())) this.#hold([], { partition, txns: [mark] }, true);
     }
+    this.#release();
   }
 
   get isEmpty(): boolean {

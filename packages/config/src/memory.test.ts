@@ -1,0 +1,46 @@
+import { utf8Encode } from '@skerry/base';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import type { Raw } from './entries.ts';
+import { decodeMemory, encodeMemory, withTypes, type Memory } from './memory.ts';
+import { lostValue } from './store-state.ts';
+import { entriesOf, versionOf } from './version.ts';
+
+const register = (text: string): Raw => ({ kind: 'register', bytes: utf8Encode(text) });
+const layer = (target: string, values: Readonly<Record<string, Raw>>): Memory['layers'][number] => {
+  const held = new Map(Object.entries(values).map(([name, raw]) => [target + name, { raw, version: `v-${name}` }]));
+  return [target, { held, deleted: new Map([[`${target}gone`, 'v-gone']]), forgotten: 'v-0' }];
+};
+const memory: Memory = {
+  tokens: ['token'],
+  layers: [
+    layer('default/', { a: register('hidden'), count: { kind: 'plain', value: 7 } }),
+    layer('north/', { a: register('shown') }),
+  ],
+};
+const { digest } = versionOf(entriesOf(memory.layers));
+const text = encodeMemory(memory, digest);
+const files = new Map([
+  ['a', register('shown')],
+  ['count', register('7')],
+]);
+
+test('the saved files and the memory restore every layer, with hidden values and other types', () => {
+  expect(decodeMemory(text, files)).toEqual(memory);
+  expect(versionOf(withTypes(files, memory)).digest).toBe(digest);
+});
+
+test('edited or missing files count as lost, and their versions remain', () => {
+  for (const values of [new Map<string, Raw>(), new Map(files).set('a', register('edited'))])
+    expect(decodeMemory(text, values)?.layers[1]?.[1].held.get('north/a')).toEqual({ raw: lostValue, version: 'v-a' });
+});
+
+test('a damaged memory never throws, and never yields other values than were saved', () => {
+  const damaged = fc
+    .tuple(fc.nat(text.length), fc.nat(8), fc.string({ maxLength: 4 }))
+    .map(([at, count, inserted]) => text.slice(0, at) + inserted + text.slice(at + count));
+  const property = fc.property(damaged, (candidate) => {
+    expect([null, memory]).toContainEqual(decodeMemory(candidate, files));
+  });
+  fc.assert(property, { seed: 24, numRuns: 500 });
+});

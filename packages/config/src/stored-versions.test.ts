@@ -1,0 +1,103 @@
+import { utf8Decode, utf8Encode } from '@skerry/base';
+import { describe, expect, test } from 'vitest';
+import type { FeedBatch } from './feed.ts';
+import { decodeMemory } from './memory.ts';
+import { StoredVersions, type FeedView, type Layered, type Notice } from './stored-versions.ts';
+
+/** Follows `p/`. Events are written as `KEY=VALUE@VERSION`, and deletes as `KEY@VERSION`. */
+class Reader {
+  readonly notices: Notice['kind'][] = [];
+  readonly versions: StoredVersions;
+  readonly #view: FeedView;
+
+  constructor(earlier: Layered | null = null, values = earlier?.version.entries ?? new Map()) {
+    const memory = earlier && decodeMemory(earlier.version.memory(), values);
+    this.versions = new StoredVersions({ targets: ['p/'], isPrefix: true }, memory, ({ kind }) =>
+      this.notices.push(kind),
+    );
+    this.#view = { feed: { token: 'token', acceptLoss: () => {} } as FeedView['feed'], targets: ['p/'], latest: null };
+    this.versions.setFeeds([this.#view]);
+  }
+
+  async take(coverage: FeedBatch['coverage'], text: string, isState = true): Promise<string | null> {
+    const events = Array.from(text.matchAll(/(\w+)(?:=(\w+))?@(\d+)/g), ([, name, value, version = '']) => ({
+      key: `p/${name}`,
+      value: value === undefined ? null : utf8Encode(value),
+      version: version.padStart(5, '0'),
+    }));
+    const isBehind = coverage !== 'complete' && coverage !== 'replaced';
+    await this.versions.take(this.#view, { events, isState, coverage, isBehind, isWhole: true, region: 'r2' });
+    return this.values;
+  }
+
+  get values(): string | null {
+    const entries = this.versions.current()?.version.entries;
+    const texts = Array.from(
+      entries ?? [],
+      ([name, raw]) => `${name}=${raw.kind === 'register' && utf8Decode(raw.bytes)}`,
+    );
+    return entries === undefined ? null : texts.toSorted().join(' ');
+  }
+}
+
+/** The second transaction changed `a`, created `c` and deleted `d`. */
+const first = 'a=1@1 d=1@1';
+const second = 'a=2@2 c=2@2 d@2';
+
+describe.each(['running', 'restarted'])('a %s instance', (kind) => {
+  async function having(text: string): Promise<Reader> {
+    const reader = new Reader();
+    await reader.take('complete', text);
+    return kind === 'running' ? reader : new Reader(reader.versions.current());
+  }
+
+  test('keeps a whole transaction that the region lacks, says so, and follows the region’s own changes', async () => {
+    const reader = await having(second);
+    expect(await reader.take('partial', first)).toBe('a=2 c=2');
+    expect(reader.versions.current()?.gap).toMatch(/^r2 returned older values .*: p\/a, p\/c, p\/d$/);
+    expect(await reader.take('partial', 'a@3 e=3@3', false)).toBe('c=2 e=3');
+    expect(await reader.take('complete', 'a@3 c=2@2 d@2 e=3@3')).toBe('c=2 e=3');
+    expect([reader.versions.current()?.gap, reader.notices]).toEqual([null, []]);
+  });
+
+  test('takes a delete from the tombstones of a lagging region', async () => {
+    expect(await (await having(second)).take('partial', 'a@3 d=1@1 e=3@3')).toBe('c=2 e=3');
+  });
+
+  test('does not revive a key after more deletes than it remembers', async () => {
+    const deletes = Array.from({ length: 1_500 }, (_, at) => `k${at}@${at + 10}`);
+    const reader = await having(`a=1@1 ${deletes.join(' ')}`);
+    expect(await reader.take('partial', 'a=1@1 k0=old@2 k1499=old@2 fresh=1@2000')).toBe('a=1 fresh=1');
+  });
+
+  test('takes the stored state as a whole once its values are lost for good', async () => {
+    const reader = await having(second);
+    await reader.take('partial', first);
+    expect(await reader.take('lost', '', false)).toBe('a=1 d=1');
+    expect(reader.notices).toEqual(['reset']);
+  });
+
+  test('takes nothing from a replaced cluster until that has values and is accepted', async () => {
+    const reader = await having(second);
+    expect([await reader.take('replaced', ''), reader.versions.isReplaced]).toEqual(['a=2 c=2', false]);
+    expect([await reader.take('replaced', 'a=1@9 d=1@9', false), reader.versions.isReplaced]).toEqual([
+      'a=2 c=2',
+      true,
+    ]);
+    reader.versions.acceptReplacement();
+    expect([reader.values, reader.notices]).toEqual(['a=1 d=1', ['reset']]);
+  });
+
+  test('follows and warns when all keys really are deleted', async () => {
+    const reader = await having(second);
+    expect([await reader.take('complete', 'a@3'), reader.notices]).toEqual(['', ['empty']]);
+  });
+});
+
+test('an instance that has lost its values runs nothing older than it remembers', async () => {
+  const earlier = new Reader();
+  await earlier.take('complete', second);
+  const reader = new Reader(earlier.versions.current(), new Map());
+  expect(await reader.take('partial', first)).toBeNull();
+  expect(await reader.take('partial', second, false)).toBe('a=2 c=2');
+});
