@@ -40,6 +40,8 @@ export interface StatePart {
   readonly txns: readonly TxnMark[];
   /** A transaction is open here that the node has no record of, so other partitions may have applied it. */
   readonly inDoubt: boolean;
+  /** The partition lacks positions of `seen` in a log that no other region is writing, so they may be lost. */
+  readonly mayBeLost: boolean;
 }
 
 /** The first response to a whole watch has this field. Later ones have it only if one of its lists is not empty. */

@@ -16,11 +16,12 @@ export interface WholeWatchOptions {
  * How a state relates to everything that the watch delivered before, and to its `tokens`.
  * - `complete`: the state includes all of it.
  * - `partial`: the node may lack some of it. A new state follows when the node has caught up.
+ * - `doubtful`: like `partial`, but the node is finding out whether it is lost. That takes a few seconds at most.
  * - `lost`: the node lacks some of it for good, because the region that had it was evicted, rebuilt or restored.
  * - `unrelated`: the node knows none of it, and is itself still catching up.
  * - `replaced`: the node knows none of it and is up to date, so the cluster was replaced or restored from a backup.
  */
-export type Coverage = 'complete' | 'partial' | 'lost' | 'unrelated' | 'replaced';
+export type Coverage = 'complete' | 'partial' | 'doubtful' | 'lost' | 'unrelated' | 'replaced';
 
 /** A batch of a whole watch. Together with the batches since the last state, it has each transaction entirely or not at all. */
 export interface WholeBatch {

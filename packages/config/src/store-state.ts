@@ -47,10 +47,13 @@ export class StoreState {
   state: LayerState;
   /** Counts the changes of the knowledge. */
   revision = 0;
+  /** False until the knowledge comes from a node or an earlier process. An empty one then says nothing about the keys. */
+  isKnown: boolean;
   #shown = new Map<string, Shown>();
   #stateCount = 0;
 
   constructor(known: Knowledge = noKnowledge) {
+    this.isKnown = known !== noKnowledge;
     this.state = { ...known, olderKeys: [], resets: 0 };
   }
 
@@ -68,7 +71,8 @@ export class StoreState {
     }
     this.#shown = shown;
     if (batch.isState) this.#stateCount++;
-    this.#merge(batch);
+    // Without values of its own, the instance has nothing that a doubtful state could be mixed into.
+    this.#merge(batch.coverage === 'doubtful' && !this.isKnown ? { ...batch, coverage: 'partial' } : batch);
   }
 
   /** Gives up everything that the node does not show. */
@@ -79,6 +83,7 @@ export class StoreState {
   }
 
   #merge({ coverage, isBehind }: Pick<FeedBatch, 'coverage' | 'isBehind'>): void {
+    this.isKnown ||= coverage !== 'unrelated' && coverage !== 'replaced';
     const before = this.state;
     const held = new Map(before.held);
     const deleted = new Map(before.deleted);
@@ -133,6 +138,9 @@ function wins(theirs: Shown, mine: Shown, coverage: FeedBatch['coverage']): bool
     case 'lost':
       // A merge can change a counter or a set without changing its version, so an equal version may still be older.
       return order > 0 || (order === 0 && mine.raw === lostValue);
+    case 'doubtful':
+      // Later changes must not be mixed into values that are about to be given up.
+      return false;
     case 'unrelated':
     case 'replaced':
       // The versions of another cluster say nothing about ours.

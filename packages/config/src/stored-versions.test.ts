@@ -72,8 +72,8 @@ describe.each(['running', 'restarted'])('a %s instance', (kind) => {
 
   test('takes the stored state as a whole once its values are lost for good', async () => {
     const reader = await having(second);
-    await reader.take('partial', first);
-    expect(await reader.take('lost', '', false)).toBe('a=1 d=1');
+    expect(await reader.take('doubtful', `${first} e=3@3`)).toBe('a=2 c=2');
+    expect(await reader.take('lost', '', false)).toBe('a=1 d=1 e=3');
     expect(reader.notices).toEqual(['reset']);
   });
 
@@ -100,4 +100,8 @@ test('an instance that has lost its values runs nothing older than it remembers'
   const reader = new Reader(earlier.versions.current(), new Map());
   expect(await reader.take('partial', first)).toBeNull();
   expect(await reader.take('partial', second, false)).toBe('a=2 c=2');
+});
+
+test('an instance without values starts from a doubtful state', async () => {
+  expect(await new Reader().take('doubtful', first)).toBe('a=1 d=1');
 });

@@ -117,7 +117,8 @@ export class StoredVersions {
   current(): Layered | null {
     const batches = this.#views.map(({ latest }) => latest);
     // Defaults without their overrides are a configuration that nobody stored.
-    if (!batches.every((batch) => batch !== null)) return null;
+    if (!batches.every((batch) => batch !== null) || ![...this.#states.values()].every(({ isKnown }) => isKnown))
+      return null;
     const layers = this.#layers();
     if (layers.some(([, { held }]) => [...held.values()].some(({ raw }) => raw === lostValue))) return null;
     const entries = entriesOf(layers);

@@ -74,7 +74,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
     const host = new Host('tls/');
     const reload = ['--reload', 'cat files/* | tr -d "\\n" >> loaded; echo >> loaded'];
     await host
-      .agent(regions.url('west'), '--layers', 'default,{region}', '--region', 'west', ...reload)
+      .agent(regions.url('west'), '--layers', 'default,{region}', '--home', 'west', ...reload)
       .prints('reloaded');
     const seen: Values[] = [];
     const configs: Promise<Config<Values>>[] = [];

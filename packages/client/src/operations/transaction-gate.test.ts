@@ -5,7 +5,12 @@ import { TransactionGate } from './transaction-gate.ts';
 
 const event = (key: string, version = '1'): WatchEvent => ({ key, value: null, version });
 const mark = (name: string, partitions = [0, 1]) => ({ name, partitions });
-const part = (partition: number, txns: StatePart['txns'] = [], inDoubt = false) => ({ partition, txns, inDoubt });
+const part = (partition: number, txns: StatePart['txns'] = [], inDoubt = false) => ({
+  partition,
+  txns,
+  inDoubt,
+  mayBeLost: false,
+});
 
 /** Gives the gate one log entry, and returns the keys that it releases. */
 function entry(gate: TransactionGate, partition: number, keys: string, ...txns: WatchSpan['txns']): string {

@@ -10,6 +10,9 @@ import { WatchSource, type RawBatch, type WatchParts } from './watch.ts';
 /** How long parts of a transaction, or the confirmation of a state, may be missing before the watch acts. */
 const patienceMs = 1_000;
 
+/** How long a state stays `doubtful` without a verdict, which needs a report from every region. */
+const doubtMs = 7_000;
+
 /** A state that is being received, or waits until it is known to be whole. */
 interface PendingState {
   readonly events: WatchEvent[];
@@ -44,6 +47,7 @@ export class WholeWatcher implements WholeWatch {
   #last: Omit<WholeBatch, 'events' | 'isState'> | null = null;
   #latest: RawBatch | null = null;
   #cancelTimer: (() => void) | null = null;
+  #cancelDoubt: () => void = () => {};
 
   constructor(parts: WatchParts, targets: readonly string[], options: WholeWatchOptions) {
     if (targets.length === 0 || (targets.length > 1 && options.prefix !== true))
@@ -85,6 +89,7 @@ export class WholeWatcher implements WholeWatch {
     } finally {
       signal?.removeEventListener('abort', onAbort);
       this.#cancelTimer?.();
+      this.#cancelDoubt();
       this.#source?.stop();
     }
   }
@@ -161,6 +166,8 @@ export class WholeWatcher implements WholeWatch {
     if (this.#isForeign) this.#coverage = behind === true ? 'unrelated' : 'replaced';
     else this.#coverage = behind === true ? 'partial' : 'complete';
     if (this.#coverage === 'complete') this.#joinsSession = false;
+    this.#cancelDoubt();
+    if (this.#coverage === 'partial' && whole?.parts.some(({ mayBeLost }) => mayBeLost) === true) this.#doubt();
     if (!this.#isForeign) {
       this.#absorb(this.#node);
       this.#node = node;
@@ -168,6 +175,14 @@ export class WholeWatcher implements WholeWatch {
     this.#cancelTimer?.();
     this.#cancelTimer = null;
     if (this.#gate.wantsSync) this.#open(this.#cursor);
+  }
+
+  #doubt(): void {
+    this.#coverage = 'doubtful';
+    this.#cancelDoubt = this.#parts.host.setTimer(doubtMs, () => {
+      this.#coverage = 'partial';
+      this.#source?.wake();
+    });
   }
 
   /** Adds the released events to the pending state, or returns them. Null if there is nothing new to deliver. */
@@ -189,7 +204,8 @@ export class WholeWatcher implements WholeWatch {
       this.#absorb(this.#node);
       this.#node = node;
     }
-    const isLost = this.#coverage === 'partial' && this.#unfinished?.size === 0 && gate.isEmpty;
+    const isLost =
+      (this.#coverage === 'partial' || this.#coverage === 'doubtful') && this.#unfinished?.size === 0 && gate.isEmpty;
     const coverage = isLost ? 'lost' : this.#coverage;
     const last = this.#last;
     const isSame = last?.coverage === coverage && last.isBehind === (behind === true) && last.isWhole === this.#isWhole;

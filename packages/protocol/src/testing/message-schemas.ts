@@ -71,7 +71,9 @@ const wholeRequestSchema = z.strictObject({
   seen: z.array(causality.extend({ partition: uint })),
 });
 const wholeProgressSchema = z.strictObject({
-  parts: z.array(z.strictObject({ partition: partitionId, txns: txnMarks, inDoubt: z.boolean() })),
+  parts: z.array(
+    z.strictObject({ partition: partitionId, txns: txnMarks, inDoubt: z.boolean(), mayBeLost: z.boolean() }),
+  ),
   spans: z.array(z.strictObject({ count: uint, partition: partitionId, txns: txnMarks })),
   synced: z.array(partitionId),
   final: z.array(partitionId),

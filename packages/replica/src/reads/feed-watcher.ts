@@ -20,7 +20,7 @@ import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
 import { sharedEvents, Watcher, type EntryChanges, type WatchHost } from './watcher.ts';
-import { PartitionProgress } from './whole-progress.ts';
+import { mayBeLost, PartitionProgress } from './whole-progress.ts';
 
 export type WatchOperation = Extract<ControlOperation, { kind: 'watch' }> & Narrowed;
 
@@ -221,9 +221,10 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
     const isDue = !this.#hasSentPage || spans.length + whole.synced.length + whole.final.length > 0;
     this.#hasSentPage = true;
     if (page.reset !== 'last') return isDue ? { ...page, whole } : page;
-    const parts = this.#sources().map((one) =>
-      this.#host.txnMarks.statePart(one, this, this.#positions[one.id] as number),
-    );
+    const parts = this.#sources().map((one) => ({
+      ...this.#host.txnMarks.statePart(one, this, this.#positions[one.id] as number),
+      mayBeLost: mayBeLost(one, this.whole?.seen ?? []),
+    }));
     return { ...page, whole: { ...whole, parts } };
   }
 

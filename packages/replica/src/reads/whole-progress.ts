@@ -1,5 +1,6 @@
-import type { After, WholeRequest } from '@skerry/api';
+import type { After, Causality, WholeRequest } from '@skerry/api';
 import type { Partition } from '../partition.ts';
+import { isGone } from '../state/regions/ended-logs.ts';
 import { isWatched, type WatchTarget } from './watch-events.ts';
 
 /** Heartbeats count as evidence only if they arrive this long after the request, because an earlier one may predate the write. */
@@ -61,15 +62,28 @@ export class PartitionProgress {
   }
 }
 
+/** See `StatePart.mayBeLost`. */
+export function mayBeLost(partition: Partition, seen: After['partitions']): boolean {
+  const { header, regions } = partition.state;
+  return (missingOf(partition, seen) ?? []).some(({ origin }) => {
+    const region = header.origins.get(origin)?.region;
+    return region === undefined || region === regions.own || isGone(origin, { header, region: regions.own });
+  });
+}
+
+function missingOf({ id, turn, causality }: Partition, seen: After['partitions']): Causality['positions'] | null {
+  const wanted = seen.find((one) => one.partition === id % turn.slices.roots);
+  return wanted === undefined ? [] : causality.unappliedPositions(wanted);
+}
+
 /**
  * False if the partition has all of `seen` that still exists. A missing entry is lost for good when every region that is not evicted
  * has reported, since `sinceMs`, that it has no more of that log than this region.
  */
 function mayStillArrive(partition: Partition, seen: After['partitions'], sinceMs: number): boolean {
-  const { id, turn, state, causality, links } = partition;
+  const { turn, state, links } = partition;
   if (!turn.isSynchronized) return true;
-  const wanted = seen.find((one) => one.partition === id % turn.slices.roots);
-  const missing = wanted === undefined ? [] : causality.unappliedPositions(wanted);
+  const missing = missingOf(partition, seen);
   if (missing === null) return true;
   if (missing.length === 0) return false;
   return [...state.header.regions.keys()].some((region) => {
