@@ -2,6 +2,7 @@ import { ageBugs } from './bugs-age.ts';
 import { clientBugs } from './bugs-client.ts';
 import { frontEndBugs } from './bugs-front-ends.ts';
 import { historyBugs } from './bugs-history.ts';
+import { instanceBugs } from './bugs-instances.ts';
 import { lockBugs } from './bugs-locks.ts';
 import { mergeBugs } from './bugs-merge.ts';
 import { placementBugs } from './bugs-placement.ts';
@@ -25,6 +26,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...historyBugs,
   ...frontEndBugs,
   ...rolloutBugs,
+  ...instanceBugs,
   ...ageBugs,
   ...storageBugs,
 ];

@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds|rollouts|age`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds|rollouts|instances|age`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -24,6 +24,8 @@ interface Simulator {
   readonly withFrontEnds: unknown;
   /** To one with staged rollouts. */
   readonly withRollouts: unknown;
+  /** To one whose instances must run whole versions. */
+  readonly withInstances: unknown;
   /** To one that lives for months. */
   readonly withAge: unknown;
   runSeed(
@@ -39,6 +41,7 @@ const {
   withBank,
   withFrontEnds,
   withHistory,
+  withInstances,
   withPlacement,
   withReturns,
   withRollouts,
@@ -56,6 +59,7 @@ const adjust = {
   voters: withVoters,
   frontEnds: withFrontEnds,
   rollouts: withRollouts,
+  instances: withInstances,
   age: withAge,
   history: (plan: unknown) => withHistory(withThreeRegions(plan)),
 }[worlds];

@@ -20,6 +20,8 @@ export type Bench =
   | { readonly kind: 'frontEnds' }
   /** Controllers and instances run staged rollouts. */
   | { readonly kind: 'rollouts' }
+  /** Instances follow transactions through failovers, restarts and restored clusters. */
+  | { readonly kind: 'instances' }
   /** A cluster lives through months of bursts and idle periods. */
   | { readonly kind: 'age' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
@@ -53,6 +55,7 @@ export const votingRegions: Bench = { kind: 'voters' };
 export const history: Bench = { kind: 'history' };
 export const frontEnds: Bench = { kind: 'frontEnds' };
 export const rollouts: Bench = { kind: 'rollouts' };
+export const instances: Bench = { kind: 'instances' };
 export const age: Bench = { kind: 'age' };
 export const raft: Bench = { kind: 'raft' };
 
