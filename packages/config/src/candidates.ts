@@ -112,11 +112,8 @@ export class Candidates {
   step(stored: Layered, nowMs: number): Overrides | null {
     const resets = stored.layers.reduce((sum, [, layer]) => sum + layer.resets, 0);
     if (resets !== this.#resets) [this.#resets, this.#resetMs] = [resets, nowMs];
-    // The versions that these candidates replace may be among the lost ones.
-    if (stored.losses > this.#losses) {
-      this.drop();
-      this.#promoted = [];
-    }
+    // A promotion may be among the lost writes.
+    if (stored.losses > this.#losses) this.#promoted = [];
     this.#losses = stored.losses;
     this.dueMs = Number.POSITIVE_INFINITY;
     if (this.trial !== null) this.#review(this.trial, stored, nowMs);

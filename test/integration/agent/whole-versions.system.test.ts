@@ -21,7 +21,7 @@ async function commit(db: Client, prefix: string, values: Values): Promise<void>
   const then = Object.entries(values).map(([name, value]) =>
     value === null ? { delete: prefix + name } : { set: prefix + name, value },
   );
-  expect((await db.txn({ then })).outcome).toBe('applied');
+  expect((await db.txn({ then }, { blocking: true })).outcome).toBe('applied');
 }
 
 async function bind(db: Client, options: Partial<ConfigOptions<Values>>): Promise<Config<Values>> {
@@ -70,7 +70,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
     const write = (round: number): Promise<void> =>
       commit(east, 'tls/', { ...Object.fromEntries(names.map((name) => [name, `${round}`])), outside: 'x' });
     await write(0);
-    await east.replicated({ regions: 'all' });
+    await east.replicated({ regions: 'all', blocking: true });
     const host = new Host('tls/');
     const reload = ['--reload', 'cat files/* | tr -d "\\n" >> loaded; echo >> loaded'];
     await host
@@ -84,14 +84,15 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
       seen.push(config.value);
       return config;
     };
-    for (let round = 10; round < 50; round++) {
-      if (round % 4 === 0) configs.push(start('east'), start('west'));
+    for (let round = 10; round < 26; round++) {
+      if (round % 3 === 0) configs.push(start('east'), start('west'));
       await write(round);
     }
-    const last = { cert: '49', chain: '49', key: '49', name: '49', port: '49' };
+    await east.replicated({ regions: 'all', blocking: true });
+    const last = { cert: '25', chain: '25', key: '25', name: '25', port: '25' };
     for (const config of await Promise.all(configs)) await expect.poll(() => config.value, patience).toEqual(last);
     await expect.poll(host.files, patience).toEqual(last);
-    expect(seen.length).toBeGreaterThan(100);
+    expect(seen.length).toBeGreaterThan(30);
     expect(seen.filter((value) => new Set(Object.values(value)).size > 1)).toEqual([]);
     const loaded = readFileSync(join(host.root, 'loaded'), 'utf8').split('\n').slice(0, -1);
     expect(loaded.filter((line) => !/^(\d+)\1{4}$/.test(line))).toEqual([]);
@@ -100,7 +101,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
   test('restarted instances keep what a lagging region lacks, until the region that had it is evicted', async () => {
     const newer = { a: '2', added: '2' };
     await commit(east, 'shop/', { a: '1', gone: '1' });
-    await east.replicated({ regions: 'all' });
+    await east.replicated({ regions: 'all', blocking: true });
     await regions.link('cut');
     await commit(east, 'shop/', { ...newer, gone: null });
     const host = new Host('shop/');

@@ -112,7 +112,10 @@ export class WholeWatcher implements WholeWatch {
     const awaited = new SessionToken();
     awaited.merge(this.#token);
     if (this.#joinsSession) awaited.add(after.partitions);
-    const partitions = this.#isForeign ? [] : awaited.lackedBy(node);
+    // A node's positions include entries that it holds back, so only the node can tell whether its state covers the token.
+    const partitions = this.#isForeign
+      ? []
+      : awaited.lackedBy(operation.cursor === '' || this.#coverage !== 'complete' ? null : node);
     // A watch that has already waited in vain does not wait again.
     const waitMs = this.#coverage === 'complete' ? this.#parts.regions.catchUpMs : 0;
     const adjusted = { ...request, after: { partitions, waitMs: Number.isFinite(waitMs) ? Math.ceil(waitMs) : null } };

@@ -175,10 +175,13 @@ export class SessionToken {
     }
   }
 
-  /** Like {@link missing} for all partitions, but it leaves the node's record, which belongs to the client's session, unchanged. */
-  lackedBy(node: NodeSeen): After['partitions'] {
+  /**
+   * Like {@link missing} for all partitions, but it leaves the node's record, which belongs to the client's session, unchanged.
+   * Without a node, it returns the whole token.
+   */
+  lackedBy(node: NodeSeen | null): After['partitions'] {
     return [...this.#partitions].flatMap(([partition, part]) => {
-      const missing = missingIn(part, node.partitions.get(partition));
+      const missing = missingIn(part, node?.partitions.get(partition));
       return missing.positions.length + missing.dots.length > 0 ? { partition, ...missing } : [];
     });
   }
