@@ -1,12 +1,19 @@
-import { randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { ask } from '../clients/retrying-read.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { DisasterKind } from '../plan-regions.ts';
 import { storedValues } from '../rollouts/operator.ts';
 import type { World } from '../world.ts';
+import type { Instance } from './instance.ts';
 import type { Write } from './ledger.ts';
 import { commit, type Stage } from './stage.ts';
 import type { Writers } from './writers.ts';
+
+interface DisasterOptions {
+  readonly writers: Writers;
+  readonly instances: readonly Instance[];
+  readonly random: SeededRandom;
+}
 
 /**
  * Destroys the disks of one region or of all. The other faults of the cluster must be healed meanwhile, but not those of the instances.
@@ -15,11 +22,13 @@ import type { Writers } from './writers.ts';
 export class Disaster {
   readonly #stage: Stage;
   readonly #writers: Writers;
+  readonly #instances: readonly Instance[];
   readonly #random: SeededRandom;
 
-  constructor(stage: Stage, writers: Writers, random: SeededRandom) {
+  constructor(stage: Stage, { writers, instances, random }: DisasterOptions) {
     this.#stage = stage;
     this.#writers = writers;
+    this.#instances = instances;
     this.#random = random;
   }
 
@@ -86,13 +95,20 @@ export class Disaster {
     this.#stage.system.trace.line(`fault ${what}; lost writes: ${numbers.join(' ') || 'none'}`);
   }
 
-  /** Restarts the regions from these backups, or empty. */
+  /** Restarts the regions from these backups, or empty, and some of their instances. */
   async #restart(backups: ReadonlyMap<World, Disks | null>): Promise<void> {
     for (const [world, backup] of backups) loseDisks(world, backup);
     await this.#stage.closeClients();
     // Frames of the old nodes must not reach the new ones.
     await this.#stage.sleep(randomInt(this.#random, 1_000, 1_500));
     for (const world of backups.keys()) for (const machine of world.machines.values()) world.start(machine);
+    if (!this.#stage.plan.hasRestarts) return;
+    // Only its disk then tells an instance that the region has lost something.
+    for (const instance of this.#instances) {
+      if (!instance.isUp || !backups.has(instance.shape.home) || randomChance(this.#random, 0.6)) continue;
+      instance.crash();
+      instance.start();
+    }
   }
 
   async #evict(victim: World): Promise<void> {

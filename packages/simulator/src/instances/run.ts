@@ -85,7 +85,7 @@ export class InstancesRun {
       this.#step = `the end of the disaster ${plan.disaster}`;
       faults.heal();
       disasterMs = system.queue.nowMs;
-      await new Disaster(stage, writers, random.fork()).strike(plan.disaster);
+      await new Disaster(stage, { writers, instances: this.#instances, random: random.fork() }).strike(plan.disaster);
       faults = new ClusterFaults(stage, random.fork());
     }
     await stage.sleep(system.plan.safetyMs / 2);
