@@ -95,7 +95,11 @@ export class StoreState {
       const mine: Shown | undefined = held.get(key) ?? (version === undefined ? undefined : { raw: null, version });
       // A node that has everything shows no trace of a key whose tombstone was collected.
       const theirs = this.#shown.get(key) ?? { raw: null, version: lacksData ? '' : (mine?.version ?? '') };
-      if (mine?.version === theirs.version && isSameRaw(mine.raw, theirs.raw)) continue;
+      if (mine?.version === theirs.version && isSameRaw(mine.raw, theirs.raw)) {
+        // Sharing the value saves memory, and the comparison of its bytes in each later merge.
+        if (mine.raw !== theirs.raw) this.#shown.set(key, mine);
+        continue;
+      }
       if (!wins(theirs, mine ?? { raw: null, version: lacksData ? before.forgotten : '' }, coverage)) {
         if (!isSameRaw(mine?.raw ?? null, theirs.raw)) olderKeys.push(key);
         continue;

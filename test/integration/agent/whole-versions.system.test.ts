@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig, type Config, type ConfigOptions } from '@skerry/config';
@@ -166,5 +166,44 @@ test(
       .poll(() => [running.files(), config.value, config.problem], patience)
       .toEqual([{ a: '3' }, { a: '3' }, null]);
     expect(agent.stdout).not.toContain('UPGRADE_FIRST');
+  },
+);
+
+test(
+  'canaries that restart without Skerry keep a hotfix that was made during the rollout',
+  { timeout: 120_000 },
+  async () => {
+    const region = await startRegion(['a']);
+    const endpoint = endpointOf(region, 'a');
+    const db = await connect({ endpoints: [endpoint] });
+    onTestFinished(() => db.close());
+    const host = new Host('shop/');
+    const [source, cache, cacheAtCrash] = ['source', 'cache', 'cache-at-crash'].map((name) =>
+      join(host.root, name),
+    ) as [string, string, string];
+    const apply = async (mode: string, ...flags: string[]): Promise<void> => {
+      writeFileSync(join(source, 'mode'), mode);
+      expect(await skerry(endpoint, ['apply', source, '--prefix', 'shop/', ...flags])).toMatchObject({ code: 0 });
+    };
+    mkdirSync(source);
+    await apply('old');
+    await commit(db, 'shop/', { payments: 'on' });
+    const agent = host.agent(endpoint, '--instance', 'agent');
+    const config = await bind(db, { prefix: 'shop/', cache, rollout: { prefix: 'shop/', instance: 'binding' } });
+    const status = async (): Promise<string> =>
+      (await skerry(endpoint, ['rollout', 'status', 'shop/', '-o', 'json'])).out;
+    await expect.poll(status, patience).toMatch(/"agent".*"binding"|"binding".*"agent"/s);
+    await apply('new', '--stages', '100%', '--bake', '100ms', '--hold');
+    await commit(db, 'shop/', { payments: 'off' });
+    await expect
+      .poll(() => [host.files(), config.value], patience)
+      .toEqual(Array(2).fill({ mode: 'new', payments: 'off' }));
+
+    copyFileSync(cache, cacheAtCrash);
+    await agent.kill();
+    await region.kill('a');
+    await host.agent(endpoint).prints('switched to stored');
+    const restarted = await bind(db, { prefix: 'shop/', cache: cacheAtCrash, startTimeoutMs: 100 });
+    expect([host.files(), restarted.value]).toEqual(Array(2).fill({ mode: 'old', payments: 'off' }));
   },
 );
