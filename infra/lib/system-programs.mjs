@@ -36,6 +36,7 @@ export const systemPrograms = [
   { name: 'ip', tests: 'network namespaces', source: 'Debian', package: 'iproute2' },
   { name: 'chromium', tests: 'the console', source: 'Debian', package: 'chromium', variable: 'SKERRY_CHROMIUM' },
   { name: 'systemd-analyze', tests: 'the systemd unit', source: 'Debian', package: 'systemd' },
+  { name: 'tini', tests: "the image's init process", source: 'Debian', package: 'tini' },
   {
     name: 'nats-server',
     tests: 'links over NATS',
