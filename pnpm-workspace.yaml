@@ -10,6 +10,8 @@ catalog:
   '@nats-io/jetstream': ^3.4.0
   '@nats-io/transport-node': ^3.4.0
   '@noble/hashes': ^2.0.1
+  '@openfeature/flagd-provider': 0.16.1
+  '@openfeature/server-sdk': 1.23.0
   '@peculiar/x509': ^3.1.0
   '@types/node': ^20.9.5
   '@types/oidc-provider': ^9.5.0

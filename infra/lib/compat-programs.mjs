@@ -53,6 +53,7 @@ export const compatPrograms = [
     module: 'test/compat/clients/h2spec',
     package: 'github.com/summerwind/h2spec/cmd/h2spec',
   },
+  { name: 'viper', version: '1.21.0', source: 'Go', module: 'test/compat/clients/viper', package: '.' },
   { name: 'consul-template', version: '0.41.1', source: 'Go', package: 'github.com/hashicorp/consul-template' },
   // Later versions of the Consul server are not open source.
   { name: 'consul', version: '1.7.3', source: 'conda-forge', package: 'consul' },
@@ -64,6 +65,14 @@ export const compatPrograms = [
   { name: 'patroni', version: '4.1.5', source: 'PyPI', package: 'patroni[etcd3,consul,psycopg3]' },
   { name: 'etcd3gw', version: '2.7.0', source: 'PyPI', package: 'etcd3gw', isLibrary: true },
   { name: 'aetcd', version: '1.0.0', source: 'PyPI', package: 'aetcd', isLibrary: true },
+  { name: 'watchdog', version: '7.1.1', source: 'PyPI', package: 'watchdog', isLibrary: true },
+  {
+    name: 'openfeature_provider_flagd',
+    version: '0.6.1',
+    source: 'PyPI',
+    package: 'openfeature-provider-flagd',
+    isLibrary: true,
+  },
 ];
 
 const compatDirectory = join(cacheDirectory, 'compat');

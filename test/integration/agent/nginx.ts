@@ -43,7 +43,8 @@ export class WebServer {
     writeFileSync(join(directory, 'nginx.conf'), this.#mainConfig('site/site.conf'));
     writeFileSync(join(directory, 'check.conf'), this.#mainConfig('checked.conf'));
     const nginx = `nginx -e stderr -p ${directory}`;
-    const agent = [process.execPath, skerryBin, 'agent', '--prefix', 'shop/', '--dir', 'site', '--endpoint', endpoint];
+    const files = ['--prefix', 'shop/', '--dir', 'site', '--layout', 'volume'];
+    const agent = [process.execPath, skerryBin, 'agent', ...files, '--endpoint', endpoint];
     const once = new Program([...agent, '--once'], { cwd: directory });
     if ((await once.ended).code !== 0) throw new Error(once.describe());
     this.#nginx = new Program([...nginx.split(' '), '-c', 'nginx.conf'], { cwd: directory });
