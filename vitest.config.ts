@@ -14,6 +14,8 @@ import { ReportWriter } from './test/setup/report-writer.ts';
  *   *.soak.test.ts            npm run soak          long tests
  *   *.compat.test.ts          npm run compat        slow etcd and Consul clients; it also runs the other tests in test/compat
  *
+ * CI leaves out the tests with the option `tags: 'slow'`. The release tier runs every file that contains this text, whole.
+ *
  * The projects within a tier differ only in how their files are scheduled.
  */
 const otherTiers = '**/*.{check,system,release,soak,compat}.test.ts';
@@ -38,6 +40,7 @@ function project(name: string, { exclude = [], setupFiles = [], ...options }: Op
     test: {
       name,
       retry: 0,
+      tags: [{ name: 'slow', description: 'runs in the release tier instead of CI' }],
       maxWorkers: '100%',
       execArgv: workerFlags,
       // Timeouts only end a test that hangs. They leave room for a machine that is busy with other work.
@@ -52,6 +55,15 @@ function project(name: string, { exclude = [], setupFiles = [], ...options }: Op
 
 const all = (suffix: string): string[] => [`{packages,test,infra}/**/*${suffix}.test.ts`];
 const serially = (groupOrder: number): Options => ({ maxWorkers: 1, sequence: { groupOrder } });
+
+const system: Options = {
+  setupFiles: './test/setup/system.ts',
+  // These tests wait for timers and other processes about a third of the time.
+  maxWorkers: Math.ceil(1.5 * availableParallelism()),
+  sequence: { groupOrder: 1 },
+};
+/** The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file. */
+const ofServer = 'packages/server/src/{*,!(http)/**/*}.system.test.ts';
 
 /** The tiers in `infra/lib` set this, and count the tests in that file. */
 const reportFile = process.env['SKERRY_TEST_REPORT'];
@@ -69,14 +81,9 @@ export default defineConfig({
       }),
       project('fast:processes', { include: [`${integration}/*.test.ts`], exclude: [otherTiers] }),
       project('check', { include: all('.check') }),
-      project('system', {
-        include: all('.system'),
-        exclude: all('.alone.system'),
-        setupFiles: './test/setup/system.ts',
-        // These tests wait for timers and other processes about a third of the time.
-        maxWorkers: Math.ceil(1.5 * availableParallelism()),
-        sequence: { groupOrder: 1 },
-      }),
+      project('system', { ...system, include: all('.system'), exclude: [...all('.alone.system'), ofServer] }),
+      // Loading and optimizing the server takes longer than most of its test files, so these share their processes.
+      project('system:server', { ...system, include: [ofServer], exclude: all('.alone.system'), isolate: false }),
       project('system:alone', { include: all('.alone.system'), setupFiles: './test/setup/system.ts', ...serially(5) }),
       project('release', { include: all('.release'), testTimeout: 600_000, sequence: { groupOrder: 2 } }),
       project('soak', {

@@ -1,10 +1,11 @@
 // `npm run test:release`: the tests that are too slow for CI, or need programs that CI does not install.
+import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { compileTestProgram } from './build.mjs';
 import { installCompatPrograms, programsNeededBy } from './compat.mjs';
 import { addCounts, noTests, oneFailure } from './counts.mjs';
 import { installNewestNode, installPrograms } from './install-programs.mjs';
-import { CommandError, run } from './process.mjs';
+import { CommandError, root, run } from './process.mjs';
 import { extendPath, missingPrograms, programsOfTier } from './system-programs.mjs';
 import { findTestFiles, parseSelection } from './test-selection.mjs';
 import { printMissing, runCounted, runSteps, vitest } from './tiers.mjs';
@@ -22,7 +23,7 @@ import { printMissing, runCounted, runSteps, vitest } from './tiers.mjs';
 const parts = {
   node: { summary: 'the smoke test on the newest Node.js', run: onNewestNode },
   clients: {
-    summary: 'etcd and Consul tools, and differential tests against the real servers',
+    summary: 'etcd and Consul tools, differential tests against the real servers, and file watchers behind an agent',
     directory: 'test/compat/',
     run: withCompatPrograms,
   },
@@ -47,13 +48,14 @@ const parts = {
     directory: '',
     run: runFiles,
   },
+  slow: { summary: 'the files of the fast and system tiers that have tests with the tag `slow`', run: withSlowTests },
   kubernetes: { summary: 'every row of the Kubernetes scenario on 1.34, with its time limits', run: onKubernetes },
 };
 
 const usage = `usage: npm run test:release -- [--only PART[,PART…]] [--install]
 
 Runs the tests that a release must pass in addition to CI. They need root, the git history, go, micromamba and python3,
-and take up to 50 minutes on two idle cores. Missing programs are installed into .cache, except for Debian packages.
+and take up to 65 minutes on two idle cores. Missing programs are installed into .cache, except for Debian packages.
 
   --install     also install the missing Debian packages with apt-get; without them, their tests are skipped
   --only PART   run only these parts:
@@ -73,13 +75,33 @@ export async function releaseTier(args) {
   if (unknown !== undefined)
     throw new CommandError(`--only ${unknown} is not a part; the parts are ${Object.keys(parts).join(', ')}`);
   extendPath();
-  const files = ['packages', 'test', 'infra'].flatMap((directory) => findTestFiles(directory, /\.release\.test\.ts$/));
+  const files = testFiles(/\.release\.test\.ts$/);
   const chosen = Object.entries(parts).filter(([name]) => names.length === 0 || names.includes(name));
   /** @type {Step[]} */
   const steps = chosen.map(([name, part]) => [name, () => part.run(files.filter((file) => partOf(file) === part))]);
-  if (chosen.some(([, { directory }]) => directory !== undefined))
+  if (chosen.some(([name, { directory }]) => directory !== undefined || name === 'slow'))
     steps.unshift(['installation', () => install({ withDebian: flags.has('install') })]);
   return runSteps(steps);
+}
+
+/** @param {RegExp} pattern */
+function testFiles(pattern) {
+  return ['packages', 'test', 'infra'].flatMap((directory) => findTestFiles(directory, pattern));
+}
+
+/** Runs the files whole, because a slow test may continue from the state that an earlier test left. */
+async function withSlowTests() {
+  const files = testFiles(/\.test\.ts$/).filter((file) =>
+    /\btags: .*'slow'/.test(readFileSync(join(root, file), 'utf8')),
+  );
+  const isSystem = (/** @type {string} */ file) => file.endsWith('.system.test.ts');
+  return addCounts(
+    await vitest(
+      'fast*',
+      files.filter((file) => !isSystem(file)),
+    ),
+    await vitest('system*', files.filter(isSystem)),
+  );
 }
 
 /** @param {string} file */

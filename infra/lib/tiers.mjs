@@ -17,9 +17,12 @@ import { extendPath, missingPrograms, programsOfTier } from './system-programs.m
  * @typedef {readonly [name: string, run: () => Promise<Counts>]} Step
  */
 
+/** The release tier runs these. */
+const withoutSlowTests = '--tags-filter=!slow';
+
 /** @param {readonly string[]} vitestArgs */
 export function fastTier(vitestArgs) {
-  return runSteps([['tests', () => vitest('fast*', vitestArgs)]]);
+  return runSteps([['tests', () => vitest('fast*', [withoutSlowTests, ...vitestArgs])]]);
 }
 
 export function checkTier() {
@@ -41,7 +44,7 @@ export function systemTier(args) {
   // The list comes first so that the user can stop and install, and last so that it is not lost in the output.
   printMissing(missing);
   /** @type {Step[]} */
-  const steps = [['system tests', () => vitest('system*', vitestArgs)]];
+  const steps = [['system tests', () => vitest('system*', [withoutSlowTests, ...vitestArgs])]];
   if (missing.length > 0)
     steps.push([
       'missing programs',

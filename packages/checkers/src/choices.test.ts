@@ -41,6 +41,7 @@ describe('the choices that are left out', () => {
     { values: ['a', 'b', 'c', 'd', 'e'], versions: true },
   ])(
     'change no verdict: 10,000 small histories, half of them perturbed (values $values, versions $versions)',
+    { tags: 'slow', timeout: 60_000 },
     ({ values, versions }) => {
       const random = new SeededRandom(361_943_849 + values.length);
       const seen = { ok: 0, violated: 0 };
@@ -60,7 +61,6 @@ describe('the choices that are left out', () => {
       expect(seen.violated).toBeGreaterThan(1000);
       expect(seen.ok).toBeGreaterThan(5000);
     },
-    60_000,
   );
 
   const open = Array.from({ length: 32 }, (_, i) => i);

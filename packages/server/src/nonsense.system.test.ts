@@ -45,17 +45,25 @@ async function expectService(region: TestRegion, value: string): Promise<void> {
   expect(region.fatals.map(({ message }) => message)).toEqual([]);
 }
 
-test.each([
+for (const [layout, settings] of [
   ['every node has every partition', {}],
   ['partitions are placed', { replication: 2 }],
-])(`a region serves after nonsense in every operation and a restart, if %s (seed ${seed})`, async (_, settings) => {
-  const region = await TestRegion.start(names, { partitions: 2, ...settings });
-  onTestFinished(() => region.stop());
-  const [port = 0] = await freePorts(1);
-  await expectService(region, 'before');
-  await sendNonsense(region, new RequestFuzzer(new SeededRandom(seed), { region: 'region-1', members: names, port }));
-  await expectService(region, 'after');
-  for (const name of names) await region.kill(name);
-  await Promise.all(names.map((name) => region.startNode(name, { bootstrap: names })));
-  await expectService(region, 'restarted');
-});
+] as const)
+  test(
+    `a region serves after nonsense in every operation and a restart, if ${layout} (seed ${seed})`,
+    { tags: 'replication' in settings ? [] : 'slow' },
+    async () => {
+      const region = await TestRegion.start(names, { partitions: 2, ...settings });
+      onTestFinished(() => region.stop());
+      const [port = 0] = await freePorts(1);
+      await expectService(region, 'before');
+      await sendNonsense(
+        region,
+        new RequestFuzzer(new SeededRandom(seed), { region: 'region-1', members: names, port }),
+      );
+      await expectService(region, 'after');
+      for (const name of names) await region.kill(name);
+      await Promise.all(names.map((name) => region.startNode(name, { bootstrap: names })));
+      await expectService(region, 'restarted');
+    },
+  );

@@ -217,21 +217,25 @@ test('regions of different size exchange what is written, not while they are cut
   expect(metrics).toMatch(/skerry_link_refusals_total\{[^}]*code="CUT"[^}]*\} [1-9]/);
 }, 30_000);
 
-test('goes by another node, where the one that it went by is cut off from its own region alone', async () => {
-  const [first, second] = await startTwo();
-  await eventually('b1 is linked', () => linked(second, 'b1'));
-  const via = async (): Promise<string> => {
-    const { links } = (await second.adminStatus('b1')) as { links: { via: string | null }[] };
-    return links[0]?.via?.replace('region-1/', '') ?? '';
-  };
-  const lost = await via();
-  const others = ['a1', 'a2', 'a3'].filter((name) => name !== lost);
-  await first.adminPost(lost, '/chaos/cut', { peers: others });
-  await eventually('b1 has another way', async () => others.includes(await via()));
-  await second.set('b1', 'k', 'on its way');
-  for (const name of others) await untilEqual(first, name, 'k', 'on its way');
+test(
+  'goes by another node, where the one that it went by is cut off from its own region alone',
+  { tags: 'slow', timeout: 30_000 },
+  async () => {
+    const [first, second] = await startTwo();
+    await eventually('b1 is linked', () => linked(second, 'b1'));
+    const via = async (): Promise<string> => {
+      const { links } = (await second.adminStatus('b1')) as { links: { via: string | null }[] };
+      return links[0]?.via?.replace('region-1/', '') ?? '';
+    };
+    const lost = await via();
+    const others = ['a1', 'a2', 'a3'].filter((name) => name !== lost);
+    await first.adminPost(lost, '/chaos/cut', { peers: others });
+    await eventually('b1 has another way', async () => others.includes(await via()));
+    await second.set('b1', 'k', 'on its way');
+    for (const name of others) await untilEqual(first, name, 'k', 'on its way');
 
-  await first.adminPost(lost, '/chaos/heal', {});
-  await untilEqual(first, lost, 'k', 'on its way');
-  await eventually('it is linked again', () => linked(first, lost));
-}, 30_000);
+    await first.adminPost(lost, '/chaos/heal', {});
+    await untilEqual(first, lost, 'k', 'on its way');
+    await eventually('it is linked again', () => linked(first, lost));
+  },
+);

@@ -44,54 +44,62 @@ test('what one node wrote, every node reads, and clients are told who leads', as
   await untilAnnounced(region);
 });
 
-test('a state far beyond what may wait unread is watched whole, by WebSocket and by HTTP', async () => {
-  const region = await start({
-    partitions: 2,
-    clientLimits: { unreadBytesPause: 500_000, unreadBytesMax: 1_000_000 },
-  });
-  const [node] = region.running();
-  const value = 'x'.repeat(250_000);
-  const keys = Array.from({ length: 40 }, (_, i) => `w/${i}`);
-  for (const key of keys) await region.set(node?.name ?? '', key, value);
-  const clientUrl = node?.server?.clientUrl ?? '';
+test(
+  'a state far beyond what may wait unread is watched whole, by WebSocket and by HTTP',
+  { tags: 'slow', timeout: 30_000 },
+  async () => {
+    const region = await start({
+      partitions: 2,
+      clientLimits: { unreadBytesPause: 500_000, unreadBytesMax: 1_000_000 },
+    });
+    const [node] = region.running();
+    const value = 'x'.repeat(250_000);
+    const keys = Array.from({ length: 40 }, (_, i) => `w/${i}`);
+    for (const key of keys) await region.set(node?.name ?? '', key, value);
+    const clientUrl = node?.server?.clientUrl ?? '';
 
-  const client = await TestClient.greeted(clientUrl);
-  client.request(1, { kind: 'watch', key: 'w/', prefix: true, cursor: '' });
-  const batches = () => client.of('answer').flatMap(({ answer }) => (answer.kind === 'watch' ? [answer] : []));
-  await until('the whole state', () => batches().some(({ reset }) => reset === 'last'));
-  expect(new Set(batches().flatMap(({ events }) => events.map(({ key }) => key)))).toEqual(new Set(keys));
-  expect(client.closed).toBeNull();
-  client.socket.terminate();
+    const client = await TestClient.greeted(clientUrl);
+    client.request(1, { kind: 'watch', key: 'w/', prefix: true, cursor: '' });
+    const batches = () => client.of('answer').flatMap(({ answer }) => (answer.kind === 'watch' ? [answer] : []));
+    await until('the whole state', () => batches().some(({ reset }) => reset === 'last'));
+    expect(new Set(batches().flatMap(({ events }) => events.map(({ key }) => key)))).toEqual(new Set(keys));
+    expect(client.closed).toBeNull();
+    client.socket.terminate();
 
-  const response = await fetch(`${clientUrl.replace('ws:', 'http:')}/v1/watch?prefix=w%2F&cursor=`);
-  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  let text = '';
-  while (!text.includes('"reset":"last"')) {
-    const chunk = await reader?.read();
-    if (chunk?.value === undefined) throw new Error('the stream ended early');
-    text += chunk.value;
-  }
-  expect(new Set([...text.matchAll(/"key":"([^"]+)"/g)].map(([, key]) => key))).toEqual(new Set(keys));
-  await reader?.cancel();
-  // Writing 10 MB to three disks and reading it back takes seconds while other tests run.
-}, 30_000);
+    const response = await fetch(`${clientUrl.replace('ws:', 'http:')}/v1/watch?prefix=w%2F&cursor=`);
+    const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+    let text = '';
+    while (!text.includes('"reset":"last"')) {
+      const chunk = await reader?.read();
+      if (chunk?.value === undefined) throw new Error('the stream ended early');
+      text += chunk.value;
+    }
+    expect(new Set([...text.matchAll(/"key":"([^"]+)"/g)].map(([, key]) => key))).toEqual(new Set(keys));
+    await reader?.cancel();
+    // Writing 10 MB to three disks and reading it back takes seconds while other tests run.
+  },
+);
 
-test('a node serves with the access rules that it knew last where others hold them, and are away', async () => {
-  const all = ['a', 'b', 'c', 'd'];
-  region = await TestRegion.start(all, { partitions: 8, replication: 1, bootstrapToken: 'only-for-the-first-token' });
-  const others = (): readonly string[] =>
-    (region?.node('a').server?.status().partitions ?? []).flatMap(({ role, voters }) =>
-      role === 'elsewhere' && voters.length === 1 ? voters : [],
-    );
-  await until('partitions that one other node has', () => others().length > 0, 30_000);
-  const [away = ''] = others();
-  const back = all.find((name) => name !== 'a' && name !== away) ?? '';
-  await region.kill(away);
-  await region.kill(back);
-  await region.startNode(back, { bootstrap: all });
-  const { adminUrl } = region.node(back).server ?? {};
-  await until('it serves', async () => (await fetch(`${adminUrl}/readyz?mode=local`)).status === 200, 8_000);
-}, 60_000);
+test(
+  'a node serves with the access rules that it knew last where others hold them, and are away',
+  { tags: 'slow', timeout: 60_000 },
+  async () => {
+    const all = ['a', 'b', 'c', 'd'];
+    region = await TestRegion.start(all, { partitions: 8, replication: 1, bootstrapToken: 'only-for-the-first-token' });
+    const others = (): readonly string[] =>
+      (region?.node('a').server?.status().partitions ?? []).flatMap(({ role, voters }) =>
+        role === 'elsewhere' && voters.length === 1 ? voters : [],
+      );
+    await until('partitions that one other node has', () => others().length > 0, 30_000);
+    const [away = ''] = others();
+    const back = all.find((name) => name !== 'a' && name !== away) ?? '';
+    await region.kill(away);
+    await region.kill(back);
+    await region.startNode(back, { bootstrap: all });
+    const { adminUrl } = region.node(back).server ?? {};
+    await until('it serves', async () => (await fetch(`${adminUrl}/readyz?mode=local`)).status === 200, 8_000);
+  },
+);
 
 test('a region with fewer nodes than copies says what is missing', async () => {
   region = await TestRegion.start(['a', 'b'], { partitions: 2, replication: 3 });
@@ -143,47 +151,51 @@ test('a leader that is cut off is replaced, takes quorum-less writes, and joins 
   for (const name of [leader, ...others]) expect(await region.get(name, 'weak')).toBe('w');
 });
 
-test('a node that lost its folder is refused under its name until the members take it in anew', async () => {
-  const region = await start();
-  await untilAnnounced(region);
-  await region.set('a', 'k', 'v');
-  const lost = names.find((name) => name !== region.leader()) ?? '';
-  const live = names.find((name) => name !== lost) ?? '';
-  await region.kill(lost);
-  removeTestDirectory(region.node(lost).dataFolder);
-  await region.startNode(lost, { bootstrap: names });
-  const refused = async () =>
-    (await (await fetch(`${region.node(live).server?.adminUrl}/metrics`)).text()).includes('WRONG_INCARNATION');
-  while (!(await refused()));
-  expect(region.node(live).server?.status().peers).not.toContain(lost);
+test(
+  'a node that lost its folder is refused under its name until the members take it in anew',
+  { tags: 'slow', timeout: 20_000 },
+  async () => {
+    const region = await start();
+    await untilAnnounced(region);
+    await region.set('a', 'k', 'v');
+    const lost = names.find((name) => name !== region.leader()) ?? '';
+    const live = names.find((name) => name !== lost) ?? '';
+    await region.kill(lost);
+    removeTestDirectory(region.node(lost).dataFolder);
+    await region.startNode(lost, { bootstrap: names });
+    const refused = async () =>
+      (await (await fetch(`${region.node(live).server?.adminUrl}/metrics`)).text()).includes('WRONG_INCARNATION');
+    while (!(await refused()));
+    expect(region.node(live).server?.status().peers).not.toContain(lost);
 
-  await region.kill(lost);
-  removeTestDirectory(region.node(lost).dataFolder);
-  await region.startNode(lost, { join: true });
-  const { replica, peerUrl, clientUrl, adminUrl } = await region.adminStatus(lost);
-  const member = { node: lost, peerUrl, clientUrl, adminUrl, replica };
-  expect(await region.adminPost(live, '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
-  await until(
-    'it is a voter that caught up',
-    () => {
-      const { leader, voters, applied } = region.node(lost).server?.status().partitions[0] ?? {
-        leader: null,
-        voters: [],
-        applied: 0,
-      };
-      return leader !== null && applied > 0 && voters.length === 3;
-    },
-    10_000,
-  );
-  await region.untilReady(lost);
-  expect(await region.get(lost, 'k', 'consistent=false')).toBe('v');
+    await region.kill(lost);
+    removeTestDirectory(region.node(lost).dataFolder);
+    await region.startNode(lost, { join: true });
+    const { replica, peerUrl, clientUrl, adminUrl } = await region.adminStatus(lost);
+    const member = { node: lost, peerUrl, clientUrl, adminUrl, replica };
+    expect(await region.adminPost(live, '/admin/members', { add: [member] })).toMatchObject({ status: 200 });
+    await until(
+      'it is a voter that caught up',
+      () => {
+        const { leader, voters, applied } = region.node(lost).server?.status().partitions[0] ?? {
+          leader: null,
+          voters: [],
+          applied: 0,
+        };
+        return leader !== null && applied > 0 && voters.length === 3;
+      },
+      10_000,
+    );
+    await region.untilReady(lost);
+    expect(await region.get(lost, 'k', 'consistent=false')).toBe('v');
 
-  // Restart with the original flags: a node that has joined must not bootstrap the region again.
-  await region.kill(lost);
-  await region.startNode(lost, { bootstrap: names });
-  await region.untilLeader();
-  expect(await region.get(lost, 'k')).toBe('v');
-}, 20_000);
+    // Restart with the original flags: a node that has joined must not bootstrap the region again.
+    await region.kill(lost);
+    await region.startNode(lost, { bootstrap: names });
+    await region.untilLeader();
+    expect(await region.get(lost, 'k')).toBe('v');
+  },
+);
 
 test('a fourth node joins, and a member leaves', async () => {
   const region = await start();

@@ -171,30 +171,34 @@ describe('a backup', () => {
     });
   });
 
-  test('is one moment: of two keys that are written one after the other none is ahead by more', async () => {
-    let goesOn = true;
-    const writing = (async () => {
-      for (let i = 0; goesOn; i++) {
-        await db.set('moment/first', String(i));
-        await db.set('moment/second', String(i));
+  test(
+    'is one moment: of two keys that are written one after the other none is ahead by more',
+    { tags: 'slow' },
+    async () => {
+      let goesOn = true;
+      const writing = (async () => {
+        for (let i = 0; goesOn; i++) {
+          await db.set('moment/first', String(i));
+          await db.set('moment/second', String(i));
+        }
+      })();
+      const seen = new Set();
+      for (let round = 0; round < 5; round++) {
+        const { value: acknowledged } = await db.get('moment/second');
+        const { out } = await dev.skerry('backup', 'save', '-', '--prefix', 'moment/');
+        const values = out
+          .split('\n')
+          .flatMap((line) => (line.includes('"key"') ? [Number(JSON.parse(line).value)] : []));
+        const [first = 0, second = -1] = values;
+        expect([0, 1]).toContain(first - second);
+        expect(second).toBeGreaterThanOrEqual(Number(acknowledged ?? -1));
+        seen.add(first);
       }
-    })();
-    const seen = new Set();
-    for (let round = 0; round < 5; round++) {
-      const { value: acknowledged } = await db.get('moment/second');
-      const { out } = await dev.skerry('backup', 'save', '-', '--prefix', 'moment/');
-      const values = out
-        .split('\n')
-        .flatMap((line) => (line.includes('"key"') ? [Number(JSON.parse(line).value)] : []));
-      const [first = 0, second = -1] = values;
-      expect([0, 1]).toContain(first - second);
-      expect(second).toBeGreaterThanOrEqual(Number(acknowledged ?? -1));
-      seen.add(first);
-    }
-    goesOn = false;
-    await writing;
-    expect(seen.size).toBeGreaterThan(1);
-  });
+      goesOn = false;
+      await writing;
+      expect(seen.size).toBeGreaterThan(1);
+    },
+  );
 
   test('is restored as new into an empty region alone', async () => {
     expect(await dev.skerry('backup', 'restore', file, '--as', 'new')).toMatchObject({

@@ -54,7 +54,7 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
     expect(dev.err).toBe('');
   });
 
-  test('goes on without a majority, and promotes what was written then', async () => {
+  test('goes on without a majority, and promotes what was written then', { tags: 'slow' }, async () => {
     const dev = await startCluster();
     await dev.skerry('kv', 'set', 'a', 'before');
     expect(await dev.skerry('chaos', 'kill', 'region-1-2', 'region-1-3')).toEqual({
@@ -85,7 +85,7 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
     }
   });
 
-  test('cuts and heals connections, pauses and resumes nodes', async () => {
+  test('cuts and heals connections, pauses and resumes nodes', { tags: 'slow' }, async () => {
     const dev = await startCluster();
     await dev.skerry('chaos', 'pause', 'region-1-3');
     await dev.skerry('chaos', 'cut', 'region-1-1', 'region-1-2');
@@ -100,32 +100,39 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
     });
   });
 
-  test('a node with corrupt data refuses to start, says what and where and how, and one command rebuilds it', async () => {
-    const dev = await startCluster();
-    await dev.skerry('kv', 'set', 'a', 'kept');
-    await dev.skerry('chaos', 'kill', 'region-1-2');
-    spoil(join(dev.folder, 'region-1-2', 'data.mdb'));
-    expect(await dev.skerry('chaos', 'restart', 'region-1-2')).toEqual({
-      code: 1,
-      out: '',
-      err: `skerry: region-1-2 exited unexpectedly; its log is ${join(dev.folder, 'region-1-2.log')}\n`,
-    });
-    await vi.waitFor(() => expect(dev.nodes()[1]).toMatchObject({ state: 'crashed', pid: null }), patience);
-    expect(dev.err).toContain('region-1-2 exited with code 65; its log is');
-    const log = logOf(dev, 'region-1-2');
-    expect(log).toMatch(/region-1-2 cannot start: its data in \S+ is corrupt \(.*data\.mdb.*\)/);
-    expect(log).toMatch(/To rebuild the node from its peers, run:\n {2}skerry server --rebuild .*--node region-1-2/);
+  test(
+    'a node with corrupt data refuses to start, says what and where and how, and one command rebuilds it',
+    { tags: 'slow' },
+    async () => {
+      const dev = await startCluster();
+      await dev.skerry('kv', 'set', 'a', 'kept');
+      await dev.skerry('chaos', 'kill', 'region-1-2');
+      spoil(join(dev.folder, 'region-1-2', 'data.mdb'));
+      expect(await dev.skerry('chaos', 'restart', 'region-1-2')).toEqual({
+        code: 1,
+        out: '',
+        err: `skerry: region-1-2 exited unexpectedly; its log is ${join(dev.folder, 'region-1-2.log')}\n`,
+      });
+      await vi.waitFor(() => expect(dev.nodes()[1]).toMatchObject({ state: 'crashed', pid: null }), patience);
+      expect(dev.err).toContain('region-1-2 exited with code 65; its log is');
+      const log = logOf(dev, 'region-1-2');
+      expect(log).toMatch(/region-1-2 cannot start: its data in \S+ is corrupt \(.*data\.mdb.*\)/);
+      expect(log).toMatch(/To rebuild the node from its peers, run:\n {2}skerry server --rebuild .*--node region-1-2/);
 
-    expect(await dev.skerry('chaos', 'rebuild', 'region-1-2')).toMatchObject({ code: 0, out: 'rebuilt region-1-2\n' });
-    await vi.waitFor(() => expect(logOf(dev, 'region-1-2')).toMatch(/^rebuilt: applied \d+ entries$/m), patience);
-    expect(await dev.skerry('kv', 'get', 'a', '--local', '--endpoint', dev.nodes()[1]?.client ?? '')).toMatchObject({
-      out: 'kept\n',
-    });
-    expect(readdirSync(dev.folder).some((name) => name.startsWith('region-1-2.corrupt-'))).toBe(true);
-    // It counts again: without it there would be no majority now.
-    await dev.skerry('chaos', 'kill', 'region-1-3');
-    expect(await dev.skerry('kv', 'set', 'a', 'after', '--timeout', '10000')).toMatchObject({ code: 0 });
-  });
+      expect(await dev.skerry('chaos', 'rebuild', 'region-1-2')).toMatchObject({
+        code: 0,
+        out: 'rebuilt region-1-2\n',
+      });
+      await vi.waitFor(() => expect(logOf(dev, 'region-1-2')).toMatch(/^rebuilt: applied \d+ entries$/m), patience);
+      expect(await dev.skerry('kv', 'get', 'a', '--local', '--endpoint', dev.nodes()[1]?.client ?? '')).toMatchObject({
+        out: 'kept\n',
+      });
+      expect(readdirSync(dev.folder).some((name) => name.startsWith('region-1-2.corrupt-'))).toBe(true);
+      // It counts again: without it there would be no majority now.
+      await dev.skerry('chaos', 'kill', 'region-1-3');
+      expect(await dev.skerry('kv', 'set', 'a', 'after', '--timeout', '10000')).toMatchObject({ code: 0 });
+    },
+  );
 
   test('no node outlives a supervisor that was killed', async () => {
     const dev = await startCluster();

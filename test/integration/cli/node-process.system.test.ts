@@ -70,7 +70,7 @@ test.runIf(process.platform === 'linux')(
   },
 );
 
-test('a node whose log reader has stalled does the same', async () => {
+test('a node whose log reader has stalled does the same', { tags: 'slow' }, async () => {
   await start('pipe', { auditPrefixes: ['k'], logBufferBytes: 1_000 });
   await untilReady();
   // Each read logs its key, so together they exceed the buffers of the pipe.

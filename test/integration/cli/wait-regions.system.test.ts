@@ -94,7 +94,7 @@ test('region evict names the locks that it would free', async () => {
   await lease.revoke();
 });
 
-test('HTTP and the command line wait for regions, and the voters follow evictions', async () => {
+test('HTTP and the command line wait for regions, and the voters follow evictions', { tags: 'slow' }, async () => {
   const put = (query: string): Promise<Response> =>
     fetch(`${urlOf(1, 'http')}/v1/kv/app%2Fmode?${query}`, { method: 'PUT', body: 'fast' });
   const skerry = (...words: string[]): ReturnType<DevProcess['skerry']> => dev.skerry(...words, '--home', 'region-1');

@@ -62,7 +62,7 @@ describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', 
     await until('the log takes it', () => one.published === 1, 40_000);
   });
 
-  test('asks of many logs together no more than the server holds for it', async () => {
+  test('asks of many logs together no more than the server holds for it', { tags: 'slow' }, async () => {
     const server = await NatsServer.start({ config: `${listen}${jetstream}max_pending: 8MB` });
     const [one, two] = await twoRegions({ servers: [server.url], limits: { readWindowBytesMax: 2 * 1024 * 1024 } });
     const [partitions, batches] = [6, 80];

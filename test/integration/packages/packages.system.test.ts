@@ -83,11 +83,15 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     expect(await project.run(project.bin('skerry'), 'plan', 'config', '--prefix', 'shop/')).toContain('3 unchanged');
   });
 
-  test('the rollout example promotes its good change and stops its bad one, as the README shows', async () => {
-    cpSync(join(repository, 'examples', 'rollout'), join(project.folder, 'rollout'), { recursive: true });
-    expectRolloutStory(await project.run(process.execPath, 'rollout/demo.mjs', endpoint));
-    expect(await project.run(project.bin('skerry'), 'kv', 'get', 'demo/app.json')).toContain('"timeoutMs": 3000');
-  });
+  test(
+    'the rollout example promotes its good change and stops its bad one, as the README shows',
+    { tags: 'slow' },
+    async () => {
+      cpSync(join(repository, 'examples', 'rollout'), join(project.folder, 'rollout'), { recursive: true });
+      expectRolloutStory(await project.run(process.execPath, 'rollout/demo.mjs', endpoint));
+      expect(await project.run(project.bin('skerry'), 'kv', 'get', 'demo/app.json')).toContain('"timeoutMs": 3000');
+    },
+  );
 
   test.each(['nodenext', 'bundler'])(
     'types hold in strict TypeScript with module resolution %s',
@@ -102,6 +106,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
   // Skipped without Chromium, which `npm run test:system` then names as missing.
   test.skipIf(chromiumPath === null)(
     'a page of the vite dev server uses the client in a browser (skipped without chromium)',
+    { tags: 'slow' },
     async () => {
       project.write(
         'index.html',
@@ -129,7 +134,7 @@ function show(...words) { document.querySelector('p').textContent = words.join('
     },
   );
 
-  test('pnpm installs them as well', async () => {
+  test('pnpm installs them as well', { tags: 'slow' }, async () => {
     const other = new Project();
     try {
       // Documents need it, and pnpm lends nobody what another package has.

@@ -151,46 +151,47 @@ async function untilArrived(regions: TwoRegions, sessions: readonly Session[]): 
   for (const { key } of sessions) await vi.waitUntil(async () => (await db.get(key)).value !== 'old', 30_000);
 }
 
-describe.each(['local', 'remote', 'split'] as const)('on %s partitions', (layout) => {
-  let regions: TwoRegions;
-  let whileCut: Map<string, Result>;
-  let whileHealing: Map<string, Result>;
-  let afterwards: Map<string, Result>;
+for (const layout of ['local', 'remote', 'split'] as const)
+  describe(`on ${layout} partitions`, { tags: layout === 'local' ? [] : 'slow' }, () => {
+    let regions: TwoRegions;
+    let whileCut: Map<string, Result>;
+    let whileHealing: Map<string, Result>;
+    let afterwards: Map<string, Result>;
 
-  beforeAll(async () => {
-    regions = await TwoRegions.start(layout !== 'local');
-    if (layout === 'split') {
-      for (const region of ['east', 'west'] as const) {
-        const db = await regions.client(region);
-        // A split is refused until the regions have exchanged their features.
-        await vi.waitFor(() => db.splitPartitions(8), 30_000);
+    beforeAll(async () => {
+      regions = await TwoRegions.start(layout !== 'local');
+      if (layout === 'split') {
+        for (const region of ['east', 'west'] as const) {
+          const db = await regions.client(region);
+          // A split is refused until the regions have exchanged their features.
+          await vi.waitFor(() => db.splitPartitions(8), 30_000);
+        }
+        await regions.untilPlaced(8);
       }
-      await regions.untilPlaced(8);
-    }
-    const isMeant = (key: string): boolean => {
-      if (layout === 'remote') return regions.voters[partitionOf(key, 4)]?.includes('w1') === false;
-      return layout === 'local' || partitionOf(key, 8) >= 4;
-    };
-    const cut = await diverge(regions, { round: 'cut', catchUpMs: 100, isMeant });
-    // A watch of a remote partition first asks that partition's node, and says `behind` if the response comes too late.
-    const watchCatchUpMs = layout === 'local' ? 0 : 10_000;
-    const unused = await diverge(regions, { round: 'later', catchUpMs: 0, watchCatchUpMs, isMeant });
-    whileCut = await callAll(cut);
-    const healing = callAll(await diverge(regions, { round: 'healing', catchUpMs: 60_000, isMeant }));
-    await regions.link('heal');
-    whileHealing = await healing;
-    await untilArrived(regions, unused);
-    afterwards = await callAll(unused);
-  }, 120_000);
+      const isMeant = (key: string): boolean => {
+        if (layout === 'remote') return regions.voters[partitionOf(key, 4)]?.includes('w1') === false;
+        return layout === 'local' || partitionOf(key, 8) >= 4;
+      };
+      const cut = await diverge(regions, { round: 'cut', catchUpMs: 100, isMeant });
+      // A watch of a remote partition first asks that partition's node, and says `behind` if the response comes too late.
+      const watchCatchUpMs = layout === 'local' ? 0 : 10_000;
+      const unused = await diverge(regions, { round: 'later', catchUpMs: 0, watchCatchUpMs, isMeant });
+      whileCut = await callAll(cut);
+      const healing = callAll(await diverge(regions, { round: 'healing', catchUpMs: 60_000, isMeant }));
+      await regions.link('heal');
+      whileHealing = await healing;
+      await untilArrived(regions, unused);
+      afterwards = await callAll(unused);
+    }, 120_000);
 
-  afterAll(() => regions.stop());
+    afterAll(() => regions.stop());
 
-  test.each(names)('a %s is current or says behind', (name) => {
-    expect(whileCut.get(name)).toMatchObject({ behind: true });
-    // Only reads of the client library can be given enough time to be sure that the link is back.
-    const isPatient = name.endsWith('WebSocket') && !/swap|transaction|write/.test(name);
-    const { isCurrent, behind } = whileHealing.get(name)!;
-    expect(isPatient ? isCurrent && !behind : isCurrent || behind).toBe(true);
-    expect(afterwards.get(name)).toEqual({ isCurrent: true, behind: false });
+    test.each(names)('a %s is current or says behind', (name) => {
+      expect(whileCut.get(name)).toMatchObject({ behind: true });
+      // Only reads of the client library can be given enough time to be sure that the link is back.
+      const isPatient = name.endsWith('WebSocket') && !/swap|transaction|write/.test(name);
+      const { isCurrent, behind } = whileHealing.get(name)!;
+      expect(isPatient ? isCurrent && !behind : isCurrent || behind).toBe(true);
+      expect(afterwards.get(name)).toEqual({ isCurrent: true, behind: false });
+    });
   });
-});

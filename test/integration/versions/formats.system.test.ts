@@ -32,38 +32,40 @@ test.runIf(wanted !== '')(
 
 /** Compatibility: data directories of every format, also of those that were never released. */
 describe('data directories of earlier formats', { timeout: 120_000 }, () => {
-  test.each([
+  for (const [format, isDowngraded] of [
     [formatWithoutJournal, false],
     [8, false],
     [8, true],
     [formatVersion, false],
     [formatVersion, true],
-  ])(
-    'are opened with all that is in them, if they have format %i (downgraded first: %s)',
-    async (format, isDowngraded) => {
-      region = await Region.plan({ folder: unpack(`format-${format}`), settings });
-      for (const node of region.nodes) {
-        if (isDowngraded) {
-          expect(await node.downgrade()).toBe(0);
-          expect(readdirSync(node.dataFolder).filter((name) => name.startsWith('journal'))).toEqual([]);
-          expect(node.log).toContain(`${node.dataFolder} has format 7`);
+  ] as const)
+    test(
+      `are opened with all that is in them, if they have format ${format} (downgraded first: ${isDowngraded})`,
+      { tags: isDowngraded ? 'slow' : [] },
+      async () => {
+        region = await Region.plan({ folder: unpack(`format-${format}`), settings });
+        for (const node of region.nodes) {
+          if (isDowngraded) {
+            expect(await node.downgrade()).toBe(0);
+            expect(readdirSync(node.dataFolder).filter((name) => name.startsWith('journal'))).toEqual([]);
+            expect(node.log).toContain(`${node.dataFolder} has format 7`);
+          }
+          node.start();
         }
-        node.start();
-      }
-      await region.ready();
-      const lost = await missing(region, readJson<Kept>(`format-${format}`, 'kept.json')).catch((error: unknown) => [
-        String(error),
-      ]);
-      region.requireNoCrash();
-      expect(lost).toEqual([]);
-      const db = await region.client();
-      // What a newer build writes comes after all that the older one wrote.
-      await db.set('kept/promoted', 'anew');
-      await db.counter('kept/counter').add(1);
-      expect((await db.get('kept/promoted')).value).toBe('anew');
-      expect((await db.counter('kept/counter').get()).value).toBe(6n);
-    },
-  );
+        await region.ready();
+        const lost = await missing(region, readJson<Kept>(`format-${format}`, 'kept.json')).catch((error: unknown) => [
+          String(error),
+        ]);
+        region.requireNoCrash();
+        expect(lost).toEqual([]);
+        const db = await region.client();
+        // What a newer build writes comes after all that the older one wrote.
+        await db.set('kept/promoted', 'anew');
+        await db.counter('kept/counter').add(1);
+        expect((await db.get('kept/promoted')).value).toBe('anew');
+        expect((await db.counter('kept/counter').get()).value).toBe(6n);
+      },
+    );
 
   test('are not opened with other settings than they were made with, though they have none written down', async () => {
     region = await Region.plan({ folder: unpack('release-0.1'), settings: { ...settings, partitions: 3 } });

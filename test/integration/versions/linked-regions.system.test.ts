@@ -12,60 +12,80 @@ const asOperator = { accessToken: bootstrapToken };
 const everywhere = { regions: 'all' } as const;
 const eventually = { timeout: 30_000 };
 
-describe.each(['release-0.3-regions', 'format-9-finalized', 'release-0.4-regions'])(
-  'the three regions of %s',
-  (fixture) => {
+const fixtures = ['release-0.3-regions', 'format-9-finalized', 'release-0.4-regions'];
+
+for (const fixture of fixtures)
+  describe(`the three regions of ${fixture}`, () => {
     const { tokens, fencingToken, listings } = readJson<Recorded>(fixture, 'recorded.json');
 
-    test('keep their history, authors, voters, leases, lock regions and access rules, and continue with them', async () => {
+    async function open(): Promise<Cluster> {
       const cluster = cleanedUp(await Cluster.plan({ ...linkedRegions, folder: unpack(fixture) }));
-      const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
       for (const node of cluster.nodes) node.start();
       for (const [index, region] of cluster.regions.entries()) {
         await region.ready();
         expect(await listingsOf(skerryBin, region)).toMatchObject(listings[index]!);
       }
-      // All regions have other ports than when they were recorded.
-      for (const region of cluster.regions)
-        for (const { name, nodes } of cluster.others(region))
-          await runCli(skerryBin, region, [
-            'region',
-            'add',
-            name,
-            '--peer',
-            nodes[0]!.peerUrl,
-            '--access-token',
-            bootstrapToken,
-          ]);
-      await cluster.joined();
+      return cluster;
+    }
 
-      const alice = await third.client(third.nodes, { accessToken: tokens.alice });
-      await expect(alice.get('bank/mode')).rejects.toMatchObject({ code: 'FORBIDDEN' });
-      expect(await alice.set('shop/mode', 'upgraded', everywhere)).toMatchObject({ replicatedTo: { length: 3 } });
-      const operator = await first.client(first.nodes, asOperator);
-      expect((await operator.history('shop/mode')).entries).toMatchObject([
-        { value: 'upgraded', author: 'alice', region: 'region-3' },
-        { value: 'slow', author: 'alice', region: 'region-2', message: 'incident 4711, Zürich' },
-        { value: 'fast', author: 'deploy', region: 'region-1', message: 'first release' },
-      ]);
-      expect((await operator.history('shop/password')).entries).toMatchObject([{ value: 'rotated' }, { purged: true }]);
+    // CI opens every fixture, but continues only with the newest.
+    const isNewest = fixture === fixtures.at(-1);
+    if (!isNewest)
+      test('open with their recorded content', async () => {
+        for (const region of (await open()).regions) region.requireNoCrash();
+      });
 
-      await runCli(skerryBin, third, ['upgrade', 'finalize', '--access-token', bootstrapToken]);
-      expect((await operator.history('shop/mode')).entries).toHaveLength(3);
-      const hold = await lock(await third.client(third.nodes, asOperator), 'shop/job', { scope: 'global' });
-      expect(hold.token > fencingToken).toBe(true);
-      await hold.release();
+    test(
+      'keep their history, authors, voters, leases, lock regions and access rules, and continue with them',
+      { tags: isNewest ? [] : 'slow' },
+      async () => {
+        const cluster = await open();
+        const [first, second, third] = [cluster.region(0), cluster.region(1), cluster.region(2)];
+        // All regions have other ports than when they were recorded.
+        for (const region of cluster.regions)
+          for (const { name, nodes } of cluster.others(region))
+            await runCli(skerryBin, region, [
+              'region',
+              'add',
+              name,
+              '--peer',
+              nodes[0]!.peerUrl,
+              '--access-token',
+              bootstrapToken,
+            ]);
+        await cluster.joined();
 
-      // One key goes with its lease, and the other with the eviction of the region that granted the lease.
-      const leased = () => Promise.all(leases.map(async ({ key }) => (await alice.get(key)).value));
-      expect(await leased()).toEqual(['on a lease', 'on a lease']);
-      await askOnce(first, { kind: 'leaseRevoke', ...leases[0]! }, bootstrapToken);
-      await expect.poll(leased, eventually).toEqual([null, 'on a lease']);
-      await second.stop();
-      await first.nodes[0]?.order('/admin/regions', { evict: second.name });
-      await expect.poll(leased, eventually).toEqual([null, null]);
-      for (const region of cluster.regions) region.requireNoCrash();
-    });
+        const alice = await third.client(third.nodes, { accessToken: tokens.alice });
+        await expect(alice.get('bank/mode')).rejects.toMatchObject({ code: 'FORBIDDEN' });
+        expect(await alice.set('shop/mode', 'upgraded', everywhere)).toMatchObject({ replicatedTo: { length: 3 } });
+        const operator = await first.client(first.nodes, asOperator);
+        expect((await operator.history('shop/mode')).entries).toMatchObject([
+          { value: 'upgraded', author: 'alice', region: 'region-3' },
+          { value: 'slow', author: 'alice', region: 'region-2', message: 'incident 4711, Zürich' },
+          { value: 'fast', author: 'deploy', region: 'region-1', message: 'first release' },
+        ]);
+        expect((await operator.history('shop/password')).entries).toMatchObject([
+          { value: 'rotated' },
+          { purged: true },
+        ]);
+
+        await runCli(skerryBin, third, ['upgrade', 'finalize', '--access-token', bootstrapToken]);
+        expect((await operator.history('shop/mode')).entries).toHaveLength(3);
+        const hold = await lock(await third.client(third.nodes, asOperator), 'shop/job', { scope: 'global' });
+        expect(hold.token > fencingToken).toBe(true);
+        await hold.release();
+
+        // One key goes with its lease, and the other with the eviction of the region that granted the lease.
+        const leased = () => Promise.all(leases.map(async ({ key }) => (await alice.get(key)).value));
+        expect(await leased()).toEqual(['on a lease', 'on a lease']);
+        await askOnce(first, { kind: 'leaseRevoke', ...leases[0]! }, bootstrapToken);
+        await expect.poll(leased, eventually).toEqual([null, 'on a lease']);
+        await second.stop();
+        await first.nodes[0]?.order('/admin/regions', { evict: second.name });
+        await expect.poll(leased, eventually).toEqual([null, null]);
+        for (const region of cluster.regions) region.requireNoCrash();
+      },
+    );
 
     test('have a backup that restores values, flags, roles and tokens', async () => {
       const region = await startRegion({ nodes: 1, settings: linkedRegions.settings ?? {} });
@@ -89,5 +109,4 @@ describe.each(['release-0.3-regions', 'format-9-finalized', 'release-0.4-regions
       ]);
       await expect(deploy.get('bank/mode')).rejects.toMatchObject({ code: 'FORBIDDEN' });
     });
-  },
-);
+  });

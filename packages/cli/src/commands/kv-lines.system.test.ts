@@ -96,7 +96,7 @@ describe('an export in lines', () => {
     expect(readFileSync(join(target, 'k'), 'utf8')).toBe('x');
   });
 
-  test('puts many elements into a set at a time', async () => {
+  test('puts many elements into a set at a time', { tags: 'slow' }, async () => {
     const db = new MemoryDatabase();
     const elements = Array.from({ length: 2_000 }, (_, i) => String(10_000 + i));
     const line = JSON.stringify({ key: 's', type: 'set', elements });

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, type TestOptions } from 'vitest';
 import { utf8Encode } from '@skerry/base';
 import type { Answer, Operation, ValueChange, ValueType } from '@skerry/api';
 import type { LinkHarness } from './link-harness.ts';
@@ -9,6 +9,8 @@ import type { Call } from './world.ts';
 /** A fault that is injected while the regions replicate. */
 interface Fault {
   readonly name: string;
+  /** The essential faults cover each kind of failure once. */
+  readonly isEssential?: boolean;
   /** Starts the fault, and returns a function that ends it. */
   readonly begin: (linked: LinkedRegions, harness: LinkHarness) => Promise<() => Promise<void> | void>;
   /** The size of each written value, for faults that need heavy traffic. */
@@ -34,9 +36,13 @@ const faults: readonly Fault[] = [
   distortion('everything comes again from the start, again and again', { replay: true }),
   distortion('a third of everything is lost', { drop: 0.33 }),
   distortion('nothing keeps its order', { reorder: true }),
-  distortion('all of that at once', { duplicate: true, replay: true, drop: 0.2, reorder: true }),
+  {
+    ...distortion('all of that at once', { duplicate: true, replay: true, drop: 0.2, reorder: true }),
+    isEssential: true,
+  },
   {
     name: 'one region is cut off from both others',
+    isEssential: true,
     begin: async (linked) => {
       const [r1, r2, r3] = linked.regions as [never, never, never];
       for (const other of [r2, r3]) linked.cut(r1, other);
@@ -65,6 +71,7 @@ const logFaults: readonly Fault[] = [
   },
   {
     name: 'the log is purged',
+    isEssential: true,
     begin: async (linked, harness) => {
       await logOf(harness).purge(linked.regions[0]!);
       return () => logOf(harness).purge(linked.regions[1]!);
@@ -81,9 +88,14 @@ const logFaults: readonly Fault[] = [
 
 /**
  * The second part of the link conformance suite, which runs nodes over real links. A link fault may delay convergence,
- * but must never corrupt data. Pass a harness with the link's default limits.
+ * but must never corrupt data. Pass a harness with the link's default limits. `ofOtherFaults` applies to the tests of
+ * the faults that are not essential.
  */
-export function describeRegionsOverLink(name: string, { create, hasLog }: LinkSuiteOptions): void {
+export function describeRegionsOverLink(
+  name: string,
+  { create, hasLog }: LinkSuiteOptions,
+  ofOtherFaults: TestOptions = {},
+): void {
   describe(`${name}: regions converge, and every effect is applied once, when`, { timeout: 90_000 }, () => {
     let harness: LinkHarness;
     let linked: LinkedRegions | null = null;
@@ -96,23 +108,27 @@ export function describeRegionsOverLink(name: string, { create, hasLog }: LinkSu
       await harness.close();
     });
 
-    it.each([...faults, ...(hasLog ? logFaults : [])])('$name', async ({ begin, valueBytes = 10, isDistortion }) => {
-      linked = await LinkedRegions.start(harness, { sizes: [3, 1, 1], hasLog });
-      const writes = new Writes(linked, valueBytes);
-      await writes.make(30);
-      const { logged, regions: all } = linked;
-      if (hasLog) await linked.until('each region has a log', () => logged.size === all.length);
-      const end = await begin(linked, harness);
-      await writes.make(240);
-      // The link decides how many writes share a frame or batch, so keep writing until the fault has affected enough
-      // deliveries.
-      while (isDistortion === true && linked.distorted < 30) await writes.make(10);
-      await end();
-      await writes.make(30);
-      const regions = linked;
-      await regions.until('convergence', () => regions.isConverged(), 60_000);
-      await writes.check();
-    });
+    for (const { name: fault, begin, valueBytes = 10, isDistortion, isEssential } of [
+      ...faults,
+      ...(hasLog ? logFaults : []),
+    ])
+      it(fault, isEssential === true ? {} : ofOtherFaults, async () => {
+        linked = await LinkedRegions.start(harness, { sizes: [3, 1, 1], hasLog });
+        const writes = new Writes(linked, valueBytes);
+        await writes.make(30);
+        const { logged, regions: all } = linked;
+        if (hasLog) await linked.until('each region has a log', () => logged.size === all.length);
+        const end = await begin(linked, harness);
+        await writes.make(240);
+        // The link decides how many writes share a frame or batch, so keep writing until the fault has affected enough
+        // deliveries.
+        while (isDistortion === true && linked.distorted < 30) await writes.make(10);
+        await end();
+        await writes.make(30);
+        const regions = linked;
+        await regions.until('convergence', () => regions.isConverged(), 60_000);
+        await writes.check();
+      });
   });
 }
 

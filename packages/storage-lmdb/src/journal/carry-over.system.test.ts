@@ -110,7 +110,7 @@ describe('a folder with compressed values', () => {
 
   it(
     'says format 7 only when none is left, and is whole wherever a crash cuts that off',
-    { timeout: 60_000 },
+    { tags: 'slow', timeout: 60_000 },
     async () => {
       const folder = join(temporaryFolder(), 'node');
       const writes = Array.from({ length: 24 }, (_, i) => ({
@@ -154,7 +154,7 @@ describe('the runs of a folder of format 7', () => {
 
   it(
     'are put in their places, the last word on each key, wherever a crash cuts that off',
-    { timeout: 60_000 },
+    { tags: 'slow', timeout: 60_000 },
     async () => {
       const folder = join(temporaryFolder(), 'node');
       const many = Array.from({ length: 2_100 }, (_, i) => [`s/many/${1_000 + i}`, i % 256] as const);

@@ -94,7 +94,7 @@ describe('a region in which all holders of a partition are away', () => {
 
   // Depending on the delay, the other nodes are about to leave the group, have not yet learned that they must, or have
   // just deleted their replicas.
-  it.each([10, 60, 150, 250, 400])('does so %i ms after it has moved to the holders', (ms) => {
+  it.each([10, 60, 150, 250, 400])('does so %i ms after it has moved to the holders', { tags: 'slow' }, (ms) => {
     for (const seed of [3, 5, 7]) {
       const world = region({ nodeCount: 7, replication: 3, seed });
       const voters = (): readonly string[] =>

@@ -155,19 +155,23 @@ describe('a region that grows', () => {
     expect(new Set(told()).size).toBe(told().length);
   });
 
-  it('has all of it on three nodes again when the others are drained, which then hold nothing that anybody counts on', () => {
-    const world = grown();
-    for (const key of keys) world.settle(world.call('n1', set(key, 'v')));
-    addAll(world);
-    for (const node of ['n4', 'n5', 'n6'])
-      expect(
-        world.settle(world.call('n1', { kind: 'changeMembers', add: [], remove: [nodeId(node)] }), 60_000).kind,
-      ).toBe('done');
-    for (const node of ['n4', 'n5', 'n6']) world.crash(node);
-    for (const key of keys) expect(valueOf(world.settle(world.call('n3', get(key))))).toBe('v');
-    for (const { voters, learners } of world.replica('n2').status().partitions)
-      expect([...voters, ...learners].sort()).toEqual(['n1', 'n2', 'n3']);
-  });
+  it(
+    'has all of it on three nodes again when the others are drained, which then hold nothing that anybody counts on',
+    { tags: 'slow' },
+    () => {
+      const world = grown();
+      for (const key of keys) world.settle(world.call('n1', set(key, 'v')));
+      addAll(world);
+      for (const node of ['n4', 'n5', 'n6'])
+        expect(
+          world.settle(world.call('n1', { kind: 'changeMembers', add: [], remove: [nodeId(node)] }), 60_000).kind,
+        ).toBe('done');
+      for (const node of ['n4', 'n5', 'n6']) world.crash(node);
+      for (const key of keys) expect(valueOf(world.settle(world.call('n3', get(key))))).toBe('v');
+      for (const { voters, learners } of world.replica('n2').status().partitions)
+        expect([...voters, ...learners].sort()).toEqual(['n1', 'n2', 'n3']);
+    },
+  );
 
   it('makes the copies of a node anew that stays away, and takes it back', () => {
     const world = grown({ timing: { replaceAfterMs: 2_000 } });
@@ -188,28 +192,32 @@ describe('a region that grows', () => {
 });
 
 describe('a node that gets a partition back before it has let go of its copy', () => {
-  it('serves nothing from that copy until it votes again: it has missed what was written meanwhile', () => {
-    const world = grown();
-    for (const key of keys) world.settle(world.call('n1', set(key, 'old')));
-    // Drop n1's requests to leave, so that it keeps its replicas.
-    const isLeave = (from: string, { kind }: PeerMessage): boolean => from === 'n1' && kind === 'leave';
-    world.passes = (from, _, message) => !isLeave(from, message);
-    for (const node of ['n4', 'n5', 'n6'])
-      world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf(node)], remove: [] }));
-    world.until(() => forwardedPartitionCount(world, 'n1') === 5, 60_000, 'its share to be elsewhere');
-    const given = keys.filter((key) => !votesIn(world, 'n1', key));
-    // n1 receives Raft messages only for partition 0, so it learns only that its former partitions are assigned to it
-    // again.
-    world.passes = (from, to, message) =>
-      !isLeave(from, message) && (to !== 'n1' || message.kind !== 'raft' || message.partition === 0);
-    world.call('n2', { kind: 'changeMembers', add: [], remove: ['n4', 'n5', 'n6'].map((name) => nodeId(name)) });
-    world.run(2_000);
-    for (const key of given) world.settle(world.call('n2', set(key, 'new')));
-    for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
-    world.passes = () => true;
-    world.until(() => forwardedPartitionCount(world, 'n1') === 0, 60_000, 'everything to be back');
-    for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
-  });
+  it(
+    'serves nothing from that copy until it votes again: it has missed what was written meanwhile',
+    { tags: 'slow' },
+    () => {
+      const world = grown();
+      for (const key of keys) world.settle(world.call('n1', set(key, 'old')));
+      // Drop n1's requests to leave, so that it keeps its replicas.
+      const isLeave = (from: string, { kind }: PeerMessage): boolean => from === 'n1' && kind === 'leave';
+      world.passes = (from, _, message) => !isLeave(from, message);
+      for (const node of ['n4', 'n5', 'n6'])
+        world.settle(world.call('n1', { kind: 'changeMembers', add: [specOf(node)], remove: [] }));
+      world.until(() => forwardedPartitionCount(world, 'n1') === 5, 60_000, 'its share to be elsewhere');
+      const given = keys.filter((key) => !votesIn(world, 'n1', key));
+      // n1 receives Raft messages only for partition 0, so it learns only that its former partitions are assigned to it
+      // again.
+      world.passes = (from, to, message) =>
+        !isLeave(from, message) && (to !== 'n1' || message.kind !== 'raft' || message.partition === 0);
+      world.call('n2', { kind: 'changeMembers', add: [], remove: ['n4', 'n5', 'n6'].map((name) => nodeId(name)) });
+      world.run(2_000);
+      for (const key of given) world.settle(world.call('n2', set(key, 'new')));
+      for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
+      world.passes = () => true;
+      world.until(() => forwardedPartitionCount(world, 'n1') === 0, 60_000, 'everything to be back');
+      for (const key of given) expect(valueOf(world.settle(world.call('n1', get(key, false))))).toBe('new');
+    },
+  );
 });
 
 /** The number of partitions whose requests the node forwards to other nodes. */

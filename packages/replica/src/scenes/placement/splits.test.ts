@@ -150,25 +150,29 @@ describe('a partition that splits', () => {
     expect(valuesOf(ask(world, 'n1', read(...keys)))).toEqual(keys.map(() => `${round - 1}`));
   });
 
-  it('keeps a session small that hears of every other number, and still knows an old write again', () => {
-    const world = filled();
-    split(world, 2);
-    const key = 'counter';
-    const write = (name: string, sequence: number, answeredBelow: number) =>
-      world.call(name, add(key, false), { sequence, answeredBelow });
-    const partition = hashText(key) % 2;
-    world.isolate('n3');
-    world.settle(write('n3', 2, 0));
-    for (let sequence = 2; sequence <= 8_000; sequence += 2) {
-      write('n1', sequence, sequence);
-      if (sequence % 200 === 0) world.run(20);
-    }
-    world.heal();
-    world.until(() => world.names.every((name) => world.replica(name).metrics()['pending_writes'] === 0));
-    expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
-    const { sessions } = world.replica('n1').partitionsForTests[partition]!.state;
-    expect(sessions.find(world.clientOf('a'))!.done.rangeCount).toBeLessThan(1_100);
-  });
+  it(
+    'keeps a session small that hears of every other number, and still knows an old write again',
+    { tags: 'slow' },
+    () => {
+      const world = filled();
+      split(world, 2);
+      const key = 'counter';
+      const write = (name: string, sequence: number, answeredBelow: number) =>
+        world.call(name, add(key, false), { sequence, answeredBelow });
+      const partition = hashText(key) % 2;
+      world.isolate('n3');
+      world.settle(write('n3', 2, 0));
+      for (let sequence = 2; sequence <= 8_000; sequence += 2) {
+        write('n1', sequence, sequence);
+        if (sequence % 200 === 0) world.run(20);
+      }
+      world.heal();
+      world.until(() => world.names.every((name) => world.replica(name).metrics()['pending_writes'] === 0));
+      expect(totalOf(world, key)).toMatchObject({ view: { total: '4000' } });
+      const { sessions } = world.replica('n1').partitionsForTests[partition]!.state;
+      expect(sessions.find(world.clientOf('a'))!.done.rangeCount).toBeLessThan(1_100);
+    },
+  );
 });
 
 describe('a split and what else goes wrong', () => {
@@ -314,7 +318,7 @@ describe('how many partitions a region has', () => {
     expect(isSplit(world, 4)).toBe(true);
   });
 
-  it('doubles by itself under a load that lasts, and not for a burst', () => {
+  it('doubles by itself under a load that lasts, and not for a burst', { tags: 'slow' }, () => {
     const world = filled({ limits: { splitAboveWritesPerSecond: 10 } });
     const load = (seconds: number): void => {
       for (let i = 0; i < seconds * 15; i++) {

@@ -48,7 +48,7 @@ it('gives a member of more weight more of them', () => {
   expect(counts.at(-1)).toBeGreaterThan(1.4 * Math.max(...counts.slice(0, -1)));
 });
 
-it('changes the number of copies once all members say so, up and down', () => {
+it('changes the number of copies once all members say so, up and down', { tags: 'slow' }, () => {
   let replication = 3;
   const world = started({ traitsOf: () => ({ replication }) });
   world.settle(world.call('n1', set(k1, 'x')));

@@ -109,11 +109,13 @@ function countsThrough(seed: number): { readonly totals: readonly bigint[]; read
 // Set `COUNTERS=1-1000` to run that range of seeds.
 describe('a counter that is counted, deleted and reset again and again', () => {
   const [first = 1, last = 40] = (process.env['COUNTERS'] ?? '1-8').split('-').map(Number);
-  it.each(Array.from({ length: last - first + 1 }, (_, index) => first + index))(
-    'holds what was counted, and was not seen by a delete, in all regions (I9, I11, I12): seed %i',
-    (seed) => {
-      const { totals, expected } = countsThrough(seed);
-      expect(totals).toEqual([expected, expected, expected]);
-    },
-  );
+  for (let seed = first; seed <= last; seed++)
+    it(
+      `holds what was counted, and was not seen by a delete, in all regions (I9, I11, I12): seed ${seed}`,
+      { tags: seed < first + 2 ? [] : 'slow' },
+      () => {
+        const { totals, expected } = countsThrough(seed);
+        expect(totals).toEqual([expected, expected, expected]);
+      },
+    );
 });

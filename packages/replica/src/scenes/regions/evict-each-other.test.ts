@@ -57,7 +57,7 @@ const pairs = names.flatMap((x) => names.filter((y) => y !== x).map((y) => `${x}
 const graphs = Array.from({ length: 63 }, (_, index) => pairs.filter((_pair, at) => ((index + 1) >> at) & 1).join(' '));
 
 describe('three regions that are apart and evict each other', () => {
-  it.each(graphs)('come together, each with its writes and its deletes (I9, I11): %s', (edges) => {
+  it.each(graphs)('come together, each with its writes and its deletes (I9, I11): %s', { tags: 'slow' }, (edges) => {
     const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
     world.awaitLeaders();
     world.run(1_000);

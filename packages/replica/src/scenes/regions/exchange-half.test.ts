@@ -75,16 +75,20 @@ function sessionAt(world: RegionsWorld, region: string): (at: string) => Answer 
     world.settle(world.world(at).callAfter('n1', read, { after: { positions, dots: [] }, timeoutMs: 300 }));
 }
 
-it('I13: a session that read a state which is half merged reads no older one without being told that it is behind', () => {
-  const world = half();
-  world.stopRegion('r2');
-  world.startRegion('r2');
-  const readAt = sessionAt(world, 'r2');
-  expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
-  for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
-  healed(world);
-  for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
-});
+it(
+  'I13: a session that read a state which is half merged reads no older one without being told that it is behind',
+  { tags: 'slow' },
+  () => {
+    const world = half();
+    world.stopRegion('r2');
+    world.startRegion('r2');
+    const readAt = sessionAt(world, 'r2');
+    expect(readAt('r4')).toMatchObject({ view: { type: 'set' }, behind: true });
+    for (const region of ['r1', 'r2']) expect(readAt(region)).not.toHaveProperty('behind');
+    healed(world);
+    for (const region of world.regions) expect(readAt(region)).not.toHaveProperty('behind');
+  },
+);
 
 it('I13: a session that read a complete state is behind in a region that has merged half of it', () => {
   const world = half();

@@ -254,24 +254,28 @@ describe('faults of a region', () => {
     world.until(() => valueOf(world.settle(world.call(full, get('k', false)))) === '2');
   });
 
-  it('serves consistent reads while the disks of all nodes are full, whichever filled up first', () => {
-    for (let gapMs = 0; gapMs < 40; gapMs++) {
-      const world = new World();
-      const leader = world.awaitLeader();
-      world.settle(world.call(leader, set('k', 'v')));
-      world.run(100);
-      for (const name of [leader, ...world.names.filter((other) => other !== leader)]) {
-        world.replica(name).setStorageFull(true, { wallMs: 1_700_000_000_000 + world.nowMs, monoMs: world.nowMs });
-        world.hangDisk(name, true);
-        world.run(gapMs);
+  it(
+    'serves consistent reads while the disks of all nodes are full, whichever filled up first',
+    { tags: 'slow' },
+    () => {
+      for (let gapMs = 0; gapMs < 40; gapMs++) {
+        const world = new World();
+        const leader = world.awaitLeader();
+        world.settle(world.call(leader, set('k', 'v')));
+        world.run(100);
+        for (const name of [leader, ...world.names.filter((other) => other !== leader)]) {
+          world.replica(name).setStorageFull(true, { wallMs: 1_700_000_000_000 + world.nowMs, monoMs: world.nowMs });
+          world.hangDisk(name, true);
+          world.run(gapMs);
+        }
+        for (let second = 0; second < 4; second++) {
+          for (const name of world.names)
+            expect(valueOf(world.settle(world.call(name, get('k')), 500)), `gap ${gapMs} ms`).toBe('v');
+          world.run(1_000);
+        }
       }
-      for (let second = 0; second < 4; second++) {
-        for (const name of world.names)
-          expect(valueOf(world.settle(world.call(name, get('k')), 500)), `gap ${gapMs} ms`).toBe('v');
-        world.run(1_000);
-      }
-    }
-  });
+    },
+  );
 
   it('runs several partitions side by side', () => {
     const world = new World({ partitionCount: 4 });
@@ -305,7 +309,7 @@ describe('large values', () => {
   const large = (key: string, consistent: boolean): ReturnType<typeof set> =>
     ({ kind: 'set', key, value: new Uint8Array(512 * 1_024).fill(7), consistent }) as never;
 
-  it('promotes 200 pending writes of 512 KiB without losing its leader, each once in the log', () => {
+  it('promotes 200 pending writes of 512 KiB without losing its leader, each once in the log', { tags: 'slow' }, () => {
     const world = new World();
     world.awaitLeader();
     world.crash('n2');

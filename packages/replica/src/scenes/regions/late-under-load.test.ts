@@ -42,7 +42,7 @@ function shown(world: RegionsWorld): unknown[] {
   });
 }
 
-it('I9: regions agree about a deleted key after a rejoin, although writes never pause', () => {
+it('I9: regions agree about a deleted key after a rejoin, although writes never pause', { tags: 'slow' }, () => {
   const world = forgottenByOne();
   world.heal();
   runUnderLoad(world, 6_000);

@@ -148,16 +148,17 @@ function run(seed: number, { linkHasLog, partitionCount }: { linkHasLog: boolean
   }
 }
 
-describe('three regions hold what a plain model computes', () => {
-  it.each([1, 2, 3, 4, 5, 6])(
-    'seed %i, frames only',
-    (seed) => run(seed, { linkHasLog: false, partitionCount: 1 }),
-    60_000,
-  );
-  it.each([7, 8, 9])('seed %i, with a log', (seed) => run(seed, { linkHasLog: true, partitionCount: 1 }), 60_000);
-  it.each([10, 11, 12])(
-    'seed %i, three partitions',
-    (seed) => run(seed, { linkHasLog: seed % 2 === 0, partitionCount: 3 }),
-    60_000,
-  );
+describe('three regions hold what a plain model computes', { timeout: 60_000 }, () => {
+  for (const seed of [1, 2, 3, 4, 5, 6])
+    it(`seed ${seed}, frames only`, { tags: seed === 1 ? [] : 'slow' }, () =>
+      run(seed, { linkHasLog: false, partitionCount: 1 }),
+    );
+  for (const seed of [7, 8, 9])
+    it(`seed ${seed}, with a log`, { tags: seed === 7 ? [] : 'slow' }, () =>
+      run(seed, { linkHasLog: true, partitionCount: 1 }),
+    );
+  for (const seed of [10, 11, 12])
+    it(`seed ${seed}, three partitions`, { tags: seed === 10 ? [] : 'slow' }, () =>
+      run(seed, { linkHasLog: seed % 2 === 0, partitionCount: 3 }),
+    );
 });

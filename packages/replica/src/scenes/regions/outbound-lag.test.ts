@@ -18,27 +18,31 @@ describe('the writes that another region has not confirmed', () => {
   it.each([
     ['every node hosts every partition', { nodes: [3, 1], partitionCount: 2 }],
     ['partitions are placed', { nodes: [3, 1], partitionCount: 4, replication: 1 }],
-  ])('are counted exactly during a 30 s cut, with an age that is right within 1 s, where %s', (_, options) => {
-    const world = started(options);
-    world.ask('r1', set('confirmed', '1'));
-    world.run(3_000);
-    expect(seenBy(world).unconfirmed).toEqual({ writes: 0, oldestMs: 0 });
-    world.cut('r1', 'r2');
-    world.run(2_000);
-    const firstMs = world.nowMs;
-    for (let written = 0; world.nowMs - firstMs < 30_000;) {
-      for (let i = 0; i < 3; i++) world.ask('r1', set(`k${written++}`, '1'));
-      world.run(1_500);
-      for (const node of world.world('r1').names) {
-        const { writes, oldestMs } = seenBy(world, node).unconfirmed!;
-        expect(writes).toBe(written);
-        expect(Math.abs(oldestMs! - (world.nowMs - firstMs))).toBeLessThan(1_000);
+  ])(
+    'are counted exactly during a 30 s cut, with an age that is right within 1 s, where %s',
+    { tags: 'slow' },
+    (_, options) => {
+      const world = started(options);
+      world.ask('r1', set('confirmed', '1'));
+      world.run(3_000);
+      expect(seenBy(world).unconfirmed).toEqual({ writes: 0, oldestMs: 0 });
+      world.cut('r1', 'r2');
+      world.run(2_000);
+      const firstMs = world.nowMs;
+      for (let written = 0; world.nowMs - firstMs < 30_000;) {
+        for (let i = 0; i < 3; i++) world.ask('r1', set(`k${written++}`, '1'));
+        world.run(1_500);
+        for (const node of world.world('r1').names) {
+          const { writes, oldestMs } = seenBy(world, node).unconfirmed!;
+          expect(writes).toBe(written);
+          expect(Math.abs(oldestMs! - (world.nowMs - firstMs))).toBeLessThan(1_000);
+        }
       }
-    }
-    world.heal();
-    world.until(() => seenBy(world).unconfirmed?.writes === 0);
-    expect(seenBy(world).unconfirmed?.oldestMs).toBe(0);
-  });
+      world.heal();
+      world.until(() => seenBy(world).unconfirmed?.writes === 0);
+      expect(seenBy(world).unconfirmed?.oldestMs).toBe(0);
+    },
+  );
 
   it('keep their age across a restart', () => {
     const world = started({ nodes: [1, 1] });

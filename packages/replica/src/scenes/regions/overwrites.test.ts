@@ -389,10 +389,16 @@ describe('regions that overwrite and delete what others wrote', () => {
   // Set `OVERWRITES=first-last` or `OVERWRITES=seed` to run other seeds.
   const [first = 1, last = first] = (process.env['OVERWRITES'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-  it.each(seeds)('come together, and show nothing that was replaced (I9, I11, I12): seed %i', (seed) => {
-    expect(livesThrough(seed, false)).toEqual([]);
-  });
-  it.each(seeds)('so they do where keys are of two types at once: seed %i', (seed) => {
-    expect(livesThrough(seed, true)).toEqual([]);
-  });
+  for (const seed of seeds)
+    it(
+      `come together, and show nothing that was replaced (I9, I11, I12): seed ${seed}`,
+      { tags: seed === last ? [] : 'slow' },
+      () => {
+        expect(livesThrough(seed, false)).toEqual([]);
+      },
+    );
+  for (const seed of seeds)
+    it(`so they do where keys are of two types at once: seed ${seed}`, { tags: seed === last ? [] : 'slow' }, () => {
+      expect(livesThrough(seed, true)).toEqual([]);
+    });
 });

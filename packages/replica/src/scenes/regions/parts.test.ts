@@ -375,10 +375,12 @@ describe('regions that take each other’s state, as logs were cut for their len
   // Set `PARTS=first-last` or `PARTS=seed` to run other seeds.
   const [first = 1, last = first] = (process.env['PARTS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-  it.each(seeds)(
-    'come together, and show what is written and nothing that was removed (I9, I11, I12): seed %i',
-    (seed) => {
-      expect(livesThrough(seed)).toEqual([]);
-    },
-  );
+  for (const seed of seeds)
+    it(
+      `come together, and show what is written and nothing that was removed (I9, I11, I12): seed ${seed}`,
+      { tags: seed === last ? [] : 'slow' },
+      () => {
+        expect(livesThrough(seed)).toEqual([]);
+      },
+    );
 });

@@ -83,7 +83,7 @@ it('the holder of a lease of the backup hears that it is over, as its lock is fr
   expect(world.ask('r1', { kind: 'renewLeases', leases: ['l'], key: 'lock' })).toMatchObject({ ended: ['l'] });
 });
 
-it('I12: it writes while a node is missing, under new names also where partitions move', () => {
+it('I12: it writes while a node is missing, under new names also where partitions move', { tags: 'slow' }, () => {
   const partitionCount = 4;
   const world = new RegionsWorld({ nodes: [5, 1], partitionCount, replication: 3 });
   world.awaitLeaders();

@@ -98,7 +98,7 @@ describe('where there are other regions, a transaction over several partitions',
     world.until(() => world.isConverged());
   });
 
-  it('is seen as a whole by readers there, at any moment, while many are under way', () => {
+  it('is seen as a whole by readers there, at any moment, while many are under way', { tags: 'slow' }, () => {
     const world = regions({ nodes: [3, 3], delayMsMax: 40, lossPerMille: 20 });
     const { names } = world.world('r1');
     const keys = [k0, k1, k2];

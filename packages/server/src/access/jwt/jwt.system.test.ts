@@ -114,7 +114,7 @@ test.each<[string, string, () => Promise<string> | string]>([
   expect(log).not.toContain(token.split('.')[1]);
 });
 
-test('a rotated key works at once, and a thousand unknown key IDs cause a few fetches', async () => {
+test('a rotated key works at once, and a thousand unknown key IDs cause a few fetches', { tags: 'slow' }, async () => {
   provider.keys = [await TestKey.create('rotated'), ...provider.keys];
   const before = provider.fetches;
   expect(await outcomes(await provider.sign())).toEqual(accepted);
