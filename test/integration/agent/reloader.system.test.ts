@@ -1,11 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Reloader } from '../../../packages/cli/src/agent/reloader.ts';
 import { listProcesses } from '../../../packages/cli/src/lock/processes.ts';
 import { Program, signalIfAlive } from '../../compat/lib/programs.ts';
 import { until } from '../../faults/lib/until.ts';
+import { removeTestDirectory } from '../../lib/directories.mjs';
 import { temporaryDirectory } from '../deploy/program.ts';
 import { mountTmpfs } from '../storage/processes.ts';
 
@@ -117,7 +118,7 @@ test('concurrent calls run one after the other, also without a state directory',
   const host = new Host();
   const reloader = host.reloader('echo begin >> loaded; sleep 0.1; echo end >> loaded');
   await reloader.prepare();
-  rmSync(host.state, { recursive: true });
+  removeTestDirectory(host.state);
   await Promise.all([reloader.run(host.root), reloader.run(host.root)]);
   expect(host.read('loaded')).toBe('begin\nend\nbegin\nend\n');
   expect(host.logged).toEqual([expect.stringMatching(/^cannot create .*reload\.pipe/)]);
