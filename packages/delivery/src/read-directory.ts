@@ -15,6 +15,8 @@ export interface DirectoryOptions {
   readonly valueBytesMax?: number | undefined;
   /** Called after each file with the number of files read so far. */
   readonly onProgress?: (count: number) => void;
+  /** Called with the path of each executable file, because the store keeps no modes. */
+  readonly onExecutable?: (path: string) => void;
 }
 
 /**
@@ -22,7 +24,7 @@ export interface DirectoryOptions {
  * throws `INVALID` instead of skipping any.
  */
 export function readDirectory(directory: string, options: DirectoryOptions = {}): Files {
-  const { isExcluded = () => false, bytes = false, valueBytesMax = 512 * 1_024, onProgress } = options;
+  const { isExcluded = () => false, bytes = false, valueBytesMax = 512 * 1_024, onProgress, onExecutable } = options;
   const files = new Map<string, Uint8Array>();
   const problems: string[] = [];
   let recordBytes = 0;
@@ -32,7 +34,7 @@ export function readDirectory(directory: string, options: DirectoryOptions = {})
     const { name, path, key } = found.file;
     recordBytes += recordEntryBytes(key);
     if (recordBytes > valueBytesMax) throw tooManyFiles(valueBytesMax);
-    const content = readContent(path, valueBytesMax);
+    const content = readContent(path, valueBytesMax, () => onExecutable?.(key));
     if (typeof content === 'string') problems.push(`${name}: ${content}`);
     else if (!bytes && utf8Decode(content) === null) problems.push(`${name}: ${encodingProblem(content)}`);
     else files.set(key, content);
@@ -48,9 +50,10 @@ export function readDirectory(directory: string, options: DirectoryOptions = {})
 }
 
 /** Returns the content, or the reason why there is none. */
-function readContent(path: string, bytesMax: number): Uint8Array | string {
+function readContent(path: string, bytesMax: number, onExecutable: () => void): Uint8Array | string {
   try {
-    const { size } = nodeFs().statSync(path);
+    const { size, mode } = nodeFs().statSync(path);
+    if ((mode & 0o100) !== 0) onExecutable();
     return size > bytesMax ? `too large (${size} bytes, limit ${bytesMax})` : nodeFs().readFileSync(path);
   } catch (error) {
     return readProblem(error);

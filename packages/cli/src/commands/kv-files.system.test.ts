@@ -77,6 +77,15 @@ describe('kv import', () => {
     expect([...db.values.keys()]).toEqual(['cfg/tmpapp.yaml']);
   });
 
+  test('warns that the mode of an executable file is not stored', async () => {
+    using folder = temporaryFolder();
+    writeFileSync(join(folder.path, 'app.yaml'), 'x');
+    for (const name of ['start.sh', 'stop.sh']) writeFileSync(join(folder.path, name), 'x', { mode: 0o755 });
+    const terminal = testTerminal();
+    expect(await runCli(['kv', 'import', folder.path], terminal, new MemoryDatabase().connect)).toBe(0);
+    expect(terminal.errors()).toMatch(/^Warning: start.sh and 1 other file are executable, .* --executable/);
+  });
+
   // Root may read everything.
   test.skipIf(process.getuid?.() === 0)('skips what it may not read', async () => {
     using folder = temporaryFolder();

@@ -12,7 +12,7 @@ import {
 } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import { excludeOption, excluding } from '../files/exclude.ts';
-import { countOf, Spinner } from '../files/report.ts';
+import { countOf, executableWarning, Spinner } from '../files/report.ts';
 import { keyFromArgument } from '../key-text.ts';
 import { visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
@@ -57,6 +57,7 @@ export async function planDirectory(session: Session, directory: string, flags: 
   const { terminal } = session;
   const client = clientOf(session);
   const spinner = new Spinner(terminal);
+  const executables: string[] = [];
   let result: Plan;
   try {
     const isExcluded = await excluding(flags.exclude ?? []);
@@ -65,6 +66,7 @@ export async function planDirectory(session: Session, directory: string, flags: 
       bytes: flags.bytes === true,
       valueBytesMax: client.limits?.valueBytesMax,
       onProgress: (count) => spinner.show(`Reading: ${countOf(count, 'file')}`),
+      onExecutable: (path) => executables.push(path),
     });
     result = await plan(client, files, {
       ...callOptions(flags, terminal),
@@ -78,6 +80,7 @@ export async function planDirectory(session: Session, directory: string, flags: 
   } finally {
     spinner.end();
   }
+  if (executables.length > 0) terminal.err(`Warning: ${visible(executableWarning(executables))}\n`);
   if (result.region !== null && result.region !== client.home)
     terminal.err(
       `Warning: ${client.home} is unreachable, so this plan is for ${result.region} (use --no-failover to wait)\n`,

@@ -9,7 +9,7 @@ import { lockKeySkipReason } from './lock-keys.ts';
 import { forEachLimited } from './pool.ts';
 import { joinChecker } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
-import { countOf, Spinner, type TransferReport, type Skipped } from './report.ts';
+import { countOf, executableWarning, Spinner, type TransferReport, type Skipped } from './report.ts';
 
 export interface FolderImport extends WalkOptions {
   readonly call: WriteOptions;
@@ -36,6 +36,7 @@ export async function importFolder(
 ): Promise<void> {
   const spinner = new Spinner(terminal);
   const gate = new ByteSemaphore(bytesMax);
+  const executables: string[] = [];
   const setFile = async (file: FoundFile): Promise<void> => {
     const content = await readContent(file, options);
     if ('reason' in content) return copy.skip(content);
@@ -48,6 +49,7 @@ export async function importFolder(
           exitCode.timeout,
         );
       copy.written(file.key, value.length);
+      if (content.isExecutable) executables.push(file.key.slice(options.prefix.length));
     } catch (error) {
       const refusal = refusalOf(error);
       if (refusal === null) {
@@ -67,6 +69,7 @@ export async function importFolder(
     });
   } finally {
     spinner.end();
+    if (executables.length > 0) copy.warn(executableWarning(executables));
   }
 }
 
@@ -85,10 +88,12 @@ function* filesOf(folder: string, options: WalkOptions, copy: TransferReport): G
 async function readContent(
   { name, path }: FoundFile,
   { maxBytes, bytes }: FolderImport,
-): Promise<{ readonly value: Uint8Array } | Skipped> {
+): Promise<{ readonly value: Uint8Array; readonly isExecutable: boolean } | Skipped> {
   let value: Uint8Array;
+  let isExecutable: boolean;
   try {
-    const { size } = await stat(path);
+    const { size, mode } = await stat(path);
+    isExecutable = (mode & 0o100) !== 0;
     if (size > (maxBytes ?? maxBytesDefault)) return tooLarge(name, size, maxBytes);
     value = await readFile(path);
   } catch (error) {
@@ -97,7 +102,7 @@ async function readContent(
   // The file may have grown since the `stat`.
   if (value.length > (maxBytes ?? maxBytesDefault)) return tooLarge(name, value.length, maxBytes);
   if (!bytes && utf8Decode(value) === null) return { name, reason: 'not UTF-8 (use --bytes to include it)' };
-  return { value };
+  return { value, isExecutable };
 }
 
 function tooLarge(name: string, size: number, maxBytes: number | undefined): Skipped {

@@ -139,6 +139,13 @@ export function countOf(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? '' : 's'}`;
 }
 
+/** The warning for executable files whose content is stored without their mode. */
+export function executableWarning(paths: readonly string[]): string {
+  const [first] = paths.toSorted();
+  const subject = paths.length === 1 ? `${first} is` : `${first} and ${countOf(paths.length - 1, 'other file')} are`;
+  return `${subject} executable, but Skerry stores no file modes; use --executable with skerry agent`;
+}
+
 const spinnerEveryMs = 100;
 
 /** A progress line on standard error. Prints nothing unless that is a terminal. */
