@@ -1,13 +1,16 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Program } from '../../compat/lib/programs.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
+import { removeTestDirectory } from '../../lib/directories.mjs';
 import { freeBasePort, freePorts } from '../../lib/ports.ts';
 import { DevProcess } from '../cli/dev-process.ts';
 import { temporaryDirectory } from '../deploy/program.ts';
+import { mountTmpfs } from '../storage/processes.ts';
+import { startRegion } from '../versions/regions.ts';
 
 const accessToken = 'the-token-to-begin-with';
 let dev: DevProcess;
@@ -41,12 +44,21 @@ class Host {
     this.#prefix = prefix;
   }
 
-  agent(flags: readonly string[], env: Readonly<Record<string, string>> = {}): Program {
+  /** `wrapper` is a command that runs its arguments. */
+  agent(
+    flags: readonly string[],
+    env: Readonly<Record<string, string>> = {},
+    wrapper: readonly string[] = [],
+  ): Program {
     const command = [process.execPath, skerryBin, 'agent', '--prefix', this.#prefix, '--dir', 'files', ...flags];
     const usual = { SKERRY_ENDPOINTS: dev.nodes()[0]?.client ?? '', SKERRY_ACCESS_TOKEN: accessToken };
-    const program = new Program(command, { cwd: this.#root, env: { ...usual, ...env } });
+    const program = new Program([...wrapper, ...command], { cwd: this.#root, env: { ...usual, ...env } });
     onTestFinished(() => program.kill());
     return program;
+  }
+
+  path(name: string): string {
+    return join(this.#root, name);
   }
 
   read(name: string): string | null {
@@ -178,4 +190,160 @@ test('--once exits with 2 for a version that is rejected, and with 3 if it finds
   });
   expect((await host.agent(['--once', '--timeout', '100'], { SKERRY_ENDPOINTS: deadEndpoint }).ended).code).toBe(3);
   expect([host.read('files'), host.read('main')]).toEqual([null, null]);
+});
+
+test('an agent that is killed during the reload of a candidate reloads the stored files after that reload has ended', async () => {
+  const host = new Host('orphan/');
+  await db.set('orphan/main', 'A');
+  const slow = [
+    '--reload',
+    'v=$(cat files/main); test $v = A || { touch slow; until test -e go; do sleep 0.02; done; }; printf $v >> loaded',
+  ];
+  const killed = host.agent(slow);
+  onTestFinished(() => host.write('go'));
+  await killed.prints(': healthy');
+  await selectForCandidate('orphan/', 'r1');
+  await killed.until('the slow reload', () => host.read('slow') !== null);
+  killed.signal('SIGKILL');
+  await killed.ended;
+  const agent = host.agent(slow);
+  await agent.prints('an earlier agent started');
+  host.write('go');
+  await agent.prints(': healthy');
+  expect(host.read('loaded')).toBe('ACA');
+});
+
+test('an agent without its token file starts from its files, and follows once the file exists', async () => {
+  const host = new Host('late-token/');
+  const env = { SKERRY_ACCESS_TOKEN: '', SKERRY_ACCESS_TOKEN_FILE: 'token' };
+  await db.set('late-token/main', 'A');
+  expect((await host.agent(['--once']).ended).code).toBe(0);
+  await db.set('late-token/main', 'B');
+  expect((await host.agent(['--endpoint', 'nonsense'], env).ended).stderr).toContain('nonsense is not an endpoint');
+  const agent = host.agent([], env);
+  await agent.prints('cannot read token');
+  await agent.prints(': healthy');
+  host.write('token', accessToken);
+  await agent.until('the change', () => host.read('files/main') === 'B');
+});
+
+test('apply warns of an executable file, and --executable restores its mode', async () => {
+  const host = new Host('modes/');
+  mkdirSync(host.path('source'));
+  writeFileSync(host.path('source/run.sh'), 'true', { mode: 0o755 });
+  expect((await dev.skerry('apply', host.path('source'), '--prefix', 'modes/')).err).toContain('run.sh is executable');
+  expect((await host.agent(['--once', '--mode', '640', '--executable', '*.sh']).ended).code).toBe(0);
+  expect(statSync(host.path('files/run.sh')).mode & 0o777).toBe(0o750);
+});
+
+test('a stored version whose check failed is retried, but not with --once', async () => {
+  const host = new Host('retried/');
+  await db.set('retried/main', 'A');
+  const flags = ['--check', 'printf x >> checks; test -e ready', ...reload];
+  expect([(await host.agent(['--once', ...flags]).ended).code, host.read('checks')]).toEqual([2, 'x']);
+  const agent = host.agent(flags);
+  await agent.prints('check exited with 1');
+  host.write('ready');
+  await agent.prints(': healthy');
+  expect(host.read('loaded')).toBe('A');
+});
+
+test('a stored version is installed once a full disk has space again, and the log on that disk continues', async ({
+  skip,
+}) => {
+  const disk = mountTmpfs(1_024 * 1_024) ?? skip('this user may not mount a file system');
+  onTestFinished(() => disk.unmount());
+  const [dir, log, ballast] = [join(disk.folder, 'files'), join(disk.folder, 'log'), join(disk.folder, 'ballast')];
+  const host = new Host('full/');
+  const [port] = await freePorts(1);
+  await db.set('full/main', 'A');
+  const agent = host.agent(['--dir', dir, '--metrics-port', `${port}`], {}, ['sh', '-c', 'exec "$@" >>"$0"', log]);
+  await agent.until('health', () => existsSync(log) && readFileSync(log, 'utf8').includes(': healthy'));
+  expect(() => writeFileSync(ballast, new Uint8Array(1_024 * 1_024))).toThrow('ENOSPC');
+  // The last page of the log still has room.
+  expect(() => appendFileSync(log, new Uint8Array(65_536))).toThrow('ENOSPC');
+  await db.set('full/main', 'B');
+  await agent.until('the failure', async () =>
+    (await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).includes('{state="unhealthy"} 1'),
+  );
+  removeTestDirectory(ballast);
+  await agent.until('the switch', () => readFileSync(log, 'utf8').split('switched').length === 3);
+  expect(readFileSync(join(dir, 'main'), 'utf8')).toBe('B');
+});
+
+test('an edit does not come back when a later value is rolled back', async () => {
+  const host = new Host('rollback/');
+  await db.set('rollback/main', 'A');
+  const agent = host.agent([]);
+  await agent.prints(': healthy');
+  host.write('files/main', 'edited');
+  await db.set('rollback/main', 'B');
+  await agent.until('the change', () => host.read('files/main') === 'B');
+  await db.set('rollback/main', 'A');
+  await agent.until('the rollback', () => host.read('files/main') !== 'B');
+  expect(host.read('files/main')).toBe('A');
+});
+
+test('an agent repairs an edit and a deleted directory, reports both, and follows later changes', async () => {
+  const host = new Host('repaired/');
+  const [port] = await freePorts(1);
+  await db.set('repaired/main', 'A');
+  mkdirSync(host.path('files'));
+  const agent = host.agent([...reload, '--metrics-port', `${port}`]);
+  await agent.prints(': healthy');
+  host.write('files/main', 'edited');
+  await agent.until('the repair of the edit', () => host.read('loaded') === 'AA');
+  removeTestDirectory(host.path('files'));
+  await agent.until('the repair of the directory', () => host.read('loaded') === 'AAA');
+  await db.set('repaired/main', 'B');
+  await agent.until('the change', () => host.read('loaded') === 'AAAB');
+  expect(agent.stdout).toMatch(/files\/main was edited[^]*files is missing/);
+  expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).toContain('skerry_agent_repairs_total 2');
+});
+
+test('an agent that restarts on an edit is not healthy until Skerry has supplied the stored files', async () => {
+  const host = new Host('edited/');
+  await db.set('edited/main', 'A');
+  expect((await host.agent(['--once', ...reload]).ended).code).toBe(0);
+  host.write('files/main', 'edited');
+  const offline = host.agent(reload, { SKERRY_ENDPOINTS: deadEndpoint });
+  await offline.prints('no contact with Skerry');
+  await offline.kill();
+  expect(offline.stdout).not.toContain('healthy');
+  await host.agent(reload).prints(': healthy');
+  expect(host.read('loaded')).toBe('AA');
+});
+
+test('--layers merges directories, and the home region of the first connection is saved', async () => {
+  const host = new Host('layered/');
+  const files = {
+    'default/main': 'default',
+    'default/other': 'default',
+    [`${db.home}/main`]: 'home',
+    'elsewhere/extra': '',
+  };
+  for (const [name, value] of Object.entries(files)) await db.set(`layered/${name}`, value);
+  const flags = ['--once', '--layers', 'default/, {region}'];
+  expect((await host.agent(flags).ended).code).toBe(0);
+  expect([readdirSync(host.path('files/')), host.read('files/main')]).toEqual([['main', 'other'], 'home']);
+  const offline = { SKERRY_ENDPOINTS: deadEndpoint };
+  expect((await host.agent([...flags, '--timeout', '100'], offline).ended).code).toBe(0);
+  const moved = await host.agent([...flags, '--timeout', '100', '--home', 'elsewhere'], offline).ended;
+  expect(moved).toMatchObject({ code: 3, stdout: expect.stringContaining(`layered/${db.home}/`) as string });
+});
+
+test('--once keeps the files if the cluster has lost its data, and says so', async () => {
+  const host = new Host('replaced/');
+  await db.set('replaced/main', 'A');
+  expect((await host.agent(['--once']).ended).code).toBe(0);
+  const empty = await startRegion({ nodes: 1, settings: { partitions: 1 } });
+  const env = { SKERRY_ENDPOINTS: empty.nodes[0]?.clientUrl ?? '', SKERRY_ACCESS_TOKEN: '' };
+  const { code, stdout } = await host.agent(['--once', '--timeout', '2s'], env).ended;
+  expect([code, host.read('files/main')], stdout).toEqual([0, 'A']);
+  expect(stdout).toMatch(/keeping the version on disk: (?!Skerry did not respond)/);
+
+  // Without its record, the agent knows nothing about the files.
+  for (const name of ['stored.json', 'stored.json.gz']) host.write(`.files.skerry/${name}`);
+  await host.agent([], env).prints('unhealthy: there are no keys under replaced/');
+  expect(host.read('files/main')).toBe('A');
 });

@@ -97,8 +97,8 @@ export function targetOrNull(path: string): string | null {
 }
 
 /** Returns null unless the path is a regular file. Reading a named pipe would block the agent. */
-export function contentOrNull(path: string): Buffer | null {
-  return lstatOrNull(path)?.isFile() === true ? orNull(() => fs.readFileSync(path)) : null;
+export function contentOrNull(path: string, stats: fs.Stats | null = lstatOrNull(path)): Buffer | null {
+  return stats?.isFile() === true ? orNull(() => fs.readFileSync(path)) : null;
 }
 
 export function namesIn(directory: string): string[] {

@@ -23,6 +23,14 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect([host.content(), host.loaded]).toEqual([A, [A]]);
   });
 
+  test('a candidate that fails its check is removed from the disk', async () => {
+    const host = hostOf(layout);
+    await host.start({ check: 'grep -q A "$SKERRY_DIR/main"' });
+    await host.install(A);
+    await expect(host.install(C, candidate)).rejects.toThrow('check exited with 1');
+    expect(Object.values(textsIn(host.statePath))).not.toContain('C');
+  });
+
   test('equal content causes no reload: at a promotion, after a restart, or with other modes', async () => {
     const host = hostOf(layout);
     await host.start();
@@ -37,6 +45,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
       0o664, 0o755, 0o664, 0o775,
     ]);
     expect([statSync(host.statePath).mode & 0o777, host.stat('main').mtimeMs]).toEqual([0o755, mtimeMs]);
+    expect(host.stat('').mode).toBe(0o755);
     await host.start({ executable: ['**extra'] });
     expect(['sub/extra', 'only-B'].map((path) => host.stat(path).mode)).toEqual([0o700, 0o600]);
   });

@@ -22,6 +22,9 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly onRepair: (message: string) => void;
 }
 
+/** What an earlier process left. `initial` is absent if its files are damaged. */
+export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'memory'>;
+
 /** The steps that `followPrefix` runs, one at a time, to put a version into use. A step fails by throwing the reason. */
 export class Installer {
   /**
@@ -41,11 +44,13 @@ export class Installer {
     this.home = needsHome(options.layers) ? (options.home ?? directory.record?.home ?? null) : null;
   }
 
-  /** What an earlier process left. Activating `initial` ends a candidate, and completes a pending reload. */
-  async start(): Promise<Pick<FollowPrefixOptions, 'initial' | 'memory'>> {
+  /** Takes over from an earlier process. Activating `initial` ends a candidate, and completes a pending reload. */
+  async start(): Promise<Inheritance> {
     const directory = this.#directory;
     const { reloader, log } = this.#options;
-    if ((await reloader?.awaitEarlier()) === true) await this.#requireReload();
+    // The mark of a pending reload may have been deleted together with the record.
+    const isStateLost = directory.current !== null && directory.record === null;
+    if ((await reloader?.awaitEarlier()) === true || isStateLost) await this.#requireReload();
     const foreign = this.#foreignSource();
     const memory = (foreign === null && directory.record?.memory) || undefined;
     let problem = `it holds ${foreign}`;
@@ -61,12 +66,18 @@ export class Installer {
     return { memory };
   }
 
-  async check({ values }: PrefixVersion, signal: AbortSignal): Promise<void> {
+  async check({ values, rollout }: PrefixVersion, signal: AbortSignal): Promise<void> {
     const { check, env, timeoutMs } = this.#options;
     const path = await this.#directory.stage(this.#valid(values));
     if (check === undefined) return;
     this.#warnOfAbsolutePaths(values);
-    await runHook(check, { name: 'check', env: { ...env, SKERRY_DIR: path }, timeoutMs, signal });
+    try {
+      await runHook(check, { name: 'check', env: { ...env, SKERRY_DIR: path }, timeoutMs, signal });
+    } catch (error) {
+      // Stored values stay staged, because their check is retried.
+      if (rollout !== null) await this.#directory.unstage();
+      throw error;
+    }
   }
 
   /** A shutdown does not interrupt this step, because half a reload can leave the application in any state. */
@@ -147,10 +158,10 @@ export class Installer {
       if (damage !== null) onRepair(`restored the version to return to: ${damage}`);
       this.#returnProblem = null;
     } catch (error) {
-      const { code, message } = error as NodeJS.ErrnoException;
-      if (this.#returnProblem !== (code ?? message))
+      const { message } = error as Error;
+      if (this.#returnProblem !== message)
         log('problem', `cannot prepare the return from a candidate: ${message}`, { kind: 'keep' });
-      this.#returnProblem = code ?? message;
+      this.#returnProblem = message;
     }
   }
 

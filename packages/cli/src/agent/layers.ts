@@ -28,7 +28,7 @@ export function layersProblem(layers: readonly string[]): string | null {
   for (const [index, layer] of layers.entries()) {
     const name = JSON.stringify(layer);
     if (layer.split('/').some((segment) => ['', '.', '..'].includes(segment)))
-      return `must list directories of the prefix, such as default,{region}, but ${name} is not a relative path below it`;
+      return `must list directories of the prefix, such as base,{region}, but ${name} is not a relative path below it`;
     if (/[{}]/.test(layer.replaceAll(regionVariable, ''))) return `can use only the variable {region}, not ${name}`;
     if (layers.indexOf(layer) !== index) return `lists ${name} twice`;
   }

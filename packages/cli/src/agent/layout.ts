@@ -66,11 +66,18 @@ export class SpareLinks {
     return path;
   }
 
-  /** Renames a link over `to`. A directory that somebody put there may hold their data, so it moves to the state directory. */
+  /** Renames a link over `to`. A file or directory that somebody put there may hold their data, so it moves to the state directory. */
   place(from: string, to: string): void {
     const { disk } = this.#context;
-    if (lstatOrNull(to)?.isDirectory() === true)
-      disk.rename(to, join(this.#statePath, uniqueName(`displaced-${basename(to).slice(0, 50)}`)));
+    const displaced = join(this.#statePath, `displaced-${basename(to).slice(0, 50)}`);
+    const stats = lstatOrNull(to);
+    if (stats?.isDirectory() === true) disk.rename(to, uniqueName(displaced));
+    try {
+      // The name must not vanish even for a moment, because some watchers stop at that event.
+      if (stats?.isFile() === true) disk.link(to, displaced);
+    } catch {
+      // Only the first file of each name is kept, and only if the file system permits.
+    }
     disk.rename(from, to);
   }
 }

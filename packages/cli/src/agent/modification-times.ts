@@ -56,7 +56,7 @@ export class ModificationTimes {
         this.#disk.setMtime(next.pathOf(path), time);
       } catch (error) {
         // A copy-on-write file system needs space even for this, so the version to return to got its times in advance.
-        if (own.mtimeMs / 1_000 < before + 1) throw error;
+        if (own.mtimeMs / 1_000 < Math.floor(seenTime) + 1) throw error;
       }
     });
     this.latest = latest;

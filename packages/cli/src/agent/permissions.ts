@@ -61,6 +61,17 @@ export class Permissions {
     this.#gid = (stats.mode & setgid) === 0 ? null : stats.gid;
   }
 
+  /**
+   * Lets the readers of a wider `--mode` enter the parent of the state directory. It does so only while both directories have the
+   * same owner and mode, as they do if an agent created both.
+   */
+  widenParentOf(path: string): void {
+    const [own, parent] = [lstatSync(path), statSync(dirname(path))];
+    const wider = parent.mode | this.#directoryMode;
+    if (parent.uid === own.uid && parent.mode === own.mode && wider !== parent.mode)
+      this.#disk.chmod(dirname(path), wider & 0o7777);
+  }
+
   fitsFile(name: string, { mode, gid }: Stats): boolean {
     const wanted = this.#modeOf(name);
     return (mode & 0o7777) === (this.#granted.get(wanted) ?? wanted) && gid === (this.#gid ?? gid);

@@ -10,8 +10,8 @@ import {
 } from '@skerry/config';
 import { CliError, exitCode } from '../exit-code.ts';
 import { probeHealth } from './hooks.ts';
-import { describeVersion, Installer, type InstallerOptions } from './installer.ts';
-import { needsHome } from './layers.ts';
+import { describeVersion, Installer, type Inheritance, type InstallerOptions } from './installer.ts';
+import { needsHome, prefixesOf } from './layers.ts';
 import type { MetricsAddress } from './metrics.ts';
 import { Reloader } from './reloader.ts';
 import { VersionedDirectory, type DirectoryOptions } from './versioned-directory.ts';
@@ -84,8 +84,7 @@ class Agent {
     try {
       const { path, layout } = this.#directory;
       log('started', `keeping ${prefix} in ${path}`, { prefix, dir: path, layout: layout.name });
-      const left = await this.#installer.start();
-      const options = { ...this.#followOptions(left.initial === undefined), ...left };
+      const options = this.#followOptions(await this.#installer.start());
       this.#follower = followPrefix(() => this.#connect(), options);
       if (onceTimeoutMs !== null) await this.#syncOnce(this.#follower, onceTimeoutMs);
       else await this.#logContact(this.#follower);
@@ -117,20 +116,26 @@ class Agent {
     }
   }
 
-  /** A first version without files is usually a mistyped prefix, and must not let an init container pass. */
-  async #check(version: PrefixVersion, signal: AbortSignal, isFirstStart: boolean): Promise<void> {
-    const { prefix, onceTimeoutMs, log } = this.#options;
-    if (version.values.size === 0 && isFirstStart && this.#follower?.status.version == null) {
-      if (onceTimeoutMs !== null) throw new Error(`there are no keys under ${prefix}`);
-      log('problem', `there are no keys under ${prefix} yet`, { kind: 'check' });
+  /**
+   * A first version without files is usually a mistyped prefix or a node that lost its data. It must not let an init container pass,
+   * or replace files of which no memory is left.
+   */
+  async #check(version: PrefixVersion, signal: AbortSignal, { initial, memory }: Inheritance): Promise<void> {
+    const { prefix, layers, onceTimeoutMs, log } = this.#options;
+    if (version.values.size === 0 && initial === undefined && this.#follower?.status.version == null) {
+      const problem = `there are no keys under ${prefixesOf({ prefix, layers, home: this.#installer.home }).join(' or ')}`;
+      if (onceTimeoutMs !== null || (memory === undefined && this.#directory.current !== null))
+        throw new Error(problem);
+      log('problem', `${problem} yet`, { kind: 'check' });
     }
     await this.#installer.check(version, signal);
   }
 
-  #followOptions(isFirstStart: boolean): FollowPrefixOptions {
+  #followOptions(inherited: Inheritance): FollowPrefixOptions {
     const { prefix, layers, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
     const env = { ...this.#options.env, SKERRY_DIR: this.#directory.path };
     return {
+      ...inherited,
       prefix,
       layers: layers.length === 0 ? undefined : layers,
       instance,
@@ -139,15 +144,17 @@ class Agent {
       healthIntervalMs,
       healthTimeoutMs,
       healthMisses,
-      check: (version, signal) => this.#step(this.#check(version, signal, isFirstStart)),
+      check: (version, signal) => this.#step(this.#check(version, signal, inherited)),
       activate: (version) => this.#step(this.#installer.activate(version)),
       keep: (version) => this.#step(this.#installer.keep(version)),
       verify: this.#options.onceTimeoutMs === null ? () => this.#installer.verify() : undefined,
       onStatus: (status) => {
-        const { version, rollout, state, reason } = status;
-        if (state === 'healthy') this.#problems.clear();
+        const { version, rollout, state, reason, note } = status;
+        // A run of --once explains its outcome with these problems.
+        if (state === 'healthy' && this.#options.onceTimeoutMs === null) this.#problems.clear();
         if (version === null && reason === null) return;
-        log('state', `${describeVersion(version, rollout)}: ${state}${reason === null ? '' : `: ${reason}`}`, status);
+        const remark = reason ?? note;
+        log('state', `${describeVersion(version, rollout)}: ${state}${remark === null ? '' : `: ${remark}`}`, status);
       },
       onProblem: (problem) => this.#onProblem(problem),
     };
@@ -156,9 +163,7 @@ class Agent {
   #onProblem(problem: InstanceProblem): void {
     const { kind, message } = problem;
     if (kind === 'repair') this.#repairs++;
-    // Each retry writes a version under a new name, which a message of the file system contains.
-    const essence = (text = ''): string => text.replace(/[\d._]*[\da-f]{32}-[\da-f]{8}/g, '');
-    if (eventKinds.has(kind) || essence(this.#problems.get(kind)?.message) !== essence(message))
+    if (eventKinds.has(kind) || this.#problems.get(kind)?.message !== message)
       this.#options.log('problem', message, problem);
     this.#problems.set(kind, problem);
   }

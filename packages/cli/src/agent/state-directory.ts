@@ -48,7 +48,9 @@ export class StateDirectory {
     // The modes of a directory that another agent uses must stay as they are.
     if (lstatOrNull(this.path)?.isDirectory() !== true) permissions.ensureDirectory(this.path);
     this.ensureLock();
+    if (parent === this.#layout.path) permissions.widenParentOf(this.path);
     for (const path of [this.path, join(this.path, 'versions')]) permissions.ensureDirectory(path);
+    if (isNew && this.#isReloadPending) this.prepareMark();
     if (isNew) await disk.sync(parent);
     this.#isReloadPending ||= this.#has(pendingName);
   }

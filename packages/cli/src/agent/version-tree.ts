@@ -1,5 +1,6 @@
 import type { Stats } from 'node:fs';
 import { dirname } from 'node:path';
+import { ChangeHint } from './change-hint.ts';
 import {
   contentOrNull,
   fingerprintOf,
@@ -27,6 +28,8 @@ export interface Damage {
 }
 
 const parallelSyncsMax = 4;
+/** A routine check examines this many files and directories, unless there is a sign of a change. */
+const sampleSize = 250;
 
 /** The directory of one version. The agent never changes the content of its files; a repair writes another directory. */
 export class VersionTree {
@@ -38,6 +41,11 @@ export class VersionTree {
   /** What the directory should hold. Null for a directory of an earlier process, until these files turn up. */
   #files: FileSet | null = null;
   #directories: readonly string[] = [];
+  /** The directories, followed by the files. */
+  #entries: readonly string[] = [];
+  /** The index of the entry with which the next sample starts. */
+  #sampleStart = 0;
+  readonly #hint = new ChangeHint();
   /** The files that had the right content when they were last read. */
   readonly #verified = new Map<string, Fingerprint | null>();
 
@@ -57,7 +65,10 @@ export class VersionTree {
 
   /** Declares what the directory should hold. The files must have its digest. */
   expect(files: FileSet): void {
-    if (this.#files === null) this.#directories = directoriesOf(files);
+    if (this.#files === null) {
+      this.#directories = directoriesOf(files);
+      this.#entries = [...this.#directories, ...[...files.keys()].filter((path) => !isDirectoryPath(path))];
+    }
     this.#files = files;
   }
 
@@ -99,16 +110,25 @@ export class VersionTree {
   }
 
   /** Compares the directory with its files. It reads only the files whose metadata changed since the last call. */
-  async damage(): Promise<Damage | null> {
-    let first: Damage | null = null;
-    const note = (path: string, kind: Damage['kind'] | null): void => {
-      if (kind !== null) first ??= { path, kind };
-    };
-    await forEachInSlices(this.#directories, (path) => note(path, this.#directoryDamage(path)));
-    await forEachInSlices(this.#files ?? [], ([path, content]) => {
-      if (first === null && !isDirectoryPath(path)) note(path, this.#fileDamage(path, content));
-    });
-    return first;
+  damage(): Promise<Damage | null> {
+    return this.#firstDamage(this.#entries);
+  }
+
+  /** Like `damage`, for a check that repeats. While a large version shows no sign of a change, each call examines the next part of it. */
+  async routineDamage(): Promise<Damage | null> {
+    if (this.#entries.length <= sampleSize) return this.damage();
+    let entries = this.#entries;
+    if (this.#hint.isQuiet) {
+      entries = entries.slice(this.#sampleStart, this.#sampleStart + sampleSize);
+      this.#sampleStart = entries.length < sampleSize ? 0 : this.#sampleStart + sampleSize;
+    } else this.#hint.restart(this.#directories.map((path) => this.pathOf(path)));
+    const damage = await this.#firstDamage(entries);
+    if (damage !== null) this.#hint.stop();
+    return damage;
+  }
+
+  close(): void {
+    this.#hint.stop();
   }
 
   /** Whether the file, whose metadata is `stats`, has this content and is meant to have it. */
@@ -116,7 +136,7 @@ export class VersionTree {
     if (!this.#mayHold(path, content) || stats.size !== content.length) return false;
     if (isUnchanged(this.#verified.get(path), stats)) return true;
     const fingerprint = fingerprintOf(stats);
-    if (contentOrNull(this.pathOf(path))?.equals(content) !== true) return false;
+    if (contentOrNull(this.pathOf(path), stats)?.equals(content) !== true) return false;
     if (this.#files !== null) this.#verified.set(path, fingerprint);
     return true;
   }
@@ -127,6 +147,17 @@ export class VersionTree {
 
   #mayHold(path: string, content: Uint8Array): boolean {
     return this.#files === null || isSameContent(this.#files.get(path), content);
+  }
+
+  async #firstDamage(entries: readonly string[]): Promise<Damage | null> {
+    let first: Damage | null = null;
+    await forEachInSlices(entries, (path) => {
+      if (first !== null) return;
+      const content = path === '' ? undefined : this.#files?.get(path);
+      const kind = content === undefined ? this.#directoryDamage(path) : this.#fileDamage(path, content);
+      if (kind !== null) first = { path, kind };
+    });
+    return first;
   }
 
   #directoryDamage(path: string): Damage['kind'] | null {

@@ -75,6 +75,7 @@ export class VersionedDirectory {
   }
 
   close(): void {
+    for (const tree of this.#trees.values()) tree.close();
     this.state.close();
   }
 
@@ -95,6 +96,12 @@ export class VersionedDirectory {
   /** Returns the path of an intact directory with these files, which must have passed `fileSetProblem`. */
   async stage(files: FileSet): Promise<string> {
     return (await this.#obtain(files)).root;
+  }
+
+  /** Removes the staged version, unless it is in use. */
+  async unstage(): Promise<void> {
+    this.#staged = null;
+    await this.#removeUnused();
   }
 
   /** Records stored values without a switch. If another version is in use, this one is prepared for a return. */
@@ -157,7 +164,7 @@ export class VersionedDirectory {
     if (stateDamage !== null) return stateDamage;
     if (this.current !== active.name)
       return `${linkPath} ${lstatOrNull(linkPath) === null ? 'is missing' : 'was replaced'}`;
-    const damage = await active.damage();
+    const damage = await active.routineDamage();
     if (damage === null) return this.layout.exposureDamage(active.files);
     return `${damage.path === '' ? active.root : join(this.path, damage.path)} ${damage.kind}`;
   }
@@ -167,7 +174,7 @@ export class VersionedDirectory {
     this.state.ensureLock();
     const [active, stored] = [this.#active, this.#stored];
     if (active === null || stored?.files == null || stored === active) return null;
-    const damage = await stored.damage();
+    const damage = await stored.routineDamage();
     if (damage === null) {
       this.state.prepareMark();
       await this.layout.prepare(stored, active.files);
@@ -220,7 +227,8 @@ export class VersionedDirectory {
       await tree.write(files, sources, predecessor);
     } catch (error) {
       await this.#removeUnused();
-      throw error;
+      // Each retry has another name, which would make the same problem look new.
+      throw new Error(`cannot write a version: ${(error as Error).message.replaceAll(name, 'NEW')}`, { cause: error });
     }
     this.#trees.set(name, tree);
     return tree;
@@ -276,7 +284,11 @@ export class VersionedDirectory {
   async #removeUnused(): Promise<void> {
     const trees = [this.#linked, this.#stored, this.#active, this.#staged, this.#previous];
     const used = new Set([...trees.map((tree) => tree?.name), this.#records.mirrored]);
-    for (const name of this.#trees.keys()) if (!used.has(name)) this.#trees.delete(name);
+    for (const [name, tree] of this.#trees) {
+      if (used.has(name)) continue;
+      tree.close();
+      this.#trees.delete(name);
+    }
     const inState = ['versions', 'links'].flatMap((kind) =>
       namesIn(join(this.state.path, kind)).map((name) => join(this.state.path, kind, name)),
     );

@@ -52,6 +52,7 @@ export function textsIn(directory: string, below = ''): Texts {
 /** Runs the steps of successive agents on one real directory, in the order of `followPrefix`, with an application that records its reloads. */
 export class AgentHost {
   readonly root: string;
+  readonly layout: LayoutName;
   readonly dir: string;
   readonly statePath: string;
   /** The link that switches. */
@@ -64,6 +65,7 @@ export class AgentHost {
 
   constructor(root: string, layout: LayoutName, defaults: HostOptions = {}) {
     this.root = root;
+    this.layout = layout;
     this.dir = join(root, 'shop');
     this.statePath = layout === 'link' ? join(root, '.shop.skerry') : join(this.dir, '..skerry');
     this.linkPath = layout === 'link' ? this.dir : join(this.dir, '..data');

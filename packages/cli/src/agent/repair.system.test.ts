@@ -1,0 +1,176 @@
+import { once } from 'node:events';
+import {
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  unlinkSync,
+  watch,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { damageNames, damages, editQuietly } from '../testing/agent-damage.ts';
+import { A, B, C, candidate, hostOf, layouts, versionOf, type AgentHost } from '../testing/agent-host.ts';
+import { observedDisk } from '../testing/faulty-disk.ts';
+import { fingerprintOf, statOrNull } from './disk.ts';
+
+const disk = observedDisk(() => {});
+
+/** Returns the path of a file in the version to return to. */
+function inReturnVersion({ statePath }: AgentHost, path: string): string {
+  const links = readdirSync(join(statePath, 'links'));
+  const name = links.find((one) =>
+    readdirSync(join(statePath, 'links', one)).some((link) => /^(link|\.\.data)$/.test(link)),
+  );
+  return join(statePath, 'versions', name ?? '', path);
+}
+
+describe.each(layouts)('with the layout %s', (layout) => {
+  async function hostWithA(): Promise<AgentHost> {
+    const host = hostOf(layout, { disk });
+    await host.start();
+    await host.install(A, { memory: 'of A' });
+    return host;
+  }
+
+  test.each(damageNames)('%s is found, and repaired with a reload', async (name) => {
+    const host = await hostWithA();
+    // The check that matters trusts the metadata, which it does only for files that are old enough.
+    await expect.poll(() => fingerprintOf(statOrNull(host.statePath)!), { interval: 5 }).not.toBeNull();
+    expect(await host.installer.verify()).toBeNull();
+    damages[name](host);
+    expect(await host.installer.verify()).toContain(host.root);
+    await host.installer.activate(versionOf(A));
+    expect([await host.installer.verify(), host.content(), host.loaded]).toEqual([null, A, [A, A]]);
+    await expect(hostOf(layout, {}, host.root).start()).rejects.toThrow('another agent manages');
+    expect([(await host.start()).memory, host.loaded.length]).toEqual(['of A', 2]);
+  });
+
+  test('a deleted parent is created again under a candidate, together with the version to return to', async () => {
+    const host = await hostWithA();
+    await host.install(C, candidate);
+    removeTestDirectory(host.root);
+    expect(await host.installer.verify()).toBe(`${host.dir} is missing`);
+    await host.installer.activate(versionOf(C, candidate));
+    await host.start();
+    expect(host.loaded).toEqual([A, C, C, A]);
+  });
+
+  test('an edit does not come back with a rollback, and is not linked into the next version', async () => {
+    const host = await hostWithA();
+    for (const path of ['main', 'common']) editQuietly(join(host.dir, path));
+    for (const texts of [B, A]) await host.install(texts);
+    expect(host.loaded).toEqual([A, B, A]);
+  });
+
+  test('an edit of a file that the candidate shares is not part of the return', async () => {
+    const host = await hostWithA();
+    await host.install(C, candidate);
+    editQuietly(join(host.dir, 'common'));
+    await host.installer.activate(versionOf(A));
+    expect(host.loaded).toEqual([A, C, A]);
+  });
+
+  test('the version to return to is repaired without disturbing the candidate', async () => {
+    const host = await hostWithA();
+    await host.install(C, candidate);
+    editQuietly(inReturnVersion(host, 'main'));
+    expect(await host.installer.verify()).toBeNull();
+    expect(host.log.at(-1)).toMatch(/^restored the version to return to: .*main was edited$/);
+    await host.start();
+    expect(host.loaded).toEqual([A, C, A]);
+  });
+
+  test('files that others added stay through a repair and a return', async () => {
+    const host = await hostWithA();
+    mkdirSync(join(host.dir, 'sub/cache'));
+    for (const path of ['pid', 'sub/cache/entry']) writeFileSync(join(host.dir, path), 'added');
+    symlinkSync('pid', join(host.dir, 'alias'));
+    const all = { ...A, pid: 'added', alias: 'added', 'sub/cache/entry': 'added' };
+    expect(await host.installer.verify()).toBeNull();
+    damages['an edit'](host);
+    await host.installer.activate(versionOf(A));
+    expect(host.content()).toEqual(all);
+    await host.install(C, candidate);
+    await host.installer.activate(versionOf(A));
+    expect(host.content()).toEqual(all);
+  });
+
+  test('a restart on edited files offers only the memory, and reloads when the stored values arrive', async () => {
+    const host = await hostWithA();
+    damages['an edit'](host);
+    expect([await host.start(), host.loaded]).toEqual([{ memory: 'of A' }, [A]]);
+    // The application may have read the edit, even if it is gone by now.
+    writeFileSync(join(host.dir, 'main'), 'A');
+    await host.install(A);
+    expect(host.loaded).toEqual([A, A]);
+  });
+
+  test('a restart leaves a candidate for an edited version without a reload, but not for a partial one', async () => {
+    const [edited, partial] = [await hostWithA(), await hostWithA()];
+    for (const host of [edited, partial]) await host.install(C, candidate);
+    editQuietly(join(edited.dir, 'common'));
+    unlinkSync(inReturnVersion(partial, 'main'));
+    for (const host of [edited, partial])
+      expect([(await host.start()).initial, host.loaded]).toEqual([undefined, [A, C]]);
+    expect([edited.content(), partial.content()]).toEqual([{ ...A, common: '####' }, C]);
+  });
+
+  test('an agent whose lock was deleted and taken by another one changes nothing', async () => {
+    const host = await hostWithA();
+    writeFileSync(join(host.statePath, 'LOCK'), JSON.stringify({ pid: process.ppid, boot: '', started: '' }));
+    expect(await host.installer.verify()).toContain('the lock');
+    await expect(host.install(B)).rejects.toThrow('another agent manages');
+    expect(host.content()).toEqual(A);
+  });
+});
+
+test('a volume whose state directory was deleted is reloaded, because a reload may have been pending', async () => {
+  const host = hostOf('volume', { disk });
+  await host.start({ reloader: null });
+  for (const texts of [A, B]) await host.install(texts);
+  damages['a deleted state directory'](host);
+  await host.start({ layout: undefined });
+  await host.install(B);
+  expect(host.loaded).toEqual([B]);
+});
+
+test('a file or directory in the place of a top-level link is moved to the state directory', async () => {
+  const host = hostOf('volume', { disk });
+  mkdirSync(join(host.dir, 'sub'), { recursive: true });
+  for (const path of ['main', 'sub/mine']) writeFileSync(join(host.dir, path), 'mine');
+  await host.start();
+  await host.install(A);
+  const [main = '', sub = ''] = readdirSync(host.statePath).filter((name) => name.startsWith('displaced-'));
+  expect([main, `${sub}/mine`].map((path) => readFileSync(join(host.statePath, path), 'utf8'))).toEqual([
+    'mine',
+    'mine',
+  ]);
+  expect([host.content(), existsSync(join(host.dir, 'sub/mine'))]).toEqual([A, false]);
+});
+
+test('in a large version, an edit is found by the next check, and one that causes no event within a few more', async () => {
+  const host = hostOf('link', { disk });
+  const many = Object.fromEntries(Array.from({ length: 700 }, (_, index) => [`sub/${index}`, 'stored']));
+  await host.start({ reloader: null });
+  await host.install(many);
+  const outside = join(host.root, 'outside');
+  linkSync(join(host.dir, 'sub/698'), outside);
+  expect(await host.installer.verify()).toBeNull();
+  editQuietly(outside);
+  const found = [await host.installer.verify(), await host.installer.verify(), await host.installer.verify()];
+  expect(found).toEqual([null, null, `${host.dir}/sub/698 was edited`]);
+
+  await host.install(many);
+  expect(await host.installer.verify()).toBeNull();
+  // Both watchers receive the event in the same iteration of the event loop.
+  const watcher = watch(join(host.dir, 'sub'));
+  editQuietly(join(host.dir, 'sub/699'));
+  await once(watcher, 'change');
+  watcher.close();
+  expect(await host.installer.verify()).toBe(`${host.dir}/sub/699 was edited`);
+});
