@@ -38,6 +38,8 @@ interface Entry {
   readonly mode: number;
   readonly link?: string;
   readonly text?: string;
+  /** The content of a compressed file. */
+  readonly base64?: string;
 }
 
 /** The output of the commands that list access rules, schemas and history. */
@@ -70,19 +72,25 @@ export async function recordDelivery(fixture: string, bin: string): Promise<void
     await region.stop();
     pack(region, fixture);
     writeJson(fixture, 'recorded.json', { user, listings } satisfies Recorded);
-    const paths = [`files-${region.name}`, `.files-${region.name}.skerry`];
-    writeJson(
-      fixture,
-      'agent.json',
-      paths.flatMap((path) => entriesOf(region.folder, path)),
-    );
+    packAgent(fixture, region.folder, [`files-${region.name}`, `.files-${region.name}.skerry`]);
   });
+}
+
+/** Stores these paths below `root` in the fixture. The first is the agent's `--dir`. */
+export function packAgent(fixture: string, root: string, paths: readonly string[]): void {
+  writeJson(
+    fixture,
+    'agent.json',
+    paths.flatMap((path) => entriesOf(root, path)),
+  );
 }
 
 function entriesOf(root: string, path: string): Entry[] {
   const stats = lstatSync(join(root, path));
   const entry = { path, mode: stats.mode & 0o777 };
   if (stats.isSymbolicLink()) return [{ ...entry, link: readlinkSync(join(root, path)) }];
+  if (stats.isFIFO()) return [];
+  if (path.endsWith('.gz')) return [{ ...entry, base64: readFileSync(join(root, path), 'base64') }];
   if (stats.isFile()) return [{ ...entry, text: readFileSync(join(root, path), 'utf8') }];
   const names = readdirSync(join(root, path)).filter((name) => !name.startsWith('LOCK'));
   return [entry, ...names.flatMap((name) => entriesOf(root, join(path, name)))];
@@ -91,10 +99,11 @@ function entriesOf(root: string, path: string): Entry[] {
 /** Recreates the agent's files below `root`, and returns the name of its `--dir`. */
 export function unpackAgent(fixture: string, root: string): string {
   const entries = readJson<Entry[]>(fixture, 'agent.json');
-  for (const { path, mode, link, text } of entries) {
+  for (const { path, mode, link, text, base64 } of entries) {
     const target = join(root, path);
     if (link !== undefined) symlinkSync(link, target);
     else if (text !== undefined) writeFileSync(target, text);
+    else if (base64 !== undefined) writeFileSync(target, base64, 'base64');
     else mkdirSync(target);
     if (link === undefined) chmodSync(target, mode);
   }

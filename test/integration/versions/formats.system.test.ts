@@ -5,6 +5,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import type { Release } from '../../faults/lib/builds.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { Region } from '../../faults/lib/region.ts';
+import { recordAgentDirectories } from './agent-directories.ts';
 import { readJson, settings, unpack } from './folders.ts';
 import { recordRelease } from './releases.ts';
 import { recordLinkedRegions } from './linked-regions.ts';
@@ -20,13 +21,17 @@ afterEach(async () => {
 /*
  * To add the fixtures of a release, list it in `test/faults/lib/builds.ts`, run this file with `SKERRY_RECORD_FIXTURE=VERSION`, and add
  * them to `folders.test.ts`, `linked-regions.system.test.ts` and `delivery.system.test.ts`. For a new format between releases, give a name such as `format-9-NAME`
- * instead, which records three regions of this version. Never record an existing fixture again to make a test pass.
+ * instead, which records three regions of this version. `agent-VERSION` records the directories of this version's agent, for
+ * `agent.system.test.ts`. Never record an existing fixture again to make a test pass.
  */
 const wanted = process.env['SKERRY_RECORD_FIXTURE'] ?? '';
 // The fixtures are committed, so this runs once for each of them.
 test.runIf(wanted !== '')(
   'records a fixture (skipped without SKERRY_RECORD_FIXTURE)',
-  () => (wanted.startsWith('format-') ? recordLinkedRegions(wanted, null) : recordRelease(wanted as Release)),
+  () => {
+    if (wanted.startsWith('agent-')) return recordAgentDirectories(wanted);
+    return wanted.startsWith('format-') ? recordLinkedRegions(wanted, null) : recordRelease(wanted as Release);
+  },
   600_000,
 );
 

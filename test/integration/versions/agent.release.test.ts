@@ -1,0 +1,48 @@
+import { readFileSync, readlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { outputOf, Program } from '../../compat/lib/programs.ts';
+import { binOf, whyNoBuilds } from '../../faults/lib/builds.ts';
+import { skerryBin } from '../../faults/lib/region-node.ts';
+import { freePorts } from '../../lib/ports.ts';
+import { startRegion } from './regions.ts';
+
+// Skipped where the release cannot be built, as in a shallow clone.
+test.skipIf(whyNoBuilds('0.4') !== null)(
+  'agents of 0.4 and of this version take turns on one directory without a switch or a reload (skipped without the git history)',
+  async () => {
+    const earlier = await binOf('0.4');
+    const region = await startRegion({ nodes: 1, settings: { partitions: 1 } });
+    const db = await region.client();
+    const online = ['--endpoint', region.nodes[0]?.clientUrl ?? ''];
+    const offline = ['--endpoint', `ws://127.0.0.1:${(await freePorts(1))[0]}`, '--timeout', '100'];
+    const run = (bin: string, flags: readonly string[]): Promise<string> => {
+      const command = [
+        'agent',
+        '--prefix',
+        'shop/',
+        '--dir',
+        'files',
+        '--once',
+        '--reload',
+        'cat files/main >> loaded',
+      ];
+      return outputOf(new Program([process.execPath, bin, ...command, ...flags], { cwd: region.folder }));
+    };
+    await db.set('shop/sub/common', 'same');
+    const turns = [
+      ['A', earlier, skerryBin],
+      ['B', skerryBin, earlier],
+      ['C', skerryBin, earlier],
+      ['D', earlier, skerryBin],
+    ] as const;
+    for (const [value, writer, successor] of turns) {
+      await db.set('shop/main', value);
+      await run(writer, online);
+      const target = readlinkSync(join(region.folder, 'files'));
+      for (const flags of [offline, online]) await run(successor, flags);
+      expect(readlinkSync(join(region.folder, 'files'))).toBe(target);
+    }
+    expect(readFileSync(join(region.folder, 'loaded'), 'utf8')).toBe('ABCD');
+  },
+);

@@ -1,0 +1,39 @@
+import { readFileSync, readlinkSync, symlinkSync, unlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { outputOf, Program } from '../../compat/lib/programs.ts';
+import { skerryBin } from '../../faults/lib/region-node.ts';
+import { freePorts } from '../../lib/ports.ts';
+import { temporaryDirectory } from '../deploy/program.ts';
+import { layouts } from './agent-directories.ts';
+import { unpackAgent } from './delivery.ts';
+
+/** Runs an agent once while Skerry is unreachable, and resolves to its log. */
+async function runOffline(root: string, dir: string): Promise<string> {
+  const env = { SKERRY_ENDPOINTS: `ws://127.0.0.1:${(await freePorts(1))[0]}` };
+  const line = `agent --prefix shop/ --dir ${dir} --once --timeout 100 --reload true`;
+  return outputOf(new Program([process.execPath, skerryBin, ...line.split(' ')], { cwd: root, env }));
+}
+
+test('the directory of an agent of version 0.4 is taken over without a switch or a reload', async () => {
+  const root = temporaryDirectory();
+  const dir = unpackAgent('release-0.4-delivery', root);
+  // That agent was killed on a candidate. This link is the one that it had before.
+  const { version } = JSON.parse(readFileSync(join(root, `.${dir}.skerry/stored.json`), 'utf8')) as { version: string };
+  const target = `.${dir}.skerry/versions/${version}`;
+  unlinkSync(join(root, dir));
+  symlinkSync(target, join(root, dir));
+  const log = await runOffline(root, dir);
+  expect(log).toContain('keeping the version on disk');
+  expect(log).not.toMatch(/switched|reloaded/);
+  expect(readlinkSync(join(root, dir))).toBe(target);
+});
+
+test.each(layouts)('an agent leaves the candidate in a directory of version 0.5 with the layout %s', async (layout) => {
+  const root = temporaryDirectory();
+  const dir = unpackAgent(`agent-0.5-${layout}`, root);
+  const file = (): string => readFileSync(join(root, dir, 'app.json'), 'utf8');
+  expect(file()).toBe('{"release":2}');
+  expect(await runOffline(root, dir)).toContain('reloaded');
+  expect(file()).toBe('{"release":1}');
+});
