@@ -48,6 +48,16 @@ export const instanceBugs: readonly PlantedBug[] = [
     find: '(hasValues || !holdsValues)',
     replace: '(hasValues || holdsValues)',
   }),
+  bug('instance-gives-up-early', 'A node reports writes as lost that another region can still supply.', {
+    file: 'packages/replica/src/reads/whole-progress.ts',
+    find: 'if (missing.length === 0) return false;',
+    replace: 'if (missing.length >= 0) return false;',
+  }),
+  bug('instance-waits-for-all-partitions', 'An instance takes no changes while any partition has no quorum.', {
+    file: 'packages/config/src/follow-prefix.ts',
+    find: 'if (isDoubted) return;',
+    replace: 'if (isDoubted || isBehind) return;',
+  }),
   bug('instance-keeps-lost-values', 'An instance never gives up the values of an evicted or rebuilt region.', {
     file: storedVersions,
     find: "if (batch.coverage === 'lost')",

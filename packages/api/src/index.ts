@@ -10,6 +10,7 @@ export {
 } from './errors.ts';
 export type * from './operations.ts';
 export type * from './answers.ts';
+export type * from './sessions.ts';
 export * from './system-keys.ts';
 export * from './whole-watch.ts';
 export type * from './front-end.ts';

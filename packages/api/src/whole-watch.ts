@@ -1,4 +1,4 @@
-import type { After } from './operations.ts';
+import type { After } from './sessions.ts';
 
 /*
  * A whole watch shows each transaction entirely or not at all (I24). Partitions apply their parts of a transaction at different

@@ -2,6 +2,7 @@ import { compareText } from '@skerry/base';
 import { reportLeaseMs, type RolloutStart } from '@skerry/protocol';
 import type { Layered } from './stored-versions.ts';
 import type { LayerState } from './store-state.ts';
+import type { Overrides } from './version.ts';
 
 /*
  * Decides which values of a candidate an instance runs in place of the stored ones (I22, I23). This is a state machine without I/O.
@@ -39,14 +40,6 @@ export interface Trial {
   readonly landed: Set<string>;
   /** When the rollout was seen to end. Null while it is open. */
   endedMs: number | null;
-}
-
-/** Values that replace stored ones, by whole key. Null removes the key. */
-export interface Overrides {
-  readonly rollout: string;
-  readonly values: ReadonlyMap<string, Uint8Array | null>;
-  /** Some of the values are promoted, and have not arrived as stored ones yet. */
-  readonly hasPromoted: boolean;
 }
 
 /** How long a candidate outlasts a rollout that ended without an abort or a promotion, either of which may still be on its way. */

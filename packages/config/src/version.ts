@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import type { Overrides } from './candidates.ts';
 import type { Raw } from './entries.ts';
 
 /** Everything that an instance runs at one time. */
@@ -12,6 +11,14 @@ export interface Version {
   readonly rollout: string | null;
   /** The text to save with stored values (see `memory.ts`). It is empty for a candidate. */
   readonly memory: () => string;
+}
+
+/** Values that replace stored ones, by whole key. Null removes the key. */
+export interface Overrides {
+  readonly rollout: string;
+  readonly values: ReadonlyMap<string, Uint8Array | null>;
+  /** Some of the values are promoted, and have not arrived as stored ones yet. */
+  readonly hasPromoted: boolean;
 }
 
 /** The keys and prefixes of a binding with their values, in order. */

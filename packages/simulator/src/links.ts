@@ -141,6 +141,15 @@ export class Links {
     if (afterMs > 0) sometimes.saw('link replayed');
   }
 
+  /** Keeps the frames that a region has sent so far out of later replays. */
+  forgetFrames(from: RegionId): void {
+    for (const [sender, to] of this.pairs) {
+      if (sender !== from) continue;
+      const { first, last } = this.#direction(from, to);
+      first.length = last.length = 0;
+    }
+  }
+
   healAll(): void {
     this.faults.loss = false;
     this.faults.duplicates = false;

@@ -43,6 +43,26 @@ it('a cluster outlives its retention periods, and its leases still expire', asyn
     expect(sometimes[event], event).toBeGreaterThan(0);
 });
 
+it.each([
+  [
+    29,
+    [
+      'instance crashed on a candidate with a hotfix',
+      'delivery checked beside a partition without a quorum',
+      'cluster restored in place',
+    ],
+  ],
+  [10, ['cluster restored from a backup', 'client left its home', 'instance reported a lagging node']],
+])('instances run whole versions in: npm run sim -- --seed %i --instances', async (seed, events) => {
+  const { sometimes } = await expectNoViolation(seed, '--instances');
+  const common = [
+    'transaction across partitions',
+    'instance restarted without its home region',
+    'instance took the state after a loss',
+  ];
+  for (const event of [...common, ...events]) expect(sometimes[event], event).toBeGreaterThan(0);
+});
+
 describe('running a seed twice gives the same trace', () => {
   it.each([
     { seed: 1, regions: 1 },

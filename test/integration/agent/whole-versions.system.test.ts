@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig, type Config, type ConfigOptions } from '@skerry/config';
@@ -146,7 +146,7 @@ test(
     await Promise.all([agent.prints('healthy'), restarted.agent(endpoint, '--once').ended]);
 
     await region.kill('a');
-    rmSync(region.node('a').dataFolder, { recursive: true });
+    renameSync(region.node('a').dataFolder, `${region.node('a').dataFolder}.lost`);
     await region.startNode('a', { bootstrap: ['a'] });
     await agent.prints('knows nothing of the data');
     const once = await restarted.agent(endpoint, '--once', '--timeout', '4s').ended;

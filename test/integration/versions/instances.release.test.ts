@@ -26,6 +26,7 @@ async function previousBindConfig(): Promise<typeof bindConfig> {
   return ((await import(library.href)) as { bindConfig: typeof bindConfig }).bindConfig;
 }
 
+// Skipped where the previous release cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds(previousRelease) !== null)(
   'instances (skipped without the git history)',
   { timeout: 600_000 },

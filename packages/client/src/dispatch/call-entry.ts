@@ -52,7 +52,7 @@ export interface Stream {
   readonly staysHome: boolean;
   /** Changes each request before it is sent. */
   readonly adjust?: ((request: StreamRequest) => StreamRequest) | undefined;
-  /** `from` is null if the client made up the answer. */
+  /** `from` is null if the client made up the response. */
   readonly onAnswer: (answer: Answer, from: NodeSeen | null) => void;
   readonly onClosed: (error: SkerryError) => void;
 }

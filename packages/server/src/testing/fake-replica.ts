@@ -200,6 +200,10 @@ export class FakeReplica implements ReplicaLike {
 
   readonly clusterVersion: number = currentRelease;
 
+  mayReachVersion(): boolean {
+    return true;
+  }
+
   upgradeStatus(): UpgradeStatus {
     return { release: '0.5', clusterVersion: '0.5', state: 'finalized', obstacles: [], regions: [] };
   }

@@ -99,7 +99,8 @@ export class Disaster {
   async #restart(backups: ReadonlyMap<World, Disks | null>): Promise<void> {
     for (const [world, backup] of backups) loseDisks(world, backup);
     await this.#stage.closeClients();
-    // Frames of the old nodes must not reach the new ones.
+    // Frames of the old nodes must not reach the new ones, or they would bring back writes that the ledger counts as lost.
+    for (const { region } of backups.keys()) this.#stage.system.links?.forgetFrames(region);
     await this.#stage.sleep(randomInt(this.#random, 1_000, 1_500));
     for (const world of backups.keys()) for (const machine of world.machines.values()) world.start(machine);
     if (!this.#stage.plan.hasRestarts) return;
