@@ -283,6 +283,7 @@ describe.skipIf(chromiumPath === null)(
     );
 
     test('scaling: says how a cluster is started whose partitions move', async () => {
+      await view('Try it');
       await page.getByRole('link', { name: 'Scaling' }).click();
       await page.getByText('skerry/scaling').waitFor();
       await page.getByRole('combobox', { name: 'Region' }).selectOption('region-2');
