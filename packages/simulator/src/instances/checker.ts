@@ -66,7 +66,8 @@ export class VersionChecker {
     if (loss === null || !('kind' in held)) return this.#advance(held);
     const taken = this.#explain(run, surviving, this.#survivingFloors());
     if ('kind' in taken) return taken.kind === 'leftover' && held.kind === 'torn' && !loss.isTotal ? held : taken;
-    const asIfNothingLost = this.#explain(run, surviving, this.#floors);
+    // If every lost write was overwritten, or deleted a key that is missing anyway, the instance has given nothing up.
+    const asIfNothingLost = this.#explain(run, () => true, this.#floors);
     this.hasGivenUp = true;
     this.#floors = taken;
     if (this.#hasReportedReset || !('kind' in asIfNothingLost)) return null;

@@ -134,7 +134,8 @@ export class InstancesRun {
   /** In a cluster that stays empty, an instance keeps its values and must say that they are not the stored ones. */
   async #requireReports(sinceMs: number): Promise<void> {
     const isSilent = ({ values, behindMs }: Instance): boolean => (values?.size ?? 0) > 0 && behindMs < sinceMs;
-    await this.#stage.sleep(1_000);
+    // An instance takes the state of a replaced cluster only after some quiet seconds.
+    await this.#stage.sleep(6_000);
     await this.#stage.until(() => !this.#instances.some(isSilent), convergeMsMax);
     for (const { shape } of this.#instances.filter(isSilent))
       this.#stage.violate(
