@@ -48,6 +48,11 @@ export const instanceBugs: readonly PlantedBug[] = [
     find: '(hasValues || !holdsValues)',
     replace: '(hasValues || holdsValues)',
   }),
+  bug('instance-resets-silently', 'An instance gives up lost values without saying so.', {
+    file: storedVersions,
+    find: '    if (keys.length > 0)\n',
+    replace: '    if (keys.length < 0)\n',
+  }),
   bug('instance-gives-up-early', 'A node reports writes as lost that another region can still supply.', {
     file: 'packages/replica/src/reads/whole-progress.ts',
     find: 'if (missing.length === 0) return false;',

@@ -70,7 +70,7 @@ export class VersionChecker {
     const asIfNothingLost = this.#explain(run, () => true, this.#floors);
     this.hasGivenUp = true;
     this.#floors = taken;
-    if (this.#hasReportedReset || !('kind' in asIfNothingLost)) return null;
+    if (this.#hasReportedReset || !('kind' in asIfNothingLost) || asIfNothingLost.kind !== 'went back') return null;
     return { kind: 'silent reset', message: `it has not reported a reset, but ${asIfNothingLost.message}` };
   }
 
