@@ -95,20 +95,24 @@ describe('a storage', () => {
     return folder;
   }
 
-  it('compresses at the checkpoint, and shows plain values to get, scan and view after a start', async () => {
-    const folder = await folderWithRecords();
-    const file = readFileSync(join(folder, dataFileName));
-    for (const { value } of records) expect(file.includes(Buffer.from(value))).toBe(false);
-    const storage = await openStorage({ folder, events: new RecordedEvents(), verify: { budgetMs: 60_000 } });
-    const view = storage.view();
-    for (const reader of [storage, view]) {
-      expect([...reader.scan(range)]).toEqual(records);
-      for (const record of records) expect(reader.get(record.key)).toEqual(record.value);
-    }
-    expect(storage.scrub({ budgetMs: 60_000 }).wrapped).toBe(true);
-    view.close();
-    await storage.close();
-  });
+  it(
+    'compresses at the checkpoint, and shows plain values to get, scan and view after a start',
+    { tags: 'slow' },
+    async () => {
+      const folder = await folderWithRecords();
+      const file = readFileSync(join(folder, dataFileName));
+      for (const { value } of records) expect(file.includes(Buffer.from(value))).toBe(false);
+      const storage = await openStorage({ folder, events: new RecordedEvents(), verify: { budgetMs: 60_000 } });
+      const view = storage.view();
+      for (const reader of [storage, view]) {
+        expect([...reader.scan(range)]).toEqual(records);
+        for (const record of records) expect(reader.get(record.key)).toEqual(record.value);
+      }
+      expect(storage.scrub({ budgetMs: 60_000 }).wrapped).toBe(true);
+      view.close();
+      await storage.close();
+    },
+  );
 
   it.each(records)('names $key if a bit of it has flipped: at the start, in a read, in the scrub', async (record) => {
     const folder = await folderWithRecords();

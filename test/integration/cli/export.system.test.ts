@@ -57,7 +57,7 @@ test('an export in lines brings back every key of each type after all was delete
 test.each([
   ['set', 'k', '-'],
   ['import', '-'],
-])('Ctrl-C ends kv %s while it waits for more of its standard input', async (...words) => {
+])('Ctrl-C ends kv %s while it waits for more of its standard input', { tags: 'slow' }, async (...words) => {
   const child = spawn(process.execPath, [entry, 'kv', ...words], {
     env: { ...process.env, SKERRY_DATA: dev.folder },
     stdio: ['pipe', 'ignore', 'ignore'],

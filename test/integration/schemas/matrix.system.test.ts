@@ -13,7 +13,7 @@ async function start(options: SkerryOptions): Promise<Skerry> {
 
 test(
   'I21: no API stores a violating value, with a quorum, without one, or after a restart without one',
-  { timeout: 120_000 },
+  { tags: 'slow', timeout: 120_000 },
   async () => {
     const servers = await start({ sizes: [2] });
     await runMatrix(servers, { ways });

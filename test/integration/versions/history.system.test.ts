@@ -16,34 +16,38 @@ async function valuesOf(db: Client, key: string): Promise<(string | null)[]> {
 }
 
 describe('history', { timeout: 120_000 }, () => {
-  test.each(['0.1', '0.2'])('can be enabled under load on the data of version %s', async (release) => {
-    const fixture = `release-${release}`;
-    const region = await startRegion({ folder: unpack(fixture), settings });
-    const db = await region.client();
-    expect((await db.historyStatus()).enabled).toBe(false);
-    const written: string[] = [];
-    let left = Number.POSITIVE_INFINITY;
-    const write = async (): Promise<void> => {
-      const value = `${written.length}`;
-      await db.set('load', value);
-      written.unshift(value);
-    };
-    await write();
-    const load = (async () => {
-      while (left-- > 0) await write();
-    })();
-    expect((await db.setHistory(true)).enabled).toBe(true);
-    left = 20;
-    await load;
-    const listed = await valuesOf(db, 'load');
-    expect(listed.length).toBeGreaterThan(20);
-    expect(listed).toEqual(written.slice(0, listed.length));
+  test.each(['0.1', '0.2'])(
+    'can be enabled under load on the data of version %s',
+    { tags: 'slow' },
+    async (release) => {
+      const fixture = `release-${release}`;
+      const region = await startRegion({ folder: unpack(fixture), settings });
+      const db = await region.client();
+      expect((await db.historyStatus()).enabled).toBe(false);
+      const written: string[] = [];
+      let left = Number.POSITIVE_INFINITY;
+      const write = async (): Promise<void> => {
+        const value = `${written.length}`;
+        await db.set('load', value);
+        written.unshift(value);
+      };
+      await write();
+      const load = (async () => {
+        while (left-- > 0) await write();
+      })();
+      expect((await db.setHistory(true)).enabled).toBe(true);
+      left = 20;
+      await load;
+      const listed = await valuesOf(db, 'load');
+      expect(listed.length).toBeGreaterThan(20);
+      expect(listed).toEqual(written.slice(0, listed.length));
 
-    await db.set('kept/register-4', 'mistake');
-    expect((await db.rollback('kept/register-4')).changes).toMatchObject([{ to: 'swapped' }]);
-    expect(await missing(region, readJson<Kept>(fixture, 'kept.json'))).toEqual([]);
-    region.requireNoCrash();
-  });
+      await db.set('kept/register-4', 'mistake');
+      expect((await db.rollback('kept/register-4')).changes).toMatchObject([{ to: 'swapped' }]);
+      expect(await missing(region, readJson<Kept>(fixture, 'kept.json'))).toEqual([]);
+      region.requireNoCrash();
+    },
+  );
 
   const recorded = { nodes: 1, settings: { partitions: 1, journalFileBytes: 65_536 } };
   const counted = Array.from({ length: 200 }, (_, i) => `${i}`);

@@ -70,6 +70,7 @@ test('a backup restores its values, then its apply records and schemas, and is s
 
 test.each(['--mode merge', '--mode rewind --yes', '--as new'])(
   'with %s, values that violate a present schema change nothing until they skip it',
+  { tags: 'slow' },
   async (mode) => {
     const { db, run, restore } = await start();
     await run('upgrade finalize');

@@ -25,15 +25,19 @@ async function expectToBeNoFounder(made: TestRegion, name: string): Promise<void
 }
 
 describe('a node with an empty folder that is no member of a region that exists', { timeout: 40_000 }, () => {
-  test('founds nothing with it, though its settings say so: as where a StatefulSet grows', async () => {
-    const made = await TestRegion.start(names);
-    region = made;
-    await made.untilLeader();
-    await made.set('a', 'k', 'v');
-    await made.add('d');
-    await made.startNode('d', { bootstrap: [...names, 'd'] });
-    await expectToBeNoFounder(made, 'd');
-  });
+  test(
+    'founds nothing with it, though its settings say so: as where a StatefulSet grows',
+    { tags: 'slow' },
+    async () => {
+      const made = await TestRegion.start(names);
+      region = made;
+      await made.untilLeader();
+      await made.set('a', 'k', 'v');
+      await made.add('d');
+      await made.startNode('d', { bootstrap: [...names, 'd'] });
+      await expectToBeNoFounder(made, 'd');
+    },
+  );
 
   test('founds nothing with it where it was removed before', async () => {
     const made = await TestRegion.start(names);
@@ -47,7 +51,7 @@ describe('a node with an empty folder that is no member of a region that exists'
     await expectToBeNoFounder(made, 'c');
   });
 
-  test('elects nobody with another one of them, beside the only survivor of the region', async () => {
+  test('elects nobody with another one of them, beside the only survivor of the region', { tags: 'slow' }, async () => {
     const made = await TestRegion.start(names);
     region = made;
     await made.untilLeader();
