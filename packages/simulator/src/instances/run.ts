@@ -165,7 +165,8 @@ export class InstancesRun {
     trace.line(`fault partition ${silenced} of ${world.region} has no quorum`);
     world.network.silencedPartition = silenced;
     const local = this.#instances.filter(({ region, shape }) => region === world.region && shape.home === world);
-    await stage.sleep(randomInt(random, 0, 1_000));
+    // After two seconds, the nodes mark their watches `behind`.
+    await stage.sleep(randomInt(random, 0, 5_000));
     await stage.store(world, changesOf('free', working.slice(-2)));
     const lacksIt = ({ values }: Instance): boolean => ![...(values?.values() ?? [])].includes('free');
     await stage.until(() => !local.some(lacksIt), deliveryMsMax);
