@@ -36,7 +36,9 @@ export class WholeWatcher implements WholeWatch {
   #source: WatchSource | null = null;
   #gate = new TransactionGate([]);
   #state: PendingState | null = null;
-  /** The partitions of the last state that may still receive positions of the token. Null if the node does not report that. */
+  /** The partitions of the last state. Null if the node is too old to report them. */
+  #partitions: readonly number[] | null = null;
+  /** The partitions that have not been reported `final` in response to the current request. */
   #unfinished: Set<number> | null = null;
   #cursor = '';
   #coverage: Coverage = 'complete';
@@ -108,6 +110,7 @@ export class WholeWatcher implements WholeWatch {
   #adjust(request: StreamRequest): StreamRequest {
     const { operation, after, node, features } = request;
     if (operation.kind !== 'watch') return request;
+    this.#unfinished = this.#partitions && new Set(this.#partitions);
     this.#absorb(this.#node);
     const awaited = new SessionToken();
     awaited.merge(this.#token);
@@ -157,7 +160,9 @@ export class WholeWatcher implements WholeWatch {
     if (this.#coverage !== 'complete' && this.#coverage !== 'replaced') return behind !== true;
     // The held parts of transactions can be completed only by a node that marks them.
     if (!knowsWhole && this.#gate.wantsSync) return true;
-    return behind === true && whole !== undefined && whole.final.length > 0;
+    // All partitions have a leader and will get no more of the token, so the node is behind for good.
+    const final = whole?.final ?? [];
+    return behind === true && final.length > 0 && [...(this.#unfinished ?? [])].every((one) => final.includes(one));
   }
 
   #completeState({ behind, whole, node }: RawBatch): void {
@@ -165,7 +170,8 @@ export class WholeWatcher implements WholeWatch {
     (this.#state as PendingState).isComplete = true;
     this.#isWhole = whole !== undefined;
     this.#gate = new TransactionGate(whole?.parts ?? []);
-    this.#unfinished = whole === undefined ? null : new Set(whole.parts.map(({ partition }) => partition));
+    this.#partitions = whole?.parts.map(({ partition }) => partition) ?? null;
+    this.#unfinished = this.#partitions && new Set(this.#partitions);
     if (this.#isForeign) this.#coverage = behind === true ? 'unrelated' : 'replaced';
     else this.#coverage = behind === true ? 'partial' : 'complete';
     if (this.#coverage === 'complete') this.#joinsSession = false;
