@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
-import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 /**
  * The operations that change the agent's files. Tests replace them to inject failures and crashes.
@@ -37,15 +37,24 @@ export const systemDisk: Disk = {
   setMtime: (path, seconds) => fs.lutimesSync(path, seconds, seconds),
   unlink: fs.unlinkSync,
   rmdir: fs.rmdirSync,
-  sync: async (path) => {
-    const handle = await open(path, 'r');
-    try {
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
-  },
+  sync,
 };
+
+const fsync = promisify(fs.fsync);
+const nudgeIntervalMs = 1_000;
+
+async function sync(path: string): Promise<void> {
+  const descriptor = fs.openSync(path, 'r');
+  // Among thousands of calls, a condition variable of glibc can lose a wake-up, and the call then waits in the queue of an idle
+  // thread pool. The next call wakes the pool, but an agent that waits here would never make one.
+  const nudge = setInterval(() => fs.access('/', () => {}), nudgeIntervalMs);
+  try {
+    await fsync(descriptor);
+  } finally {
+    clearInterval(nudge);
+    fs.closeSync(descriptor);
+  }
+}
 
 const itemsPerTurn = 256;
 const noThrow = { throwIfNoEntry: false } as const;
