@@ -45,8 +45,9 @@ export class StateDirectory {
       mkdirSync(dirname(this.#layout.path), { recursive: true });
       if (parent === this.#layout.path) permissions.ensureDirectory(parent);
     }
-    // The modes of a directory that another agent uses must stay as they are.
-    if (lstatOrNull(this.path)?.isDirectory() !== true) permissions.ensureDirectory(this.path);
+    // The modes of a directory that another agent uses must stay as they are, so only an unusable one is corrected before the lock.
+    const stats = lstatOrNull(this.path);
+    if (stats?.isDirectory() !== true || (stats.mode & 0o700) !== 0o700) permissions.ensureDirectory(this.path);
     this.ensureLock();
     if (parent === this.#layout.path) permissions.widenParentOf(this.path);
     for (const path of [this.path, join(this.path, 'versions')]) permissions.ensureDirectory(path);
