@@ -204,7 +204,9 @@ export class WholeWatcher implements WholeWatch {
         : released.filter(({ key }) => this.#targets.some((target) => key.startsWith(target)));
     if (state !== null) for (const event of events) state.events.push(event);
     if (this.#latest === null || state?.isComplete === false) return null;
-    const isWaiting = state !== null && !gate.isStateWhole && !(state.isLate && gate.seemsStateWhole);
+    // A node that is not behind has a leader for each partition, so its confirmation is only slow.
+    const isUnconfirmable = state?.isLate === true && this.#latest.behind === true;
+    const isWaiting = state !== null && !gate.isStateWhole && !(isUnconfirmable && gate.seemsStateWhole);
     if (!gate.isEmpty || isWaiting) this.#cancelTimer ??= this.#parts.host.setTimer(patienceMs, () => this.#onTimer());
     if (isWaiting) return null;
     if (state !== null) [events, this.#state] = [state.events, null];
