@@ -34,6 +34,8 @@ export interface AgentOptions
 
 /** These problems are events, so a repetition is a new one. The other kinds repeat with each retry. */
 const eventKinds: ReadonlySet<InstanceProblem['kind']> = new Set(['candidate', 'repair', 'reset', 'empty']);
+const withoutInit =
+  'warning: as process 1, the agent cannot reap the children of commands that time out; start it with an init, as in: tini -s -- skerry agent';
 const pollMs = 50;
 /** A node's restart or an election interrupts the contact for less than this. */
 const silenceMsMax = 3_000;
@@ -84,6 +86,7 @@ class Agent {
     try {
       const { path, layout } = this.#directory;
       log('started', `keeping ${prefix} in ${path}`, { prefix, dir: path, layout: layout.name });
+      if (process.pid === 1 && onceTimeoutMs === null) log('problem', withoutInit, { kind: 'init' });
       const options = this.#followOptions(await this.#installer.start());
       this.#follower = followPrefix(() => this.#connect(), options);
       if (onceTimeoutMs !== null) await this.#syncOnce(this.#follower, onceTimeoutMs);
