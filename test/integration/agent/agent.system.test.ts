@@ -301,17 +301,25 @@ test('an agent repairs an edit and a deleted directory, reports both, and follow
   expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).toContain('skerry_agent_repairs_total 2');
 });
 
-test('an agent that restarts on an edit is not healthy until Skerry has supplied the stored files', async () => {
+test('an agent that restarts on an edit restores the stored files and reloads, without Skerry', async () => {
   const host = new Host('edited/');
   await db.set('edited/main', 'A');
   expect((await host.agent(['--once', ...reload]).ended).code).toBe(0);
   host.write('files/main', 'edited');
   const offline = host.agent(reload, { SKERRY_ENDPOINTS: deadEndpoint });
-  await offline.prints('no contact with Skerry');
-  await offline.kill();
-  expect(offline.stdout).not.toContain('healthy');
-  await host.agent(reload).prints(': healthy');
-  expect(host.read('loaded')).toBe('AA');
+  await offline.prints(': healthy');
+  expect([host.read('files/main'), host.read('loaded')]).toEqual(['A', 'AA']);
+});
+
+test('--once fails on an empty prefix, also after an agent has waited there for the first keys', async () => {
+  const host = new Host('mistyped/');
+  const waiting = host.agent([]);
+  await waiting.prints(': healthy');
+  await waiting.kill();
+  expect(await host.agent(['--once']).ended).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('no keys under'),
+  });
 });
 
 test('--layers merges directories, and the home region of the first connection is saved', async () => {

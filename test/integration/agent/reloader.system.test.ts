@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Reloader } from '../../../packages/cli/src/agent/reloader.ts';
@@ -99,6 +99,16 @@ test('an earlier reload that passes the time limit is killed with its group', as
   expect(await host.reloader('true', 200).awaitEarlier()).toBe(true);
   expect(host.logged.at(-1)).toMatch(/^killing the reload/);
   await expect.poll(() => isRunning(child)).toBe(false);
+});
+
+test('an earlier reload is killed when its record is deleted, because no agent could wait for it', async () => {
+  const host = new Host();
+  await host.reloadElsewhere('kill -KILL $PPID; sleep 60 & echo $! > pid; wait').ended;
+  const child = await host.pid();
+  renameSync(host.state, `${host.state}.gone`);
+  mkdirSync(host.state);
+  await host.reloader('true').prepare();
+  await expect.poll(() => isRunning(child), { timeout: 10_000 }).toBe(false);
 });
 
 test('a command does not run if the agent dies before the guard knows of it', async () => {

@@ -11,8 +11,12 @@ export function utilityPath(): string {
 }
 
 /** Starts a script in its own session, where signals to the agent's group or to a command's group do not reach it. */
-export function startCompanion(script: string, stdio: readonly (IOType | number)[]): ChildProcess {
-  const env = { PATH: utilityPath() };
+export function startCompanion(
+  script: string,
+  stdio: readonly (IOType | number)[],
+  variables: Readonly<Record<string, string>> = {},
+): ChildProcess {
+  const env = { ...variables, PATH: utilityPath() };
   const child = spawn('/bin/sh', ['-c', script], { env, cwd: '/', detached: true, stdio: [...stdio] });
   // Callers recognize a companion that could not start by its missing `pid`.
   child.on('error', () => {});

@@ -14,6 +14,7 @@ export interface Disk {
   create(path: string, content: Uint8Array | string, mode: number): void;
   /** Overwrites the start of an existing file. */
   overwrite(path: string, content: string): void;
+  append(path: string, content: Uint8Array): void;
   link(existing: string, path: string): void;
   symlink(target: string, path: string): void;
   rename(from: string, to: string): void;
@@ -29,6 +30,7 @@ export const systemDisk: Disk = {
   mkdir: (path, mode) => fs.mkdirSync(path, mode),
   create: (path, content, mode) => fs.writeFileSync(path, content, { flag: 'wx', mode }),
   overwrite: (path, content) => fs.writeFileSync(path, content, { flag: 'r+' }),
+  append: (path, content) => fs.appendFileSync(path, content),
   link: fs.linkSync,
   symlink: fs.symlinkSync,
   rename: fs.renameSync,

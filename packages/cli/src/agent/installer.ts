@@ -22,7 +22,7 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly onRepair: (message: string) => void;
 }
 
-/** What an earlier process left. `initial` is absent if its files are damaged. */
+/** What an earlier process left. `initial` is absent if its files are damaged beyond repair. */
 export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'memory'>;
 
 /** The steps that `followPrefix` runs, one at a time, to put a version into use. A step fails by throwing the reason. */
@@ -37,6 +37,7 @@ export class Installer {
   /** The files whose absolute paths the last check warned of. */
   #naming = new Set<string>();
   #returnProblem: string | null = null;
+  #hasReloadFailed = false;
 
   constructor(directory: VersionedDirectory, options: InstallerOptions) {
     this.#directory = directory;
@@ -51,6 +52,8 @@ export class Installer {
     // The mark of a pending reload may have been deleted together with the record.
     const isStateLost = directory.current !== null && directory.record === null;
     if ((await reloader?.awaitEarlier()) === true || isStateLost) await this.#requireReload();
+    if (isStateLost)
+      log('problem', 'cannot start from the version on disk: its record is missing or damaged', { kind: 'initial' });
     const foreign = this.#foreignSource();
     const memory = (foreign === null && directory.record?.memory) || undefined;
     let problem = `it holds ${foreign}`;
@@ -59,6 +62,11 @@ export class Installer {
     } catch (error) {
       problem = (error as Error).message;
       await this.#requireReload();
+      const initial = directory.readSpare();
+      if (initial !== null) {
+        this.#options.onRepair(`restoring the version on disk: ${problem}`);
+        return { initial, memory };
+      }
     }
     log('problem', `cannot start from the version on disk: ${problem}`, { kind: 'initial' });
     // Nothing is activated until Skerry responds, and the link must not stay on a candidate that long.
@@ -87,6 +95,10 @@ export class Installer {
     const { digest, rollout } = version;
     const before = directory.current;
     const isFirst = before === null && directory.record === null;
+    // The follower verifies only an active version, and none is active while its reload is being retried.
+    const damage = this.#hasReloadFailed ? await directory.damage() : null;
+    if (damage !== null) this.#options.onRepair(damage);
+    this.#hasReloadFailed = false;
     try {
       await this.#install(version);
     } catch (error) {
@@ -125,7 +137,9 @@ export class Installer {
     const { state, path } = this.#directory;
     const { reloader, log } = this.#options;
     if (reloader === null || !state.isReloadPending) return;
+    this.#hasReloadFailed = true;
     await reloader.run(path);
+    this.#hasReloadFailed = false;
     state.markReloaded();
     log('reloaded', 'reloaded', fields);
   }

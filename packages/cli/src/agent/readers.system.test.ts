@@ -110,7 +110,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
   test('one changed file among 3,000 small ones writes less than a quarter of their bytes, and syncs no other file', async () => {
     let [bytes, syncs] = [0, 0];
     const disk = observedDisk((operation, [, content]) => {
-      if (operation === 'create' || operation === 'overwrite') bytes += Buffer.byteLength(content as string);
+      if (['create', 'append', 'overwrite'].includes(operation)) bytes += Buffer.byteLength(content as string);
       if (operation === 'sync') syncs++;
     });
     const host = hostOf(layout, { disk });

@@ -22,6 +22,7 @@ const killWaitMs = 5_000;
 /**
  * The watcher of one reload holds the named pipe as descriptor 3. Normally, the agent dismisses it with a line of input.
  * If the agent dies, the watcher stays until the shell has exited, and kills the group when a line arrives in the pipe.
+ * It also kills the group if the pipe is deleted, because the next agent could then not wait for the shell.
  * `kill -0` also fails for a shell that has become `sudo`, and succeeds for a zombie, so its exit code is not enough.
  */
 function watcherScript(shell: number): string {
@@ -31,6 +32,7 @@ while read -r _; do kill -s KILL -- -${shell}; done <&3 &
 while :; do
   case $(kill -0 ${shell} 2>&1) in *'o such process'*) break ;; esac
   read -r stat </proc/${shell}/stat && case \${stat##*) } in Z*) break ;; esac
+  test -p "$PIPE" && { test ! -e /proc/self/fd/3 || test "$PIPE" -ef /proc/self/fd/3; } || kill -s KILL -- -${shell}
   sleep 0.05 || sleep 1
 done
 kill -s KILL $!
@@ -104,7 +106,7 @@ export class Reloader {
   readonly #watch: Guard = (shell) => {
     // The pipe is opened for writing too, so that the watcher's read blocks instead of reaching the end of the input.
     const watcher = this.#withPipe(constants.O_RDWR, (pipe) =>
-      startCompanion(watcherScript(shell), ['pipe', 'ignore', 'ignore', pipe]),
+      startCompanion(watcherScript(shell), ['pipe', 'ignore', 'ignore', pipe], { PIPE: this.#pipePath }),
     );
     if (watcher?.pid === undefined) return () => {};
     const exited = once(watcher, 'exit');

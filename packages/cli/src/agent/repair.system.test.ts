@@ -100,8 +100,33 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.content()).toEqual(all);
   });
 
-  test('a restart on edited files offers only the memory, and reloads when the stored values arrive', async () => {
+  test.each([
+    ['an edit', (host: AgentHost) => editQuietly(join(host.dir, 'common'))],
+    ['a deletion', (host: AgentHost) => unlinkSync(inReturnVersion(host, 'main'))],
+  ])('a restart on a candidate returns to the stored files and reloads, despite %s', async (_, damage) => {
     const host = await hostWithA();
+    await host.install(B);
+    await host.install(C, candidate);
+    host.stop();
+    damage(host);
+    await host.start();
+    expect([host.content(), host.loaded]).toEqual([B, [A, B, C, B]]);
+    expect(host.log).toContainEqual(expect.stringMatching(/^restoring the version on disk: /));
+  });
+
+  test('an edit is reported and repaired while a reload is being retried', async () => {
+    const host = await hostWithA();
+    const run = (): Promise<void> => Promise.reject(new Error('reload failed'));
+    await host.start({ reloader: { prepare: async () => {}, awaitEarlier: async () => false, run } });
+    await expect(host.install(B)).rejects.toThrow('reload failed');
+    damages['an edit'](host);
+    await expect(host.installer.activate(versionOf(B))).rejects.toThrow('reload failed');
+    expect([host.content(), host.log]).toEqual([B, expect.arrayContaining([`${host.dir}/main was edited`])]);
+  });
+
+  test('without a spare copy, a restart on edited files offers only the memory, and reloads when the stored values arrive', async () => {
+    const host = await hostWithA();
+    unlinkSync(join(host.statePath, 'spare-copy'));
     damages['an edit'](host);
     expect([await host.start(), host.loaded]).toEqual([{ memory: 'of A' }, [A]]);
     // The application may have read the edit, even if it is gone by now.
@@ -110,9 +135,12 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, A]);
   });
 
-  test('a restart leaves a candidate for an edited version without a reload, but not for a partial one', async () => {
+  test('without a spare copy, a restart leaves a candidate for an edited version without a reload, but not for a partial one', async () => {
     const [edited, partial] = [await hostWithA(), await hostWithA()];
-    for (const host of [edited, partial]) await host.install(C, candidate);
+    for (const host of [edited, partial]) {
+      await host.install(C, candidate);
+      unlinkSync(join(host.statePath, 'spare-copy'));
+    }
     editQuietly(join(edited.dir, 'common'));
     unlinkSync(inReturnVersion(partial, 'main'));
     for (const host of [edited, partial])

@@ -87,10 +87,14 @@ class Agent {
       const { path, layout } = this.#directory;
       log('started', `keeping ${prefix} in ${path}`, { prefix, dir: path, layout: layout.name });
       if (process.pid === 1 && onceTimeoutMs === null) log('problem', withoutInit, { kind: 'init' });
-      const options = this.#followOptions(await this.#installer.start());
+      const inherited = await this.#installer.start();
+      const options = this.#followOptions(inherited);
       this.#follower = followPrefix(() => this.#connect(), options);
       if (onceTimeoutMs !== null) await this.#syncOnce(this.#follower, onceTimeoutMs);
       else await this.#logContact(this.#follower);
+      // An agent that was waiting for the first keys has left an empty version, which is not checked again.
+      const isStillEmpty = inherited.initial?.size === 0 && this.#directory.record?.paths.length === 0;
+      if (onceTimeoutMs !== null && isStillEmpty) throw new CliError(this.#noKeys(), exitCode.refused);
     } finally {
       stopMetrics();
       await this.#follower?.close();
@@ -124,14 +128,18 @@ class Agent {
    * or replace files of which no memory is left.
    */
   async #check(version: PrefixVersion, signal: AbortSignal, { initial, memory }: Inheritance): Promise<void> {
-    const { prefix, layers, onceTimeoutMs, log } = this.#options;
+    const { onceTimeoutMs, log } = this.#options;
     if (version.values.size === 0 && initial === undefined && this.#follower?.status.version == null) {
-      const problem = `there are no keys under ${prefixesOf({ prefix, layers, home: this.#installer.home }).join(' or ')}`;
+      const problem = this.#noKeys();
       if (onceTimeoutMs !== null || (memory === undefined && this.#directory.current !== null))
         throw new Error(problem);
       log('problem', `${problem} yet`, { kind: 'check' });
     }
     await this.#installer.check(version, signal);
+  }
+
+  #noKeys(): string {
+    return `there are no keys under ${prefixesOf({ ...this.#options, home: this.#installer.home }).join(' or ')}`;
   }
 
   #followOptions(inherited: Inheritance): FollowPrefixOptions {

@@ -16,6 +16,7 @@ const doneName = 'reload-done';
  *     versions/NAME     a version; NAME ends with the digest of its files and a random suffix
  *     links/NAME        the links that a switch to that version needs
  *     stored.json.gz    the record of the last good stored version
+ *     spare-copy        the stored files once more, to restore them after a restart
  *     reload-pending    exists from before a switch until its reload has succeeded, and is then renamed to reload-done
  */
 export class StateDirectory {

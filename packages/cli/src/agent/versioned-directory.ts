@@ -6,6 +6,7 @@ import { digestOf, type FileSet, type LayoutName } from './file-set.ts';
 import type { Layout } from './layout.ts';
 import { ModificationTimes } from './modification-times.ts';
 import { Permissions, type PermissionOptions } from './permissions.ts';
+import { SpareCopy } from './spare-copy.ts';
 import { StateDirectory } from './state-directory.ts';
 import { RecordFile, type StoredRecord } from './stored-record.ts';
 import { VersionTree, type TreeContext } from './version-tree.ts';
@@ -36,6 +37,7 @@ export class VersionedDirectory {
   readonly #context: TreeContext;
   readonly #options: DirectoryOptions;
   readonly #records: RecordFile;
+  readonly #spare: SpareCopy;
   readonly #times: ModificationTimes;
   /** The versions that are still needed, by name. */
   readonly #trees = new Map<string, VersionTree>();
@@ -55,6 +57,7 @@ export class VersionedDirectory {
     this.state = new StateDirectory(this.layout, this.#context);
     const mirroredMode = this.layout.name === 'link' ? options.fileMode : null;
     this.#records = new RecordFile(this.state.path, { disk, mirroredMode });
+    this.#spare = new SpareCopy(this.state.path, disk);
     this.#times = new ModificationTimes(disk);
   }
 
@@ -93,6 +96,12 @@ export class VersionedDirectory {
     return this.#stored?.read(this.record?.paths ?? []);
   }
 
+  /** The files of the recorded version as they were written, or null if the spare copy lacks them. */
+  readSpare(): FileSet | null {
+    const stored = this.#stored;
+    return stored && this.#spare.read(stored.digest);
+  }
+
   /** Returns the path of an intact directory with these files, which must have passed `fileSetProblem`. */
   async stage(files: FileSet): Promise<string> {
     return (await this.#obtain(files)).root;
@@ -111,6 +120,7 @@ export class VersionedDirectory {
     if (active !== null && tree !== active && tree !== this.#stored) await this.#prepareReturn(tree, active);
     await this.#record(tree, origin);
     await this.#removeUnused();
+    await this.#spare.update(files);
   }
 
   /** Records stored values and switches to them. */
@@ -125,6 +135,7 @@ export class VersionedDirectory {
     });
     if (needsReload) await this.state.markReloadPending();
     await this.#switchTo(next);
+    await this.#spare.update(files);
   }
 
   /** Switches to a candidate, after preparing everything that the return from it needs. */
@@ -254,9 +265,12 @@ export class VersionedDirectory {
     await this.#times.assign(tree, { root: from.root, tree: from });
   }
 
-  #record({ name, files }: VersionTree, { prefix, layers, home, memory }: Origin): Promise<void> {
+  async #record({ name, files }: VersionTree, { prefix, layers, home, memory }: Origin): Promise<void> {
     const paths = [...(files?.keys() ?? [])];
-    return this.#records.save({ version: name, prefix, layers, home, memory, paths, mtime: this.#times.latest });
+    const record = { version: name, prefix, layers, home, memory, paths, mtime: this.#times.latest };
+    await this.#records.save(record).catch((error: Error) => {
+      throw new Error(`cannot record a version: ${error.message}`, { cause: error });
+    });
   }
 
   /** Sets the modification times for a switch to `next`. Returns whether the switch changes anything that a reader sees. */

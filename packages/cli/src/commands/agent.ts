@@ -52,7 +52,8 @@ In a pattern of --executable, * matches within one segment of a file's path, and
 Commands run in /bin/sh. SKERRY_DIR is the new version for --check, and --dir for the others. The token needs the
 actions read, watch and report on the whole prefix.
 
-With --once, the exit code is 2 if the version fails its check or reload, and 3 if neither Skerry nor the disk has one.
+With --once, the exit code is 2 if the version fails its check or reload, or if neither the prefix nor the disk has any
+files. It is 3 if Skerry does not respond and the disk has no version.
 
 Examples:
   skerry agent --prefix shop/ --dir /etc/shop --layout volume --reload "nginx -s reload" --health http://127.0.0.1:8080/healthz

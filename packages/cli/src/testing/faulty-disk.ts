@@ -3,7 +3,7 @@ import { systemDisk, type Disk } from '../agent/disk.ts';
 type Operation = keyof Disk;
 
 /** The operations that fail on a full disk. */
-export const allocating: ReadonlySet<Operation> = new Set(['mkdir', 'create', 'link', 'symlink']);
+export const allocating: ReadonlySet<Operation> = new Set(['mkdir', 'create', 'append', 'link', 'symlink']);
 
 export function diskError(code: string): Error {
   return Object.assign(new Error(`${code}: injected`), { code });

@@ -1,0 +1,84 @@
+import { join } from 'node:path';
+import { ByteReader, ByteWriter, equalBytes } from '@skerry/base';
+import { contentOrNull, lstatOrNull, removeTree, type Disk } from './disk.ts';
+import { digestOf, type FileSet } from './file-set.ts';
+
+/** The log is written again from its start once it exceeds twice the size of the files by this much. */
+const slackBytes = 64 * 1_024;
+
+/**
+ * A private copy of the stored files, from which an agent restores those that were damaged while it was not running. The versions
+ * cannot serve for that, because they share their files through hard links.
+ *
+ * The copy is a log of changes, so that one changed file costs only its own bytes. It is optional, and is not synced: a copy counts
+ * only if it has the digest of the recorded version.
+ */
+export class SpareCopy {
+  readonly #path: string;
+  readonly #disk: Disk;
+  /** What the log holds, and its size. Null until it has been read. */
+  #logged: { readonly files: FileSet; readonly bytes: number } | null = null;
+
+  constructor(statePath: string, disk: Disk) {
+    this.#path = join(statePath, 'spare-copy');
+    this.#disk = disk;
+  }
+
+  /** Returns null unless the copy has this digest. */
+  read(digest: string): FileSet | null {
+    const { files } = this.#load();
+    return digestOf(files) === digest ? files : null;
+  }
+
+  /** Never rejects. After a failure the copy is removed, so that it takes no space from the versions. */
+  async update(files: FileSet): Promise<void> {
+    try {
+      const logged = this.#logged ?? this.#load();
+      const changes = encodeChanges(logged.files, files);
+      let bytes = logged.bytes + changes.length;
+      if (lstatOrNull(this.#path)?.size === logged.bytes && bytes <= 2 * sizeOf(files) + slackBytes) {
+        if (changes.length > 0) this.#disk.append(this.#path, changes);
+      } else {
+        const all = encodeChanges(new Map(), files);
+        await removeTree(this.#disk, this.#path);
+        this.#disk.create(this.#path, all, 0o600);
+        bytes = all.length;
+      }
+      this.#logged = { files, bytes };
+    } catch {
+      this.#logged = null;
+      await removeTree(this.#disk, this.#path).catch(() => {});
+    }
+  }
+
+  #load(): { readonly files: FileSet; readonly bytes: number } {
+    const content = contentOrNull(this.#path) ?? new Uint8Array();
+    const files = new Map<string, Uint8Array>();
+    try {
+      for (const reader = new ByteReader(content); reader.remaining > 0;) {
+        const path = reader.text();
+        if (reader.bool()) files.set(path, reader.bytes());
+        else files.delete(path);
+      }
+      return { files, bytes: content.length };
+    } catch {
+      // No file has this size, so the next update replaces the log.
+      return { files, bytes: -1 };
+    }
+  }
+}
+
+function encodeChanges(before: FileSet, after: FileSet): Uint8Array {
+  const writer = new ByteWriter();
+  for (const path of before.keys()) if (!after.has(path)) writer.text(path).bool(false);
+  for (const [path, content] of after) {
+    const old = before.get(path);
+    if (old !== content && (old === undefined || !equalBytes(old, content)))
+      writer.text(path).bool(true).bytes(content);
+  }
+  return writer.finish();
+}
+
+function sizeOf(files: FileSet): number {
+  return [...files].reduce((sum, [path, content]) => sum + Buffer.byteLength(path) + content.length + 8, 0);
+}
