@@ -1,9 +1,8 @@
-import type { Client, WatchBatch, WholeBatch } from '@skerry/client';
+import { utf8Decode } from '@skerry/base';
+import type { Client, WatchBatch } from '@skerry/client';
 import type { Target } from '../sessions/session.ts';
 import { clientLibrary } from '../sessions/skerry.ts';
 import type { InstanceHandlers, Joiner } from './instances.ts';
-
-const decoder = new TextDecoder();
 
 /** Each instance is a client with default settings, and uses the watch that bindings and agents of its release use. */
 export async function nativeJoiner(target: Omit<Target, 'connections'>, prefix: string): Promise<Joiner> {
@@ -26,21 +25,20 @@ export async function nativeJoiner(target: Omit<Target, 'connections'>, prefix: 
   };
 }
 
-async function joinWhole(db: Client, prefix: string, handlers: InstanceHandlers): Promise<number> {
-  const batches: AsyncIterator<WholeBatch> = db.watchWhole([prefix], { prefix: true })[Symbol.asyncIterator]();
-  const next = async (): Promise<WholeBatch> => {
-    const result = await batches.next();
-    if (result.done === true) throw new Error('a watch ended');
-    return result.value;
-  };
-  const followChanges = async (): Promise<void> => {
-    for (let batch = await next(); !batch.isState; batch = await next())
-      for (const { value } of batch.events) handlers.onValue(decoder.decode(value ?? undefined));
-    throw new Error('a watch started over with the current state');
-  };
-  const { events } = await next();
-  followChanges().catch(handlers.onFailure);
-  return events.filter(({ value }) => value !== null).length;
+function joinWhole(db: Client, prefix: string, { onValue, onFailure }: InstanceHandlers): Promise<number> {
+  return new Promise((resolve, reject) => {
+    let isLoaded = false;
+    const run = async (): Promise<void> => {
+      for await (const { events, isState } of db.watchWhole([prefix], { prefix: true })) {
+        if (isState && isLoaded) throw new Error('a watch started over with the current state');
+        if (isLoaded) for (const { value } of events) onValue((value && utf8Decode(value)) ?? '');
+        else resolve(events.filter(({ value }) => value !== null).length);
+        isLoaded = true;
+      }
+      throw new Error('a watch ended');
+    };
+    run().catch((error: Error) => (isLoaded ? onFailure(error) : reject(error)));
+  });
 }
 
 async function follow(batches: AsyncIterable<WatchBatch>, { onValue }: InstanceHandlers): Promise<void> {

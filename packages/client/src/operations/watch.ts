@@ -58,8 +58,11 @@ export async function* watchBatches<E>(
       const page = source.shift();
       if (page === null) await source.changed();
       else {
-        const { node: _, whole: __, knowsWhole: ___, ...batch } = page;
-        yield { ...batch, events: batch.events.map(shown) };
+        const { events, cursor, region, reset, resetBegins, behind } = page;
+        const batch = { events: events.map(shown), cursor, region };
+        if (reset === undefined && behind === undefined) yield batch;
+        else
+          yield { ...batch, ...(reset && { reset }), ...(resetBegins && { resetBegins }), ...(behind && { behind }) };
       }
     }
   } finally {

@@ -3,6 +3,7 @@ import type { StreamRequest } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
 import { SessionToken, type NodeSeen } from '../session/token.ts';
 import type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from '../whole-watch-types.ts';
+import type { WatchedChange } from '../types.ts';
 import { checkKey, checkPrefix, toEntry } from '../values.ts';
 import { TransactionGate } from './transaction-gate.ts';
 import { WatchSource, type RawBatch, type WatchParts } from './watch.ts';
@@ -82,10 +83,12 @@ export class WholeWatcher implements WholeWatch {
       this.#open('');
       for (;;) {
         if (signal?.aborted === true) throw aborted();
-        const source = this.#source as WatchSource;
-        const page = source.shift();
-        if (page === null) await source.changed();
-        const batch = this.#batchOf(page === null ? [] : this.#take(page));
+        let page = (this.#source as WatchSource).shift();
+        if (page === null) {
+          await (this.#source as WatchSource).changed();
+          page = (this.#source as WatchSource).shift();
+        }
+        const batch = page === null ? this.#batchOf([]) : (this.#plainChanges(page) ?? this.#batchOf(this.#take(page)));
         if (batch !== null) yield batch;
       }
     } finally {
@@ -128,6 +131,26 @@ export class WholeWatcher implements WholeWatch {
     return {
       ...adjusted,
       operation: { ...operation, whole: { prefixes: isNarrowed ? this.#targets : [], sync, seen: partitions } },
+    };
+  }
+
+  /** The fast path for the usual page: changes without marks from the same node, while nothing is held or lacking. Null for any other. */
+  #plainChanges(page: RawBatch): WholeBatch | null {
+    const last = this.#last;
+    if (page.whole !== undefined || page.reset !== undefined || page.behind === true || page.events.length === 0)
+      return null;
+    if (last?.coverage !== 'complete' || last.isBehind || this.#state !== null || page.node !== this.#node) return null;
+    if (this.#targets.length > 1 || !this.#gate.isEmpty || this.#gate.wantsSync) return null;
+    this.#latest = page;
+    this.#cursor = page.cursor;
+    const events = page.events.map(toChange);
+    return {
+      region: page.region,
+      coverage: 'complete',
+      isBehind: false,
+      isWhole: last.isWhole,
+      isState: false,
+      events,
     };
   }
 
@@ -222,7 +245,7 @@ export class WholeWatcher implements WholeWatch {
     const isSame = last?.coverage === coverage && last.isBehind === (behind === true) && last.isWhole === this.#isWhole;
     if (state === null && events.length === 0 && isSame) return null;
     this.#last = { region, coverage, isBehind: behind === true, isWhole: this.#isWhole };
-    return { ...this.#last, isState: state !== null, events: events.map((event) => toEntry(event, 'bytes')) };
+    return { ...this.#last, isState: state !== null, events: events.map(toChange) };
   }
 
   #onTimer(): void {
@@ -242,6 +265,11 @@ export class WholeWatcher implements WholeWatch {
   #absorb(node: NodeSeen | null): void {
     if (node !== null) this.#token.absorb(node);
   }
+}
+
+function toChange(event: WatchEvent): WatchedChange<Uint8Array> {
+  const { key, value, version } = event;
+  return value === null ? toEntry(event, 'bytes') : { key, value, version };
 }
 
 function tooOld(): SkerryError {
