@@ -269,7 +269,8 @@ export class WholeWatcher implements WholeWatch {
 
 function toChange(event: WatchEvent): WatchedChange<Uint8Array> {
   const { key, value, version } = event;
-  return value === null ? toEntry(event, 'bytes') : { key, value, version };
+  // The value is a view of its frame, which it would keep in memory.
+  return value === null ? toEntry(event, 'bytes') : { key, value: value.slice(), version };
 }
 
 function tooOld(): SkerryError {
