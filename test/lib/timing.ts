@@ -1,5 +1,8 @@
 import { expect } from 'vitest';
 
+/** True in `npm run soak`, which checks times as well as behavior. */
+export const assertsTimes: boolean = process.env['SKERRY_ASSERT_TIMES'] === '1';
+
 /**
  * Asserts an upper limit on a wall-clock time, but only in `npm run soak`: on a busy machine such a limit says nothing
  * about the code. Name the test file `*.timed.system.test.ts`, so that the system tier checks its behavior and the soak
@@ -7,5 +10,5 @@ import { expect } from 'vitest';
  */
 export function expectTimeBelow(elapsedMs: number, limitMs: number): void {
   expect(expect.getState().testPath).toMatch(/\.timed\.system\.test\.ts$/);
-  if (process.env['SKERRY_ASSERT_TIMES'] === '1') expect(elapsedMs).toBeLessThan(limitMs);
+  if (assertsTimes) expect(elapsedMs).toBeLessThan(limitMs);
 }

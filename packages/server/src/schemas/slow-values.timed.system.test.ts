@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { expectTimeBelow } from '../../../../test/lib/timing.ts';
+import { assertsTimes, expectTimeBelow } from '../../../../test/lib/timing.ts';
 import { bootstrapToken, outcomeOf, SecureRegion, setOf } from '../testing/secure-region.ts';
 import { until } from '../testing/until.ts';
 
@@ -9,7 +9,11 @@ const schema = { pattern: '^(a+)+$', uniqueItems: true };
 let secure: SecureRegion;
 
 beforeAll(async () => {
-  secure = await SecureRegion.start(['a', 'b', 'c'], {});
+  // The node's limit counts wall-clock time, so only the soak tier checks that the default suffices.
+  secure = await SecureRegion.start(
+    ['a', 'b', 'c'],
+    assertsTimes ? {} : { clientLimits: { validationWorkMsMax: 4_000 } },
+  );
   const set = () => secure.http('PUT /v1/schemas/all', { body: { keys: ['checked/*'], schema } });
   await until('the cluster is finalized', async () => (await set()).status === 200, 20_000);
 });
