@@ -80,6 +80,7 @@ export const readInstanceReport: RecordReader<InstanceReport> = readerOf<Instanc
   state: oneOf('baking', 'healthy', 'unhealthy'),
   reason: textOrNull,
   declines: (value) => value === undefined || id(value),
+  failedAfterMs: (value) => value === undefined || amount(value),
 });
 export const readInstanceFailure: RecordReader<InstanceFailure> = readerOf<InstanceFailure>({
   name: text,

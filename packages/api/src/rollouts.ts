@@ -108,6 +108,8 @@ export interface InstanceReport {
   readonly reason: string | null;
   /** A rollout whose candidate it dropped when it lost an earlier lease. It will not run it again, so a stage should not select it. */
   readonly declines?: string;
+  /** {@link InstanceFailure.afterMs} of the candidate that it is leaving, because the report can arrive before the failure. */
+  readonly failedAfterMs?: number;
 }
 
 export interface InstanceFailure {

@@ -226,3 +226,15 @@ test('values that were saved without a memory wait for a state that is not empty
   await cluster.deliver(['shop/a', '3']);
   expect(await stepsWithin(1_000)).toEqual(['check 3', 'activate 3', 'keep 3']);
 });
+
+test('a report that shows a failed candidate has the duration of the failure too', async () => {
+  let isHealthy = true;
+  await follow({ health: () => isHealthy, healthMisses: 1 });
+  await start();
+  await pass(1_000);
+  isHealthy = false;
+  await pass(250);
+  const failedAfterMs = cluster.failure()?.afterMs;
+  expect(failedAfterMs).toBeCloseTo(1_000, -1);
+  expect(cluster.report).toMatchObject({ state: 'unhealthy', rollout: 'r1', failedAfterMs });
+});

@@ -75,6 +75,7 @@ export class Instance<T> {
   /** After `close()`, the return from a candidate has been attempted. */
   #hasLeft = false;
   #declines: string | null = null;
+  #lastFailure: { readonly id: string; readonly afterMs: number } | null = null;
   #checking: { readonly version: Version; readonly stop: AbortController } | null = null;
   #working: Promise<void> | null = null;
   #cancelTimer: () => void = () => {};
@@ -104,6 +105,7 @@ export class Instance<T> {
           ...status,
           reason: reason ?? note,
           ...(this.#declines && { declines: this.#declines }),
+          ...(this.#lastFailure?.id === status.rollout && { failedAfterMs: this.#lastFailure.afterMs }),
         };
       },
       onRecords: () => this.#update(),
@@ -412,6 +414,7 @@ export class Instance<T> {
     if (trial === null) return;
     const afterMs = this.#baking === null ? 0 : Math.round(this.#runtime.nowMs() - this.#baking.sinceMs);
     this.#candidates.drop();
+    this.#lastFailure = { id: trial.id, afterMs };
     this.#reporter.storeFailure(trial.id, { reason: shorten(reason), afterMs });
     this.#steps.onProblem({ kind: 'candidate', message: `the candidate of rollout ${trial.id} failed: ${reason}` });
     this.#update();

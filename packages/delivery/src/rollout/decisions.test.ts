@@ -67,6 +67,13 @@ class Scene extends RolloutRecords {
   }
 }
 
+it('a failure that is known only from the report keeps its duration', () => {
+  const scene = new Scene({ stages: [{ count: 1 }] }).select('n0');
+  scene.report('n0', { rollout: 'r1', state: 'unhealthy', failedAfterMs: 30 });
+  const verdict = weighEvidence(scene, { start: scene.rollout, isOverdue: false, reachable: null });
+  expect(verdict).toMatchObject({ kind: 'failed', instance: { afterMs: 30 } });
+});
+
 describe('a stage', () => {
   const choose = (stage: Stage, reachable: ReadonlySet<string> = both) => {
     const scene = new Scene({ stages: [{ count: 1 }, stage] }).select('n0').report('n0', { rollout: 'r1' });

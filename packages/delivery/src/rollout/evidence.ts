@@ -35,7 +35,8 @@ export function weighEvidence(records: RolloutRecords, { start, isOverdue, reach
   const tally = { selected, healthy: healthy.length, pending: pending.length, gone };
   const blame = (kind: 'failed' | 'missing', process: string, reason: string): Verdict => {
     const known = records.reports.get(process) ?? records.selections.get(process);
-    const instance = { name: known?.name ?? process, process, region: known?.region ?? null, reason, afterMs: null };
+    const afterMs = records.reports.get(process)?.failedAfterMs ?? null;
+    const instance = { name: known?.name ?? process, process, region: known?.region ?? null, reason, afterMs };
     return { kind, tally, instance };
   };
   const [failure] = records.failures(start.id);
