@@ -68,6 +68,8 @@ export class Observer {
   #logs: LogChecker = new LogChecker();
   readonly #explains: boolean;
   #states: StateChecker;
+  /** The run has cross-partition transactions, whose timestamps are reserved in an earlier entry. */
+  readonly #reservesStamps: boolean;
   #clamps: ClampChecker;
   /** Of all regions. */
   readonly #regionLogs: RegionLogChecker;
@@ -89,7 +91,8 @@ export class Observer {
     this.#position = position;
     this.#explains = explains;
     this.#states = new StateChecker({ explains });
-    this.#clamps = new ClampChecker({ promises: (plan.accounts ?? 0) > 0 || plan.splits !== undefined });
+    this.#reservesStamps = (plan.accounts ?? 0) > 0 || plan.splits !== undefined || plan.instances !== undefined;
+    this.#clamps = new ClampChecker({ promises: this.#reservesStamps });
     this.#regionLogs = regionLogs;
   }
 
@@ -185,7 +188,7 @@ export class Observer {
     const logs = [...this.#ownLogs];
     this.#leaders = new LeaderChecker();
     this.#logs = new LogChecker();
-    this.#clamps = new ClampChecker({ promises: false });
+    this.#clamps = new ClampChecker({ promises: this.#reservesStamps });
     this.#hashes.clear();
     for (const [machine, records] of disks) {
       this.#regionLogs.putBack(folderOf(machine), logs);
