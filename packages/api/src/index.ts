@@ -29,6 +29,8 @@ export { skippingSchemas } from './skip-schemas.ts';
 export * from './delivery-keys.ts';
 export * from './rollouts.ts';
 export * from './rollout-values.ts';
+export * from './rollout-effect.ts';
+export * from './rollout-presence.ts';
 export { bytesIn, contentBytes } from './contents.ts';
 export {
   changeFields,

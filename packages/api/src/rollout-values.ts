@@ -1,13 +1,17 @@
 import { utf8Decode } from '@skerry/base';
 import type {
+  ArchivedChanges,
   CandidateChange,
   CurrentRollout,
   InstanceFailure,
   InstanceReport,
+  RollCall,
   RolloutAbort,
+  RolloutAttendance,
   RolloutPromotion,
   RolloutStart,
   RolloutSelection,
+  StopNotice,
 } from './rollouts.ts';
 
 /* Readers of the rollout records. Any token with the right can store any bytes, so a malformed record reads as null. Unknown fields are kept. */
@@ -18,11 +22,16 @@ export type RecordReader<T> = (value: Uint8Array | null) => T | null;
 
 const text: Test = (value) => typeof value === 'string';
 const textOrNull: Test = (value) => value === null || text(value);
+const flag: Test = (value) => typeof value === 'boolean';
 const amount: Test = (value) => typeof value === 'number' && value >= 0;
 const id: Test = (value) => typeof value === 'string' && /^[0-9a-z]{1,64}$/.test(value);
 
 function oneOf(...values: readonly unknown[]): Test {
   return (value) => values.includes(value);
+}
+
+function optional(test: Test): Test {
+  return (value) => value === undefined || test(value);
 }
 
 function listOf(test: Test): Test {
@@ -59,7 +68,14 @@ export const readRolloutStart: RecordReader<RolloutStart> = readerOf<RolloutStar
   id,
   changes: listOf(change),
   bakeMs: amount,
+  includeUnhealthy: optional(flag),
+  hasHeartbeat: optional(flag),
 });
+export const readArchivedChanges: RecordReader<ArchivedChanges> = readerOf<ArchivedChanges>({
+  changes: listOf(change),
+});
+export const readRollCall: RecordReader<RollCall> = readerOf<RollCall>({ nonce: id });
+export const readAttendance: RecordReader<RolloutAttendance> = readerOf<RolloutAttendance>({ region: text });
 export const readRolloutAbort: RecordReader<RolloutAbort> = readerOf<RolloutAbort>({
   reason: text,
   author: textOrNull,
@@ -74,13 +90,26 @@ export const readInstanceReport: RecordReader<InstanceReport> = readerOf<Instanc
   name: text,
   process: id,
   region: text,
-  reads: listOf(objectOf<InstanceReport['reads'][number]>({ key: text, prefix: oneOf(true, false) })),
+  reads: listOf(objectOf<InstanceReport['reads'][number]>({ key: text, prefix: flag })),
   version: textOrNull,
   rollout: (value) => value === null || id(value),
   state: oneOf('baking', 'healthy', 'unhealthy'),
   reason: textOrNull,
-  declines: (value) => value === undefined || id(value),
-  failedAfterMs: (value) => value === undefined || amount(value),
+  declines: optional(id),
+  failedAfterMs: optional(amount),
+  hasCheck: optional(flag),
+  sinceMs: optional(amount),
+  via: optional(text),
+  earlier: optional(listOf(id)),
+  runs: optional(text),
+  confirms: optional(listOf(id)),
+  recovering: oneOf(undefined, true),
+});
+export const readStopNotice: RecordReader<StopNotice> = readerOf<StopNotice>({
+  name: text,
+  process: id,
+  region: text,
+  rollout: (value) => value === null || id(value),
 });
 export const readInstanceFailure: RecordReader<InstanceFailure> = readerOf<InstanceFailure>({
   name: text,

@@ -5,13 +5,15 @@ import { recordKey } from './delivery-keys.ts';
  *
  * Regions write them independently and do not keep causal order, so each event of a rollout is a write-once key under its random ID.
  * A rollout is open while `current` names it, its start exists, and it has neither an abort nor a promotion.
+ *
+ * Instances and controllers of 0.4 ignore unknown keys and fields, but reject an unknown `state`. Later additions are therefore optional.
  */
 
 /** The keys of one prefix. An empty last argument gives the prefix of all keys of that kind, to list or watch them. */
 export interface RolloutKeys {
   /** A {@link CurrentRollout}. It is never deleted, because a delete could win over a concurrent start. */
   readonly current: string;
-  /** The prefix of a rollout's start, abort and promotion, which is all that a selected instance watches of it. */
+  /** The prefix of a rollout's start, roll calls, abort and promotion, which a selected instance watches. */
   events(id: string): string;
   /** A {@link RolloutStart}. A rollout whose start is gone has ended. */
   start(id: string): string;
@@ -19,14 +21,32 @@ export interface RolloutKeys {
   abort(id: string): string;
   /** A {@link RolloutPromotion}, which is written in one transaction with the keys. */
   promotion(id: string): string;
+  /** A {@link RollCall}. Each controller process has its own key, so that concurrent controllers do not replace each other's calls. */
+  rollCall(id: string, controller: string): string;
   /** A {@link RolloutSelection}. Each instance watches only its own. */
   selection(processId: string): string;
   /** A record that only controllers read, such as a stage or a summary. */
   controller(name: string): string;
+  /** Exists once the last stage of a held rollout has passed, including its gate. */
+  held(id: string): string;
+  /** A {@link RolloutAttendance}. A controller writes it after its heartbeat. */
+  attendance(id: string): string;
+  /** Exists while a controller runs. It is on a lease, and only reports can have one. */
+  heartbeat(id: string, controller: string): string;
+  /** Only controllers of 0.4 write it, before each stage. */
+  readonly legacyProbe: string;
+  /** The list of the changed keys, in the order of the start, each with the hash of its promoted value. */
+  undo(id: string): string;
+  /** The bytes that the change with this index replaces. */
+  replaced(id: string, index: number): string;
+  /** An {@link ArchivedChanges}. It takes the place of the start when an ended rollout is cleaned up. */
+  archive(id: string): string;
   /** An {@link InstanceReport}, on a lease. */
   report(processId: string): string;
   /** An {@link InstanceFailure}, without a lease. It is stored by the instance's name, which outlasts a restart. */
   failure(id: string, instance: string): string;
+  /** A {@link StopNotice}. */
+  stopped(processId: string): string;
 }
 
 export function rolloutKeys(prefix: string): RolloutKeys {
@@ -37,14 +57,25 @@ export function rolloutKeys(prefix: string): RolloutKeys {
     start: (id) => key(`events/${id}/start`),
     abort: (id) => key(`events/${id}/abort`),
     promotion: (id) => key(`events/${id}/promotion`),
+    rollCall: (id, controller) => key(`events/${id}/call/${controller}`),
     selection: (processId) => key(`selection/${processId}`),
     controller: (name) => key(`controller/${name}`),
+    held: (id) => key(`controller/held/${id}`),
+    attendance: (id) => key(`controller/attendance/${id}`),
+    heartbeat: (id, controller) => recordKey('report', prefix, `heartbeat/${id}/${controller}`),
+    legacyProbe: key('controller/probe'),
+    undo: (id) => key(`controller/undo/${id}`),
+    replaced: (id, index) => key(`controller/replaced/${id}/${index}`),
+    archive: (id) => key(`controller/archive/${id}`),
     report: (processId) => recordKey('report', prefix, `instance/${processId}`),
     failure: (id, instance) => recordKey('report', prefix, `failure/${id}/${instance}`),
+    stopped: (processId) => recordKey('report', prefix, `stopped/${processId}`),
   };
 }
 
 export const reportLeaseMs = 15_000;
+/** See {@link StopNotice.rollout}. */
+export const noticeLeaseMs = 60_000;
 /** Of a report or a failure, as stored. */
 export const reportBytesMax = 4_096;
 export const candidateLimits = { keysMax: 250, bytesMax: 524_288 } as const;
@@ -69,6 +100,26 @@ export interface RolloutStart {
   readonly id: string;
   readonly changes: readonly CandidateChange[];
   readonly bakeMs: number;
+  /** An instance that is unhealthy when it begins the candidate may take time to recover. See {@link InstanceReport.recovering}. */
+  readonly includeUnhealthy?: boolean;
+  /** Its controllers write heartbeats. A start of 0.4 lacks this field. */
+  readonly hasHeartbeat?: boolean;
+}
+
+/** The changes of an ended rollout, in the order of its start. They are kept only to be shown. */
+export interface ArchivedChanges {
+  /** A change with `omitted` has a null value, which does not mean a delete: the value is secret, or was purged. */
+  readonly changes: readonly (CandidateChange & { readonly omitted?: true })[];
+}
+
+/** Asks each instance that runs the candidate to confirm that it is healthy now. See {@link InstanceReport.confirms}. */
+export interface RollCall {
+  readonly nonce: string;
+}
+
+export interface RolloutAttendance {
+  /** The region that holds the lease of the latest heartbeat. */
+  readonly region: string;
 }
 
 export interface RolloutAbort {
@@ -94,9 +145,9 @@ export interface InstanceReport {
   readonly name: string;
   /** Random for each registration. An instance that restarts or loses its lease returns as another process. */
   readonly process: string;
-  /** The home region, which holds the lease. */
+  /** The home region. It holds the lease, unless `via` names another region. */
   readonly region: string;
-  /** The keys and prefixes that the instance really reads. */
+  /** The keys and prefixes that the instance really reads. A key of a later one replaces the key of the same name in an earlier one. */
   readonly reads: readonly { readonly key: string; readonly prefix: boolean }[];
   /** A short digest of the keys and values that it runs, which a promotion does not change. Null until it has any. */
   readonly version: string | null;
@@ -106,10 +157,43 @@ export interface InstanceReport {
   readonly state: 'baking' | 'healthy' | 'unhealthy';
   /** Why it is unhealthy. In another state, a remark: it holds values that its region lacks, or it has repaired its files. */
   readonly reason: string | null;
-  /** A rollout whose candidate it dropped when it lost an earlier lease. It will not run it again, so a stage should not select it. */
+  /**
+   * The last rollout that selected the instance and whose candidate it has given up without a promotion, whether or not it ever ran it.
+   * It will not run it again, so a stage should not select it. It also proves that the report was written after that decision.
+   */
   readonly declines?: string;
   /** {@link InstanceFailure.afterMs} of the candidate that it is leaving, because the report can arrive before the failure. */
   readonly failedAfterMs?: number;
+  /** Whether the instance has a health check. Every instance of 0.5 reports this, so its absence marks one of 0.4. */
+  readonly hasCheck?: boolean;
+  /** The store's time of the first report of this operating system process. That report lacks the field, and its version tells the time. */
+  readonly sinceMs?: number;
+  /** The region that holds the lease, while the home region is unreachable. */
+  readonly via?: string;
+  /** The last earlier registrations of this instance whose reports it could not revoke. Those reports are ignored. */
+  readonly earlier?: readonly string[];
+  /** While it runs a candidate: the changes that take effect after its layers, as `encodeIndexes` writes them. Absent if all do. */
+  readonly runs?: string;
+  /**
+   * The nonces of the latest roll calls of `rollout`, each of which a passing health check has followed. Present only in the state
+   * `healthy`, and only until the rollout ends.
+   */
+  readonly confirms?: readonly string[];
+  /** It was unhealthy when it began the candidate, and no check has passed since. Its state is `baking`, but its bake has not begun. */
+  readonly recovering?: true;
+}
+
+/** An instance stores it before it revokes its report, if it stops cleanly. It has then not failed, and is replaced. */
+export interface StopNotice {
+  readonly name: string;
+  readonly process: string;
+  readonly region: string;
+  /**
+   * The rollout that has selected the instance and is not known to have ended. The notice then has no lease, and is cleaned up with that
+   * rollout. Otherwise this is null, and the notice serves only a controller that is selecting the instance at this moment. It then expires
+   * after {@link noticeLeaseMs}, so that pods that restart all day leave nothing behind.
+   */
+  readonly rollout: string | null;
 }
 
 export interface InstanceFailure {

@@ -20,14 +20,8 @@ export interface ControllerKeys extends RolloutKeys {
   summary(id: string): string;
   /** A {@link StageRecord}. */
   stage(id: string, number: number): string;
-  /** Exists once the last stage of a held rollout has passed, including its gate. */
-  held(id: string): string;
   /** The apply record that the promotion writes. */
   applyRecord(id: string): string;
-  /** A list of {@link UndoEntry}. */
-  undo(id: string): string;
-  /** The bytes that the change with this index replaces. */
-  replaced(id: string, index: number): string;
   /** Exists once the promotion was undone. */
   undone(id: string): string;
   /** Rewritten to find the regions that confirm a new write. */
@@ -40,10 +34,7 @@ export function controllerKeys(prefix: string): ControllerKeys {
     ...keys,
     summary: (id) => keys.controller(`summary/${id}`),
     stage: (id, number) => keys.controller(`stage/${id}/${number}`),
-    held: (id) => keys.controller(`held/${id}`),
     applyRecord: (id) => keys.controller(`record/${id}`),
-    undo: (id) => keys.controller(`undo/${id}`),
-    replaced: (id, index) => keys.controller(`replaced/${id}/${index}`),
     undone: (id) => keys.controller(`undone/${id}`),
     probe: keys.controller('probe'),
   };

@@ -1,0 +1,47 @@
+import { readAttendance, readRolloutStart } from './rollout-values.ts';
+import { reportLeaseMs, type InstanceReport, type RolloutKeys } from './rollouts.ts';
+
+/* What the records say about the presence of instances and controllers. Controllers, the status and the node's metrics share these rules. */
+
+/** The store's time of a write, in milliseconds since the Unix epoch. A version begins with it. */
+export function timeOfVersion(version: string): number {
+  return Number.parseInt(version.slice(0, 12), 16) || 0;
+}
+
+/** The region that holds the report's lease. While that region is unreachable, the report neither changes nor expires. */
+export function servingRegion({ via, region }: Pick<InstanceReport, 'via' | 'region'>): string {
+  return via ?? region;
+}
+
+/** The processes whose reports are ignored, because their instances have registered again. */
+export function supersededProcesses(reports: Iterable<InstanceReport>): Set<string> {
+  const processes = new Set<string>();
+  for (const { earlier = [] } of reports) for (const process of earlier) processes.add(process);
+  return processes;
+}
+
+export interface AttendanceInput {
+  readonly keys: RolloutKeys;
+  /** Returns a record of the prefix, or undefined if it does not exist. */
+  readonly get: (key: string) => { readonly value: Uint8Array | null; readonly version: string } | undefined;
+  /** Some key under `keys.heartbeat(id, '')` exists. */
+  readonly hasHeartbeat: boolean;
+  readonly isReachable: (region: string) => boolean;
+  /** Milliseconds since the Unix epoch. */
+  readonly nowMs: number;
+}
+
+/** True if the open rollout is not held, and its controller's heartbeat has stopped in a reachable region. */
+export function isUnattended(id: string, { keys, get, hasHeartbeat, isReachable, nowMs }: AttendanceInput): boolean {
+  const [start, attendance] = [get(keys.start(id)), get(keys.attendance(id))];
+  if (start === undefined || hasHeartbeat || get(keys.held(id)) !== undefined) return false;
+  // A controller of 0.4 has no heartbeat, whether it has started the rollout or resumed it.
+  if ((get(keys.legacyProbe)?.version ?? '') > (attendance ?? start).version) return false;
+  const record: { readonly hasHeartbeat?: boolean; readonly region?: unknown } | null = readRolloutStart(start.value);
+  if (record?.hasHeartbeat !== true) return false;
+  const region = readAttendance(attendance?.value ?? null)?.region;
+  if (region !== undefined) return isReachable(region);
+  // The first heartbeat follows the start.
+  const hasWaited = nowMs - timeOfVersion(start.version) > reportLeaseMs;
+  return hasWaited && (typeof record.region !== 'string' || isReachable(record.region));
+}
