@@ -4,6 +4,7 @@ export type { Tally } from './evidence.ts';
 export type { FailedInstance } from './formats.ts';
 export { requireNoRollout } from './guard.ts';
 export type { RolloutOutcome } from './outcome.ts';
+export * from './overview.ts';
 export { followRolloutStatus, rolloutPrefixes, rolloutStatus, type StatusOptions } from './read-status.ts';
 export * from './settings.ts';
 export { startRollout, type StartOptions } from './start.ts';
