@@ -2,10 +2,12 @@ import type { ComponentType, JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { tokenWanted } from './io/access.ts';
 import { linkTo, route } from './io/route.ts';
-import { useStore } from './io/store.ts';
+import { type Store, useStore } from './io/store.ts';
 import { answers, type Cluster, guideOf, isForTrying } from './model/cluster.ts';
+import { concernsOf, type Fleet } from './model/fleet.ts';
 import type { Incident } from './model/incidents/tracker.ts';
 import { countText, timeText } from './model/text.ts';
+import { FleetBanner } from './parts/fleet-banner.tsx';
 import { SignedInAs, TokenForm } from './parts/token.tsx';
 import { ChangesView } from './views/changes.tsx';
 import { ConflictsView } from './views/conflicts.tsx';
@@ -43,10 +45,13 @@ const allViews: readonly View[] = [
   { name: 'nodes', title: 'Node', component: NodePage, isUnlisted: true },
 ];
 
+type AppProps = Pick<ViewProps, 'nodes' | 'databases'> & { readonly fleetStore: Store<Fleet> };
+
 /** The header, the banners that every view shows, and the view that the address names. */
-export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>): JSX.Element {
+export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
   const cluster = useStore(nodes.cluster);
   const incidents = useStore(nodes.incidents);
+  const fleet = useStore(fleetStore);
   const { view: name, rest } = useStore(route);
   const views = allViews.filter((each) => each.isForTrying !== true || isForTrying(cluster));
   const view = views.find((each) => each.name === name) ?? views[0];
@@ -54,7 +59,8 @@ export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>
   const isTokenWanted = wanted !== null;
   const known = guideOf(cluster);
   const open = isTokenWanted ? [] : incidents.open;
-  const title = `${open.length === 0 ? '' : `(${open.length}) `}${view?.title ?? ''} · ${known?.cluster ?? 'Skerry'}`;
+  const problemCount = open.length + concernsOf(fleet).length;
+  const title = `${problemCount === 0 ? '' : `(${problemCount}) `}${view?.title ?? ''} · ${known?.cluster ?? 'Skerry'}`;
   useEffect(() => {
     document.title = title;
   }, [title]);
@@ -84,13 +90,14 @@ export function App({ nodes, databases }: Pick<ViewProps, 'nodes' | 'databases'>
       </header>
       <div role="status" class="news">
         <IncidentBanner open={open} isOnMap={view?.name === 'map'} />
+        <FleetBanner fleet={fleet} />
         {!isTokenWanted && <ConnectionBanner cluster={cluster} />}
       </div>
       <main>
         {isTokenWanted && <TokenForm problem={wanted.problem} />}
         {!isTokenWanted && (known === null || view === undefined) && <p>Connecting to the cluster…</p>}
         {!isTokenWanted && known !== null && view !== undefined && (
-          <view.component cluster={cluster} incidents={incidents} nodes={nodes} databases={databases} rest={rest} />
+          <view.component {...{ cluster, incidents, fleet, nodes, databases, rest }} />
         )}
       </main>
     </>

@@ -1,5 +1,6 @@
 import { connect, type Client } from '@skerry/client';
 import { runRollout } from '@skerry/delivery';
+import { rolloutKeys } from '@skerry/protocol';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
@@ -9,6 +10,7 @@ import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { failureReason, settingsOf, startFleet } from './fleet.ts';
 import { fill, nasty, setSchema } from './keys.ts';
+import { putReports } from './records.ts';
 
 const basePort = await freeBasePort();
 const clientUrl = (region: number, node: number): string => `ws://127.0.0.1:${basePort + 100 * region + 10 * node}`;
@@ -67,6 +69,23 @@ describe.skipIf(chromiumPath === null)(
       await takeScreenshot(page, 'map');
     });
 
+    test('every page shows an unhealthy instance, and the map does not call the cluster healthy', async () => {
+      await putReports(other, 'shop/', [{ region: 'region-2', state: 'unhealthy', reason: 'bad timeout' }]);
+      await page.getByRole('heading', { name: 'the cluster has 1 unhealthy instance' }).waitFor();
+      expect(await page.getByText('Cluster is healthy').count()).toBe(0);
+      const banner = page.getByRole('status').getByText('1 unhealthy instance under shop/');
+      for (const link of await page.getByRole('navigation', { name: 'Views' }).getByRole('link').all()) {
+        await link.click();
+        await link.and(page.locator('[aria-current]')).waitFor();
+        expect(await banner.isVisible(), page.url()).toBe(true);
+      }
+      await banner.getByRole('link', { name: 'shop/' }).click();
+      await page.getByText('web-0: bad timeout').waitFor();
+      await other.delete(rolloutKeys('shop/').report('p0'));
+      await view('Map');
+      await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();
+    });
+
     test(
       'a good rollout is followed live and promoted, and a failed one shows its reason as text',
       { tags: 'slow' },
@@ -109,10 +128,7 @@ describe.skipIf(chromiumPath === null)(
         const { failure } = await runRollout(db, 'web/');
         await page.getByRole('status').getByText('aborted in stage 1 of 3').waitFor();
         const alert = (await page.getByRole('alert').textContent()) ?? '';
-        expect(alert.split(/ failed(?: after .*?)?: /)).toEqual([
-          `${failure?.name} (${failure?.region})`,
-          failureReason,
-        ]);
+        expect(alert.split(/ failed after .*?: /)).toEqual([`${failure?.name} (${failure?.region})`, failureReason]);
         expect(await steps.allTextContents()).toEqual(['failed', 'not reached', 'not reached', 'not reached']);
         await page.getByRole('row', { name: 'green upstream promoted' }).waitFor();
         expect([await diff.count(), await page.getByRole('button', { name: 'Abort…' }).count()]).toEqual([2, 0]);

@@ -8,6 +8,7 @@ import {
   type RolloutOutcome,
   type RolloutStatus,
 } from '@skerry/delivery';
+import type { Caller } from '../model/fleet.ts';
 import type { Nodes } from './nodes.ts';
 
 /** The region whose records the page shows and changes. */
@@ -23,14 +24,7 @@ export interface PrefixList {
 
 export type RolloutCommand = { readonly kind: 'promote' } | { readonly kind: 'abort'; readonly reason: string };
 
-/** The response of `/v1/access/self`. */
-interface Caller {
-  readonly author: string | null;
-  readonly isOn: boolean;
-  readonly rules: readonly { readonly prefix: string; readonly allow: readonly string[] }[];
-}
-
-const patience = { blocking: false, timeoutMs: 5_000 } as const;
+export const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
 export function needsFinalization(error: unknown): boolean {
   return error instanceof SkerryError && error.code === 'UPGRADE_FIRST';
@@ -79,6 +73,6 @@ export async function sendCommand(
 }
 
 /** Null if the node does not respond, which must not prevent an abort. */
-function readCaller(nodes: Nodes): Promise<Caller | null> {
+export function readCaller(nodes: Nodes): Promise<Caller | null> {
   return nodes.readClientApi<Caller>('v1/access/self').catch(() => null);
 }

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { linkTo } from '../io/route.ts';
-import type { Incidents } from '../model/incidents/tracker.ts';
+import { verdictOf } from '../model/fleet.ts';
 import { overviewOf } from '../model/overview.ts';
 import { type Tile, tilesOf } from '../model/summary.ts';
 import { countText } from '../model/text.ts';
@@ -16,7 +16,7 @@ import type { ViewProps } from './props.ts';
 const recentEntries = 7;
 
 /** The overview: summary tiles, open incidents, the map, recent events, and the tables of regions and links. */
-export function MapView({ cluster, incidents }: ViewProps): JSX.Element {
+export function MapView({ cluster, incidents, fleet }: ViewProps): JSX.Element {
   const overview = overviewOf(cluster);
   const { regions, links, voting } = overview;
   // Without any response, the page cannot tell whether a node is down.
@@ -25,7 +25,7 @@ export function MapView({ cluster, incidents }: ViewProps): JSX.Element {
     <>
       <h1>Map</h1>
       {!isBlind && <Tiles tiles={tilesOf(overview)} />}
-      <Health incidents={incidents} />
+      <Health incidents={incidents} fleet={fleet} />
       <div class="columns">
         <section class="card" aria-labelledby="topology">
           <h2 id="topology">Regions and links</h2>
@@ -60,8 +60,9 @@ function Tiles({ tiles }: { readonly tiles: readonly Tile[] }): JSX.Element {
   );
 }
 
-function Health({ incidents: { open, isChecking } }: { readonly incidents: Incidents }): JSX.Element {
-  const calm = isChecking ? 'Checking the cluster…' : 'Cluster is healthy';
+function Health({ incidents: { open, isChecking }, fleet }: Pick<ViewProps, 'incidents' | 'fleet'>): JSX.Element {
+  const { heading, remark } = verdictOf(fleet);
+  const calm = isChecking ? 'Checking the cluster…' : heading;
   return (
     <section aria-labelledby="health">
       <h2 id="health">{open.length === 0 ? calm : countText(open.length, 'open incident')}</h2>
@@ -70,7 +71,7 @@ function Health({ incidents: { open, isChecking } }: { readonly incidents: Incid
         <p>
           {isChecking
             ? 'Some reports are missing or disagree. This is normal for a few seconds after a change.'
-            : 'Every partition has a leader, every node is reachable, and all links between regions are working.'}
+            : `Every partition has a leader, every node is reachable, and all links between regions are working. ${remark}`}
         </p>
       )}
     </section>
