@@ -419,6 +419,11 @@ export class Client extends HistoryCalls {
     return this.#regions.home;
   }
 
+  /** The option `failover` of `connect()`: whether calls and watches may leave the home region while it is unreachable. */
+  get failover(): boolean {
+    return this.#regions.failover;
+  }
+
   /**
    * Makes `region` the home region, for example after the old one was lost. Calls and watches that wait for the old
    * home move to the new one, and a write that the old home may have applied ends as `undecided`. Existing leases stay

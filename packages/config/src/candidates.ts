@@ -1,8 +1,8 @@
 import { compareText } from '@skerry/base';
-import { reportLeaseMs, type RolloutStart } from '@skerry/protocol';
-import type { Layered } from './stored-versions.ts';
+import { effectiveChanges, encodeIndexes, reportLeaseMs, type RolloutStart } from '@skerry/protocol';
+import { readsOf, type Layered } from './stored-versions.ts';
 import type { LayerState } from './store-state.ts';
-import type { Overrides } from './version.ts';
+import type { Effect, Overrides } from './version.ts';
 
 /*
  * Decides which values of a candidate an instance runs in place of the stored ones (I22, I23). This is a state machine without I/O.
@@ -16,14 +16,20 @@ export interface RolloutView {
   readonly startVersion: string;
   readonly isAborted: boolean;
   readonly isPromoted: boolean;
-  /** An instance of this name has stored a failure, possibly before a restart. */
+  /** Some instance has stored a failure, possibly this one before a restart. */
   readonly hasFailed: boolean;
+  /** Those of the latest roll calls. */
+  readonly nonces: readonly string[];
 }
 
 interface Change {
   readonly key: string;
   readonly bytes: Uint8Array | null;
   readonly replaces: string | null;
+  /** Its position in the rollout's start. */
+  readonly index: number;
+  /** What the key held when the trial began, as {@link storedBytes} returns it. */
+  readonly before: Uint8Array | null | undefined;
 }
 
 /** A candidate that the instance has begun to run. */
@@ -32,6 +38,11 @@ export interface Trial {
   readonly bakeMs: number;
   /** Only those of keys that the instance reads. */
   readonly changes: readonly Change[];
+  /** Of the whole candidate. */
+  readonly changeCount: number;
+  readonly includeUnhealthy: boolean;
+  /** It follows the stored overrides until the trial ends. */
+  effect: Effect;
   /** A key that the candidate must not change, because it lies outside the rollout's prefix. */
   readonly foreignKey: string | null;
   readonly startVersion: string;
@@ -58,6 +69,10 @@ export class Candidates {
   readonly #finished = new Set<string>();
   /** The candidate that runs and is not known to be promoted. */
   trial: Trial | null = null;
+  /** The last rollout that selected the instance, and that the instance gave up without a promotion. */
+  declined: string | null = null;
+  /** The trial and the stored values from which its effect was last computed. */
+  #assessed: readonly [Trial, revision: string] | null = null;
   /** Promoted candidates, which hide the versions that they replace. The last one stays, because a failover can bring a deleted key back. */
   #promoted: Trial[] = [];
   #resets = 0;
@@ -76,6 +91,16 @@ export class Candidates {
     return [this.trial?.id, this.#selected?.id].filter((id): id is string => !!id && !this.#finished.has(id));
   }
 
+  /** The rollout that has selected the instance, unless it has ended for this instance. */
+  get engagement(): string | null {
+    return this.watched.at(-1) ?? null;
+  }
+
+  /** The nonces of the trial's roll calls. */
+  get nonces(): readonly string[] {
+    return this.#views.get(this.trial?.id ?? '')?.nonces ?? [];
+  }
+
   isPromoted(id: string): boolean {
     return this.#promoted.some((trial) => trial.id === id);
   }
@@ -84,19 +109,26 @@ export class Candidates {
     if (this.#selected?.id !== id) this.#selected = { id, atMs: nowMs };
   }
 
+  /** The selection is gone, so its rollout has ended and was cleaned up. A trial still waits for the outcome. */
+  deselect(): void {
+    const id = this.#selected?.id;
+    if (id !== undefined && id !== this.trial?.id && !this.#finished.has(id)) this.#decline(id);
+  }
+
   see(id: string, view: RolloutView): void {
     this.#views.set(id, view);
   }
 
   /** Ends the trial for good. */
   drop(): void {
-    if (this.trial !== null) this.#finish(this.trial.id);
+    if (this.trial !== null) this.#decline(this.trial.id);
     this.trial = null;
   }
 
   /** A selection and its trial end with the registration. */
   unregister(): void {
     this.drop();
+    this.deselect();
     this.current = this.#selected = null;
     this.#views.clear();
   }
@@ -111,15 +143,29 @@ export class Candidates {
     this.dueMs = Number.POSITIVE_INFINITY;
     if (this.trial !== null) this.#review(this.trial, stored, nowMs);
     this.#begin(stored);
+    if (this.trial !== null) this.#assess(this.trial, stored);
     const { watched } = this;
     for (const id of this.#views.keys()) if (!watched.includes(id)) this.#views.delete(id);
     const held = this.#promoted.map((trial) => ({ trial, changes: this.#held(trial, stored, nowMs) }));
     this.#promoted = held.filter((one) => one.changes.length > 0 || one === held.at(-1)).map(({ trial }) => trial);
-    const rollout = (this.trial ?? held.findLast(({ changes }) => changes.length > 0)?.trial)?.id;
-    if (rollout === undefined) return null;
+    const latest = this.trial ?? held.findLast(({ changes }) => changes.length > 0)?.trial;
+    if (latest === undefined) return null;
     const changes = [...held.flatMap((one) => one.changes), ...(this.trial?.changes ?? [])];
     const hasPromoted = held.some((one) => one.changes.length > 0);
-    return { rollout, values: new Map(changes.map(({ key, bytes }) => [key, bytes])), hasPromoted };
+    const values = new Map(changes.map(({ key, bytes }) => [key, bytes]));
+    return { rollout: latest.id, effect: latest.effect, values, hasPromoted };
+  }
+
+  /** The changed keys count with their earlier values, because the promotion's keys can arrive before its record. */
+  #assess(trial: Trial, stored: Layered): void {
+    if (this.#assessed?.[0] === trial && this.#assessed[1] === stored.revision) return;
+    this.#assessed = [trial, stored.revision];
+    const before = new Map(trial.changes.map((change) => [change.key, change.before]));
+    const read = (key: string): Change['before'] => (before.has(key) ? before.get(key) : storedBytes(stored, key));
+    const indexes = effectiveChanges(readsOf(stored), trial.changes, read).flatMap(
+      (at) => trial.changes[at]?.index ?? [],
+    );
+    trial.effect = { indexes, encoded: indexes.length === trial.changeCount ? undefined : encodeIndexes(indexes) };
   }
 
   #begin(stored: Layered): void {
@@ -127,19 +173,26 @@ export class Candidates {
     const { id, atMs } = this.#selected;
     const view = this.#views.get(id);
     if (view === undefined || this.#finished.has(id) || this.trial?.id === id) return;
-    if (view.isAborted || view.isPromoted || view.hasFailed) return this.#finish(id);
+    if (view.isPromoted) return this.#finish(id);
+    if (view.isAborted || view.hasFailed) return this.#decline(id);
     const { start, startVersion } = view;
     if (this.trial !== null || this.current !== id || start?.id !== id) return;
     const trial: Trial = {
       id,
       bakeMs: start.bakeMs,
       changes: start.changes
+        .map((change, index) => ({ ...change, index }))
         .filter(({ key }) => layerOf(stored, key) !== undefined)
-        .map(({ key, value, encoding, replaces }) => ({
+        .map(({ key, value, encoding, replaces, index }) => ({
           key,
           bytes: value === null ? null : new Uint8Array(Buffer.from(value, encoding ?? 'utf8')),
           replaces,
+          index,
+          before: storedBytes(stored, key),
         })),
+      changeCount: start.changes.length,
+      includeUnhealthy: start.includeUnhealthy === true,
+      effect: { indexes: [], encoded: '' },
       foreignKey: start.changes.find(({ key }) => !key.startsWith(this.#prefix))?.key ?? null,
       startVersion,
       selectedMs: atMs,
@@ -149,6 +202,9 @@ export class Candidates {
     // A key that is missing, or that should be missing, has no version to tell lag from a hotfix. The instance waits in both cases.
     const positions = trial.changes.map((change) => locate(change, trial, stored));
     if (positions.every((position) => position === 'replaced' || position === 'equal')) this.trial = trial;
+    const isHotfixed = ({ replaces, before }: Change, at: number): boolean =>
+      positions[at] === 'newer' && replaces !== null && before !== undefined;
+    if (trial.changes.some(isHotfixed)) this.#decline(id);
   }
 
   #review(trial: Trial, stored: Layered, nowMs: number): void {
@@ -157,6 +213,10 @@ export class Candidates {
     const newer = trial.changes.filter((change) => locate(change, trial, stored) === 'newer');
     const isHotfixed = newer.some(({ key }) => !trial.landed.has(key));
     if (view?.isAborted === true || isHotfixed) return this.drop();
+    // If the stored keys already hold the candidate, the promotion's record may be late, and a return would change nothing.
+    const isStored = (): boolean =>
+      trial.changes.length > 0 && trial.changes.every((change) => locate(change, trial, stored) === 'equal');
+    if (view?.hasFailed === true && !isStored()) return this.drop();
     const isNamed = this.current === trial.id && this.#selected?.id === trial.id;
     // A key that took the candidate's value and then another one suggests that the promotion's record is late.
     if (isNamed && view?.start?.id === trial.id && newer.length === 0) {
@@ -173,7 +233,8 @@ export class Candidates {
   #promote(trial: Trial, nowMs: number): void {
     trial.endedMs = nowMs;
     this.#promoted.push(trial);
-    this.drop();
+    this.#finish(trial.id);
+    this.trial = null;
   }
 
   /** The changes of a promoted candidate that the stored keys have not reached. */
@@ -190,6 +251,11 @@ export class Candidates {
       else trial.landed.add(change.key);
       return nowMs < giveUpMs;
     });
+  }
+
+  #decline(id: string): void {
+    this.declined = id;
+    this.#finish(id);
   }
 
   #finish(id: string): void {
@@ -219,6 +285,12 @@ function locate({ key, bytes, replaces }: Change, trial: Trial, stored: Layered)
     return order < 0 ? 'older' : order === 0 ? 'replaced' : 'newer';
   if (order > 0) trial.landed.add(key);
   return 'equal';
+}
+
+/** Null if the key holds another type than a register, and undefined if it does not exist. */
+function storedBytes(stored: Layered, key: string): Uint8Array | null | undefined {
+  const raw = layerOf(stored, key)?.held.get(key)?.raw;
+  return raw && (raw.kind === 'register' ? raw.bytes : null);
 }
 
 function layerOf({ layers, isPrefix }: Layered, key: string): LayerState | undefined {

@@ -218,7 +218,8 @@ export class Config<T> {
   /** Stops updating, and keeps the last value, unless that is a rollout's candidate. If the source was a function, this also closes its client. */
   async close(): Promise<void> {
     this.#ended.abort();
-    await this.#following;
+    // The instance must learn of the stop before its watches end, which would look like a failure.
+    await Promise.all([this.#instance?.close(), this.#following]);
     await this.#cache?.close();
   }
 
@@ -351,7 +352,7 @@ export class Config<T> {
     };
     return new Instance(
       { ...options, runtime: this.#runtime },
-      { check, activate, keep, onProblem, isCheckFinal: true },
+      { check, activate, keep, onProblem, isCheckFinal: true, isStopAlwaysClean: true },
     );
   }
 

@@ -9,6 +9,9 @@ interface HealthOwner {
   readonly onResult: () => void;
 }
 
+/** How often a check that cannot wait for its interval is attempted while the instance is busy. */
+const busyRetryMs = 100;
+
 /** Runs the health check at its interval, and counts misses. */
 export class Health {
   readonly #owner: HealthOwner;
@@ -17,6 +20,11 @@ export class Health {
   readonly #timeoutMs: number;
   readonly #missesMax: number;
   #misses = 0;
+  #isChecking = false;
+  /** The next check does not wait for the interval. */
+  #isUrgent = false;
+  /** How many checks have begun. */
+  begun = 0;
   /** Cancels the running check, or the timer of the next one. */
   #cancel: () => void = () => {};
   /** When the last check that passed began. Null if none has passed since the restart. */
@@ -39,6 +47,23 @@ export class Health {
     this.#missesMax = healthMisses;
   }
 
+  get hasCheck(): boolean {
+    return this.#check !== undefined;
+  }
+
+  /** The latest check since the restart was a miss. */
+  get hasMissed(): boolean {
+    return this.#misses > 0;
+  }
+
+  /** Starts a check now, or as soon as the running one has ended. */
+  hurry(): void {
+    this.#isUrgent = true;
+    if (this.#isChecking) return;
+    this.#cancel();
+    this.#schedule(0);
+  }
+
   /** Forgets all results, which were about another version, and checks immediately. */
   restart(): void {
     this.stop();
@@ -58,7 +83,10 @@ export class Health {
 
   #run(): void {
     const { runtime, isBusy, onResult } = this.#owner;
-    if (isBusy()) return this.#schedule(this.#intervalMs);
+    if (isBusy()) return this.#schedule(this.#isUrgent ? busyRetryMs : this.#intervalMs);
+    this.#isUrgent = false;
+    this.#isChecking = true;
+    this.begun++;
     const startMs = runtime.nowMs();
     const over = new AbortController();
     const end = (miss: string | null): void => {
@@ -67,13 +95,14 @@ export class Health {
       this.#misses = miss === null ? 0 : this.#misses + 1;
       this.reason = this.#misses < this.#missesMax ? null : (this.reason ?? miss);
       if (miss === null) this.passedMs = startMs;
-      this.#schedule(startMs + this.#intervalMs - runtime.nowMs());
+      this.#schedule(this.#isUrgent ? 0 : startMs + this.#intervalMs - runtime.nowMs());
       onResult();
     };
     const cancelTimeout = runtime.setTimer(this.#timeoutMs, () =>
       end(`health check took longer than ${this.#timeoutMs} ms`),
     );
     this.#cancel = () => {
+      this.#isChecking = false;
       cancelTimeout();
       over.abort();
     };

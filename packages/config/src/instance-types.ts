@@ -2,7 +2,7 @@ import type { Client, Runtime, SkerryError } from '@skerry/client';
 
 /** The parts of a client that an instance uses. */
 export type InstanceClient = Pick<Client, 'watch' | 'close' | 'home' | 'lease' | 'set' | 'runtime' | 'connection'> &
-  Partial<Pick<Client, 'watchWhole'>>;
+  Partial<Pick<Client, 'watchWhole' | 'inRegion' | 'failover'>>;
 
 /** Makes a binding an instance, which reports its state and takes part in staged rollouts. */
 export interface RolloutOptions {
@@ -87,7 +87,7 @@ export interface InstanceProblem {
 /**
  * Options for `followPrefix(source, options)`, which returns a {@link PrefixFollower} immediately.
  *
- * The steps `check`, `activate`, `keep` and `verify` run one at a time, and changes that arrive meanwhile are combined. A step fails
+ * The steps `check`, `activate`, `keep`, `withdraw` and `verify` run one at a time, and changes that arrive meanwhile are combined. A step fails
  * by throwing, and must limit its own duration.
  */
 export interface FollowPrefixOptions extends RolloutOptions {
@@ -126,6 +126,11 @@ export interface FollowPrefixOptions extends RolloutOptions {
    */
   readonly keep?: ((version: PrefixVersion) => void | Promise<void>) | undefined;
   /**
+   * Takes back a candidate when there is no good stored version to return to. Only a rollout that includes unhealthy instances runs
+   * a candidate there. Afterwards no version is active, and the instance is unhealthy. A failure is retried with a backoff.
+   */
+  readonly withdraw?: (() => void | Promise<void>) | undefined;
+  /**
    * Compares the active version with what is really installed, and returns a description of the damage, or null if there is none.
    * After damage, the version is activated again, and a candidate's bake starts over.
    */
@@ -149,6 +154,9 @@ export interface PrefixFollower {
    * reason. It also resolves with a reason on `close()`.
    */
   readonly synced: Promise<string | null>;
-  /** Returns from a candidate to the last good stored version, unregisters, and stops. If the source was a function, this also closes its client. */
+  /**
+   * Returns from a candidate to the last good stored version, unregisters, and stops. A rollout then replaces the instance, unless the
+   * latest health check of its candidate missed. If the source was a function, this also closes its client.
+   */
   close(): Promise<void>;
 }

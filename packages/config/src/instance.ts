@@ -2,26 +2,30 @@ import { hostname } from 'node:os';
 import { utf8Length } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import { prefixProblem, rolloutKeys } from '@skerry/protocol';
+import { Bake } from './bake.ts';
 import { Candidates } from './candidates.ts';
+import { DamageWatch, type VerifyOptions } from './damage-watch.ts';
 import { Health } from './health.ts';
+import { evidenceOf, shorten, statusOf, type Facts } from './instance-status.ts';
 import type { InstanceClient, InstanceProblem, InstanceStatus, RolloutOptions } from './instance-types.ts';
 import { Reporter } from './reporter.ts';
 import { Retries, type Step } from './retries.ts';
 import { causeOf, messageOf } from './source.ts';
-import type { Layered } from './stored-versions.ts';
+import { readsOf, type Layered } from './stored-versions.ts';
 import { overridden, type Version } from './version.ts';
 
 /** The application's side. The steps run one at a time, and fail by throwing. `T` is the result of a check. */
-export interface Steps<T> {
+export interface Steps<T> extends VerifyOptions {
   readonly check: (version: Version, signal: AbortSignal) => Promise<T>;
   readonly activate: (version: Version, checked: T, signal: AbortSignal) => void | Promise<void>;
   /** The version is stored and good. It is active, or the one to return to from the active candidate. */
   readonly keep: (version: Version) => void | Promise<void>;
-  /** Describes how the installed version differs from the active one, or returns null. */
-  readonly verify?: ((version: Version) => string | null | Promise<string | null>) | undefined;
-  readonly verifyIntervalMs?: number | undefined;
+  /** Takes back a candidate when there is no good version to return to. */
+  readonly withdraw?: (() => void | Promise<void>) | undefined;
   /** A check depends only on the values, so repeating it is useless. */
   readonly isCheckFinal: boolean;
+  /** Only the application itself closes the instance, so a stop is clean whatever the health checks say. */
+  readonly isStopAlwaysClean: boolean;
   readonly onStatus?: ((status: InstanceStatus) => void) | undefined;
   readonly onProblem: (problem: InstanceProblem) => void;
 }
@@ -31,10 +35,9 @@ interface Checked<T> {
   readonly value: T;
 }
 
-const verifyIntervalMsDefault = 3_000;
 const nameBytesMax = 255;
-/** JSON takes up to 6 bytes for a character, and a report is limited in size. */
-const reasonLengthMax = 400;
+/** A candidate whose activation takes longer is reported before that ends. */
+const slowActivationMs = 1_000;
 
 /**
  * Keeps comparing the version that an application should run with the one that it does run, and takes the next step toward it. It
@@ -48,6 +51,7 @@ export class Instance<T> {
   readonly #reporter: Reporter;
   readonly #closed = new AbortController();
   readonly #retries: Retries;
+  readonly #damage: DamageWatch;
   #stored: Layered | null = null;
   /** The stored version, while a candidate that is not promoted hides it. */
   #hidden: Version | null = null;
@@ -62,20 +66,16 @@ export class Instance<T> {
   /** The application may be running a candidate: its activation began, and no other has succeeded since. */
   #isOnCandidate = false;
   #isActivating = false;
-  /** The trial whose candidate is active, and since when. */
-  #baking: { readonly id: string; readonly sinceMs: number } | null = null;
+  /** The candidate that is being activated, once that has taken {@link slowActivationMs}. */
+  #slow: Version | null = null;
+  /** The bake of the latest trial. It outlasts the trial, because the report names a candidate until the application has left it. */
+  #bake: Bake | null = null;
   /** Why the last activation outside a trial failed. Null once one has succeeded. */
   #stuck: string | null = null;
   /** The revision of the stored version that was last kept. */
   #kept: string | null = null;
-  /** The last damage that was found, and the version that had it. */
-  #damage: { readonly digest: string; readonly description: string } | null = null;
-  #isVerifyDue = false;
-  #cancelVerify: () => void = () => {};
   /** After `close()`, the return from a candidate has been attempted. */
   #hasLeft = false;
-  #declines: string | null = null;
-  #lastFailure: { readonly id: string; readonly afterMs: number } | null = null;
   #checking: { readonly version: Version; readonly stop: AbortController } | null = null;
   #working: Promise<void> | null = null;
   #cancelTimer: () => void = () => {};
@@ -98,19 +98,14 @@ export class Instance<T> {
       runtime,
       keys: rolloutKeys(prefix),
       candidates: this.#candidates,
-      report: () => {
-        const { note, reason, ...status } = this.status;
-        return {
-          reads: this.#reads(),
-          ...status,
-          reason: reason ?? note,
-          ...(this.#declines && { declines: this.#declines }),
-          ...(this.#lastFailure?.id === status.rollout && { failedAfterMs: this.#lastFailure.afterMs }),
-        };
-      },
+      report: () => ({
+        reads: this.#stored === null ? [] : readsOf(this.#stored),
+        ...evidenceOf(this.#facts(), runtime.nowMs()),
+        ...(this.#candidates.declined !== null && { declines: this.#candidates.declined }),
+        hasCheck: this.#health.hasCheck,
+      }),
       onRecords: () => this.#update(),
       onUnregistered: () => {
-        this.#declines = this.#candidates.trial?.id ?? this.#declines;
         this.#candidates.unregister();
         this.#update();
       },
@@ -121,23 +116,11 @@ export class Instance<T> {
         this.#lastError = cause.message;
       },
     });
-    this.#scheduleVerify();
+    this.#damage = new DamageWatch(steps, runtime, () => this.#update());
   }
 
   get status(): InstanceStatus {
-    const version = this.#active?.version.digest ?? null;
-    const rollout = this.#baking?.id ?? this.#active?.version.rollout ?? null;
-    const reason = this.failure ?? this.#health.reason;
-    const repair = this.#damage?.digest === version ? `repaired: ${this.#damage.description}` : null;
-    const remark = this.#stored?.gap ?? repair;
-    const note = remark === null ? null : shorten(remark);
-    if (reason !== null) return { version, rollout, state: 'unhealthy', reason: shorten(reason), note };
-    const { passedMs } = this.#health;
-    const bakedMs = this.#baking === null ? null : this.#baking.sinceMs + (this.#candidates.trial?.bakeMs ?? 0);
-    // A dropped candidate is active until the return is complete, and must not look healthy meanwhile.
-    const isProven =
-      version !== null && passedMs !== null && (bakedMs === null ? !this.#isOnCandidate : passedMs >= bakedMs);
-    return { version, rollout, state: isProven ? 'healthy' : 'baking', reason: null, note };
+    return statusOf(this.#facts());
   }
 
   /** Why the wanted version is not active: its check or an activation failed. */
@@ -176,18 +159,40 @@ export class Instance<T> {
 
   /** Nobody would watch over a candidate any more, so the application returns from it. */
   async close(): Promise<void> {
+    const bake = this.#running;
+    const isSuspect = !!bake?.effect?.indexes.length && (bake.isRecovering || this.#health.hasMissed);
+    if (this.#steps.isStopAlwaysClean || !isSuspect) this.#reporter.leave();
     this.#closed.abort();
     this.#checking?.stop.abort();
     this.#health.stop();
-    this.#cancelVerify();
+    this.#damage.stop();
     this.#candidates.unregister();
     this.#update();
     await this.#working;
   }
 
-  #reads(): { key: string; prefix: boolean }[] {
-    const state = this.#stored;
-    return state?.layers.map(([key]) => ({ key, prefix: state.isPrefix })) ?? [];
+  /** The bake of the open trial, while its candidate is active. */
+  get #running(): Bake | null {
+    return this.#bake?.trial === this.#candidates.trial && this.#bake.effect !== null ? this.#bake : null;
+  }
+
+  #facts(): Facts {
+    const version = this.#slow ?? this.#active?.version ?? null;
+    const rollout = version?.rollout ?? null;
+    const isPromoted =
+      rollout !== null && (this.#candidates.isPromoted(rollout) || rollout === this.#good?.version.rollout);
+    const running = this.#running;
+    // A dropped candidate is active until the return is complete, and must not look healthy meanwhile.
+    const isLoaded = this.#active !== null && this.#slow === null && (running !== null || !this.#isOnCandidate);
+    return {
+      version,
+      bake: this.#bake,
+      isTrialOpen: this.#bake?.trial === this.#candidates.trial,
+      unpromoted: running?.trial.id ?? (isPromoted ? null : rollout),
+      problem: this.failure ?? this.#health.reason,
+      isConfirmed: isLoaded && this.#health.passedMs !== null,
+      note: this.#stored?.gap ?? this.#damage.noteOn(version?.digest ?? null),
+    };
   }
 
   #update(): void {
@@ -208,16 +213,21 @@ export class Instance<T> {
   /** Brings everything up to date that needs no step. */
   #decide(): void {
     this.#reporter.verify();
-    this.#wanted = this.#choose();
-    this.#retries.retain([this.#wanted?.digest, this.#stored?.version.digest, this.#good?.version.digest]);
+    const wanted = this.#choose();
     const { trial } = this.#candidates;
-    const failure = trial === null ? null : this.#whyNot(trial.foreignKey);
+    // The status is still about the version that was wanted before the trial.
+    if (trial !== null && trial !== this.#bake?.trial)
+      this.#bake = new Bake(trial, this.#health, this.status.state !== 'healthy');
+    this.#wanted = wanted;
+    this.#retries.retain([this.#wanted?.digest, this.#stored?.version.digest, this.#good?.version.digest]);
+    const failure = this.#bake?.trial === trial ? this.#whyNot(this.#bake) : null;
     if (failure !== null) return this.#fail(failure);
     const checking = this.#checking?.version.rollout ?? null;
     if (checking !== null && checking !== trial?.id && !this.#candidates.isPromoted(checking))
       this.#checking?.stop.abort();
     this.#recognize();
     const nowMs = this.#runtime.nowMs();
+    this.#running?.hear(this.#candidates.nonces, nowMs);
     const dueMs = Math.min(this.#candidates.dueMs, this.#retries.dueMs);
     this.#cancelTimer();
     if (dueMs < Infinity && !this.#closed.signal.aborted)
@@ -236,36 +246,43 @@ export class Instance<T> {
   }
 
   /** Returns the reason why the trial cannot continue, or null if it can. */
-  #whyNot(foreignKey: string | null): string | null {
+  #whyNot({ trial: { foreignKey, effect }, beganSick }: Bake): string | null {
     if (foreignKey !== null) return `the candidate changes ${JSON.stringify(foreignKey)}, outside its prefix`;
-    if (this.#good === null) return 'the instance has no good stored version to return to';
-    return this.#retries.reasonOf('check', this.#wanted?.digest);
+    if (this.#good === null && !beganSick) return 'the instance has no good stored version to return to';
+    // The candidate changes nothing here, so it is not the reason why the stored values fail.
+    if (beganSick && effect.indexes.length === 0) return null;
+    return this.#running === null ? this.#retries.reasonOf('check', this.#wanted?.digest) : this.failure;
   }
 
   /** Notes what the active version has become: a baking candidate, or the one to return to. */
   #recognize(): void {
+    if (this.#isActivating) return;
     const { trial } = this.#candidates;
-    if (this.#baking?.id !== trial?.id) this.#baking = null;
-    if (this.#active === null || this.#isActivating) return;
-    const { version, value } = this.#active;
-    const isWanted = version.digest === this.#wanted?.digest;
-    if (isWanted && this.#wanted !== null) this.#active = { version: this.#wanted, value };
-    const { rollout } = this.#active.version;
-    this.#isOnCandidate = rollout !== null && !this.#candidates.isPromoted(rollout);
-    // A version that was kept for the next candidate is newer than the stored one that is still active.
-    if (!this.#isOnCandidate && (isWanted || rollout !== null)) this.#good = this.#active;
-    if (trial === null || this.#baking !== null || (!isWanted && rollout !== trial.id)) return;
-    this.#baking = { id: trial.id, sinceMs: this.#runtime.nowMs() };
-    this.#health.restart();
+    const [wanted, good] = [this.#wanted, this.#good];
+    const isWanted = wanted !== null && wanted.digest === this.#active?.version.digest;
+    if (this.#active !== null) {
+      if (isWanted) this.#active = { version: wanted, value: this.#active.value };
+      // A candidate can equal the last good version, and then needs no return.
+      else if (trial === null && good?.version.digest === this.#active.version.digest) this.#active = good;
+      const { rollout } = this.#active.version;
+      this.#isOnCandidate = rollout !== null && !this.#candidates.isPromoted(rollout);
+      // A version that was kept for the next candidate is newer than the stored one that is still active.
+      if (!this.#isOnCandidate && (isWanted || rollout !== null)) this.#good = this.#active;
+    }
+    if (trial === null) return;
+    const isUnaffected = trial.effect.indexes.length === 0 && !this.#isOnCandidate;
+    const active = this.#active?.version;
+    const effect = isWanted || isUnaffected ? trial.effect : active?.rollout === trial.id ? active.effect : undefined;
+    if (effect !== undefined) this.#bake?.run(effect, this.#runtime.nowMs());
   }
 
   /** Starts the next step; null if there is nothing to do now. */
   #nextStep(): Promise<void> | null {
     const good = this.#good;
     if (this.#closed.signal.aborted) {
-      if (!this.#isOnCandidate || good === null || this.#hasLeft) return null;
+      if (!this.#isOnCandidate || this.#hasLeft) return null;
       this.#hasLeft = true;
-      return this.#activate(good, new AbortController().signal);
+      return good === null ? this.#withdraw() : this.#activate(good, new AbortController().signal);
     }
     // An earlier process may have left a candidate behind, which must not wait for the check of newer values.
     const isFirst = good !== null && this.#active === null && this.#checked === null && this.#stuck === null;
@@ -289,10 +306,16 @@ export class Instance<T> {
     const isStuck = this.#retries.reasonOf('activate', wanted?.digest) !== null;
     // The application does not stay on a dropped candidate, or on half a version, while the wanted one is being retried.
     const needsGood = known === null ? wanted === null || isRefused : isStuck && this.#isOnCandidate;
-    const fallback = needsGood && this.#good !== null ? this.#stepTo(this.#good) : null;
+    const fallback = needsGood ? this.#stepBack() : null;
     if (fallback !== null || wanted === null) return fallback;
     if (known !== null) return this.#stepTo(known);
     return this.#retries.isPaused('check', wanted.digest) ? null : this.#check(wanted);
+  }
+
+  #stepBack(): Promise<void> | null {
+    if (this.#good !== null) return this.#stepTo(this.#good);
+    const isDue = this.#isOnCandidate && !this.#retries.isPaused('withdraw', this.#wanted?.digest ?? '');
+    return isDue ? this.#withdraw() : null;
   }
 
   #stepTo(target: Checked<T>): Promise<void> | null {
@@ -308,9 +331,7 @@ export class Instance<T> {
   }
 
   #stepToVerify(): Promise<void> | null {
-    if (!this.#isVerifyDue) return null;
-    this.#isVerifyDue = false;
-    return this.#verify(this.#active).finally(() => this.#scheduleVerify());
+    return this.#damage.isDue ? this.#verify(this.#active) : null;
   }
 
   #mayKeep({ digest }: Version): boolean {
@@ -339,9 +360,13 @@ export class Instance<T> {
   async #activate(target: Checked<T>, signal: AbortSignal): Promise<void> {
     const { version, value } = target;
     const isCandidate = version.rollout === this.#candidates.trial?.id;
-    const isFresh = this.#active === null || (this.#isOnCandidate && this.#baking === null);
+    const isFresh = this.#active === null || (this.#isOnCandidate && this.#running === null);
     this.#isOnCandidate ||= isCandidate;
     this.#isActivating = true;
+    const cancelSlow = this.#runtime.setTimer(slowActivationMs, () => {
+      if (isCandidate) this.#slow = version;
+      this.#publish();
+    });
     try {
       await this.#steps.activate(version, value, signal);
       this.#active = target;
@@ -349,7 +374,7 @@ export class Instance<T> {
       if (!isCandidate) this.#good = target;
       this.#stuck = null;
       this.#retries.passed('activate', version.digest);
-      if (this.#damage?.digest !== version.digest) this.#damage = null;
+      this.#damage.onActivated(version);
       if (isFresh && !this.#closed.signal.aborted) this.#health.restart();
     } catch (error) {
       this.#active = null;
@@ -357,8 +382,24 @@ export class Instance<T> {
       if (version.rollout !== this.#candidates.trial?.id) this.#stuck = messageOf(error);
       this.#onFailure('activate', version, messageOf(error));
     } finally {
+      cancelSlow();
+      this.#slow = null;
       this.#isActivating = false;
     }
+  }
+
+  /** Leaves the application without any version. */
+  async #withdraw(): Promise<void> {
+    this.#health.stop();
+    try {
+      await this.#steps.withdraw?.();
+      this.#isOnCandidate = false;
+    } catch (error) {
+      const reason = `cannot withdraw the candidate: ${messageOf(error)}`;
+      if (this.#retries.failed('withdraw', this.#wanted?.digest ?? '', { reason, isFinal: false }))
+        this.#steps.onProblem({ kind: 'activate', message: reason });
+    }
+    this.#active = null;
   }
 
   async #keep(target: Checked<T>): Promise<void> {
@@ -376,26 +417,16 @@ export class Instance<T> {
 
   /** After damage the version counts as inactive, so it is activated again, and a candidate's bake starts over. */
   async #verify(active: Checked<T> | null): Promise<void> {
-    if (active === null) return;
-    const description = await (async () => this.#steps.verify?.(active.version))().catch(messageOf);
-    if (description === null || description === undefined) return;
-    this.#damage = { digest: active.version.digest, description };
+    const description = await this.#damage.inspect(active?.version);
+    if (description === null) return;
     this.#checked = active;
-    this.#active = this.#baking = null;
+    this.#active = null;
+    if (this.#bake !== null) this.#bake.effect = null;
     this.#steps.onProblem({ kind: 'repair', message: description });
   }
 
-  #scheduleVerify(): void {
-    const { verify, verifyIntervalMs = verifyIntervalMsDefault } = this.#steps;
-    if (verify === undefined || this.#closed.signal.aborted) return;
-    this.#cancelVerify = this.#runtime.setTimer(verifyIntervalMs, () => {
-      this.#isVerifyDue = true;
-      this.#update();
-    });
-  }
-
   /** A failed candidate is never retried. A step on stored values is, and is reported when its reason changes. */
-  #onFailure(step: Step, { digest, rollout }: Version, reason: string): void {
+  #onFailure(step: Exclude<Step, 'withdraw'>, { digest, rollout }: Version, reason: string): void {
     if (rollout === this.#candidates.trial?.id) return this.#fail(reason);
     const isFinal = step === 'check' && this.#steps.isCheckFinal;
     if (this.#retries.failed(step, digest, { reason, isFinal })) this.#steps.onProblem({ kind: step, message: reason });
@@ -403,18 +434,19 @@ export class Instance<T> {
 
   #onHealth(): void {
     this.#reporter.verify();
-    const { reason } = this.#health;
-    if (reason !== null && this.#baking !== null) this.#fail(reason);
+    const reason = this.#running?.judge(this.#runtime.nowMs()) ?? null;
+    if (reason !== null) this.#fail(reason);
     else this.#publish();
   }
 
   /** The return to stored values does not wait for the record of the failure. */
   #fail(reason: string): void {
-    const { trial } = this.#candidates;
-    if (trial === null) return;
-    const afterMs = this.#baking === null ? 0 : Math.round(this.#runtime.nowMs() - this.#baking.sinceMs);
+    const bake = this.#bake;
+    if (bake?.trial !== this.#candidates.trial) return;
+    const { trial } = bake;
+    const afterMs = bake.failedAfterMs(this.#runtime.nowMs());
+    bake.failure = reason;
     this.#candidates.drop();
-    this.#lastFailure = { id: trial.id, afterMs };
     this.#reporter.storeFailure(trial.id, { reason: shorten(reason), afterMs });
     this.#steps.onProblem({ kind: 'candidate', message: `the candidate of rollout ${trial.id} failed: ${reason}` });
     this.#update();
@@ -427,8 +459,4 @@ export class Instance<T> {
     if (text !== this.#published) queueMicrotask(() => this.#steps.onStatus?.(status));
     this.#published = text;
   }
-}
-
-function shorten(reason: string): string {
-  return reason.length > reasonLengthMax ? `${reason.slice(0, reasonLengthMax)}…` : reason;
 }

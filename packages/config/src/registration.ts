@@ -1,22 +1,18 @@
 import { randomHex } from '@skerry/base';
-import { SkerryError, type Lease, type Runtime } from '@skerry/client';
+import { SkerryError, type Client, type Lease, type Runtime } from '@skerry/client';
 import {
   readCurrentRollout,
-  readInstanceFailure,
-  readRolloutStart,
   readSelection,
   reportLeaseMs,
+  timeOfVersion,
   type InstanceReport,
   type RolloutKeys,
 } from '@skerry/protocol';
 import type { Candidates } from './candidates.ts';
-import { plainFeed } from './feed.ts';
+import { farewellMs, revokeWithin, storeNotice } from './farewell.ts';
 import type { InstanceClient } from './instance-types.ts';
-import { StoreState, type LayerState } from './store-state.ts';
-import { backoffMs, passed, waitAtMost } from './timing.ts';
-
-/** How long an instance that stops waits for its last writes. */
-export const farewellMs = 1_000;
+import { watchRecord, watchRollout } from './record-watches.ts';
+import { backoffMs, passed } from './timing.ts';
 
 /** The instance, as its registration sees it. */
 export interface Registrant {
@@ -32,50 +28,99 @@ export interface Registrant {
   readonly onError: (error: unknown) => void;
 }
 
+/** What the registrations of one instance pass on to each other. The fields are those of a report. */
+export interface Lineage {
+  sinceMs: number | null;
+  earlier: readonly string[];
+}
+
+/** `moved`: the instance belongs in another region. `lost`: it had a lease. `refused`: it had none. */
+export type Ending = 'moved' | 'lost' | 'refused';
+
+const earlierMax = 4;
+/** The client has no event for a failover that a library could listen to. */
+const regionCheckMs = 1_000;
+
 /** One process ID with its lease, its report and its watches of records. Their number does not depend on the size of the fleet. */
 export class Registration {
   readonly process: string;
+  /** The home region. */
   readonly region: string;
+  /** The region that holds the lease in place of the home region. */
+  readonly #via: string | null;
   readonly #client: InstanceClient;
+  /** The client of the region that holds the lease. */
+  readonly #served: Pick<Client, 'watch' | 'lease' | 'set' | 'connection'>;
   readonly #owner: Registrant;
+  readonly #lineage: Lineage;
   readonly #ended = new AbortController();
   /** Stops the watch of a rollout, by ID. */
   readonly #rollouts = new Map<string, AbortController>();
   #lease: Lease | null = null;
   #isWriting = false;
+  /** A report may have been stored. */
+  #hasReported = false;
   /** The stored report. Null if there is none, or the outcome of the last write is unknown. */
   #written: string | null = null;
+  /** The stop notice to store, and what must be stored before it. */
+  #notice: { readonly rollout: string | null; readonly after: Promise<void> } | null = null;
+  #hasMoved = false;
 
-  constructor(client: InstanceClient, owner: Registrant) {
+  constructor(client: InstanceClient, owner: Registrant, lineage: Lineage) {
     this.#client = client;
     this.#owner = owner;
+    this.#lineage = lineage;
     this.process = randomHex(owner.runtime.random, 8);
     this.region = client.home;
+    const serving = servingRegionOf(client) ?? this.region;
+    this.#via = serving === this.region ? null : serving;
+    this.#served = (this.#via === null ? null : client.inRegion?.(this.#via)) ?? client;
   }
 
-  /** Resolves when the registration has ended: with true if it had a lease. */
-  async run(signal: AbortSignal): Promise<boolean> {
+  /** Resolves when the registration has ended, and its last writes are done. */
+  async run(signal: AbortSignal): Promise<Ending> {
     const end = (): void => this.#end();
-    const ended = new Promise((resolve) => this.#ended.signal.addEventListener('abort', resolve));
     signal.addEventListener('abort', end);
     this.#spawn(this.#register());
-    await ended;
+    const { runtime } = this.#owner;
+    const check = (): void => {
+      cancelCheck = runtime.setTimer(regionCheckMs, check);
+      this.verify();
+    };
+    let cancelCheck = runtime.setTimer(regionCheckMs, check);
+    if (!this.#ended.signal.aborted)
+      await new Promise((resolve) => this.#ended.signal.addEventListener('abort', resolve));
+    cancelCheck();
     signal.removeEventListener('abort', end);
-    if (this.#lease === null) return false;
-    // The client gives up a lease before the region does, and the report must not remain as evidence meanwhile.
-    await waitAtMost(this.#owner.runtime, farewellMs, this.#lease.revoke());
-    return true;
+    if (this.#lease !== null) await this.#withdraw(this.#lease);
+    return this.#hasMoved ? 'moved' : this.#lease === null ? 'refused' : 'lost';
+  }
+
+  /** Ends the registration with a stop notice, which is stored once `after` has resolved. */
+  leave(after: Promise<void> = Promise.resolve()): void {
+    if (this.#ended.signal.aborted) return;
+    this.#notice = { rollout: this.#owner.candidates.engagement, after };
+    this.#end();
   }
 
   /** Ends the registration if it is no longer valid. After a pause of the process, this can precede the lease's timer. */
   verify(): void {
-    if (this.#lease?.held === false || this.#client.home !== this.region) this.#end();
+    if (this.#ended.signal.aborted) return;
+    if (this.#lease?.held === false || this.#client.home !== this.region) return this.#end();
+    const serving = servingRegionOf(this.#client);
+    if (serving === null || serving === (this.#via ?? this.region)) return;
+    // The client returns to its home although the other region still works, so a trial can continue there.
+    if (serving === this.region && this.#owner.candidates.engagement !== null) return;
+    this.#hasMoved = true;
+    if (serving === this.region) this.leave();
+    else this.#end();
   }
 
   /** Brings the watches and the report up to date. */
   sync(): void {
     if (this.#lease === null || this.#ended.signal.aborted) return;
-    const { watched } = this.#owner.candidates;
+    const { keys, candidates, onRecords } = this.#owner;
+    const { watched } = candidates;
     for (const [id, stop] of this.#rollouts) {
       if (watched.includes(id)) continue;
       stop.abort();
@@ -86,7 +131,11 @@ export class Registration {
       const stop = new AbortController();
       this.#rollouts.set(id, stop);
       const signal = AbortSignal.any([this.#ended.signal, stop.signal]);
-      this.#spawn(this.#watchRollout(id, signal), signal);
+      const watching = watchRollout({ id, keys }, { client: this.#served, signal }, (view) => {
+        candidates.see(id, view);
+        onRecords();
+      });
+      this.#spawn(watching, signal);
     }
     if (!this.#isWriting) this.#spawn(this.#write(this.#lease));
   }
@@ -94,18 +143,18 @@ export class Registration {
   async #register(): Promise<void> {
     const { keys, candidates, runtime } = this.#owner;
     const { signal } = this.#ended;
-    const selection = keys.selection(this.process);
     // The watches come first, so that an instance that could not learn of its selection never offers itself.
     await Promise.all([
       this.#watchKey(keys.current, (value) => {
         candidates.current = readCurrentRollout(value)?.id ?? null;
       }),
-      this.#watchKey(selection, (value) => {
+      this.#watchKey(keys.selection(this.process), (value) => {
         const id = readSelection(value)?.id;
-        if (id !== undefined) candidates.select(id, runtime.nowMs());
+        if (id === undefined) candidates.deselect();
+        else candidates.select(id, runtime.nowMs());
       }),
     ]);
-    const lease = await this.#client.lease(reportLeaseMs, { key: keys.report(this.process), signal });
+    const lease = await this.#served.lease(reportLeaseMs, { key: keys.report(this.process), signal });
     if (signal.aborted) return lease.stop();
     this.#lease = lease;
     lease.lost.addEventListener('abort', () => this.#fail(lease.lost.reason));
@@ -115,61 +164,32 @@ export class Registration {
   /** Resolves after the first value, and continues to watch. */
   #watchKey(key: string, onValue: (value: Uint8Array | null) => void): Promise<void> {
     return new Promise((resolve) => {
-      const watch = async (): Promise<void> => {
-        for await (const state of this.#states(key, false, this.#ended.signal)) {
-          onValue(bytesOf(state, key));
-          this.#owner.onRecords();
-          resolve();
-        }
-      };
-      this.#spawn(watch());
+      const watching = watchRecord(key, { client: this.#served, signal: this.#ended.signal }, (value) => {
+        onValue(value);
+        this.#owner.onRecords();
+        resolve();
+      });
+      this.#spawn(watching);
     });
   }
 
-  async #watchRollout(id: string, signal: AbortSignal): Promise<void> {
-    const { keys, name, candidates } = this.#owner;
-    const failure = keys.failure(id, name);
-    const failures = this.#states(failure, false, signal);
-    const { value: first } = await failures.next();
-    await failures.return();
-    const hasFailed = first !== undefined && readInstanceFailure(bytesOf(first, failure)) !== null;
-    for await (const state of this.#states(keys.events(id), true, signal)) {
-      // Cleanup deletes the outcome, and the write and the delete can arrive in one batch.
-      const has = (key: string): boolean => state.held.has(key) || state.everSet.has(key);
-      candidates.see(id, {
-        start: readRolloutStart(bytesOf(state, keys.start(id))),
-        startVersion: state.held.get(keys.start(id))?.version ?? '',
-        isAborted: has(keys.abort(id)),
-        isPromoted: has(keys.promotion(id)),
-        hasFailed,
-      });
-      this.#owner.onRecords();
-    }
-  }
-
-  async *#states(key: string, prefix: boolean, signal: AbortSignal): AsyncGenerator<RecordState, void, undefined> {
-    const store = new StoreState();
-    const everSet = new Set<string>();
-    for await (const batch of plainFeed(this.#client, key, { prefix, signal })) {
-      for (const event of batch.events) if (event.value !== null) everSet.add(event.key);
-      await store.take(batch);
-      if (signal.aborted) return;
-      yield { held: store.state.held, everSet };
-    }
-  }
-
   async #write(lease: Lease): Promise<void> {
-    const { name, runtime, report, onError } = this.#owner;
-    const { process, region } = this;
+    const { runtime, onError } = this.#owner;
     const { signal } = this.#ended;
     this.#isWriting = true;
     for (let retries = 0; !signal.aborted;) {
-      const text = JSON.stringify({ name, process, region, ...report() } satisfies InstanceReport);
+      const report = this.#report();
+      const text = JSON.stringify(report);
       if (text === this.#written) break;
       this.#written = null;
+      this.#hasReported = true;
       try {
-        const { valid } = await this.#client.set(lease.key, text, { lease: lease.id, failover: false, signal });
-        if (valid) this.#written = text;
+        // The first report's version tells the time, so `sinceMs` is no reason for a write.
+        const { sinceMs } = this.#lineage;
+        const value = sinceMs === null ? text : JSON.stringify({ ...report, sinceMs } satisfies InstanceReport);
+        const response = await this.#served.set(lease.key, value, { lease: lease.id, failover: false, signal });
+        if (response.valid) this.#written = text;
+        if (response.valid && response.version) this.#lineage.sinceMs ??= timeOfVersion(response.version);
       } catch (error) {
         if (signal.aborted || (error instanceof SkerryError && error.code === 'LEASE_NOT_FOUND')) throw error;
         onError(error);
@@ -177,6 +197,34 @@ export class Registration {
       if (this.#written === null) await passed(runtime, backoffMs(retries++), signal);
     }
     this.#isWriting = false;
+  }
+
+  #report(): InstanceReport {
+    const { name, report } = this.#owner;
+    const { earlier } = this.#lineage;
+    return {
+      name,
+      process: this.process,
+      region: this.region,
+      ...report(),
+      ...(this.#via !== null && { via: this.#via }),
+      ...(earlier.length > 0 && { earlier }),
+    };
+  }
+
+  /** The client gives up a lease before the region does, and the report must not remain as evidence meanwhile. */
+  async #withdraw(lease: Lease): Promise<void> {
+    const { name, keys, runtime, onError } = this.#owner;
+    const { process, region } = this;
+    if (this.#notice !== null && this.#hasReported) {
+      const { rollout, after } = this.#notice;
+      const write = { client: this.#served, runtime, key: keys.stopped(process), after, onError };
+      await storeNotice({ name, process, region, rollout }, write);
+    }
+    // After a failover, the region is known to be unreachable. A notice has already waited for a missing connection.
+    const isHopeless = this.#notice === null ? this.#hasMoved : this.#served.connection === null;
+    const isRevoked = await revokeWithin(lease, runtime, isHopeless ? 0 : farewellMs);
+    if (!isRevoked && this.#hasReported) this.#lineage.earlier = [...this.#lineage.earlier, process].slice(-earlierMax);
   }
 
   #spawn(task: Promise<void>, signal = this.#ended.signal): void {
@@ -195,12 +243,8 @@ export class Registration {
   }
 }
 
-interface RecordState extends Pick<LayerState, 'held'> {
-  /** The keys that have had a value since the watch began. */
-  readonly everSet: ReadonlySet<string>;
-}
-
-function bytesOf({ held }: RecordState, key: string): Uint8Array | null {
-  const raw = held.get(key)?.raw;
-  return raw?.kind === 'register' ? raw.bytes : null;
+/** The region through which the client should register. Null while it is disconnected. */
+function servingRegionOf(client: InstanceClient): string | null {
+  if (client.failover !== true || client.inRegion === undefined) return client.home;
+  return client.connection?.region ?? null;
 }

@@ -1,17 +1,21 @@
 import { randomFloat } from '@skerry/base';
 import type { InstanceFailure } from '@skerry/protocol';
+import { farewellMs } from './farewell.ts';
 import type { InstanceClient } from './instance-types.ts';
-import { farewellMs, Registration, type Registrant } from './registration.ts';
+import { Registration, type Lineage, type Registrant } from './registration.ts';
 import { backoffMs, passed, waitAtMost } from './timing.ts';
 
 /** Keeps an instance registered, and stores its failures, which outlast registrations and clients. */
 export class Reporter {
   readonly #owner: Registrant;
+  readonly #lineage: Lineage = { sinceMs: null, earlier: [] };
   #registration: Registration | null = null;
   /** The failures that are not stored yet, by key. */
   readonly #failures = new Map<string, InstanceFailure>();
   /** Starts to store them, while there is a client. */
   #flush: () => void = () => {};
+  /** Resolves when the failures so far are stored, or the client is gone. */
+  #stored: Promise<void> = Promise.resolve();
 
   constructor(owner: Registrant) {
     this.#owner = owner;
@@ -21,20 +25,27 @@ export class Reporter {
   async run(client: InstanceClient, signal: AbortSignal): Promise<void> {
     const { runtime } = this.#owner;
     const over = new AbortController();
-    let stored = Promise.resolve();
+    this.#stored = Promise.resolve();
     this.#flush = () => {
-      stored = stored.then(() => this.#storeFailures(client, over.signal));
+      this.#stored = this.#stored.then(() => this.#storeFailures(client, over.signal));
     };
     this.#flush();
     for (let retries = 0; !signal.aborted; retries++) {
-      this.#registration = new Registration(client, this.#owner);
-      if (await this.#registration.run(signal)) retries = 0;
+      this.#registration = new Registration(client, this.#owner, this.#lineage);
+      const ending = await this.#registration.run(signal);
+      if (ending !== 'refused') retries = 0;
+      if (ending === 'moved') continue;
       // A whole fleet loses its leases together.
       await passed(runtime, backoffMs(retries) * (1 + randomFloat(runtime.random)), signal);
     }
     this.#flush = () => {};
-    await waitAtMost(runtime, farewellMs, stored);
+    await waitAtMost(runtime, farewellMs, this.#stored);
     over.abort();
+  }
+
+  /** Ends the registration with a stop notice. */
+  leave(): void {
+    this.#registration?.leave(this.#stored);
   }
 
   verify(): void {

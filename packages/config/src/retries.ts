@@ -1,6 +1,6 @@
 import { backoffMs } from './timing.ts';
 
-export type Step = 'check' | 'activate' | 'keep';
+export type Step = 'check' | 'activate' | 'keep' | 'withdraw';
 
 interface Failure {
   readonly step: Step;

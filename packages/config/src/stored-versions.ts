@@ -23,6 +23,11 @@ export interface Layered {
   readonly losses: number;
 }
 
+/** The keys and prefixes that an instance reads, as its report lists them. */
+export function readsOf({ layers, isPrefix }: Layered): { key: string; prefix: boolean }[] {
+  return layers.map(([key]) => ({ key, prefix: isPrefix }));
+}
+
 /** Something that the instance did, and its operator should know. */
 export interface Notice {
   readonly kind: 'reset' | 'empty';

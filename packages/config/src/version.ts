@@ -1,6 +1,14 @@
 import { createHash } from 'node:crypto';
 import type { Raw } from './entries.ts';
 
+/** The changes of a candidate that take effect after an instance's layers. */
+export interface Effect {
+  /** Their positions in the rollout's start. */
+  readonly indexes: readonly number[];
+  /** The field `runs` of a report. */
+  readonly encoded: string | undefined;
+}
+
 /** Everything that an instance runs at one time. */
 export interface Version {
   /** By name: the key without its prefix. */
@@ -9,6 +17,8 @@ export interface Version {
   readonly digest: string;
   /** The rollout, if some entries are not the stored ones. */
   readonly rollout: string | null;
+  /** Present if `rollout` is. */
+  readonly effect?: Effect;
   /** The text to save with stored values (see `memory.ts`). It is empty for a candidate. */
   readonly memory: () => string;
 }
@@ -16,6 +26,7 @@ export interface Version {
 /** Values that replace stored ones, by whole key. Null removes the key. */
 export interface Overrides {
   readonly rollout: string;
+  readonly effect: Effect;
   readonly values: ReadonlyMap<string, Uint8Array | null>;
   /** Some of the values are promoted, and have not arrived as stored ones yet. */
   readonly hasPromoted: boolean;
@@ -47,7 +58,7 @@ export function entriesOf(layers: HeldLayers): Map<string, Raw> {
 /** Changes each layer before they are overlaid, so a candidate's default stays below a stored override, as after the promotion. */
 export function overridden(
   { layers, isPrefix }: { readonly layers: HeldLayers; readonly isPrefix: boolean },
-  { rollout, values }: Overrides,
+  { rollout, effect, values }: Overrides,
 ): Version {
   const entries = new Map<string, Raw>();
   for (const [target, { held }] of layers) {
@@ -57,5 +68,5 @@ export function overridden(
         entries.set(key.slice(target.length), { kind: 'register', bytes });
     }
   }
-  return versionOf(entries, rollout);
+  return { ...versionOf(entries, rollout), effect };
 }

@@ -49,9 +49,14 @@ export class Installer {
   async start(): Promise<Inheritance> {
     const directory = this.#directory;
     const { reloader, log } = this.#options;
+    if ((await reloader?.awaitEarlier()) === true) await this.#requireReload();
+    if (directory.state.lacksReturn)
+      await this.withdraw().catch(({ message }: Error) =>
+        log('problem', `cannot withdraw the candidate: ${message}`, { kind: 'activate' }),
+      );
     // The mark of a pending reload may have been deleted together with the record.
     const isStateLost = directory.current !== null && directory.record === null;
-    if ((await reloader?.awaitEarlier()) === true || isStateLost) await this.#requireReload();
+    if (isStateLost) await this.#requireReload();
     if (isStateLost)
       log('problem', 'cannot start from the version on disk: its record is missing or damaged', { kind: 'initial' });
     const foreign = this.#foreignSource();
@@ -115,6 +120,19 @@ export class Installer {
 
   async keep(version: PrefixVersion): Promise<void> {
     await this.#directory.save(this.#valid(version.values), this.#originOf(version));
+  }
+
+  /** Takes back a candidate although no stored version has been good. Without a recorded version, `--dir` is left without files. */
+  async withdraw(): Promise<void> {
+    const directory = this.#directory;
+    const { log } = this.#options;
+    await this.#requireReload();
+    await this.#returnToRecorded();
+    await directory.withdraw();
+    if (directory.current === null)
+      log('switched', 'removed the candidate; there is no good stored version to return to');
+    // The application may reject what is left. The next activation reloads again.
+    await this.#reload({}).catch(({ message }: Error) => log('problem', message, { kind: 'activate' }));
   }
 
   /** Describes the damage of the active version, which `activate` then repairs, or returns null. */

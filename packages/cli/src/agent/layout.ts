@@ -23,6 +23,8 @@ export interface Layout {
   prepare(next: VersionTree, shown: FileSet | null): Promise<void>;
   /** Switches atomically. */
   switchTo(next: VersionTree): Promise<void>;
+  /** Removes the link, and the entries of `--dir` that lead through it. */
+  clear(): Promise<void>;
   /** Makes the entries of `--dir` match the files of the selected version. */
   expose(tree: VersionTree): Promise<void>;
   /** Describes an entry of `--dir` that does not match these files, or returns null. */

@@ -47,6 +47,11 @@ export class LinkLayout implements Layout {
     await this.#disk.sync(dirname(this.path));
   }
 
+  async clear(): Promise<void> {
+    if (this.linked() !== null) this.#disk.unlink(this.path);
+    await this.#disk.sync(dirname(this.path));
+  }
+
   /** The link shows the whole version. */
   async expose(): Promise<void> {}
 

@@ -40,6 +40,8 @@ const pollMs = 50;
 /** A node's restart or an election interrupts the contact for less than this. */
 const silenceMsMax = 3_000;
 const contactCheckMs = 500;
+/** A supervisor signals the agent, its commands and the application at almost the same time, but in no fixed order. */
+const signalSkewMs = 200;
 
 /** Runs until `signal` aborts or, with `--once`, until the directory has a version. */
 export async function runAgent(options: AgentOptions): Promise<void> {
@@ -61,6 +63,7 @@ class Agent {
   readonly #installer: Installer;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
+  #hasProbeFailed = false;
   #repairs = 0;
   /**
    * The last problem of each kind since the status was last healthy. It keeps retries from logging the same problem
@@ -144,20 +147,20 @@ class Agent {
 
   #followOptions(inherited: Inheritance): FollowPrefixOptions {
     const { prefix, layers, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
-    const env = { ...this.#options.env, SKERRY_DIR: this.#directory.path };
     return {
       ...inherited,
       prefix,
       layers: layers.length === 0 ? undefined : layers,
       instance,
       register: this.#options.onceTimeoutMs === null,
-      health: health === undefined ? undefined : (signal) => probeHealth(health, { env, signal }),
+      health: health === undefined ? undefined : (signal) => this.#probe(health, signal),
       healthIntervalMs,
       healthTimeoutMs,
       healthMisses,
-      check: (version, signal) => this.#step(this.#check(version, signal, inherited)),
-      activate: (version) => this.#step(this.#installer.activate(version)),
-      keep: (version) => this.#step(this.#installer.keep(version)),
+      check: (version, signal) => this.#step(this.#check(version, signal, inherited), version),
+      activate: (version) => this.#step(this.#installer.activate(version), version),
+      keep: (version) => this.#step(this.#installer.keep(version), version),
+      withdraw: () => this.#installer.withdraw(),
       verify: this.#options.onceTimeoutMs === null ? () => this.#installer.verify() : undefined,
       onStatus: (status) => {
         const { version, rollout, state, reason, note } = status;
@@ -179,10 +182,33 @@ class Agent {
     this.#problems.set(kind, problem);
   }
 
-  async #step(step: Promise<void>): Promise<void> {
+  async #probe(probe: string, signal: AbortSignal): Promise<void> {
+    const { env, healthTimeoutMs = Number.POSITIVE_INFINITY } = this.#options;
+    const startMs = performance.now();
+    try {
+      await probeHealth(probe, { env: { ...env, SKERRY_DIR: this.#directory.path }, signal });
+      this.#hasProbeFailed = false;
+    } catch (error) {
+      const isFirstMiss = !this.#hasProbeFailed && this.#follower?.status.rollout != null;
+      this.#hasProbeFailed = true;
+      const leftMs = startMs + healthTimeoutMs - performance.now();
+      if (isFirstMiss) await this.#awaitStop(Math.min(signalSkewMs, leftMs / 2));
+      throw error;
+    }
+  }
+
+  /** Holds back a failure on a candidate, in case a shutdown has caused it. The closed follower then ignores the failure. */
+  async #awaitStop(limitMs: number): Promise<void> {
+    await delay(Math.max(0, limitMs));
+  }
+
+  async #step(step: Promise<void>, { rollout }: PrefixVersion): Promise<void> {
     this.#isInStep = true;
     try {
       await step;
+    } catch (error) {
+      if (rollout !== null) await this.#awaitStop(signalSkewMs);
+      throw error;
     } finally {
       this.#isInStep = false;
     }

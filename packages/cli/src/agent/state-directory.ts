@@ -8,6 +8,7 @@ import type { TreeContext } from './version-tree.ts';
 
 const pendingName = 'reload-pending';
 const doneName = 'reload-done';
+const noReturnName = 'no-return';
 
 /**
  * The agent's own directory:
@@ -18,6 +19,7 @@ const doneName = 'reload-done';
  *     stored.json.gz    the record of the last good stored version
  *     spare-copy        the stored files once more, to restore them after a restart
  *     reload-pending    exists from before a switch until its reload has succeeded, and is then renamed to reload-done
+ *     no-return         exists while the link may select a candidate, and there is no stored version to return to
  */
 export class StateDirectory {
   readonly path: string;
@@ -106,6 +108,18 @@ export class StateDirectory {
   markReloaded(): void {
     if (this.#has(pendingName)) this.#context.disk.rename(join(this.path, pendingName), join(this.path, doneName));
     this.#isReloadPending = false;
+  }
+
+  get lacksReturn(): boolean {
+    return this.#has(noReturnName);
+  }
+
+  async setLacksReturn(lacksReturn: boolean): Promise<void> {
+    if (lacksReturn === this.lacksReturn) return;
+    const { disk } = this.#context;
+    if (lacksReturn) disk.create(join(this.path, noReturnName), '', 0o600);
+    else disk.unlink(join(this.path, noReturnName));
+    await disk.sync(this.path);
   }
 
   #has(name: string): boolean {

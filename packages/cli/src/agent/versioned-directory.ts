@@ -143,7 +143,8 @@ export class VersionedDirectory {
     const next = await this.#obtain(files);
     const needsReload = await this.#prepareReaders(next);
     if (next !== this.#linked) await this.layout.prepare(next, this.#linked?.files ?? null);
-    await this.#secureReturn(next, next !== this.#linked);
+    if (this.#stored?.files == null) await this.state.setLacksReturn(true);
+    else await this.#secureReturn(next, next !== this.#linked);
     if (needsReload) await this.state.markReloadPending();
     await this.#switchTo(next);
   }
@@ -164,6 +165,18 @@ export class VersionedDirectory {
     if (await this.#prepareReaders(shown)) await this.state.markReloadPending().catch(() => {});
     await this.#switchTo(isIntact ? stored : shown);
     return isIntact ? 'intact' : 'unverified';
+  }
+
+  /** Removes the link and its version, unless that is the recorded one. */
+  async withdraw(): Promise<void> {
+    const linked = this.#linked;
+    if (linked === null || linked !== this.#stored) {
+      await this.layout.clear();
+      this.#active = this.#staged = null;
+    }
+    this.#previous = null;
+    await this.#removeUnused();
+    await this.state.setLacksReturn(false);
   }
 
   /** Describes the first difference between the disk and the active version, or returns null. */
@@ -271,6 +284,7 @@ export class VersionedDirectory {
     await this.#records.save(record).catch((error: Error) => {
       throw new Error(`cannot record a version: ${error.message}`, { cause: error });
     });
+    await this.state.setLacksReturn(false);
   }
 
   /** Sets the modification times for a switch to `next`. Returns whether the switch changes anything that a reader sees. */

@@ -92,6 +92,12 @@ export class VolumeLayout implements Layout {
     await this.#disk.sync(this.path);
   }
 
+  async clear(): Promise<void> {
+    if (this.linked() !== null) this.#disk.unlink(this.linkPath);
+    await forEachInSlices((await this.#compare(new Map())).stale, (name) => this.#disk.unlink(join(this.path, name)));
+    await this.#disk.sync(this.path);
+  }
+
   async expose(tree: VersionTree): Promise<void> {
     const { missing, stale } = await this.#compare(tree.files ?? new Map());
     try {

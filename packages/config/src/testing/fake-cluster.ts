@@ -1,5 +1,5 @@
 import { SeededRandom, utf8Encode } from '@skerry/base';
-import { SkerryError, type Runtime, type WatchBatch, type WatchedChange } from '@skerry/client';
+import { SkerryError, type Runtime, type SetOptions, type WatchBatch, type WatchedChange } from '@skerry/client';
 import type { InstanceClient } from '../instance-types.ts';
 
 type Event = WatchedChange<Uint8Array>;
@@ -19,6 +19,16 @@ export class FakeCluster {
   isCutOff = false;
   /** Watches of these keys or prefixes fail. */
   isForbidden: (key: string, prefix: boolean) => boolean = () => false;
+  /** The leases that were granted, by key. */
+  readonly leases = new Map<string, { readonly region: string; readonly ttlMs: number; isRenewed: boolean }>();
+  /** The regions that do not respond to writes. */
+  readonly down = new Set<string>();
+  /** The region that serves the client, whose home is `north`. */
+  serving = 'north';
+  /** The client's option of that name. */
+  failover = true;
+  /** How long a write takes. */
+  latencyMs = 0;
   #lease = new AbortController();
   #clock = 100_000;
   readonly runtime: Runtime = {
@@ -31,25 +41,53 @@ export class FakeCluster {
   };
 
   get client(): InstanceClient {
-    const client = {
-      home: 'north',
+    const inRegion = (region: string): object => this.#clientOf(region, () => region);
+    const client = this.#clientOf('north', () => this.serving);
+    return Object.assign(client, { failover: this.failover, inRegion }) as unknown as InstanceClient;
+  }
+
+  #clientOf(home: string, serving: () => string): object {
+    const down = this.down;
+    const reach = async (region: string, signal?: AbortSignal): Promise<void> => {
+      if (this.latencyMs > 0) await new Promise((resolve) => setTimeout(resolve, this.latencyMs));
+      if (!down.has(region)) return;
+      await new Promise((_, reject) =>
+        signal?.addEventListener('abort', () => reject(new SkerryError({ code: 'ABORTED' }))),
+      );
+    };
+    return {
+      home,
       runtime: this.runtime,
-      connection: {},
+      get connection() {
+        return down.has(serving()) ? null : { region: serving() };
+      },
       close: () => Promise.resolve(),
       watch: (key: string, options: { prefix: boolean; signal: AbortSignal }) => this.#watch(key, options),
-      lease: (_: number, { key }: { key: string }) => {
-        this.#lease = new AbortController();
-        const revoke = (): Promise<void> => Promise.resolve(this.set(key, null));
-        return Promise.resolve({ id: 'lease', key, held: true, lost: this.#lease.signal, revoke, stop: () => {} });
+      lease: async (ttlMs: number, { key, signal }: { key: string; signal?: AbortSignal }) => {
+        await reach(home, signal);
+        const record = { region: home, ttlMs, isRenewed: true };
+        this.leases.set(key, record);
+        const { signal: lost } = (this.#lease = new AbortController());
+        return {
+          id: key,
+          key,
+          held: true,
+          lost,
+          get remainingMs() {
+            return lost.aborted ? 0 : ttlMs;
+          },
+          revoke: () => reach(home).then(() => this.set(key, null)),
+          stop: () => (record.isRenewed = false),
+        };
       },
-      set: (key: string, value: string) => {
+      set: async (key: string, value: string, options: SetOptions) => {
         if (this.isCutOff) return new Promise((resolve) => setTimeout(resolve, 500, { valid: false }));
+        await reach(options.consistent === false ? serving() : home, options.signal);
         this.writes.push(key);
         this.set(key, value);
-        return Promise.resolve({ valid: true });
+        return { valid: true, version: this.entries.get(key)?.version };
       },
     };
-    return client as unknown as InstanceClient;
   }
 
   set(key: string, value: string | null): void {

@@ -16,6 +16,14 @@ export type Write = readonly [key: string, value: string | null];
 
 /** Plays the controller of `shop/` for the instance `web-1`. */
 export class FakeRollouts extends FakeCluster {
+  /** Every report that was written, in order. */
+  readonly reports: InstanceReport[] = [];
+
+  override set(key: string, value: string | null): void {
+    super.set(key, value);
+    if (value !== null && key.startsWith(keys.report(''))) this.reports.push(JSON.parse(value) as InstanceReport);
+  }
+
   /** The latest registration. */
   get report(): InstanceReport | null {
     const entry = [...this.entries.values()].findLast(({ key }) => key.startsWith(keys.report('')));
@@ -30,6 +38,7 @@ export class FakeRollouts extends FakeCluster {
   starting(
     values: Readonly<Record<string, string | null>>,
     id = 'r1',
+    settings: object = {},
   ): [start: Write, current: Write, selection: Write] {
     const changes = Object.entries(values).map(([key, value]) => ({
       key,
@@ -37,7 +46,7 @@ export class FakeRollouts extends FakeCluster {
       replaces: this.entries.get(key)?.version ?? null,
     }));
     return [
-      [keys.start(id), JSON.stringify({ id, changes, bakeMs })],
+      [keys.start(id), JSON.stringify({ id, changes, bakeMs, ...settings })],
       [keys.current, JSON.stringify({ id })],
       [keys.selection(this.report?.process ?? ''), JSON.stringify({ id, stage: 1 })],
     ];

@@ -1,0 +1,454 @@
+import { utf8Decode, utf8Encode } from '@skerry/base';
+import { noticeLeaseMs, readStopNotice, timeOfVersion, type StopNotice } from '@skerry/protocol';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { z } from 'zod';
+import { bindConfig } from './config.ts';
+import { followPrefix } from './follow-prefix.ts';
+import type { FollowPrefixOptions, PrefixFollower, PrefixVersion } from './instance-types.ts';
+import { bakeMs, FakeRollouts, keys, ordersOf, type Write } from './testing/fake-rollouts.ts';
+
+const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => void cluster.runtime.setTimer(ms, resolve));
+const abort: Write = [keys.abort('r1'), '{}'];
+const promotion: Write = [keys.promotion('r1'), '{}'];
+const foreignFailure: Write = [
+  keys.failure('r1', 'web-2'),
+  '{"name":"web-2","process":"p","region":"north","reason":"","afterMs":0}',
+];
+const call = (nonce: string, controller = 'c1'): Write => [keys.rollCall('r1', controller), JSON.stringify({ nonce })];
+
+let cluster: FakeRollouts;
+let follower: PrefixFollower;
+/** The value of `a` that the application runs. */
+let running: string | null;
+let health: () => boolean | Promise<boolean>;
+/** Runs inside the check and the activation of a value of `a`. */
+let onStep: (step: 'check' | 'activate', a: string) => void | Promise<void>;
+
+async function follow(options: Partial<FollowPrefixOptions> = {}): Promise<void> {
+  const aOf = ({ values }: PrefixVersion): string => utf8Decode(values.get('a') ?? utf8Encode('')) ?? '';
+  follower = followPrefix(cluster.client, {
+    prefix: 'shop/',
+    layers: ['default', '{region}'],
+    instance: 'web-1',
+    health: () => health(),
+    check: (version) => onStep('check', aOf(version)),
+    activate: (version) => onStep('activate', (running = aOf(version))),
+    withdraw: () => void (running = null),
+    ...options,
+  });
+  await pass(10);
+}
+
+function start(values: Record<string, string | null> = { 'shop/default/a': '2' }, settings = {}): Promise<void> {
+  return cluster.deliver(...cluster.starting(values, 'r1', settings));
+}
+
+/** Makes one step on one value throw, or take 10 s. */
+function disturb(step: 'check' | 'activate', a: string, how: 'throw' | 'hang'): void {
+  onStep = (...given) => {
+    if (given.join() !== `${step},${a}`) return undefined;
+    return how === 'hang' ? sleep(10_000) : Promise.reject(new Error(`${step} ${a} failed`));
+  };
+}
+
+function notices(): (StopNotice | null)[] {
+  const entries = [...cluster.entries.values()].filter(({ key }) => key.startsWith(keys.stopped('')));
+  return entries.map(({ value }) => readStopNotice(value));
+}
+
+async function writesDuring(action: () => Promise<unknown>): Promise<number> {
+  const before = cluster.writes.length;
+  await action();
+  return cluster.writes.length - before;
+}
+
+function reset(): void {
+  cluster = new FakeRollouts();
+  cluster.set('shop/default/a', '1');
+  cluster.set('shop/default/b', '1');
+  [running, health, onStep] = [null, () => true, () => {}];
+}
+
+beforeEach(() => {
+  vi.useFakeTimers();
+  reset();
+});
+
+afterEach(async () => {
+  await Promise.all([follower.close(), pass(20_000)]);
+  expect([vi.getTimerCount(), cluster.watches.size]).toEqual([0, 0]);
+  vi.useRealTimers();
+});
+
+describe('a report', () => {
+  test('says whether there is a health check, and later ones tell the time of the first', async () => {
+    await follow({ health: undefined });
+    const first = cluster.entries.get(keys.report(cluster.report?.process ?? ''))?.version ?? '';
+    await pass(10_000);
+    expect([cluster.writes.length, cluster.report?.hasCheck, cluster.report?.sinceMs]).toEqual([1, false, undefined]);
+    cluster.loseLease();
+    await pass(2_000);
+    expect(cluster.report?.sinceMs).toBe(timeOfVersion(first));
+  });
+
+  test('lists the effective changes from the first time that it names the rollout', async () => {
+    cluster.set('shop/north/a', '7');
+    await follow();
+    await start({ 'shop/default/a': '2', 'shop/south/b': '2', 'shop/default/b': '2' });
+    await pass(bakeMs + 1_000);
+    const named = cluster.reports.filter(({ rollout }) => rollout === 'r1');
+    expect(named.map(({ state, runs }) => `${state} ${runs}`)).toEqual(['baking 4', 'healthy 4']);
+  });
+
+  test('of an unaffected instance lists no changes', async () => {
+    cluster.set('shop/north/a', '7');
+    await follow();
+    await start();
+    expect(cluster.report).toMatchObject({ rollout: 'r1', runs: '' });
+  });
+
+  test('follows the overrides, and a change that takes effect later bakes in full', async () => {
+    await follow();
+    await start({ 'shop/default/a': '2', 'shop/default/b': '2' });
+    await pass(bakeMs + 1_000);
+    await cluster.deliver(['shop/north/a', '7']);
+    expect(cluster.report).toMatchObject({ state: 'healthy', runs: '2' });
+    await cluster.deliver(['shop/north/a', null], call('n1'));
+    await pass(bakeMs - 100);
+    expect([cluster.report?.state, cluster.report?.runs]).toEqual(['baking', undefined]);
+    await pass(1_100);
+    expect(cluster.report).toMatchObject({ state: 'healthy', confirms: ['n1'] });
+  });
+
+  test('is written once for a promotion, in every order of its keys and its record', async () => {
+    const changes = { 'shop/default/a': '2', 'shop/default/b': null, 'shop/south/a': '2' };
+    for (const order of ordersOf<Write>([...Object.entries(changes), promotion])) {
+      await follower?.close();
+      reset();
+      await follow();
+      await start(changes);
+      await pass(bakeMs + 1_000);
+      await cluster.deliver(call('n1'));
+      expect(await writesDuring(() => cluster.deliver(...order).then(() => pass(2_000)))).toBe(1);
+      expect([cluster.report?.rollout, cluster.report?.declines]).toEqual([null, undefined]);
+    }
+  });
+
+  test('names a candidate whose activation hangs, and is not written again when that ends', async () => {
+    await follow();
+    disturb('activate', '2', 'hang');
+    await start();
+    await pass(1_100);
+    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'baking' });
+    expect(await writesDuring(() => pass(10_000))).toBe(0);
+  });
+
+  test.each<[string, () => void, string]>([
+    ['hangs', () => disturb('activate', '1', 'hang'), 'baking'],
+    ['fails', () => disturb('activate', '1', 'throw'), 'unhealthy'],
+    ['leaves the application broken', () => (health = () => running === '2'), 'unhealthy'],
+  ])('is never healthy after a return that %s', async (_, breakReturn, state) => {
+    await follow();
+    await start();
+    await pass(bakeMs + 1_000);
+    breakReturn();
+    await cluster.deliver(abort);
+    await pass(5_000);
+    const since = cluster.reports.filter(({ declines }) => declines === 'r1').map((report) => report.state);
+    expect([since.includes('healthy'), since.at(-1)]).toEqual([false, state]);
+  });
+
+  test.each<[string, Write]>([
+    ['an abort', abort],
+    ['a failure of another instance', foreignFailure],
+    ['a hotfix', ['shop/default/a', '9']],
+  ])('declines a rollout after %s, whether or not the candidate has begun', async (_, write) => {
+    for (const hasBegun of [true, false]) {
+      await follower?.close();
+      reset();
+      await follow();
+      const records = cluster.starting({ 'shop/default/a': '2' });
+      await cluster.deliver(...(hasBegun ? [...records, write] : [write, ...records]));
+      await pass(10);
+      expect(cluster.report).toMatchObject({ declines: 'r1', rollout: null, state: 'healthy' });
+      expect([running === '2', cluster.failure()]).toEqual([false, null]);
+    }
+  });
+
+  test('is unhealthy about a candidate only together with the duration of the failure', async () => {
+    await follow({ healthMisses: 1 });
+    await start();
+    await pass(2_000);
+    onStep = (step, a) =>
+      step === 'activate' ? sleep(3_000) : a === '2' ? Promise.reject(new Error('no')) : undefined;
+    await cluster.deliver(['shop/default/b', '2']);
+    const failedAfterMs = cluster.failure()?.afterMs;
+    expect(failedAfterMs).toBeCloseTo(2_000, -1);
+    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'unhealthy', reason: 'no', failedAfterMs });
+  });
+
+  test('blames no candidate for a check that misses after the abort', async () => {
+    await follow({ healthMisses: 1 });
+    await start();
+    health = () => sleep(500).then(() => false);
+    await pass(1_100);
+    disturb('activate', '1', 'hang');
+    await cluster.deliver(abort);
+    await pass(2_000);
+    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'baking', declines: 'r1' });
+  });
+});
+
+describe('a roll call', () => {
+  test('is confirmed by an immediate check, with one write', async () => {
+    await follow({ healthIntervalMs: 60_000 });
+    await start();
+    await pass(60_010);
+    for (const nonce of ['n1', 'n2']) {
+      expect(await writesDuring(() => cluster.deliver(call(nonce)))).toBe(1);
+      expect(cluster.report?.confirms).toEqual([nonce]);
+    }
+  });
+
+  test('is not confirmed by a check that began before it, nor by a miss', async () => {
+    await follow();
+    await start();
+    await pass(bakeMs + 500);
+    health = () => sleep(400).then(() => true);
+    await pass(600);
+    health = () => false;
+    expect(await writesDuring(() => cluster.deliver(call('n1')).then(() => pass(1_000)))).toBe(0);
+    health = () => true;
+    await pass(1_000);
+    expect(cluster.report?.confirms).toEqual(['n1']);
+  });
+
+  test('during the bake is confirmed in the healthy report, for the latest 8 controllers', async () => {
+    await follow();
+    await start();
+    const nonces = Array.from({ length: 10 }, (_, at) => `n${9 - at}`);
+    const calls = nonces.map((nonce) => call(nonce, nonce));
+    expect(await writesDuring(() => cluster.deliver(...calls).then(() => pass(2 * bakeMs)))).toBe(1);
+    expect(cluster.report).toMatchObject({ state: 'healthy', confirms: nonces.slice(2) });
+  });
+});
+
+describe('the failure of another instance', () => {
+  test('ends the watch of failures', async () => {
+    await follow();
+    await start();
+    await cluster.deliver(['shop/default/a', '2'], foreignFailure);
+    expect([...cluster.watches].some(({ covers }) => covers(foreignFailure[0]))).toBe(false);
+  });
+
+  test('does not end a promoted candidate whose keys are late', async () => {
+    await follow();
+    await start();
+    await cluster.deliver(promotion, foreignFailure);
+    expect([running, cluster.report?.declines]).toEqual(['2', undefined]);
+  });
+});
+
+describe('a stop', () => {
+  const stop = (ms = 10): Promise<unknown> => (void follower.close(), pass(ms));
+
+  test('outside a rollout stores a notice on a lease of its own, which is not renewed', async () => {
+    await follow();
+    const process = cluster.report?.process ?? '';
+    await stop();
+    expect([notices(), cluster.report]).toEqual([[{ name: 'web-1', process, region: 'north', rollout: null }], null]);
+    expect(cluster.leases.get(keys.stopped(process))).toMatchObject({ ttlMs: noticeLeaseMs, isRenewed: false });
+  });
+
+  test.each<[string, () => void]>([
+    ['a slow return', () => disturb('activate', '1', 'hang')],
+    ['the check of the candidate', () => disturb('check', '2', 'hang')],
+    ['the activation of the candidate', () => disturb('activate', '2', 'hang')],
+  ])('stores a durable notice and no failure, without waiting for %s', async (_, prepare) => {
+    await follow();
+    prepare();
+    await start();
+    await stop();
+    expect([notices(), cluster.report]).toMatchObject([[{ rollout: 'r1' }], null]);
+    await pass(20_000);
+    expect([cluster.leases.size, cluster.failure(), running]).toEqual([1, null, '1']);
+  });
+
+  test('after a missed check on a candidate stores no notice, except for a binding', async () => {
+    await follow();
+    await start();
+    health = () => false;
+    await pass(1_000);
+    await stop();
+    expect([notices(), cluster.report]).toEqual([[], null]);
+    reset();
+    const rollout = { prefix: 'shop/', instance: 'web-1', health: () => health() };
+    const config = await bindConfig(cluster.client, { prefix: 'shop/default/', schema: z.any(), rollout });
+    await pass(10);
+    await start();
+    health = () => false;
+    await pass(1_000);
+    await config.close();
+    expect(notices()).toMatchObject([{ rollout: 'r1' }]);
+  });
+
+  test('keeps the report until a slow region has stored the notice', async () => {
+    await follow();
+    cluster.latencyMs = 1_500;
+    await stop(2_900);
+    expect([notices().length, cluster.report?.name]).toEqual([0, 'web-1']);
+    await pass(2_000);
+    expect([notices().length, cluster.report]).toEqual([1, null]);
+  });
+
+  test('takes about a second while Skerry is unreachable', async () => {
+    await follow();
+    cluster.down.add('north');
+    const closed = vi.fn<() => void>();
+    void follower.close().then(closed);
+    await pass(1_010);
+    expect(closed).toHaveBeenCalled();
+  });
+
+  test('is not implied by a lost lease, whose report the next one supersedes', async () => {
+    await follow();
+    const processes = [];
+    for (let count = 0; count < 6; count++) {
+      processes.push(cluster.report?.process);
+      cluster.loseLease();
+      await pass(2_000);
+    }
+    expect([notices(), cluster.report?.earlier]).toEqual([[], processes.slice(2)]);
+  });
+});
+
+describe('after a failover', () => {
+  function failOver(): Promise<unknown> {
+    cluster.down.add('north');
+    cluster.serving = 'south';
+    return pass(1_100);
+  }
+
+  test('an instance drops its candidate, and registers through the serving region', async () => {
+    await follow({ healthIntervalMs: 60_000 });
+    const earlier = [cluster.report?.process];
+    await start();
+    await failOver();
+    expect(cluster.report).toMatchObject({ region: 'north', via: 'south', earlier, declines: 'r1' });
+    expect(cluster.leases.get(keys.report(cluster.report?.process ?? ''))?.region).toBe('south');
+    expect([running, notices()]).toEqual(['1', []]);
+  });
+
+  test('an instance without a good version stops waiting for a lease of its home', async () => {
+    cluster.down.add('north');
+    disturb('check', '1', 'throw');
+    await follow();
+    await failOver();
+    expect(cluster.report).toMatchObject({ via: 'south', state: 'unhealthy', version: null });
+    expect(cluster.report?.earlier).toBeUndefined();
+  });
+
+  test('an instance whose client has `failover: false` stays', async () => {
+    cluster.failover = false;
+    await follow();
+    await failOver();
+    expect(cluster.leases.size).toBe(1);
+  });
+
+  test('an instance moves home with a stop notice, but not while a rollout has selected it', async () => {
+    await failOver();
+    await follow();
+    const process = cluster.report?.process;
+    await start();
+    cluster.down.clear();
+    cluster.serving = 'north';
+    await pass(2 * bakeMs);
+    expect(cluster.report).toMatchObject({ process, via: 'south', state: 'healthy', rollout: 'r1' });
+    await cluster.deliver(promotion, ['shop/default/a', '2']);
+    await pass(1_000);
+    expect(notices()).toMatchObject([{ process, rollout: null }]);
+    expect([cluster.report?.via, cluster.report?.earlier, running]).toEqual([undefined, undefined, '2']);
+  });
+});
+
+describe('in a rollout that includes unhealthy instances', () => {
+  const startFix = (): Promise<void> => start(undefined, { includeUnhealthy: true });
+
+  test('an unhealthy instance ignores misses until it recovers, and then bakes in full', async () => {
+    health = () => false;
+    await follow();
+    await pass(3_000);
+    await startFix();
+    await pass(20_000);
+    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'baking', recovering: true });
+    health = () => true;
+    await pass(bakeMs);
+    expect([cluster.report?.state, cluster.report?.recovering]).toEqual(['baking', undefined]);
+    await pass(2_000);
+    expect(cluster.report?.state).toBe('healthy');
+    health = () => false;
+    await pass(3_000);
+    expect(cluster.failure()?.reason).toBe('health check returned false');
+  });
+
+  test('a healthy instance fails as usual', async () => {
+    await follow();
+    health = () => running === '1';
+    await startFix();
+    await pass(3_000);
+    expect(cluster.failure()?.reason).toBe('health check returned false');
+  });
+
+  test('an instance that stops while it is recovering stores no notice', async () => {
+    health = () => sleep(500).then(() => false);
+    await follow();
+    await pass(4_000);
+    await startFix();
+    await Promise.all([follower.close(), pass(10)]);
+    expect(notices()).toEqual([]);
+  });
+
+  test.each<[string, () => unknown]>([
+    ['an abort', () => cluster.deliver(abort)],
+    ['a failure', () => (health = () => false)],
+    ['a stop', () => follower.close()],
+  ])('an instance without a good version runs the candidate, and withdraws it after %s', async (_, end) => {
+    disturb('check', '1', 'throw');
+    await follow();
+    await startFix();
+    await pass(bakeMs + 1_000);
+    expect([running, cluster.report?.state]).toEqual(['2', 'healthy']);
+    await end();
+    await pass(4_000);
+    expect(running).toBeNull();
+    expect(follower.status).toMatchObject({ version: null, rollout: null, state: 'unhealthy' });
+  });
+
+  test('a failed activation fails the candidate', async () => {
+    onStep = (step, a) => (step === 'check' && a === '2' ? undefined : Promise.reject(new Error(`${step} ${a}`)));
+    await follow();
+    await startFix();
+    expect([cluster.failure()?.reason, running, cluster.report?.state]).toEqual(['activate 2', null, 'unhealthy']);
+  });
+
+  test('a candidate that restores the last good version leaves the instance unhealthy after an abort', async () => {
+    await follow();
+    disturb('check', '3', 'throw');
+    await cluster.deliver(['shop/default/a', '3']);
+    await start({ 'shop/default/a': '1' }, { includeUnhealthy: true });
+    await pass(bakeMs + 1_100);
+    expect(cluster.report).toMatchObject({ rollout: 'r1', state: 'healthy' });
+    await cluster.deliver(abort);
+    expect(cluster.report).toMatchObject({ rollout: null, state: 'unhealthy', reason: 'check 3 failed' });
+  });
+
+  test('an unaffected instance does not blame the candidate for its stored values', async () => {
+    cluster.set('shop/north/a', '7');
+    disturb('check', '7', 'throw');
+    await follow();
+    await startFix();
+    await pass(2 * bakeMs);
+    expect([cluster.report, cluster.failure()]).toMatchObject([{ rollout: 'r1', state: 'baking', runs: '' }, null]);
+  });
+});
