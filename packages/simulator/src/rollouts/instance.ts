@@ -168,6 +168,7 @@ export class Instance {
     const passedMs = (rollout: Rollout): number | null =>
       this.#isSick || !this.#sinceMs.has(rollout) ? null : system.queue.nowMs - (this.#sinceMs.get(rollout) ?? 0);
     return tapped(db, {
+      inRegion: (region: string) => this.#tap(db.inRegion(region) as Client),
       set: (key: string, value: string | Uint8Array, options: SetOptions) => {
         const [kind, id] = parseRecordKey(key)?.name.split('/') ?? [];
         if (kind === 'failure') condemn(id);
