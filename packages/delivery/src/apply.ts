@@ -1,4 +1,4 @@
-import type { CallOptions, Response, TxnResponse } from '@skerry/client';
+import type { CallOptions, Response, TxnCompare, TxnResponse } from '@skerry/client';
 import {
   changeSetOf,
   keysPerTransaction,
@@ -10,12 +10,13 @@ import {
 import { DeliveryError } from './errors.ts';
 import type { Plan } from './plan-types.ts';
 import { applyRecordKey } from './record.ts';
+import { makeWay, tidyUp, type TakeoverOptions } from './rollout/abandoned.ts';
 import { requireNoRollout } from './rollout/guard.ts';
 import { readRecord } from './snapshot.ts';
 import { callOptionsOf, explainForbidden, limitsOf, type Store } from './store.ts';
 
 /** Options for {@link apply}. A deadline applies to each transaction. */
-export interface ApplyOptions extends Decisions, CallOptions {
+export interface ApplyOptions extends Decisions, CallOptions, TakeoverOptions {
   /** Explains the change in the history and in the apply record. */
   readonly message?: string | undefined;
   /** The author in the apply record. The history always names the access token instead. */
@@ -55,11 +56,28 @@ export function prepare(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOpt
   );
 }
 
-/** Writes the changes of a plan and the apply record in one transaction. It needs `write` on the whole prefix. */
+/**
+ * Writes the changes of a plan and the apply record in one transaction. It needs `write` on the whole prefix. It first aborts an open
+ * rollout that has failed, or is unattended and past its deadline, and refuses if another one is open.
+ */
 export async function apply(db: Store, plan: Plan, options: ApplyOptions = {}): Promise<ApplyResult> {
-  const { message, skipSchema, onProgress } = options;
   const parts = prepare(db, plan, options);
-  const noRollout = await requireNoRollout(db, plan.prefix, options);
+  const { unchanged, aborted } = await makeWay(db, plan.prefix, options);
+  const result = await writeParts(db, { plan, parts, noRollout: unchanged }, options);
+  if (aborted !== null && result.valid) await tidyUp(db, plan.prefix, options);
+  return result;
+}
+
+async function writeParts(
+  db: Store,
+  {
+    plan,
+    parts,
+    noRollout,
+  }: { readonly plan: Plan; readonly parts: readonly ChangeSet[]; readonly noRollout: TxnCompare },
+  options: ApplyOptions,
+): Promise<ApplyResult> {
+  const { message, skipSchema, onProgress } = options;
   if (parts.length === 0) return confirmUnchanged(db, callOptionsOf(options));
   const call = {
     ...callOptionsOf(options),

@@ -1,4 +1,12 @@
-import { apply, forget, prepare, type ApplyOptions, type ApplyResult, type Plan } from '@skerry/delivery';
+import {
+  apply,
+  forget,
+  prepare,
+  type ApplyOptions,
+  type ApplyResult,
+  type Plan,
+  type RolloutSummary,
+} from '@skerry/delivery';
 import { Command, Option } from 'commander';
 import { describeFailure } from '../print-responses.ts';
 import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
@@ -18,6 +26,8 @@ import { countOf, Spinner } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
 import { applyInStages, changesKeys } from '../rollout/apply.ts';
 import { settingsOf, withStages, type StageFlags } from '../rollout/flags.ts';
+import { takeoverText } from '../rollout/outcome-text.ts';
+import { printProgress } from '../rollout/run.ts';
 import { withMessage, type MessageFlags } from './call-flags.ts';
 
 interface ApplyFlags extends PlanFlags, MessageFlags, StageFlags {
@@ -27,6 +37,7 @@ interface ApplyFlags extends PlanFlags, MessageFlags, StageFlags {
   readonly skipSchema?: boolean;
   readonly yes?: boolean;
   readonly forget?: boolean;
+  readonly abortOpen?: boolean;
 }
 
 export function applyCommand(context: CliContext): Command {
@@ -41,15 +52,21 @@ export function applyCommand(context: CliContext): Command {
     .option('--no-atomic', 'allow several transactions, for a change of more than 250 keys or 4 MiB')
     .option('--allow-mass-delete', 'allow an empty directory, and pruning more than half of the recorded keys')
     .option('--skip-schema', 'write files that violate a schema; needs operate, and is audited')
+    .option('--abort-open', 'abort an open rollout of the prefix first, for emergencies')
     .option('-y, --yes', 'do not ask for confirmation on a terminal')
     .addOption(
-      new Option('--forget', 'drop the apply record of the prefix, and leave its keys').conflicts(['prune', 'drift']),
+      new Option('--forget', 'drop the apply record of the prefix, and leave its keys').conflicts([
+        'prune',
+        'drift',
+        'abortOpen',
+      ]),
     )
     .addHelpText(
       'after',
       `
 The command prints the plan, then writes all changes or none. It exits with code 2 if a file is invalid, a key has drifted,
-or the prefix changes meanwhile. An incomplete --no-atomic run exits with code 4; run it again. See docs/git.md.
+or the prefix changes meanwhile. An incomplete --no-atomic run exits with code 4; run it again. See docs/git.md, and
+docs/rollouts.md for stages.
 
 Examples:
   skerry apply config/ --prefix shop/ -m "$(git log -1 --format='%h %s')" --prune
@@ -66,7 +83,7 @@ Examples:
     if (directory === undefined)
       throw new CliError('give the directory to apply, as in skerry apply config/ --prefix shop/');
     const [plan, author] = await Promise.all([planDirectory(session, directory, flags), tokenName(session, context)]);
-    const { drift, atomic, allowMassDelete, skipSchema, message } = flags;
+    const { drift, atomic, allowMassDelete, skipSchema, message, abortOpen } = flags;
     const options = {
       ...callOptions(flags, session.terminal),
       drift,
@@ -75,6 +92,8 @@ Examples:
       skipSchema,
       message,
       author,
+      abortOpen,
+      onAborted: (summary: RolloutSummary) => printProgress(session, takeoverText(summary)),
     };
     printPlan(session, plan, flags);
     const isStaged = settings !== null && changesKeys(plan, drift);
@@ -103,8 +122,11 @@ async function applyPlan(
   };
   try {
     const keys = prepare(clientOf(session), plan, options).reduce((sum, { changes }) => sum + changes.length, 0);
-    if (keys > 0 && flags.yes !== true)
-      await confirm(terminal, `Change ${countOf(keys, 'key')} under ${visible(plan.prefix)}?`);
+    if ((keys > 0 || flags.abortOpen === true) && flags.yes !== true)
+      await confirm(
+        terminal,
+        `Change ${countOf(keys, 'key')} under ${visible(plan.prefix)}${flags.abortOpen === true ? ', and abort its open rollout' : ''}?`,
+      );
     result = await apply(clientOf(session), plan, { ...options, onProgress });
   } catch (error) {
     if (written === 0) throw asCliError(error);

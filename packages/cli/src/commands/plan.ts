@@ -1,4 +1,4 @@
-import { DeliveryError, prepare, requireNoRollout, type Plan } from '@skerry/delivery';
+import { DeliveryError, prepare, checkWay, type Plan } from '@skerry/delivery';
 import { Command } from 'commander';
 import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
 import { hasChanges, planJson, planText } from '../delivery/plan-output.ts';
@@ -41,7 +41,7 @@ Examples:
  */
 async function warnIfRefused(session: Session, plan: Plan, flags: PlanFlags): Promise<void> {
   try {
-    await requireNoRollout(clientOf(session), plan.prefix, callOptions(flags, session.terminal));
+    await checkWay(clientOf(session), plan.prefix, callOptions(flags, session.terminal));
     prepare(clientOf(session), plan, { drift: 'keep' });
   } catch (error) {
     if (!(error instanceof DeliveryError)) throw error;

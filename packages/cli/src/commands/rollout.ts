@@ -3,7 +3,6 @@ import {
   promoteRollout,
   rolloutPrefixes,
   rolloutStatus,
-  undoRollout,
   type RolloutOptions,
   type RolloutOutcome,
 } from '@skerry/delivery';
@@ -17,14 +16,15 @@ import {
   type DeadlineFlags,
   type Session,
 } from '../command.ts';
-import { throwAsCliError, clientOf } from '../delivery/planning.ts';
+import { asCliError, clientOf } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
-import { countOf } from '../files/report.ts';
 import { formatJson } from '../output.ts';
-import { gateOption } from '../rollout/flags.ts';
-import { control, reportOutcome } from '../rollout/run.ts';
+import { gateOption, untestedOption } from '../rollout/flags.ts';
+import { namesText } from '../rollout/outcome-text.ts';
+import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
 import { statusJson, statusText, summariesText } from '../rollout/status-text.ts';
+import { undo } from '../rollout/undo.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
 interface RolloutFlags extends ConnectionFlags, DeadlineFlags {
@@ -33,10 +33,13 @@ interface RolloutFlags extends ConnectionFlags, DeadlineFlags {
   readonly gate?: string;
   readonly force?: boolean;
   readonly message?: string;
+  readonly untested?: 'warn' | 'refuse';
+  readonly yes?: boolean;
 }
 
 interface Call {
   readonly prefix: string;
+  readonly id: string | undefined;
   readonly flags: RolloutFlags;
   readonly options: RolloutOptions;
 }
@@ -47,20 +50,26 @@ export function rolloutCommand(context: CliContext): Command {
   const rollout = new Command('rollout').addHelpText(
     'after',
     `
-Start a rollout with skerry apply --stages. The exit code is 2 for a refusal or a failed rollout. See docs/git.md.
+Start a rollout with skerry apply --stages. The exit code is 2 for a refusal or a failed rollout. See docs/rollouts.md.
 
 Examples:
   skerry rollout status shop/
-  skerry rollout abort shop/ -m "latency is up"`,
+  skerry rollout abort shop/ -m "latency is up"
+  skerry rollout undo shop/ -m "checkout errors since the release"`,
   );
   const add = (name: string, about: string, body: (session: Session, call: Call) => Promise<ExitCode>): Command => {
     const command = withDeadline(withConnection(new Command(name))).description(about);
     if (name !== 'ls') command.argument('<prefix>', 'the prefix that was applied');
     rollout.addCommand(command);
-    return onLongSession<RolloutFlags>(context, command, async (session, flags, [prefix = '']) => {
-      const author = name === 'ls' || name === 'status' ? null : await tokenName(session, context);
+    return onLongSession<RolloutFlags>(context, command, async (session, flags, [prefix = '', id]) => {
+      const isRead = name === 'ls' || name === 'status';
+      const author = isRead ? null : await tokenName(session, context);
       const options = { ...callOptions(flags, session.terminal), author, skipSchema: flags.skipSchema };
-      return body(session, { prefix, flags, options }).catch(throwAsCliError);
+      return body(session, { prefix, id, flags, options }).catch((error: unknown) => {
+        if (session.output === 'json' && !isRead)
+          session.terminal.out(formatJson({ prefix, reason: reasonOf(error, session) }));
+        throw asCliError(error);
+      });
     });
   };
   add('ls', 'list the prefixes that have rollouts or instances, each with its latest rollout', list);
@@ -71,22 +80,30 @@ Examples:
   add('resume', 'continue an open rollout whose command has ended', resume)
     .addOption(gateOption())
     .addOption(skipSchema());
-  add('promote', 'store the candidate for all readers, if the last stage still passes', promote)
+  add('promote', 'store the candidate for all readers, if its instances confirm that they are still healthy', promote)
     .option('--force', 'promote without checking the instances')
+    .addOption(untestedOption('as given to apply'))
     .addOption(skipSchema());
   add('abort', 'end the rollout, and return its instances to the stored values', abort).option(
     '-m, --message <text>',
     'the reason, which the status shows',
   );
-  add('undo', 'restore the values that the last promotion replaced', undo).addOption(skipSchema());
+  add('undo', 'show and restore the values that a promotion replaced', undo)
+    .argument('[id]', 'the rollout; by default the last promoted one, unless an apply has followed it')
+    .option('-m, --message <text>', 'the reason, which the history shows')
+    .option('-y, --yes', 'do not ask for confirmation on a terminal')
+    .option('--show-secrets', 'print the values that a schema marks as secret')
+    .addOption(skipSchema());
   return rollout;
 }
 
 async function list(session: Session, { options }: Call): Promise<ExitCode> {
   const db = clientOf(session);
   const rows = [];
-  for (const prefix of await rolloutPrefixes(db, options))
-    rows.push({ prefix, summary: (await rolloutStatus(db, prefix, options)).summaries[0] ?? null });
+  for (const prefix of await rolloutPrefixes(db, options)) {
+    const { summaries, open } = await rolloutStatus(db, prefix, options);
+    rows.push({ prefix, summary: summaries[0] ?? null, unattended: open?.unattended === true });
+  }
   session.terminal.out(session.output === 'json' ? formatJson({ rollouts: rows }) : summariesText(rows));
   return exitCode.valid;
 }
@@ -107,7 +124,10 @@ async function resume(session: Session, { prefix, flags, options }: Call): Promi
 }
 
 async function promote(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
-  return print(session, await promoteRollout(clientOf(session), prefix, { ...options, force: flags.force === true }));
+  const { force = false, untested } = flags;
+  const onAdded = (names: readonly string[]): void =>
+    printProgress(session, `the instances have changed since the last stage; waiting for ${namesText(names)} to bake`);
+  return print(session, await promoteRollout(clientOf(session), prefix, { ...options, force, untested, onAdded }));
 }
 
 async function abort(session: Session, { prefix, flags: { message }, options }: Call): Promise<ExitCode> {
@@ -117,11 +137,4 @@ async function abort(session: Session, { prefix, flags: { message }, options }: 
   });
   print(session, outcome);
   return outcome.state === 'aborted' ? exitCode.valid : exitCode.refused;
-}
-
-async function undo(session: Session, { prefix, options }: Call): Promise<ExitCode> {
-  const result = await undoRollout(clientOf(session), prefix, options);
-  const text = `undone: restored ${countOf(result.keys.length, 'key')}. The next plan shows that as drift\n`;
-  session.terminal.out(session.output === 'json' ? formatJson(result) : text);
-  return exitCode.valid;
 }

@@ -1,5 +1,6 @@
 import {
   changeSetOf,
+  type Gaps,
   startRollout,
   type Decisions,
   type Plan,
@@ -14,8 +15,8 @@ import { isTypedError, type ExitCode } from '../exit-code.ts';
 import { countOf } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
 import type { StageFlags } from './flags.ts';
-import { shellWord } from './outcome-text.ts';
-import { control, reportOutcome } from './run.ts';
+import { gapLines, shellWord } from './outcome-text.ts';
+import { control, printProgress, reasonOf, reportOutcome } from './run.ts';
 
 interface StagedApply {
   readonly flags: PlanFlags & StageFlags & { readonly yes?: boolean };
@@ -30,11 +31,23 @@ export function changesKeys({ entries }: Plan, drift: Decisions['drift']): boole
 export async function applyInStages(session: Session, plan: Plan, staged: StagedApply): Promise<ExitCode> {
   const { flags, options } = staged;
   let rollout: RolloutOutcome | null = null;
+  let reason: string | null = null;
+  let gaps: Gaps = { keys: [], instances: [] };
+  const onGaps = (found: Gaps): void => {
+    gaps = found;
+    // A refusal names them itself.
+    if (flags.untested !== 'refuse') for (const line of gapLines(found)) printProgress(session, line);
+  };
   try {
-    const id = await start(session, plan, staged);
+    const id = await start(session, plan, { flags, options: { ...options, onGaps } });
     rollout = await control(session, { prefix: plan.prefix, gate: flags.gate, options: { ...options, id } });
+    ({ reason, gaps } = rollout);
+  } catch (error) {
+    reason = reasonOf(error, session);
+    throw asCliError(error);
   } finally {
-    if (session.output === 'json') session.terminal.out(formatJson({ ...planJson(plan, flags), rollout }));
+    if (session.output === 'json')
+      session.terminal.out(formatJson({ ...planJson(plan, flags), rollout, reason, gaps }));
   }
   return reportOutcome(session, rollout);
 }
@@ -49,6 +62,6 @@ async function start(session: Session, plan: Plan, { flags, options }: StagedApp
   } catch (error) {
     if (isTypedError(error) && !error.definite)
       terminal.err(`The rollout may have started. Check with: skerry rollout status ${shellWord(plan.prefix)}\n`);
-    throw asCliError(error);
+    throw error;
   }
 }

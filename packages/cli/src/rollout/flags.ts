@@ -19,6 +19,24 @@ export interface StageFlags {
   readonly gate?: string;
   readonly hold?: boolean;
   readonly tolerate?: Amount;
+  readonly untested?: 'warn' | 'refuse';
+  readonly includeUnhealthy?: boolean;
+}
+
+/** The flags that mean nothing without `--stages`. */
+const stageOnlyFlags = {
+  bake: '--bake',
+  deadline: '--deadline',
+  gate: '--gate',
+  hold: '--hold',
+  tolerate: '--tolerate',
+  untested: '--untested',
+  includeUnhealthy: '--include-unhealthy',
+} as const;
+
+export function untestedOption(defaultText: string): Option {
+  const about = `what to do if an instance would get a changed key that none has tested (default: ${defaultText})`;
+  return new Option('--untested <action>', about).choices(['warn', 'refuse']);
 }
 
 export function gateOption(): Option {
@@ -41,14 +59,20 @@ export function withStages(command: Command): Command {
         .conflicts(['forget', 'atomic', 'waitRegions']),
     )
     .option('--bake <duration>', 'how long each instance must stay healthy (default: 60s)', parseWithUnit)
-    .option('--deadline <duration>', 'how long a stage may take (default: the bake time plus 60s)', parseWithUnit)
+    .option(
+      '--deadline <duration>',
+      'how long an instance may take to become healthy (default: the bake time plus 60s)',
+      parseWithUnit,
+    )
     .addOption(gateOption())
     .option('--hold', 'stop after the last stage, and leave the promotion to skerry rollout promote')
     .option(
       '--tolerate <amount>',
-      'how many selected instances may disappear, such as 2 or 10% (rounded down)',
+      'how many selected instances may disappear without a clean stop, such as 2 or 10% (rounded down)',
       parseTolerance,
-    );
+    )
+    .addOption(untestedOption('warn'))
+    .option('--include-unhealthy', 'test a fix on unhealthy instances first; they must recover within the deadline');
 }
 
 /** A bare number would be milliseconds, and a bake time of 30 ms proves nothing. */
@@ -73,14 +97,31 @@ function parseTolerance(text: string): Amount {
 
 /** Null without `--stages`. */
 export function settingsOf(flags: StageFlags): RolloutSettings | null {
-  const { stages, bake: bakeMs = bakeMsDefault, tolerate = { count: 0 }, gate, hold = false } = flags;
+  const {
+    stages,
+    bake: bakeMs = bakeMsDefault,
+    tolerate = { count: 0 },
+    gate,
+    hold = false,
+    untested,
+    includeUnhealthy,
+  } = flags;
   if (stages === undefined) {
-    const given = (['bake', 'deadline', 'gate', 'hold', 'tolerate'] as const).find((name) => flags[name] !== undefined);
-    if (given !== undefined) throw new CliError(`--${given} needs --stages`);
+    for (const [name, flag] of Object.entries(stageOnlyFlags))
+      if (Reflect.get(flags, name) !== undefined) throw new CliError(`${flag} needs --stages`);
     return null;
   }
   const deadlineMs = flags.deadline ?? bakeMs + deadlineMarginMs;
-  const settings = { stages, bakeMs, deadlineMs, tolerate, hasGate: gate !== undefined, hold };
+  const settings = {
+    stages,
+    bakeMs,
+    deadlineMs,
+    tolerate,
+    hasGate: gate !== undefined,
+    hold,
+    ...(untested !== undefined && { untested }),
+    ...(includeUnhealthy === true && { includeUnhealthy }),
+  };
   const problem = settingsProblem(settings);
   if (problem !== null) throw new CliError(problem);
   return settings;

@@ -1,4 +1,12 @@
-import type { FailedInstance, RolloutOutcome } from '@skerry/delivery';
+import {
+  describeGaps,
+  shellWord as quoted,
+  type FailedInstance,
+  type Gaps,
+  type RolloutOutcome,
+  type RolloutSummary,
+  type Tally,
+} from '@skerry/delivery';
 import { countOf } from '../files/report.ts';
 import { visible } from '../output.ts';
 
@@ -11,7 +19,7 @@ export function namesText(names: readonly string[]): string {
 
 /** A prefix as one word of a shell command. */
 export function shellWord(prefix: string): string {
-  return /^[\w./][\w./-]*$/.test(prefix) ? prefix : `'${visible(prefix).replaceAll("'", `'\\''`)}'`;
+  return visible(quoted(prefix));
 }
 
 export function failureText({ name, region, reason, afterMs }: FailedInstance): string {
@@ -22,34 +30,87 @@ export function failureText({ name, region, reason, afterMs }: FailedInstance): 
   return visible(`${name}${region === null ? '' : ` (${region})`} failed${after}: ${reason}`);
 }
 
+export function tallyText({ healthy, selected, gone, stopped }: Tally): string {
+  return `${healthy} of ${selected} healthy${gone === 0 ? '' : `, ${gone} gone`}${stopped === 0 ? '' : `, ${stopped} stopped`}`;
+}
+
+export function gapLines(gaps: Gaps): string[] {
+  return describeGaps(gaps).map((line) => `warning: ${visible(line)}`);
+}
+
+/** Reports that an apply has aborted the rollout that was in its way. */
+export function takeoverText({ id, failure, abort }: RolloutSummary): string {
+  return `aborted the open rollout ${visible(id)}: ${failure === null ? visible(abort?.reason ?? '') : failureText(failure)}`;
+}
+
 export function outcomeText(outcome: RolloutOutcome): string {
-  const { failure, abort, state, leftOut, untested } = outcome;
+  const { failure, abort, state } = outcome;
   const lines: string[] = [];
   if (failure !== null) lines.push(`  ${failureText(failure)}`);
   else if (abort !== null)
     lines.push(`  reason: ${visible(abort.reason)}${abort.author === null ? '' : ` (${visible(abort.author)})`}`);
-  if (state !== 'aborted' && leftOut.length > 0) lines.push(`left out as unreachable: ${namesText(leftOut)}`);
-  if (untested.length > 0) lines.push(`no selected instance ran: ${namesText(untested)}`);
-  return [...lines, endingText(outcome)].map((line) => `${line}\n`).join('');
+  lines.push(...(state === 'aborted' ? aftermathLines(outcome) : proofLines(outcome)), endingText(outcome));
+  return lines.map((line) => `${line}\n`).join('');
+}
+
+function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed }: RolloutOutcome): string[] {
+  const unused = untested.filter((key) => !gaps.keys.includes(key));
+  return [
+    ...listLine('left out as unreachable', leftOut),
+    ...listLine('no selected instance ran', unused),
+    ...listLine('no health check', unchecked),
+    ...listLine('health not confirmed, because they run 0.4', unconfirmed),
+    ...gapLines(gaps),
+  ];
+}
+
+function aftermathLines({ stuck, unknown, stopped }: RolloutOutcome): string[] {
+  const shown = stuck.slice(0, namesShownMax).map(({ name, reason }) => `  ${visible(`${name} is stuck: ${reason}`)}`);
+  return [
+    ...listLine('  stopped', stopped),
+    ...shown,
+    ...listLine(
+      '  also stuck',
+      stuck.slice(shown.length).map(({ name }) => name),
+    ),
+    ...listLine('  state unknown', unknown),
+  ];
+}
+
+export function listLine(label: string, names: readonly string[]): string[] {
+  return names.length === 0 ? [] : [`${label}: ${namesText(names)}`];
 }
 
 function endingText(outcome: RolloutOutcome): string {
-  const { state, selected, unselected, keyCount, abort } = outcome;
+  const { state, selected, unselected, healthy, keyCount, abort, reason } = outcome;
   const prefix = shellWord(outcome.prefix);
   if (state === 'aborted') {
     const others = unselected === 0 ? '' : `, and ${countOf(unselected, 'instance')} never received the change`;
-    return `aborted: ${selected === 0 ? 'no instance received the change' : returnedText(outcome) + others}`;
+    return `aborted: ${selected === 0 ? 'no instance received the change' : returnedText(outcome) + others}${hintText(outcome)}`;
   }
   if (state === 'held' || state === 'running')
-    return `held: the change is on ${countOf(selected, 'instance')}. Finish with: skerry rollout promote ${prefix}`;
+    return `held: the change is on ${countOf(healthy, 'instance')}. Finish with: skerry rollout promote ${prefix}`;
   const raced = abort === null ? '' : `. An abort came too late; revert with: skerry rollout undo ${prefix}`;
-  return `${state}: changed ${countOf(keyCount, 'key')}, after ${countOf(selected, 'instance')} ran the change${raced}`;
+  const changed = `${state}: changed ${countOf(keyCount, 'key')}`;
+  if (reason === 'forced')
+    return `${changed} by force, with ${countOf(healthy, 'instance')} healthy on the change${raced}`;
+  if (healthy > 0) return `${changed}, after ${countOf(healthy, 'instance')} ran the change${raced}`;
+  // Without a proof of its own, this process has only seen another controller's promotion.
+  return outcome.untested.length === keyCount ? `${changed}, which no instance has run${raced}` : changed + raced;
 }
 
 /** An instance counts as reverted only once it has reported that. */
-function returnedText({ selected, returned }: RolloutOutcome): string {
+function returnedText({ selected, returned, stuck, unknown, stopped }: RolloutOutcome): string {
   const [first = ''] = returned;
   if (returned.length === selected)
     return `${selected === 1 ? `${visible(first)} is` : `${selected} instances are`} back on the previous version`;
-  return `${returned.length} of ${countOf(selected, 'selected instance')} reported being back on the previous version. If the others are in a partitioned region, run skerry rollout abort there too`;
+  const counts = { 'healthy on stored values': returned, stuck, unknown, stopped };
+  const parts = Object.entries(counts).flatMap(([label, { length }]) => (length === 0 ? [] : [`${length} ${label}`]));
+  return `the change reached ${countOf(selected, 'instance')} (${parts.join(', ')})`;
+}
+
+function hintText({ stuck, unknown, prefix, cutOff }: RolloutOutcome): string {
+  if (cutOff.length > 0)
+    return `. If ${namesText(cutOff)} is only partitioned, run skerry rollout abort ${shellWord(prefix)} there too`;
+  return stuck.length + unknown.length === 0 ? '' : `. Check with: skerry rollout status ${shellWord(prefix)}`;
 }

@@ -1,10 +1,17 @@
-import { runRollout, type RolloutOptions, type RolloutOutcome, type RolloutProgress } from '@skerry/delivery';
+import {
+  DeliveryError,
+  RolloutRefusal,
+  runRollout,
+  type RolloutOptions,
+  type RolloutOutcome,
+  type RolloutProgress,
+} from '@skerry/delivery';
 import type { Session } from '../command.ts';
-import { asCliError, clientOf } from '../delivery/planning.ts';
+import { clientOf } from '../delivery/planning.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
 import { countOf, Spinner } from '../files/report.ts';
 import { shellGate } from './gate.ts';
-import { namesText, outcomeText, shellWord } from './outcome-text.ts';
+import { namesText, outcomeText, shellWord, tallyText } from './outcome-text.ts';
 
 export interface RunInput {
   readonly prefix: string;
@@ -12,18 +19,46 @@ export interface RunInput {
   readonly options: RolloutOptions & { readonly id?: string };
 }
 
+/** The controller stopped without ending the rollout. */
+class Interruption extends CliError {
+  readonly reason: string;
+
+  constructor(message: string, code: ExitCode, reason: string) {
+    super(message, code);
+    this.reason = reason;
+  }
+}
+
+/** The `reason` in JSON output of a command that failed. */
+export function reasonOf(error: unknown, { terminal }: Session): string {
+  if (error instanceof RolloutRefusal || error instanceof Interruption) return error.reason;
+  if (terminal.interrupted.aborted) return 'interrupted';
+  if (error instanceof DeliveryError || isTypedError(error)) return error.code.toLowerCase().replaceAll('_', '-');
+  return error instanceof CliError && error.code === exitCode.refused ? 'not-confirmed' : 'error';
+}
+
+/** With JSON output, progress goes to standard error. */
+export function printProgress({ terminal, output }: Session, line: string): void {
+  if (output === 'json') terminal.err(`${line}\n`);
+  else terminal.out(`${line}\n`);
+}
+
 /** Runs the controller in this process, and prints its progress. */
 export async function control(session: Session, { prefix, gate, options }: RunInput): Promise<RolloutOutcome> {
-  const { terminal, output } = session;
+  const { terminal } = session;
   const spinner = new Spinner(terminal);
   const print = (line: string): void => {
     spinner.end();
-    if (output === 'json') terminal.err(`${line}\n`);
-    else terminal.out(`${line}\n`);
+    printProgress(session, line);
   };
-  const onProgress = ({ event, stage, stageCount, selected, total, healthy, gone, leftOut }: RolloutProgress): void => {
-    const tally = `  ${healthy} of ${selected} healthy${gone === 0 ? '' : `, ${gone} gone`}`;
+  const onProgress = (progress: RolloutProgress): void => {
+    const { event, stage, stageCount, selected, total, leftOut, added, stopped } = progress;
+    const tally = `  ${tallyText(progress)}`;
     if (event === 'tally') return spinner.show(tally);
+    if (event === 'added')
+      return print(`  added ${namesText(added)}${stopped === 0 ? '' : ` (${stopped} stopped so far)`}`);
+    if (event === 'passed' && selected === 0)
+      return print('  passed, because the change affects none of its instances');
     if (event === 'namesakes') return print('instances share a name: waiting up to 17 s in case one was restarted');
     if (event !== 'stage') return print(event === 'gate' ? '  running the gate' : tally);
     print(`stage ${stage} of ${stageCount}: ${selected} of ${countOf(Math.max(total, selected), 'instance')}`);
@@ -35,14 +70,14 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
     const gating = gate === undefined ? {} : { gate: shellGate(gate, prefix, terminal) };
     return await runRollout(clientOf(session), prefix, { ...options, ...gating, onProgress });
   } catch (error) {
-    if (!isTypedError(error)) throw asCliError(error);
+    if (!isTypedError(error)) throw error;
     const word = shellWord(prefix);
     const lines = [
       `${terminal.interrupted.aborted ? 'interrupted' : error.message}. Unless it has ended, the rollout stays in its stage.`,
       `Continue it with: skerry rollout resume ${word}${gate === undefined ? '' : ' --gate COMMAND'}`,
       `Or end it with:   skerry rollout abort ${word}`,
     ];
-    throw new CliError(lines.join('\n'), failureCode(error.code));
+    throw new Interruption(lines.join('\n'), failureCode(error.code), reasonOf(error, session));
   } finally {
     spinner.end();
   }

@@ -1,16 +1,28 @@
-import type { InstanceGroup, OpenRollout, RolloutStatus, RolloutSummary } from '@skerry/delivery';
-import { differenceJson, patchOf } from '../history/patch.ts';
+import type { ChangeStatus, InstanceGroup, OpenRollout, RolloutStatus, RolloutSummary } from '@skerry/delivery';
+import { differenceJson, patchOf, type Labels } from '../history/patch.ts';
 import { formatTable, shorten, visible } from '../output.ts';
-import { failureText, namesText, shellWord } from './outcome-text.ts';
+import { failureText, gapLines, listLine, namesText, shellWord, tallyText } from './outcome-text.ts';
 
 export function statusText(status: RolloutStatus): string {
   const { prefix, open, summaries } = status;
   const [latest] = summaries;
   const sections = [
-    (open === null ? `No rollout of ${visible(prefix)} is open.\n` : '') + (latest ? headText(prefix, latest) : ''),
-    ...(open === null ? [] : [stagesText(open) + adviceText(status), changesText(open)]),
+    (open === null ? `No rollout of ${visible(prefix)} is open.\n` : '') + (latest ? headText(status, latest) : ''),
+    ...(open === null
+      ? []
+      : [stagesText(open) + adviceText(status), changesText(open.changes, { from: 'stored', to: 'candidate' })]),
     instancesText(status),
-    ...(summaries.length > 1 ? [summariesText(summaries.map((summary) => ({ prefix, summary })))] : []),
+    ...(summaries.length > 1
+      ? [
+          summariesText(
+            summaries.map((summary) => ({
+              prefix,
+              summary,
+              unattended: summary === latest && open?.unattended === true,
+            })),
+          ),
+        ]
+      : []),
   ];
   return sections.join('\n');
 }
@@ -23,20 +35,26 @@ function byText({ author, timeMs }: { readonly author: string | null; readonly t
   return `${author === null ? '' : `by ${visible(author)} `}at ${timeText(timeMs)}`;
 }
 
-function stateText({ state, stage, stages, abort, promotion }: RolloutSummary): string {
+function stateText(
+  { state: recorded, stage, stages, abort, promotion, failure }: RolloutSummary,
+  unattended = false,
+): string {
+  const isOpen = recorded === 'running' || recorded === 'held';
+  const state = isOpen && failure !== null ? 'failed' : unattended ? 'unattended' : recorded;
   if (abort !== null && promotion !== null) return `${state}, despite an abort`;
   return stage === null || state === 'held' ? state : `${state} in stage ${stage} of ${stages.length}`;
 }
 
-function headText(prefix: string, summary: RolloutSummary): string {
-  const { id, state, message, abort, promotion, failure } = summary;
+function headText({ prefix, open }: RolloutStatus, summary: RolloutSummary): string {
+  const { id, state, message, abort, promotion, failure, untested, reason } = summary;
   const isRaced = abort !== null && state === 'promoted';
   const lines = [
-    `Rollout ${visible(id)} of ${visible(prefix)}: ${stateText(summary)}`,
+    `Rollout ${visible(id)} of ${visible(prefix)}: ${stateText(summary, open?.unattended)}`,
     `Started ${byText(summary)}${message === null ? '' : `: ${visible(message)}`}`,
     failure && failureText(failure),
     abort && `Aborted ${byText(abort)}${failure === null ? `: ${visible(abort.reason)}` : ''}`,
-    promotion && `Promoted ${byText(promotion)}`,
+    promotion && `Promoted ${byText(promotion)}${reason === 'forced' ? ', by force' : ''}`,
+    ...listLine('Promoted untested', untested),
     isRaced
       ? `The abort and the promotion were concurrent, so the promotion stands. Revert it with: skerry rollout undo ${shellWord(prefix)}`
       : null,
@@ -47,61 +65,74 @@ function headText(prefix: string, summary: RolloutSummary): string {
 /** Only a controller or an operator ends a rollout, so one that cannot succeed may stay open. */
 function adviceText({ prefix, open, summaries }: RolloutStatus): string {
   const cause = open?.hotfix ?? (summaries[0]?.failure == null ? null : 'an instance has failed');
-  if (cause === null) return '';
-  return `The rollout cannot succeed: ${visible(cause)}. End it with: skerry rollout abort ${shellWord(prefix)}\n`;
+  const [word, gate] = [shellWord(prefix), open?.settings.hasGate === true ? ' --gate COMMAND' : ''];
+  if (cause !== null)
+    return `The rollout cannot succeed: ${visible(cause)}. End it with: skerry rollout abort ${word}\n`;
+  if (open?.unattended !== true) return '';
+  return `Its controller has stopped. Continue with skerry rollout resume ${word}${gate}, or end it with skerry rollout abort ${word}\n`;
 }
 
-function stagesText({ settings, stages, tally, leftOut, untested }: OpenRollout): string {
-  const progress = `: ${tally.healthy} of ${tally.selected} healthy${tally.gone === 0 ? '' : `, ${tally.gone} gone`}`;
+function stagesText({ settings, stages, tally, leftOut, untested, gaps }: OpenRollout): string {
+  const progress = `: ${tallyText(tally)}`;
   const table = formatTable(stages, [
     { heading: 'STAGE', cell: ({ stage }) => stage },
     { heading: 'INSTANCES', cell: ({ selected, total }) => (selected === null ? null : `${selected} of ${total}`) },
     { heading: 'STATE', cell: ({ state }) => (state === 'running' ? state + progress : state) },
   ]);
-  const note = (label: string, names: readonly string[]): string =>
-    names.length === 0 ? '' : `${label}: ${namesText(names)}\n`;
+  const notes = [
+    ...listLine('Left out as unreachable', leftOut),
+    ...listLine('Changed keys that no instance runs', untested),
+    ...gapLines(gaps),
+  ];
   const times = `Bake time: ${settings.bakeMs / 1_000} s; deadline of a stage: ${settings.deadlineMs / 1_000} s\n`;
-  return (
-    table + times + note('Left out as unreachable', leftOut) + note('Changed keys that no instance runs', untested)
-  );
+  return table + times + notes.map((line) => `${line}\n`).join('');
 }
 
-function changesText({ changes }: OpenRollout): string {
-  return changes
-    .map(({ key, action, from, to, hidden }) =>
-      hidden
-        ? `${action} ${visible(key)}: the values are hidden. Use --show-secrets to print them.\n`
-        : patchOf({ key, from, to, version: null }, { from: 'stored', to: 'candidate' }),
-    )
-    .join('');
+export function changesText(changes: readonly ChangeStatus[], labels: Labels): string {
+  const textOf = ({ key, action, from, to, hidden, omitted }: ChangeStatus): string => {
+    if (omitted) return `${action} ${visible(key)}: a value was purged, or has not reached this region.\n`;
+    if (hidden) return `${action} ${visible(key)}: the values are hidden. Use --show-secrets to print them.\n`;
+    return patchOf({ key, from, to, version: null }, labels);
+  };
+  return changes.map(textOf).join('');
 }
 
 function instancesText({ regions }: RolloutStatus): string {
   const rows = regions.flatMap(({ region, reachable, groups }) =>
-    groups.map((group) => ({ region: reachable === false ? `${region} (unreachable)` : region, ...group })),
+    groups.map((group) => {
+      const remark = group.via === null ? (reachable === false ? 'unreachable' : null) : `via ${group.via}`;
+      return { region: remark === null ? region : `${region} (${remark})`, ...group };
+    }),
   );
   if (rows.length === 0) return 'No instance is registered.\n';
   const nameOf = ({ name, reason }: InstanceGroup['instances'][number]): string =>
     reason === null ? name : `${name} (${shorten(reason, 80)})`;
-  return formatTable(rows, [
+  const namesWith = (check: false | null): string[] =>
+    rows.flatMap(({ instances }) => instances.filter(({ hasCheck }) => hasCheck === check).map(({ name }) => name));
+  const notes = [
+    ...listLine('Without a health check', namesWith(false)),
+    ...listLine('Running 0.4, so they cannot confirm their health on request', namesWith(null)),
+  ];
+  const table = formatTable(rows, [
     { heading: 'REGION', cell: ({ region }) => region },
     {
       heading: 'VERSION',
       cell: ({ version, rollout }) => (rollout === null ? version : `${version ?? '-'} (candidate)`),
     },
-    { heading: 'STATE', cell: ({ state }) => state },
+    { heading: 'STATE', cell: ({ state, unknown }) => (unknown ? 'unknown' : state) },
     { heading: 'COUNT', cell: ({ instances }) => instances.length, alignRight: true },
     { heading: 'INSTANCES', cell: ({ instances }) => namesText(instances.map(nameOf)) },
   ]);
+  return table + notes.map((line) => `${line}\n`).join('');
 }
 
 export function summariesText(
-  rows: readonly { readonly prefix: string; readonly summary: RolloutSummary | null }[],
+  rows: readonly { readonly prefix: string; readonly summary: RolloutSummary | null; readonly unattended: boolean }[],
 ): string {
   return formatTable(rows, [
     { heading: 'PREFIX', cell: ({ prefix }) => prefix },
     { heading: 'ROLLOUT', cell: ({ summary }) => summary && summary.id },
-    { heading: 'STATE', cell: ({ summary }) => summary && stateText(summary) },
+    { heading: 'STATE', cell: ({ summary, unattended }) => summary && stateText(summary, unattended) },
     { heading: 'STARTED', cell: ({ summary }) => summary && timeText(summary.timeMs) },
     { heading: 'AUTHOR', cell: ({ summary }) => summary && summary.author },
     { heading: 'MESSAGE', cell: ({ summary }) => (summary?.message == null ? null : shorten(summary.message, 60)) },
@@ -110,11 +141,15 @@ export function summariesText(
 
 export function statusJson(status: RolloutStatus): object {
   const { open } = status;
-  const changes = open?.changes.map(({ key, action, hidden, from, to }) => ({
+  return { ...status, open: open && { ...open, changes: changesJson(open.changes) } };
+}
+
+export function changesJson(changes: readonly ChangeStatus[]): object[] {
+  return changes.map(({ key, action, hidden, omitted, from, to }) => ({
     key,
     action,
     hidden,
-    ...(!hidden && differenceJson({ key, from, to, version: null })),
+    ...(omitted && { omitted }),
+    ...(!hidden && !omitted && differenceJson({ key, from, to, version: null })),
   }));
-  return { ...status, open: open && { ...open, changes } };
 }

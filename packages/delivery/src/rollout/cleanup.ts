@@ -1,8 +1,12 @@
-import { supersededReason, writeAbort } from './endings.ts';
+import { utf8Encode } from '@skerry/base';
+import { superseded, writeAbort } from './endings.ts';
+import { readArchive, type Change } from './formats.ts';
 import type { RolloutRecords } from './records.ts';
 import type { RolloutStore } from './store.ts';
 
 export const summariesMax = 20;
+/** Every controller reads all records, so older rollouts keep their values only up to this total. */
+const archivesBytesMax = 512 * 1_024;
 
 /**
  * Deletes the records of ended rollouts. It does nothing unless all regions respond, and a later call then makes up for it.
@@ -12,23 +16,36 @@ export const summariesMax = 20;
  */
 export async function cleanUp(store: RolloutStore): Promise<void> {
   if ((await store.regions())?.some(({ state }) => state === 'down') === true) return;
-  const before = await store.read();
+  const before = await store.read({ withReports: false });
   // After these steps, every region has all of each ending in `before`, and this region has any ending that was concurrent with one.
   if (!(await store.catchUp('all')) || !(await store.spread()) || !(await store.catchUp('all'))) return;
   const after = await store.read();
   // The controller of a start that lost may have died before it could abort.
   for (const id of before.startedIds)
-    if (id !== after.currentId && !after.hasEnded(id)) await writeAbort(store, id, { reason: supersededReason });
-  const starts = finishedIds(before, after).map((id) => store.keys.start(id));
-  await remove(store, after, starts);
-  if (starts.length > 0 && !(await store.spread())) return;
-  for (const key of starts) after.take(key, null);
+    if (id !== after.currentId && !after.hasEnded(id)) await writeAbort(store, id, superseded);
+  const finished = finishedIds(before, after);
+  for (const id of finished) await archive(store, after, id);
+  if (finished.length > 0 && !(await store.spread())) return;
   await remove(store, after, obsoleteKeys(before, after));
+}
+
+/** Replaces a start by the archive of its changes. The condition keeps a value that is purged meanwhile out of the archive. */
+async function archive(store: RolloutStore, records: RolloutRecords, id: string): Promise<void> {
+  const [start, key] = [records.start(id), store.keys.start(id)];
+  if (start === null) return;
+  const changes = start.changes.map((change): Change =>
+    change.secret === true && change.value !== null ? { ...change, value: null, omitted: true } : change,
+  );
+  const value = utf8Encode(JSON.stringify({ changes }));
+  const then = [{ set: store.keys.archive(id), value }, { delete: key }];
+  if (!(await store.write({ if: [{ key, version: records.version(key) }], then }))) return;
+  records.take(key, null);
+  records.take(store.keys.archive(id), { value, version: '' });
 }
 
 /** An instance that still runs the last promoted candidate is waiting for its keys, and needs the start until they arrive. */
 export function finishedIds(before: RolloutRecords, after: RolloutRecords): string[] {
-  const running = new Set([...after.reports.values()].map(({ rollout }) => rollout));
+  const running = new Set(after.instances.map(({ rollout }) => rollout));
   const last = after.lastPromotedId;
   const isNeeded = (id: string): boolean => id === last && running.has(id) && !after.stored.has(after.keys.undone(id));
   const hasSpread = (id: string): boolean =>
@@ -40,19 +57,43 @@ export function finishedIds(before: RolloutRecords, after: RolloutRecords): stri
 export function obsoleteKeys(before: RolloutRecords, after: RolloutRecords): string[] {
   const { keys, lastPromotedId } = after;
   const summarized = new Set([...after.summaryIds.slice(0, summariesMax), lastPromotedId]);
+  const kept = keptValues(after);
   const isObsolete = (key: string): boolean => {
     const id = before.rolloutOf(key);
     if (id === null || after.start(id) !== null) return false;
     if ([keys.summary(id), keys.abort(id), keys.promotion(id), keys.undone(id)].includes(key))
       return !summarized.has(id);
-    const isForUndo = key === keys.undo(id) || key.startsWith(keys.controller(`replaced/${id}/`));
-    return !isForUndo || id !== lastPromotedId;
+    return !kept.has(key);
   };
   // The selection of a live instance stays, because its deletion could win over the selection of a concurrent rollout.
   const selections = [...before.selections]
     .filter(([process, { id }]) => after.start(id) === null && !after.reports.has(process))
     .map(([process]) => keys.selection(process));
   return [...[...before.stored.keys()].filter(isObsolete), ...selections];
+}
+
+/** The records that show or undo an ended rollout: always those of the last promotion and the last rollout, and more while they are small. */
+function keptValues(records: RolloutRecords): Set<string> {
+  const { keys, lastPromotedId } = records;
+  const kept = new Set<string>();
+  const keysOf = (id: string): string[] => {
+    const under = keys.controller(`replaced/${id}/`);
+    const replaced = [...records.stored.keys()].filter((key) => key.startsWith(under));
+    const { changes = [] } = readArchive(records.value(keys.archive(id))) ?? {};
+    // An earlier secret is worth keeping only to undo the last promotion.
+    const isKept = (key: string): boolean =>
+      id === lastPromotedId || changes[Number(key.slice(under.length))]?.secret !== true;
+    return [keys.archive(id), ...(records.promotion(id) === null ? [] : [keys.undo(id)]), ...replaced.filter(isKept)];
+  };
+  let bytes = 0;
+  for (const [index, id] of records.summaryIds.entries()) {
+    const isAlways = index === 0 || id === lastPromotedId;
+    if (!isAlways && (index >= summariesMax || !records.stored.has(keys.archive(id)))) continue;
+    const own = keysOf(id);
+    if (!isAlways) bytes += own.reduce((sum, key) => sum + (records.value(key)?.length ?? 0), 0);
+    if (isAlways || bytes <= archivesBytesMax) for (const key of own) kept.add(key);
+  }
+  return kept;
 }
 
 async function remove(store: RolloutStore, records: RolloutRecords, keys: readonly string[]): Promise<void> {

@@ -1,12 +1,19 @@
-import type { TxnAction, TxnCompare } from '@skerry/client';
-import { hashOf } from '../record.ts';
-import { obstacleReason, readHotfix, writeAbort, writePromotion } from './endings.ts';
-import { weighEvidence } from './evidence.ts';
-import { readUndo, type StartRecord } from './formats.ts';
+import { expiryMs } from './deadlines.ts';
+import { Stop, writeAbort, writePromotion } from './endings.ts';
+import { findFailure, tallyOf, toleratedIn } from './evidence.ts';
+import type { StartRecord } from './formats.ts';
+import { untestedFault } from './gaps.ts';
+import { situationOf, type Situation } from './members.ts';
+import { StageObserver } from './observer.ts';
+import { findObstacle, obstacleReason } from './obstacles.ts';
 import { conclude, requireOpen, type RolloutOutcome } from './outcome.ts';
+import { readProof } from './proof.ts';
+import { listText, RolloutRefusal } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
-import { untestedKeys } from './selection.ts';
-import { RolloutRefusal, RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+import type { RolloutSettings } from './settings.ts';
+import { reachableOf } from './status.ts';
+import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+import { readChanged } from './survey.ts';
 
 /* An operator's commands. Each rejects with the code `ROLLOUT` if the state of the prefix does not allow it. */
 
@@ -15,10 +22,23 @@ export interface CommandOptions extends RolloutOptions {
   readonly id?: string;
 }
 
+export interface PromoteOptions extends CommandOptions {
+  /** Promotes without checking the instances. It never erases a hotfix. */
+  readonly force?: boolean;
+  /** Replaces the setting that the rollout was started with. */
+  readonly untested?: RolloutSettings['untested'];
+  /** By default, instances that have stopped are replaced, and the call waits for the bake. If this is false, it refuses instead. */
+  readonly replace?: boolean;
+  /** Called with the names of the instances that the call selects. */
+  readonly onAdded?: (names: readonly string[]) => void;
+}
+
+const remedy = 'resume or abort the rollout, or pass --force';
+
 function requireNamed(records: RolloutRecords, { id }: CommandOptions): StartRecord {
   const start = requireOpen(records);
   if (id !== undefined && id !== start.id)
-    throw new RolloutRefusal(`the rollout ${id} has ended, and another one is open`);
+    throw new RolloutRefusal('not-open', `the rollout ${id} has ended, and another one is open`);
   return start;
 }
 
@@ -31,89 +51,99 @@ export async function abortRollout(
   const store = new RolloutStore(db, prefix, options);
   const records = await store.read();
   const start = requireNamed(records, options);
-  const verdict = weighEvidence(records, { start, isOverdue: false, reachable: null });
+  const instance = findFailure(situationOf(records, start, null))?.instance;
   await writeAbort(store, start.id, {
+    code: 'operator',
     reason: options.reason ?? 'an operator aborted the rollout',
     stage: records.lastStage(start)?.number ?? 0,
-    ...(verdict.kind === 'failed' && { instance: verdict.instance }),
+    ...(instance !== undefined && { instance }),
   });
   return conclude(store, start);
 }
 
-/** Promotes the open rollout if its last stage passes now. `force` skips that check, but never erases a hotfix. */
+/** Promotes the open rollout if its last stage passes now, for which its instances must confirm their health again. */
 export async function promoteRollout(
   db: RolloutClient,
   prefix: string,
-  options: CommandOptions & { readonly force?: boolean } = {},
+  options: PromoteOptions = {},
 ): Promise<RolloutOutcome> {
   const store = new RolloutStore(db, prefix, options);
-  const start = requireNamed(await store.read(), options);
+  const start = requireNamed(await store.read({ withReports: false }), options);
+  const isForced = options.force === true;
   for (;;) {
-    const reachable = options.force === true ? null : await store.probe();
-    const records = await store.read();
-    requireNamed(records, { id: start.id });
-    const hotfix = await readHotfix(store, records);
-    if (hotfix !== null) throw new RolloutRefusal(`${hotfix}; abort the rollout`);
-    const problem = reachable && evidenceProblem(records, start, reachable);
-    if (problem !== null) throw new RolloutRefusal(`${problem}; resume or abort the rollout, or pass --force`);
-    const result = await writePromotion(store, records, start);
-    if (result === 'promoted') return conclude(store, start, { untested: untestedKeys(records, start) });
-    if (result !== 'changed') throw new RolloutRefusal(obstacleReason(result));
+    const present = await readPromotable(store, start, isForced);
+    const situation = isForced ? present : await confirm(store, present, options);
+    const proof = await readProof(store, situation);
+    const { keys: untested } = proof.gaps;
+    const fault = isForced ? null : untestedFault(options.untested ?? start.untested, proof.gaps);
+    if (fault !== null)
+      throw new RolloutRefusal(fault.code, `${fault.reason}; abort the rollout, or pass --untested warn`);
+    const written = await writePromotion(store, situation, {
+      ...(isForced && { forced: true }),
+      ...(untested.length > 0 && { untested }),
+    });
+    if (written === 'promoted') return conclude(store, start, { proof });
+    if (written !== 'changed') throw new RolloutRefusal(written.kind, obstacleReason(written));
   }
 }
 
-function evidenceProblem(records: RolloutRecords, start: StartRecord, reachable: ReadonlySet<string>): string | null {
-  const verdict = weighEvidence(records, { start, isOverdue: false, reachable });
-  const { healthy, selected, gone } = verdict.tally;
-  const stage = records.lastStage(start)?.number ?? 0;
-  if ('instance' in verdict) return `${verdict.instance.name} failed: ${verdict.instance.reason}`;
-  if (stage < start.stages.length) return `the rollout is in stage ${stage} of ${start.stages.length}`;
-  if (verdict.kind !== 'passed')
-    return `only ${healthy} of ${selected} selected instances are healthy${gone > 0 ? `, and ${gone} are unreachable` : ''}`;
-  const isGatePending = start.hasGate && !records.stored.has(records.keys.held(start.id));
-  return isGatePending ? 'the gate of the last stage has not passed' : null;
-}
-
-export interface UndoResult {
-  readonly prefix: string;
-  readonly id: string;
-  readonly keys: readonly string[];
-}
-
-/** Restores what the last promotion replaced. The apply record stays, so the restored keys count as drift. */
-export async function undoRollout(
-  db: RolloutClient,
-  prefix: string,
-  options: RolloutOptions = {},
-): Promise<UndoResult> {
-  const store = new RolloutStore(db, prefix, options);
+/** Refuses if the rollout has ended, or a hotfix stands in the way. */
+async function readPromotable(store: RolloutStore, start: StartRecord, isForced: boolean): Promise<Situation> {
+  const reachable = isForced ? reachableOf(await store.regions()) : await store.probe();
+  const stored = await readChanged(store, start);
   const records = await store.read();
-  const id = records.lastPromotedId;
-  if (id === null) throw new RolloutRefusal(`no rollout of ${prefix} was promoted, so there is nothing to undo`);
-  const undone = store.keys.undone(id);
-  if (records.stored.has(undone)) throw new RolloutRefusal(`the last promotion of ${prefix} was undone already`);
-  const incomplete = new RolloutRefusal(`this region does not have the values that the rollout ${id} replaced`);
-  const entries = readUndo(records.value(store.keys.undo(id)));
-  if (entries === null || entries.some(({ key }) => !key.startsWith(prefix))) throw incomplete;
-  const keys = entries.map(({ key }) => key);
-  const { values } = await store.readKeys(keys);
-  const conditions: TxnCompare[] = [{ key: undone, version: null }];
-  const writes: TxnAction[] = [{ set: undone, value: JSON.stringify(store.attribution()) }];
-  for (const [index, entry] of entries.entries()) {
-    const [stored, replaced] = [values.get(entry.key), records.value(store.keys.replaced(id, index))];
-    if (entry.existed && replaced === null) throw incomplete;
-    if ((stored === undefined ? null : stored.value === null ? '' : hashOf(stored.value)) !== entry.hash)
-      throw new RolloutRefusal(
-        `${entry.key} has changed since the promotion, so nothing was undone; see skerry kv history`,
-      );
-    conditions.push({ key: entry.key, version: stored?.version ?? null });
-    const { key, flags } = entry;
-    writes.push(
-      replaced === null ? { delete: key } : { set: key, value: replaced, ...(flags !== undefined && { flags }) },
-    );
+  requireNamed(records, { id: start.id });
+  const obstacle = findObstacle(records, start, stored);
+  if (obstacle?.kind === 'hotfix') throw new RolloutRefusal('hotfix', `${obstacleReason(obstacle)}; abort the rollout`);
+  return situationOf(records, start, reachable);
+}
+
+/** Does what a controller does before its promotion, but leaves the rollout open if that fails. */
+async function confirm(
+  store: RolloutStore,
+  situation: Situation,
+  { replace, onAdded }: PromoteOptions,
+): Promise<Situation> {
+  const { start } = situation;
+  const refusal = findShortfall(situation);
+  if (refusal !== null) throw refusal;
+  const observer = new StageObserver(store, start, {
+    callMs: expiryMs,
+    onStage: () => {},
+    onTally: () => {},
+    onAdditions: (names) => {
+      if (replace !== false) return onAdded?.(names);
+      const problem = `instances have stopped or started since the last stage, so ${listText(names)} must bake first`;
+      throw new RolloutRefusal('incomplete', `${problem}; skerry rollout promote does that`);
+    },
+  });
+  try {
+    await observer.gather();
+    return await observer.awaitConfirmed();
+  } catch (error) {
+    if (!(error instanceof Stop)) throw error;
+    if (error.abort.code === 'superseded') requireNamed(await store.read({ withReports: false }), { id: start.id });
+    throw new RolloutRefusal(error.abort.code, `${error.message}; ${remedy}`);
+  } finally {
+    observer.feed.close();
   }
-  const call = { message: `undo of the rollout ${id}`, skipSchema: options.skipSchema === true };
-  if (!(await store.write({ if: conditions, then: writes }, call)))
-    throw new RolloutRefusal('a key changed during the undo, so nothing was undone');
-  return { prefix, id, keys };
+}
+
+/** What rules out a promotion without waiting for anything. */
+function findShortfall(situation: Situation): RolloutRefusal | null {
+  const { records, start, members } = situation;
+  const { healthy, selected, pending, gone } = tallyOf(members);
+  const stage = records.lastStage(start)?.number ?? 0;
+  const failure = findFailure(situation);
+  const incomplete = (problem: string): RolloutRefusal => new RolloutRefusal('incomplete', `${problem}; ${remedy}`);
+  if (failure !== null) return new RolloutRefusal(failure.code, `${failure.reason}; ${remedy}`);
+  if (stage < start.stages.length) return incomplete(`the rollout is in stage ${stage} of ${start.stages.length}`);
+  const isHeld = records.stored.has(records.keys.held(start.id));
+  if (pending > 0 && !isHeld) return incomplete(`only ${healthy} of ${selected} selected instances are healthy`);
+  if (members.some(({ state }) => state === 'lost') && gone > toleratedIn(start, selected))
+    return new RolloutRefusal(
+      'region-lost',
+      `${gone} of ${selected} selected instances are gone or unreachable; ${remedy}`,
+    );
+  return start.hasGate && !isHeld ? incomplete('the gate of the last stage has not passed') : null;
 }

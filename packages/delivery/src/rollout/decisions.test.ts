@@ -1,87 +1,26 @@
 import { utf8Encode } from '@skerry/base';
-import type { InstanceReport } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
+import { by, keys, Scene } from '../testing/scene.ts';
 import { finishedIds, obsoleteKeys } from './cleanup.ts';
-import { findObstacle, weighEvidence } from './evidence.ts';
-import { controllerKeys, decodeValue, encodeValue, type StartRecord } from './formats.ts';
-import { RolloutRecords } from './records.ts';
-import { chooseStage, untestedKeys } from './selection.ts';
+import { decodeValue, encodeValue } from './formats.ts';
+import { findObstacle } from './obstacles.ts';
 import { amountOf, parseStage, type Stage } from './settings.ts';
-import { statusOf } from './status.ts';
-
-const keys = controllerKeys('shop/');
-const both = new Set(['north', 'south']);
-const by = { author: null, timeMs: 1 };
-
-/** A prefix with the open rollout `r1`, which changes `shop/a`. */
-class Scene extends RolloutRecords {
-  readonly rollout: StartRecord;
-  #clock = 100;
-
-  constructor(settings: Partial<StartRecord> = {}) {
-    super('shop/');
-    const changes = [{ key: 'shop/a', value: 'new', replaces: '050' }];
-    const defaults = { bakeMs: 1, deadlineMs: 2, tolerate: { count: 0 }, hasGate: false, hold: false, message: null };
-    this.rollout = {
-      id: 'r1',
-      changes,
-      stages: [{ count: 1 }],
-      region: 'north',
-      recordVersion: null,
-      ...defaults,
-      ...settings,
-    };
-    this.put(keys.current, { id: 'r1' }).put(keys.start('r1'), this.rollout).summarize('r1');
-  }
-
-  put(key: string, value: unknown): this {
-    this.take(key, { value: utf8Encode(JSON.stringify(value)), version: String(++this.#clock) });
-    return this;
-  }
-
-  summarize(id: string): this {
-    return this.put(keys.summary(id), { ...by, message: null, stages: ['1'], keyCount: 1 });
-  }
-
-  report(process: string, fields: Partial<InstanceReport> = {}): this {
-    const reads = [{ key: 'shop/', prefix: true }];
-    const report = {
-      name: process,
-      process,
-      region: 'north',
-      reads,
-      version: 'v',
-      rollout: null,
-      state: 'healthy',
-      reason: null,
-    };
-    return this.put(keys.report(process), { ...report, ...fields });
-  }
-
-  select(...processes: string[]): this {
-    return this.put(keys.stage('r1', 1), { number: 1, processes, total: processes.length, leftOut: [] });
-  }
-
-  verdict(isOverdue = false, reachable: ReadonlySet<string> = both): string {
-    return weighEvidence(this, { start: this.rollout, isOverdue, reachable }).kind;
-  }
-}
+import { changesOf, statusOf } from './status.ts';
 
 it('a failure that is known only from the report keeps its duration', () => {
   const scene = new Scene({ stages: [{ count: 1 }] }).select('n0');
   scene.report('n0', { rollout: 'r1', state: 'unhealthy', failedAfterMs: 30 });
-  const verdict = weighEvidence(scene, { start: scene.rollout, isOverdue: false, reachable: null });
-  expect(verdict).toMatchObject({ kind: 'failed', instance: { afterMs: 30 } });
+  expect(scene.weigh()).toMatchObject({ kind: 'failed', fault: { instance: { afterMs: 30 } } });
 });
 
 describe('a stage', () => {
-  const choose = (stage: Stage, reachable: ReadonlySet<string> = both) => {
+  const choose = (stage: Stage, reachable = new Set(['north', 'south'])) => {
     const scene = new Scene({ stages: [{ count: 1 }, stage] }).select('n0').report('n0', { rollout: 'r1' });
     for (const process of ['n1', 'n2']) scene.report(process);
     for (const process of ['s1', 's2']) scene.report(process, { region: 'south' });
     scene.report('sick', { state: 'unhealthy' }).report('back', { declines: 'r1' });
     scene.report('other', { reads: [{ key: 'shop/ab', prefix: false }] });
-    return chooseStage(scene, { start: scene.rollout, number: 2, reachable });
+    return Object.assign(scene, { reachable }).choose(2);
   };
 
   it('adds healthy, affected instances until its rounded-up total runs the candidate', () => {
@@ -93,13 +32,15 @@ describe('a stage', () => {
 
   it('leaves out an unreachable region, and fails if it names one', () => {
     expect(choose({ percent: 100 }, new Set(['north']))).toMatchObject({ total: 3, leftOut: ['south'] });
-    expect(choose({ region: 'south' }, new Set(['north']))).toContain('unreachable');
+    expect(choose({ region: 'south' }, new Set(['north']))).toMatchObject({ code: 'region-unreachable' });
   });
 
   it('fails if nobody would run the candidate', () => {
     const scene = new Scene();
-    expect(chooseStage(scene, { start: scene.rollout, number: 1, reachable: both })).toContain('selects nobody');
-    expect(untestedKeys(scene.report('n1'), scene.rollout)).toEqual(['shop/a']);
+    const refusal = (cause: string) => ({ code: 'nobody-selected', reason: expect.stringContaining(cause) });
+    expect(scene.choose(1)).toEqual(refusal('no instance is registered under shop/'));
+    scene.report('other', { reads: [{ key: 'shop/b', prefix: false }] });
+    expect(scene.choose(1)).toEqual(refusal('no instance of shop/ reads a changed key'));
   });
 
   it.each(['', '0', '0%', '101%', '-1', '1.5', '1e3', 'region:', 'north'])('cannot be %j', (text) => {
@@ -125,17 +66,15 @@ describe('evidence', () => {
 
   it('does not trust the reports of a region that confirms no write', () => {
     const scene = new Scene().select('a').report('a', { ...onCandidate, region: 'south' });
-    expect([false, true].map((isOverdue) => scene.verdict(isOverdue, new Set(['north'])))).toEqual([
-      'waiting',
-      'missing',
-    ]);
+    scene.reachable = new Set(['north']);
+    expect([scene.verdict(), scene.verdict(true)]).toEqual(['waiting', 'missing']);
   });
 
   it('tolerates some instances that disappear, but neither all of them nor a failure', () => {
     const scene = (percent: number) => new Scene({ tolerate: { percent } }).select('a', 'b');
     expect(scene(50).report('a', onCandidate).verdict()).toBe('passed');
-    expect(scene(49).report('a', onCandidate).verdict()).toBe('missing');
-    expect(scene(100).verdict()).toBe('missing');
+    expect(scene(49).report('a', onCandidate).verdict(true)).toBe('missing');
+    expect(scene(100).verdict(true)).toBe('missing');
     const failure = { name: 'b', process: 'b', region: 'north', reason: '502', afterMs: 4 };
     expect(scene(100).report('a', onCandidate).put(keys.failure('r1', 'b'), failure).verdict()).toBe('failed');
   });
@@ -177,9 +116,45 @@ describe('the cleanup', () => {
       .put(keys.promotion('r1'), by)
       .put(keys.abort('r1'), { ...by, reason: 'stop' });
     scene.put(keys.undo('r1'), []).take(keys.start('r1'), null);
-    expect(obsoleteKeys(scene, scene)).toEqual([keys.stage('r1', 1)]);
+    expect(obsoleteKeys(scene, scene)).toEqual([keys.stage('r1', 1), keys.selection('a')]);
     const { summaries } = statusOf(scene, { regions: null, showSecrets: false });
     expect(summaries).toMatchObject([{ state: 'promoted', abort: { reason: 'stop' } }]);
+  });
+
+  /** Ends the rollout, and leaves its archive and the value that it replaced. */
+  const end = (scene: Scene, id: string, { ending = 'promotion', size = 1, secret = false } = {}) => {
+    const change = {
+      key: 'shop/a',
+      value: secret ? null : 'new',
+      replaces: '050',
+      ...(secret && { secret, omitted: true }),
+    };
+    scene.summarize(id).take(keys.start(id), null);
+    scene.put(ending === 'abort' ? keys.abort(id) : keys.promotion(id), { ...by, reason: 'stop' });
+    scene.put(keys.archive(id), { changes: [change] }).put(keys.undo(id), []);
+    return scene.put(keys.replaced(id, 0), 'x'.repeat(size));
+  };
+
+  it('keeps the changes of older rollouts only while they are small, and always those of the last promotion', () => {
+    const scene = new Scene();
+    for (const id of ['r1', 'r2', 'r3', 'r4']) end(scene, id, { size: 300_000 });
+    end(scene, 'r5', { ending: 'abort', size: 600_000 });
+    const values = (id: string) => [keys.archive(id), keys.undo(id), keys.replaced(id, 0)];
+    expect(obsoleteKeys(scene, scene)).toEqual([...values('r1'), ...values('r2'), keys.undo('r5')]);
+    expect(changesOf(scene, 'r3', false)).toMatchObject([{ action: 'update', to: utf8Encode('new'), omitted: false }]);
+  });
+
+  it('keeps a replaced secret only for the last promotion', () => {
+    const scene = end(end(new Scene(), 'r1', { secret: true }), 'r2', { secret: true });
+    expect(obsoleteKeys(scene, scene)).toEqual([keys.replaced('r1', 0)]);
+    expect(changesOf(scene, 'r2', true)).toMatchObject([{ action: 'update', from: null, to: null, omitted: true }]);
+  });
+
+  it('deletes the stop notices of an ended rollout, and no others', () => {
+    const scene = new Scene().stop('a');
+    scene.put(keys.stopped('idle'), { name: 'idle', process: 'idle', region: 'north', rollout: null });
+    expect(obsoleteKeys(scene, scene)).toEqual([]);
+    expect(obsoleteKeys(end(scene, 'r1'), scene)).toEqual([keys.stopped('a')]);
   });
 
   it('keeps the last 20 summaries, and the selections of live instances', () => {

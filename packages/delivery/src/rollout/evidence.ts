@@ -1,111 +1,152 @@
-import { equalBytes } from '@skerry/base';
-import { decodeValue, type Change, type FailedInstance, type StartRecord } from './formats.ts';
-import type { RolloutRecords, Stored } from './records.ts';
-import { amountOf } from './settings.ts';
+import { stageSize, type FailedInstance } from './formats.ts';
+import { isRetired, retiredInStage, type Member, type MemberState, type Situation } from './members.ts';
+import type { AbortReason } from './reasons.ts';
+import { amountOf, type RolloutSettings } from './settings.ts';
 
 /** The selected instances, by what is known of them. */
 export interface Tally {
+  /** The instances that count, which are neither stopped nor unaffected. */
   readonly selected: number;
   readonly healthy: number;
   /** They have not applied the candidate, or are baking. */
   readonly pending: number;
   /** Their reports have expired, or their regions are lost. */
   readonly gone: number;
+  /** They have stopped cleanly, and do not count. */
+  readonly stopped: number;
 }
 
-/** `failed` rests on a report. `missing` rests on silence, which the lag of a region can also explain. */
+export interface Fault {
+  readonly code: AbortReason;
+  readonly reason: string;
+  readonly instance?: FailedInstance;
+}
+
+/**
+ * `failed` rests on a report. `missing` rests on silence, which the lag of a region can also explain. `unconfirmed`: all instances have
+ * baked, but some have not responded to the roll call.
+ */
 export type Verdict = { readonly tally: Tally } & (
-  | { readonly kind: 'passed' | 'waiting' }
-  | { readonly kind: 'failed' | 'missing'; readonly instance: FailedInstance }
+  | { readonly kind: 'passed' | 'unconfirmed' | 'waiting' }
+  | { readonly kind: 'failed' | 'missing'; readonly fault: Fault }
 );
 
 export interface EvidenceInput {
-  readonly start: StartRecord;
-  readonly isOverdue: boolean;
-  /** The regions that have confirmed a new write; null to assume that all would. */
-  readonly reachable: ReadonlySet<string> | null;
+  /** Whether the time for a member in its present state is over. By default, none is. */
+  readonly isOverdue?: (member: Member) => boolean;
+  /** The roll call that the instances must have confirmed. */
+  readonly nonce?: string | undefined;
 }
 
-/** Decides whether the instances that are selected so far allow the rollout to advance (I23). */
-export function weighEvidence(records: RolloutRecords, { start, isOverdue, reachable }: EvidenceInput): Verdict {
-  const groups = groupSelected(records, start, reachable);
-  const { healthy, pending, unhealthy, vanished, lost } = groups;
-  const gone = vanished.length + lost.length;
-  const selected = healthy.length + pending.length + unhealthy.length + gone;
-  const tally = { selected, healthy: healthy.length, pending: pending.length, gone };
-  const blame = (kind: 'failed' | 'missing', process: string, reason: string): Verdict => {
-    const known = records.reports.get(process) ?? records.selections.get(process);
-    const afterMs = records.reports.get(process)?.failedAfterMs ?? null;
-    const instance = { name: known?.name ?? process, process, region: known?.region ?? null, reason, afterMs };
-    return { kind, tally, instance };
+/** A stage may need twice its size in replacements, but at least this many. */
+const replacementsMin = 3;
+
+export function tallyOf(members: readonly Member[]): Tally {
+  const count = (...states: MemberState[]): number => members.filter(({ state }) => states.includes(state)).length;
+  return {
+    selected: members.length - count('stopped', 'unaffected'),
+    healthy: count('healthy'),
+    pending: count('pending'),
+    gone: count('vanished', 'lost'),
+    stopped: count('stopped'),
   };
+}
+
+/** However many may disappear, one instance must remain to give evidence. */
+export function toleratedIn({ tolerate }: RolloutSettings, selected: number): number {
+  return Math.max(0, Math.min(amountOf(tolerate, selected, Math.floor), selected - 1));
+}
+
+/** Decides whether the instances that are selected so far allow the rollout to advance (I23, I25). */
+export function weighEvidence(situation: Situation, { isOverdue = () => false, nonce }: EvidenceInput = {}): Verdict {
+  const { members } = situation;
+  const tally = tallyOf(members);
+  const failure = findFailure(situation);
+  if (failure !== null) return { kind: 'failed', tally, fault: failure };
+  const tolerated = toleratedIn(situation.start, tally.selected);
+  const isDepleted = tally.gone > tolerated || (tally.selected === 0 && tally.stopped > 0);
+  const silent = members.filter((member) => isSilent(member, nonce));
+  const fault =
+    findTooManyStops(situation) ??
+    (isDepleted ? findDeparture(situation, isOverdue, tolerated) : null) ??
+    findLatecomer(situation, isOverdue) ??
+    blame(silent.find(isOverdue), 'deadline', 'it did not confirm that it is still healthy');
+  if (fault !== null) return { kind: 'missing', tally, fault };
+  if (isDepleted || tally.pending > 0) return { kind: 'waiting', tally };
+  return { kind: silent.length > 0 ? 'unconfirmed' : 'passed', tally };
+}
+
+/** A report outlives its process by up to the lease's TTL, so it is no sign of life. An instance of 0.4 has nothing better. */
+function isSilent({ state, report }: Member, nonce: string | undefined): boolean {
+  if (nonce === undefined || state !== 'healthy' || report?.hasCheck === undefined) return false;
+  return report.confirms?.includes(nonce) !== true;
+}
+
+/** A failure that an instance has stored or reports. */
+export function findFailure({ records, start, members }: Situation): Fault | null {
   const [failure] = records.failures(start.id);
   if (failure !== undefined) {
     const { name, process, region, reason, afterMs } = failure;
-    return { kind: 'failed', tally, instance: { name, process, region, reason, afterMs } };
+    return faultOf('instance-failed', { name, process, region, reason, afterMs });
   }
-  if (unhealthy[0] !== undefined)
-    return blame('failed', unhealthy[0], records.reports.get(unhealthy[0])?.reason ?? 'it is unhealthy');
-  // However many may disappear, one instance must remain to give evidence.
-  const tolerated = Math.min(amountOf(start.tolerate, selected, Math.floor), selected - 1);
-  if (vanished[0] !== undefined && vanished.length > tolerated) return blame('missing', vanished[0], 'it disappeared');
-  if (lost[0] !== undefined && gone > tolerated)
-    return isOverdue ? blame('missing', lost[0], 'its region does not confirm writes') : { kind: 'waiting', tally };
-  if (pending[0] !== undefined && isOverdue)
-    return blame('missing', pending[0], `it did not report healthy within the deadline of ${start.deadlineMs} ms`);
-  return { kind: pending.length === 0 && healthy.length > 0 ? 'passed' : 'waiting', tally };
+  const unhealthy = members.find(({ state }) => state === 'unhealthy');
+  return blame(unhealthy, 'instance-failed', unhealthy?.report?.reason ?? 'it is unhealthy');
 }
 
-type Group = 'healthy' | 'pending' | 'unhealthy' | 'vanished' | 'lost';
-
-function groupSelected(
-  records: RolloutRecords,
-  start: StartRecord,
-  reachable: ReadonlySet<string> | null,
-): Record<Group, string[]> {
-  const groups: Record<Group, string[]> = { healthy: [], pending: [], unhealthy: [], vanished: [], lost: [] };
-  const groupOf = (process: string): Group => {
-    const report = records.reports.get(process);
-    if (report === undefined) return 'vanished';
-    const state = report.rollout === start.id ? report.state : 'baking';
-    if (state === 'unhealthy') return state;
-    if (reachable?.has(report.region) === false) return 'lost';
-    return state === 'healthy' ? state : 'pending';
-  };
-  for (const process of records.selected(start)) groups[groupOf(process)].push(process);
-  return groups;
+/** A bad candidate can make its instances stop cleanly. It would otherwise run through the whole fleet, one replacement at a time. */
+function findTooManyStops(situation: Situation): Fault | null {
+  const stage = situation.records.lastStage(situation.start);
+  if (stage === null) return null;
+  const stopped = retiredInStage(situation).filter(({ state }) => state === 'stopped');
+  const vanished = situation.members.filter(({ state }) => state === 'vanished');
+  const original = new Set(vanished.length === 0 ? [] : stage.processes);
+  // The last stage also replaces a tolerated instance if no other runs its keys.
+  const count = stopped.length + vanished.filter(({ process }) => !original.has(process)).length;
+  const countMax = Math.max(2 * stageSize(stage), replacementsMin);
+  if (count <= countMax) return null;
+  const reason = `${count} instances stopped during stage ${stage.number}, which allows ${countMax} replacements; the change may be what stops them`;
+  return { code: 'too-many-stops', reason };
 }
 
-/** The stored values of a candidate's keys. A key that does not exist has no entry. */
-export interface StoredKeys {
-  readonly region: string | null;
-  readonly values: ReadonlyMap<string, Stored>;
+function findDeparture(
+  { members, records }: Situation,
+  isOverdue: (member: Member) => boolean,
+  tolerated: number,
+): Fault | null {
+  if (members.every(isRetired)) {
+    const reason = 'all selected instances have stopped, and none took their place within the deadline';
+    const isOver = members.every((member) => member.state !== 'stopped' || isOverdue(member));
+    return isOver ? { code: 'too-many-stops', reason } : null;
+  }
+  // A report that has just vanished may be followed by its notice, so only overdue members count.
+  const gone = members.filter((member) => ['vanished', 'lost'].includes(member.state) && isOverdue(member));
+  if (gone.length <= tolerated) return null;
+  const vanished = gone.find(({ state }) => state === 'vanished');
+  if (vanished === undefined) return blame(gone[0], 'region-lost', 'its region does not confirm writes');
+  const successor = records.successors.get(vanished.process);
+  if (successor?.via !== undefined)
+    return blame(
+      vanished,
+      'region-lost',
+      `it lost its region, and dropped the change when it failed over to ${successor.via}`,
+    );
+  const how =
+    successor === undefined ? 'it disappeared without a clean stop' : 'it lost its lease, and dropped the change';
+  return blame(vanished, 'instance-disappeared', how);
 }
 
-export function holdsValue(stored: Stored | undefined, value: Uint8Array | null): boolean {
-  if (stored === undefined || value === null) return stored === undefined && value === null;
-  return stored.value !== null && equalBytes(stored.value, value);
+function findLatecomer({ members, start }: Situation, isOverdue: (member: Member) => boolean): Fault | null {
+  const late = members.find((member) => member.state === 'pending' && isOverdue(member));
+  const what = late?.report?.recovering === true ? 'recover' : 'report healthy';
+  return blame(late, 'deadline', `it did not ${what} within the deadline of ${start.deadlineMs} ms`);
 }
 
-export interface Obstacle {
-  /** `lag`: the region has not received the version that the candidate replaces. */
-  readonly kind: 'hotfix' | 'lag';
-  readonly key: string;
+function blame(member: Member | undefined, code: AbortReason, reason: string): Fault | null {
+  if (member === undefined) return null;
+  const { name, process, region, report } = member;
+  return faultOf(code, { name, process, region, reason, afterMs: report?.failedAfterMs ?? null });
 }
 
-/** Finds a key that is neither the one that the candidate replaces nor equal to the candidate. A hotfix takes precedence. */
-export function findObstacle(records: RolloutRecords, start: StartRecord, keys: StoredKeys): Obstacle | null {
-  const startVersion = records.version(records.keys.start(start.id)) ?? '';
-  const kindOf = (change: Change): Obstacle['kind'] | null => {
-    const stored = keys.values.get(change.key);
-    if ((stored?.version ?? null) === change.replaces || holdsValue(stored, decodeValue(change))) return null;
-    if (keys.region === start.region) return 'hotfix';
-    // A deleted key has no version, so only the region of the start can tell a deletion from a write that has not arrived.
-    return stored !== undefined && stored.version > (change.replaces ?? startVersion) ? 'hotfix' : 'lag';
-  };
-  const obstacles = start.changes.flatMap((change) => {
-    const kind = kindOf(change);
-    return kind === null ? [] : [{ kind, key: change.key }];
-  });
-  return obstacles.find(({ kind }) => kind === 'hotfix') ?? obstacles[0] ?? null;
+function faultOf(code: AbortReason, instance: FailedInstance): Fault {
+  return { code, reason: `${instance.name} failed: ${instance.reason}`, instance };
 }

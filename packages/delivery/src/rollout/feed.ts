@@ -1,8 +1,7 @@
 import { timerMsMax } from '@skerry/base';
 import { SkerryError, type WatchBatch } from '@skerry/client';
 import { recordKey } from '@skerry/protocol';
-import type { StoredKeys } from './evidence.ts';
-import { RolloutRecords, type Stored } from './records.ts';
+import { RolloutRecords, type Stored, type StoredKeys } from './records.ts';
 import { sleep, type RolloutStore } from './store.ts';
 
 /** A reader sees the changes of this interval together, so that its cost does not grow with the number of reports. */

@@ -1,16 +1,20 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
 import {
+  readArchivedChanges,
   readRolloutAbort,
+  readRolloutPromotion,
   readRolloutStart,
   readSelection,
   rolloutKeys,
   type CandidateChange,
   type RolloutAbort,
   type RolloutKeys,
+  type RolloutPromotion,
   type RolloutStart,
   type RolloutSelection,
 } from '@skerry/protocol';
 import type { Attribution } from '../record.ts';
+import type { AbortReason } from './reasons.ts';
 import type { RolloutSettings } from './settings.ts';
 
 /* The records that only controllers read, and the fields that they add to the shared ones. A malformed record reads as null. */
@@ -24,7 +28,7 @@ export interface ControllerKeys extends RolloutKeys {
   applyRecord(id: string): string;
   /** Exists once the promotion was undone. */
   undone(id: string): string;
-  /** Rewritten to find the regions that confirm a new write. */
+  /** Rewritten to find the regions that confirm a new write. It differs from `legacyProbe`, which reveals a controller of 0.4. */
   readonly probe: string;
 }
 
@@ -36,13 +40,15 @@ export function controllerKeys(prefix: string): ControllerKeys {
     stage: (id, number) => keys.controller(`stage/${id}/${number}`),
     applyRecord: (id) => keys.controller(`record/${id}`),
     undone: (id) => keys.controller(`undone/${id}`),
-    probe: keys.controller('probe'),
+    probe: keys.controller('ping'),
   };
 }
 
 export interface Change extends CandidateChange {
   readonly flags?: string;
   readonly secret?: true;
+  /** Only in an archive: the value was not kept. */
+  readonly omitted?: true;
 }
 
 export interface StartRecord extends RolloutStart, RolloutSettings {
@@ -68,12 +74,27 @@ export interface StageRecord {
   readonly total: number;
   /** The regions that have affected instances, but did not confirm a write. */
   readonly leftOut: readonly string[];
+  /** Those of `processes` that had stopped cleanly or were not affected when the stage began. The stage does not replace them. */
+  readonly retired?: readonly string[];
+}
+
+/** The number of instances that counted when the stage began. */
+export function stageSize({ processes, retired = [] }: StageRecord): number {
+  return processes.length - retired.length;
 }
 
 /** It names the instance, because the report is gone when the instance has disappeared. */
 export interface SelectionRecord extends RolloutSelection {
   readonly name?: string;
   readonly region?: string;
+  /** The changes that the instance was expected to run, as in its report. */
+  readonly runs?: string;
+  /** The process whose place it takes. */
+  readonly replaces?: string;
+  /** It was unhealthy when it was selected. */
+  readonly unhealthy?: true;
+  /** It has stopped cleanly. The controller copies that from a notice that will expire. */
+  readonly stopped?: true;
 }
 
 /** The instance that made a rollout fail. */
@@ -90,6 +111,14 @@ export interface AbortRecord extends RolloutAbort {
   /** The stage that was running; 0 before the first. */
   readonly stage?: number;
   readonly instance?: FailedInstance;
+  /** A controller of 0.4 writes none. */
+  readonly code?: AbortReason;
+}
+
+export interface PromotionRecord extends RolloutPromotion {
+  readonly forced?: true;
+  /** The changed keys that an instance would run, and that none had confirmed. */
+  readonly untested?: readonly string[];
 }
 
 export interface UndoEntry {
@@ -153,6 +182,7 @@ export const readStart: (value: Uint8Array | null) => StartRecord | null = reade
     tolerate: amount,
     hasGate: flag,
     hold: flag,
+    untested: optional((value) => value === 'warn' || value === 'refuse'),
     region: textOrNull,
     recordVersion: textOrNull,
     message: textOrNull,
@@ -163,10 +193,10 @@ export const readSummary: (value: Uint8Array | null) => SummaryRecord | null = r
   fields({ author: textOrNull, message: textOrNull, timeMs: number, stages: listOf(text), keyCount: number }),
 );
 export const readStage: (value: Uint8Array | null) => StageRecord | null = readerOf(
-  fields({ number, processes: listOf(text), total: number, leftOut: listOf(text) }),
+  fields({ number, processes: listOf(text), total: number, leftOut: listOf(text), retired: optional(listOf(text)) }),
 );
 export const readSelectionRecord: (value: Uint8Array | null) => SelectionRecord | null = readerOf(
-  fields({ name: optional(text), region: optional(text) }),
+  fields({ name: optional(text), region: optional(text), runs: optional(text), replaces: optional(text) }),
   readSelection,
 );
 const failedInstance = fields({
@@ -177,8 +207,16 @@ const failedInstance = fields({
   afterMs: (value) => value === null || number(value),
 });
 export const readAbort: (value: Uint8Array | null) => AbortRecord | null = readerOf(
-  fields({ stage: optional(number), instance: optional(failedInstance) }),
+  fields({ stage: optional(number), instance: optional(failedInstance), code: optional(text) }),
   readRolloutAbort,
+);
+export const readPromotion: (value: Uint8Array | null) => PromotionRecord | null = readerOf(
+  fields({ untested: optional(listOf(text)) }),
+  readRolloutPromotion,
+);
+export const readArchive: (value: Uint8Array | null) => { readonly changes: readonly Change[] } | null = readerOf(
+  fields({ changes: listOf(decodable) }),
+  readArchivedChanges,
 );
 export const readUndo: (value: Uint8Array | null) => readonly UndoEntry[] | null = readerOf(
   listOf(fields({ key: text, hash: textOrNull, existed: flag, flags: optional(text) })),

@@ -2,7 +2,8 @@ import type { Client, Response, TxnCompare } from '@skerry/client';
 import { readCurrentRollout, rolloutKeys } from '@skerry/protocol';
 import { explainForbidden, inTime } from '../store.ts';
 import { readStart } from './formats.ts';
-import { RolloutRefusal, type RolloutCallOptions } from './store.ts';
+import { RolloutRefusal } from './reasons.ts';
+import type { RolloutCallOptions } from './store.ts';
 
 /** Refuses if a rollout of the prefix is open. Returns the condition under which none has started since. */
 export async function requireNoRollout(
@@ -23,7 +24,8 @@ export async function requireNoRollout(
     const [start, ...endings] = await Promise.all([get(keys.start(id)), get(keys.abort(id)), get(keys.promotion(id))]);
     if (readStart(start.value)?.id === id && endings.every(({ version }) => version === null))
       throw new RolloutRefusal(
-        `a rollout of ${prefix} is open; finish it first with skerry rollout resume, promote or abort`,
+        'open',
+        `a rollout of ${prefix} is open; finish it first with skerry rollout resume, promote or abort, or pass --abort-open in an emergency`,
       );
   }
   return { key: keys.current, version: current.version };

@@ -1,12 +1,23 @@
-export { abortRollout, promoteRollout, undoRollout, type CommandOptions, type UndoResult } from './commands.ts';
+export { checkWay, type TakeoverOptions } from './abandoned.ts';
+export { abortRollout, promoteRollout, type CommandOptions, type PromoteOptions } from './commands.ts';
 export { runRollout, type Gate, type RolloutProgress, type RunOptions } from './controller.ts';
 export type { Tally } from './evidence.ts';
 export type { FailedInstance } from './formats.ts';
+export { describeGaps, type Gaps, type UntestedInstance } from './gaps.ts';
 export { requireNoRollout } from './guard.ts';
-export type { RolloutOutcome } from './outcome.ts';
 export * from './overview.ts';
-export { followRolloutStatus, rolloutPrefixes, rolloutStatus, type StatusOptions } from './read-status.ts';
+export type { Aftermath, RolloutOutcome } from './outcome.ts';
+export type { Proof } from './proof.ts';
+export {
+  followRolloutStatus,
+  rolloutChanges,
+  rolloutPrefixes,
+  rolloutStatus,
+  type StatusOptions,
+} from './read-status.ts';
+export { RolloutRefusal, shellWord, type AbortReason, type EndReason, type RefusalReason } from './reasons.ts';
 export * from './settings.ts';
 export { startRollout, type StartOptions } from './start.ts';
 export type * from './status.ts';
 export type { RolloutClient, RolloutOptions } from './store.ts';
+export { planUndo, undoRollout, type UndoOptions, type UndoPlan, type UndoResult } from './undo.ts';

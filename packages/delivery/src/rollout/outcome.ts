@@ -1,57 +1,59 @@
 import { SkerryError } from '@skerry/client';
+import { servingRegion, type InstanceReport } from '@skerry/protocol';
 import { cleanUp } from './cleanup.ts';
 import type { StartRecord } from './formats.ts';
+import { isReachable, situationOf, type Member, type Reachable, type Situation } from './members.ts';
+import { noProof, type Proof } from './proof.ts';
+import { RolloutRefusal } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
-import { summaryOf, type RolloutSummary } from './status.ts';
-import { RolloutRefusal, sleep, type RolloutStore } from './store.ts';
+import { reachableOf, summaryOf, type RolloutSummary } from './status.ts';
+import { sleep, type RolloutStore } from './store.ts';
 
-export interface RolloutOutcome extends RolloutSummary {
+/** What became of the selected instances after an abort, by name. */
+export interface Aftermath {
+  /** They have reported since that they are healthy on stored values. */
+  readonly returned: readonly string[];
+  /** They are unhealthy, or still run the candidate. */
+  readonly stuck: readonly { readonly name: string; readonly reason: string }[];
+  /** They have disappeared, are unreachable, or have not reported yet. */
+  readonly unknown: readonly string[];
+  /** The unreachable regions of selected instances, which may not have received the abort. */
+  readonly cutOff: readonly string[];
+}
+
+export interface RolloutOutcome extends RolloutSummary, Proof, Aftermath {
   readonly prefix: string;
-  /** The number of instances that were selected, and the number of other registered instances. */
+  /** The number of instances that were selected, including those that stopped, and the number of other registered instances. */
   readonly selected: number;
   readonly unselected: number;
-  /** The names of the selected instances that have reported since the end that they run stored values. */
-  readonly returned: readonly string[];
+  /** The names of the selected instances that stopped cleanly. */
+  readonly stopped: readonly string[];
   /** The regions that a stage left out because they were unreachable. */
   readonly leftOut: readonly string[];
-  /** After a promotion or a hold, the changed keys that no selected instance ran. */
-  readonly untested: readonly string[];
 }
 
 interface Ending {
-  readonly untested?: readonly string[];
+  readonly proof?: Proof | undefined;
   /** Records that a feed keeps up to date. They say when a read of the whole fleet's reports is worth repeating. */
   readonly followed?: RolloutRecords;
 }
-
-const settleChecks = 10;
 
 export function requireOpen(records: RolloutRecords): StartRecord {
   const { open, prefix, currentId } = records;
   if (open !== null) return open;
   const last = currentId === null ? null : summaryOf(records, currentId);
   const ended = last !== null && records.hasEnded(last.id) ? `; the last one was ${last.state}` : '';
-  throw new RolloutRefusal(`no rollout of ${prefix} is open${ended}`);
+  throw new RolloutRefusal('not-open', `no rollout of ${prefix} is open${ended}`);
 }
 
 /** Reports how a rollout ended, after giving its instances a moment to leave the candidate, and cleans up. */
-export async function conclude(
-  store: RolloutStore,
-  start: StartRecord,
-  { untested = [], followed }: Ending = {},
-): Promise<RolloutOutcome> {
+export async function conclude(store: RolloutStore, start: StartRecord, ending: Ending = {}): Promise<RolloutOutcome> {
   const { id } = start;
-  let records = await store.read();
-  const selected = records.selected(start);
-  const leftOut = new Set(start.stages.flatMap((_, index) => records.stage(id, index + 1)?.leftOut ?? []));
-  const isRunningIn = (known: RolloutRecords): boolean =>
-    [...selected].some((process) => known.reports.get(process)?.rollout === id);
+  let [records, reachable]: [RolloutRecords, Reachable] = [await store.read(), null];
   if (records.open?.id !== id) {
     try {
-      for (let check = 1; check <= settleChecks && isRunningIn(records); check++) {
-        await sleep(store.db, store.confirmMs / 25, store.options.signal);
-        if (followed === undefined || !isRunningIn(followed) || check === settleChecks) records = await store.read();
-      }
+      reachable = reachableOf(await store.regions());
+      records = await settle(store, situationOf(records, start, reachable), ending.followed);
       await cleanUp(store);
     } catch (error) {
       // The rollout has ended, and the next one cleans up what is left.
@@ -59,17 +61,103 @@ export async function conclude(
     }
   }
   const summary = summaryOf(records, id);
-  if (summary === null) throw new RolloutRefusal(`the records of the rollout ${id} are not in this region`);
-  const reports = [...records.reports.values()];
+  if (summary === null) throw new RolloutRefusal('lag', `the records of the rollout ${id} are not in this region`);
+  const situation = situationOf(records, start, reachable);
+  const selected = new Set(situation.members.map(({ process }) => process));
+  // An instance that has registered again has received the change too.
+  const departed = new Set(situation.members.filter(({ report }) => report === undefined).map(({ name }) => name));
+  const isOther = ({ process, name }: InstanceReport): boolean => !selected.has(process) && !departed.has(name);
+  const leftOut = new Set(start.stages.flatMap((_, index) => records.stage(id, index + 1)?.leftOut ?? []));
+  const isAborted = summary.state === 'aborted';
   return {
     ...summary,
+    ...(isAborted && summary.reason !== 'untested'
+      ? noProof
+      : (ending.proof ?? { ...noProof, untested: summary.untested })),
+    ...(isAborted
+      ? aftermathOf(situation)
+      : { returned: onStoredValues(situation), stuck: [], unknown: [], cutOff: [] }),
     prefix: store.prefix,
     selected: selected.size,
-    unselected: reports.filter(({ process }) => !selected.has(process)).length,
-    returned: reports
-      .filter(({ process, rollout }) => selected.has(process) && rollout === null)
-      .map(({ name }) => name),
+    unselected: records.instances.filter(isOther).length,
+    stopped: namesOf(situation.members.filter(({ state }) => state === 'stopped')),
     leftOut: [...leftOut].sort(),
-    untested: summary.state === 'aborted' ? [] : untested,
   };
+}
+
+/** Waits until the instances have reported the end, or for a while. Returns the latest records. */
+async function settle(
+  store: RolloutStore,
+  first: Situation,
+  followed: RolloutRecords | undefined,
+): Promise<RolloutRecords> {
+  const { start, reachable } = first;
+  const isPromoted = first.records.promotion(start.id) !== null;
+  // A return includes a reload and a health check. A promotion only changes the reports.
+  const checksMax = isPromoted ? 10 : 50;
+  const isSettled = (records: RolloutRecords): boolean => {
+    const situation = situationOf(withRoster(records, first.records), start, reachable);
+    if (isPromoted) return situation.members.every(({ report }) => report?.rollout !== start.id);
+    return fatesOf(situation).every(({ isFinal }) => isFinal);
+  };
+  let { records } = first;
+  for (let check = 1; check <= checksMax && !isSettled(records); check++) {
+    await sleep(store.db, store.confirmMs / 25, store.options.signal);
+    const isWorthReading = followed === undefined ? check <= 5 || check % 5 === 0 : isSettled(followed);
+    if (isWorthReading || check === checksMax) records = withRoster(await store.read(), records);
+  }
+  return records;
+}
+
+/** Another process can clean up meanwhile, which deletes the records that name the selected instances. */
+function withRoster(records: RolloutRecords, earlier: RolloutRecords): RolloutRecords {
+  if (records === earlier) return records;
+  const { keys } = records;
+  const kinds = [keys.controller('stage/'), keys.selection(''), keys.stopped('')];
+  for (const [key, stored] of earlier.stored)
+    if (!records.stored.has(key) && kinds.some((under) => key.startsWith(under))) records.take(key, stored);
+  return records;
+}
+
+/** `isFinal`: waiting would not tell more. */
+type Fate = { readonly name: string; readonly isFinal: boolean } & (
+  | { readonly kind: 'returned' | 'unknown' }
+  | { readonly kind: 'stuck'; readonly reason: string }
+);
+
+function fatesOf({ records, start, members, reachable }: Situation): Fate[] {
+  const { successors } = records;
+  const fateOf = ({ name, process, report: own }: Member): Fate => {
+    const report = own ?? successors.get(process);
+    if (report === undefined || !isReachable(report, reachable)) return { name, kind: 'unknown', isFinal: true };
+    const { state, rollout, declines, hasCheck } = report;
+    if (rollout === start.id) return { name, kind: 'stuck', reason: 'it still runs the change', isFinal: false };
+    // Otherwise the report may be from before the candidate, whose reload can hang or kill the process.
+    const isCurrent = hasCheck === undefined || declines === start.id || own === undefined;
+    if (!isCurrent || state === 'baking') return { name, kind: 'unknown', isFinal: false };
+    if (state === 'healthy') return { name, kind: 'returned', isFinal: true };
+    return { name, kind: 'stuck', reason: report.reason ?? 'it is unhealthy', isFinal: true };
+  };
+  return members.filter(({ state }) => state !== 'stopped').map(fateOf);
+}
+
+export function aftermathOf(situation: Situation): Aftermath {
+  const fates = fatesOf(situation);
+  const lost = situation.members.flatMap(({ report }) =>
+    report && !isReachable(report, situation.reachable) ? [report] : [],
+  );
+  return {
+    returned: namesOf(fates.filter(({ kind }) => kind === 'returned')),
+    stuck: fates.flatMap((fate) => (fate.kind === 'stuck' ? [{ name: fate.name, reason: fate.reason }] : [])),
+    unknown: namesOf(fates.filter(({ kind }) => kind === 'unknown')),
+    cutOff: [...new Set(lost.map(servingRegion))].sort(),
+  };
+}
+
+function onStoredValues({ members }: Situation): string[] {
+  return namesOf(members.filter(({ report }) => report?.rollout === null && report.state === 'healthy'));
+}
+
+function namesOf(named: readonly { readonly name: string }[]): string[] {
+  return named.map(({ name }) => name).sort();
 }

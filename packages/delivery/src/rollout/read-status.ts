@@ -1,17 +1,36 @@
 import { SkerryError, type Page } from '@skerry/client';
 import { parseRecordKey, recordKey, recordsUnder } from '@skerry/protocol';
-import { readHotfix } from './endings.ts';
 import { RolloutFeed } from './feed.ts';
-import { statusOf, type RolloutStatus } from './status.ts';
-import { RolloutStore, type RolloutCallOptions, type RolloutClient } from './store.ts';
+import type { Outsider } from './gaps.ts';
+import { findObstacle, obstacleReason } from './obstacles.ts';
+import type { RolloutRecords } from './records.ts';
+import { changesOf, statusOf, type ChangeStatus, type RolloutStatus, type StatusInput } from './status.ts';
+import { RolloutStore, type RolloutCallOptions, type RolloutClient, type RolloutOptions } from './store.ts';
+import { readChanged, readOutsiders, readSurvey } from './survey.ts';
 
-export interface StatusOptions extends RolloutCallOptions {
+export interface StatusOptions extends RolloutCallOptions, Pick<RolloutOptions, 'wallClock'> {
   /** Includes the values that a schema marks as secret. The default is false. */
   readonly showSecrets?: boolean;
 }
 
 /** The state of the links between regions cannot be watched. */
 const linksEveryMs = 2_000;
+/** The reports of all other prefixes are too many to follow. */
+const outsidersEveryMs = 60_000;
+
+/** What the status of an open rollout needs beyond the records. */
+async function readContext(
+  store: RolloutStore,
+  records: RolloutRecords,
+  known?: readonly Outsider[],
+): Promise<Pick<StatusInput, 'hotfix' | 'survey'>> {
+  const { open: start } = records;
+  if (start === null) return {};
+  const [stored, outsiders] = await Promise.all([readChanged(store, start), known ?? readOutsiders(store, start)]);
+  const obstacle = findObstacle(records, start, stored);
+  const hotfix = obstacle?.kind === 'hotfix' ? obstacleReason(obstacle) : null;
+  return { hotfix, survey: await readSurvey(store, { records, start, stored, outsiders }) };
+}
 
 /** Reads the rollouts and instances of a prefix. It needs the right to read the prefix. */
 export async function rolloutStatus(
@@ -21,8 +40,19 @@ export async function rolloutStatus(
 ): Promise<RolloutStatus> {
   const store = new RolloutStore(db, prefix, options);
   const [records, regions] = await Promise.all([store.read(), store.regions()]);
-  const hotfix = await readHotfix(store, records);
-  return statusOf(records, { regions, hotfix, showSecrets: options.showSecrets === true });
+  const context = await readContext(store, records);
+  const nowMs = store.attribution().timeMs;
+  return statusOf(records, { ...context, regions, nowMs, showSecrets: options.showSecrets === true });
+}
+
+/** Reads the changes of an open or ended rollout. Resolves to null if they are no longer kept. */
+export async function rolloutChanges(
+  db: RolloutClient,
+  prefix: string,
+  options: StatusOptions & { readonly id: string },
+): Promise<ChangeStatus[] | null> {
+  const records = await new RolloutStore(db, prefix, options).read({ withReports: false });
+  return changesOf(records, options.id, options.showSecrets === true);
 }
 
 /** Yields the status when it changes, at most ten times a second, and every two seconds. It rejects with `ABORTED` when the signal aborts. */
@@ -39,18 +69,25 @@ export async function* followRolloutStatus(
   await probe.return();
   let [regions, regionsMs] = [await store.regions(), db.runtime.nowMs()];
   const feed = new RolloutFeed(store);
-  let hotfix: { readonly id: string | undefined; readonly reason: string | null } | null = null;
+  let context: Pick<StatusInput, 'hotfix' | 'survey'> = {};
+  let [contextId, outsidersMs]: [string | undefined, number] = [undefined, 0];
   try {
     for (;;) {
       await feed.changed(linksEveryMs);
-      if (db.runtime.nowMs() - regionsMs >= linksEveryMs) {
-        [regions, regionsMs] = [await store.regions(), db.runtime.nowMs()];
-        hotfix = null;
+      if (!feed.isLoaded) continue;
+      const [id, nowMs] = [feed.records.open?.id, db.runtime.nowMs()];
+      const isDue = nowMs - regionsMs >= linksEveryMs;
+      if (isDue) [regions, regionsMs] = [await store.regions(), nowMs];
+      if (isDue || id !== contextId) {
+        const known: readonly Outsider[] | undefined =
+          id === contextId && nowMs - outsidersMs < outsidersEveryMs ? context.survey?.outsiders : undefined;
+        if (known === undefined) outsidersMs = nowMs;
+        [context, contextId] = [await readContext(store, feed.records, known), id];
       }
-      const id = feed.records.open?.id;
-      if (hotfix === null || hotfix.id !== id) hotfix = { id, reason: await readHotfix(store, feed.records) };
+      // The feed has moved on during those reads, and its next change is waiting.
+      if (!feed.isLoaded || feed.records.open?.id !== contextId) continue;
       const showSecrets = options.showSecrets === true;
-      if (feed.isLoaded) yield statusOf(feed.records, { regions, hotfix: hotfix.reason, showSecrets });
+      yield statusOf(feed.records, { ...context, regions, showSecrets, nowMs: store.attribution().timeMs });
     }
   } finally {
     feed.close();

@@ -3,20 +3,23 @@ import {
   readCurrentRollout,
   readInstanceFailure,
   readInstanceReport,
-  readRolloutPromotion,
+  readStopNotice,
+  supersededProcesses,
   type InstanceFailure,
   type InstanceReport,
-  type RolloutPromotion,
+  type StopNotice,
 } from '@skerry/protocol';
 import {
   controllerKeys,
   readAbort,
+  readPromotion,
   readSelectionRecord,
   readStage,
   readStart,
   readSummary,
   type AbortRecord,
   type ControllerKeys,
+  type PromotionRecord,
   type SelectionRecord,
   type StageRecord,
   type StartRecord,
@@ -29,18 +32,27 @@ export interface Stored {
   readonly version: string;
 }
 
+/** The stored values of some ordinary keys. A key that does not exist has no entry. */
+export interface StoredKeys {
+  readonly region: string | null;
+  readonly values: ReadonlyMap<string, Stored>;
+}
+
 /** The records of one prefix, as one region has them. Each value is parsed once, however often a decision reads it. */
 export class RolloutRecords {
   readonly prefix: string;
   readonly keys: ControllerKeys;
   readonly stored: Map<string, Stored> = new Map();
-  /** By process ID, as are the selections. */
+  /** By process ID, as are the notices and the selections. It includes superseded reports; see {@link instances}. */
   readonly reports: Map<string, InstanceReport> = new Map();
+  readonly notices: Map<string, StopNotice> = new Map();
   readonly selections: Map<string, SelectionRecord> = new Map();
   /** By key. */
   readonly #failures = new Map<string, InstanceFailure>();
+  readonly #heartbeats = new Map<string, string>();
   readonly #stages = new Map<string, StageRecord>();
   readonly #starts = new Map<string, StartRecord>();
+  #superseded: ReadonlySet<string> | null = null;
 
   constructor(prefix: string) {
     this.prefix = prefix;
@@ -55,7 +67,10 @@ export class RolloutRecords {
     if (kind === 'instance') {
       const report = readInstanceReport(value);
       put(this.reports, id, report?.process === id ? report : null);
+      this.#superseded = null;
     } else if (kind === 'selection') put(this.selections, id, readSelectionRecord(value));
+    else if (kind === 'stopped') put(this.notices, id, readStopNotice(value));
+    else if (kind === 'heartbeat') put(this.#heartbeats, key, stored && id);
     else if (kind === 'failure') put(this.#failures, key, readInstanceFailure(value));
     else if (kind === 'stage') put(this.#stages, key, readStage(value));
     else if (kind === 'events' && event === 'start') {
@@ -67,7 +82,28 @@ export class RolloutRecords {
   /** The ID of the rollout that a record belongs to; null for a record of the prefix or of an instance. */
   rolloutOf(key: string): string | null {
     const [kind, id] = this.#segments(key);
+    if (kind === 'stopped') return this.notices.get(id ?? '')?.rollout ?? null;
     return kind === 'instance' || kind === 'selection' ? null : (id ?? null);
+  }
+
+  /** The report of a process, unless its instance has registered again or is stopping. */
+  instance(process: string): InstanceReport | undefined {
+    this.#superseded ??= supersededProcesses(this.reports.values());
+    return this.#superseded.has(process) || this.notices.has(process) ? undefined : this.reports.get(process);
+  }
+
+  /** The registered instances. */
+  get instances(): InstanceReport[] {
+    return [...this.reports.values()].filter(({ process }) => this.instance(process) !== undefined);
+  }
+
+  /** The registrations that have superseded others, by the earlier process. */
+  get successors(): Map<string, InstanceReport> {
+    return new Map(this.instances.flatMap((report) => (report.earlier ?? []).map((process) => [process, report])));
+  }
+
+  hasHeartbeat(id: string): boolean {
+    return [...this.#heartbeats.values()].includes(id);
   }
 
   value(key: string): Uint8Array | null {
@@ -122,8 +158,8 @@ export class RolloutRecords {
     return readAbort(this.value(this.keys.abort(id)));
   }
 
-  promotion(id: string): RolloutPromotion | null {
-    return readRolloutPromotion(this.value(this.keys.promotion(id)));
+  promotion(id: string): PromotionRecord | null {
+    return readPromotion(this.value(this.keys.promotion(id)));
   }
 
   stage(id: string, number: number): StageRecord | null {
@@ -140,7 +176,7 @@ export class RolloutRecords {
     return [...this.#failures].filter(([key]) => key.startsWith(under)).map(([, failure]) => failure);
   }
 
-  /** Controllers in two regions can write the same stage differently. One record wins, but the selections of both stand. */
+  /** Replacements have only a selection. Controllers in two regions can write the same stage differently. One record wins, but the selections of both stand. */
   selected(start: StartRecord): Set<string> {
     const processes = new Set(this.lastStage(start)?.processes);
     for (const [process, { id }] of this.selections) if (id === start.id) processes.add(process);

@@ -1,68 +1,213 @@
 import { assertPresent, compareText, hashText } from '@skerry/base';
-import type { InstanceReport } from '@skerry/protocol';
-import type { StageRecord, StartRecord } from './formats.ts';
+import { encodeIndexes, servingRegion, timeOfVersion, type InstanceReport } from '@skerry/protocol';
+import type { Effects, Indexes } from './effects.ts';
+import type { Fault } from './evidence.ts';
+import type { SelectionRecord, StageRecord } from './formats.ts';
+import { isLastStage, isReachable, isRetired, retiredInStage, type Member, type Situation } from './members.ts';
+import { listText } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
 import { amountOf } from './settings.ts';
 
-function reads(report: InstanceReport, key: string): boolean {
-  return report.reads.some((read) => (read.prefix ? key.startsWith(read.key) : key === read.key));
+/** An instance that could be selected, and the changes that it would run. */
+export interface Offer {
+  readonly report: InstanceReport;
+  readonly indexes: Indexes;
 }
 
-export interface StageInput {
-  readonly start: StartRecord;
-  readonly number: number;
-  /** The regions that have confirmed a new write. */
-  readonly reachable: ReadonlySet<string>;
+export interface Choices {
+  /** The instances that the candidate affects, whether or not they can be selected. */
+  readonly affected: readonly Offer[];
+  /** Those of them that a stage may add. */
+  readonly eligible: readonly Offer[];
+  /** The changes that no present member runs. Choosing an offer removes its changes. */
+  readonly uncovered: Set<number>;
 }
 
-/** Chooses the instances of a stage, or returns the reason why the rollout fails. */
-export function chooseStage(records: RolloutRecords, { start, number, reachable }: StageInput): StageRecord | string {
-  const stage = assertPresent(start.stages[number - 1], 'the stage exists');
-  if ('region' in stage && !reachable.has(stage.region)) return unreachableProblem(number, stage.region);
-  const selected = records.selected(start);
-  const affected = [...records.reports.values()].filter((report) =>
-    start.changes.some(({ key }) => reads(report, key)),
-  );
-  const present = affected.filter(({ region }) => reachable.has(region));
-  const running = present.filter(({ process }) => selected.has(process)).length;
+export function choicesOf({ records, start, reachable, members }: Situation, effects: Effects): Choices {
+  const { instances } = records;
+  const effectOf = effects.correctedBy(instances);
+  const selected = new Set(members.map(({ process }) => process));
+  const affected = instances
+    .map((report) => ({ report, indexes: effects.reported(report) ?? effectOf(report) }))
+    .filter(({ indexes }) => indexes.length > 0);
+  const uncovered = new Set(start.changes.keys());
+  const present = affected.filter(({ report }) => isReachable(report, reachable));
+  const running = present.filter(({ report }) => selected.has(report.process));
+  for (const indexes of new Set(running.map((offer) => offer.indexes))) cross(uncovered, indexes);
+  const isFit = ({ state, hasCheck }: InstanceReport): boolean =>
+    state === 'healthy' || (state === 'unhealthy' && start.includeUnhealthy === true && hasCheck !== undefined);
   const eligible = present.filter(
-    ({ process, state, declines }) => state === 'healthy' && declines !== start.id && !selected.has(process),
+    ({ report }) => isFit(report) && report.declines !== start.id && !selected.has(report.process),
   );
+  return { affected, eligible, uncovered };
+}
+
+/** Chooses the instances of the next stage, or returns the reason why the rollout fails. */
+export function chooseStage(situation: Situation, effects: Effects, number: number): StageRecord | Fault {
+  const { start, members, reachable } = situation;
+  const stage = assertPresent(start.stages[number - 1], 'the stage exists');
+  const unreachable = findUnreachableStage(situation, number);
+  if (unreachable !== null) return unreachable;
+  const { affected, eligible, uncovered } = choicesOf(situation, effects);
+  const running = members.filter(({ state }) => state === 'healthy' || state === 'pending').length;
   const total = running + eligible.length;
-  const added =
-    'region' in stage
-      ? eligible.filter(({ region }) => region === stage.region)
-      : shuffled(eligible, start.id).slice(0, Math.max(0, amountOf(stage, total, Math.ceil) - running));
-  const leftOut = [...new Set(affected.map(({ region }) => region).filter((region) => !reachable.has(region)))].sort();
-  if (running + added.length > 0)
-    return { number, processes: [...selected, ...added.map(({ process }) => process)], total, leftOut };
-  const where = 'region' in stage ? `in ${stage.region}` : 'in a reachable region';
-  const unreachable = leftOut.length === 0 ? '' : ` (unreachable: ${leftOut.join(', ')})`;
-  return `stage ${number} selects nobody: no healthy instance of ${records.prefix} ${where} reads a changed key${unreachable}`;
+  const isInStage = ({ report }: Offer): boolean => !('region' in stage) || report.region === stage.region;
+  const count = 'region' in stage ? Infinity : Math.max(0, amountOf(stage, total, Math.ceil) - running);
+  const ranked = shuffled(eligible, start.id);
+  const added: Offer[] = [];
+  for (const state of ['unhealthy', 'healthy']) {
+    const offers = ranked.filter((offer) => offer.report.state === state && isInStage(offer));
+    added.push(...pick(offers, uncovered, count - added.length));
+  }
+  const isLast = number === start.stages.length;
+  if (isLast) added.push(...cover(ranked, uncovered));
+  const away = affected.filter(({ report }) => !isReachable(report, reachable));
+  const nobody =
+    running + added.length > 0
+      ? null
+      : explainNobody(situation, effects, isLast ? affected : affected.filter(isInStage), number);
+  if (nobody !== null) return { code: 'nobody-selected', reason: `stage ${number} selects nobody: ${nobody}` };
+  return {
+    number,
+    processes: [...members.map(({ process }) => process), ...added.map(({ report }) => report.process)],
+    total,
+    leftOut: [...new Set(away.map(({ report }) => servingRegion(report)))].sort(),
+    retired: members.filter(isRetired).map(({ process }) => process),
+  };
 }
 
-/** The instances that share their name and region with another one. */
-export function namesakesOf({ reports }: RolloutRecords): InstanceReport[] {
-  const labelOf = ({ name, region }: InstanceReport): string => JSON.stringify([name, region]);
-  const counts = new Map<string, number>();
-  for (const report of reports.values()) counts.set(labelOf(report), (counts.get(labelOf(report)) ?? 0) + 1);
-  return [...reports.values()].filter((report) => counts.get(labelOf(report)) !== 1);
+/** A stage can name a region that is down, as long as one of its instances has failed over. */
+export function findUnreachableStage({ records, start, reachable }: Situation, number: number): Fault | null {
+  const stage = start.stages[number - 1];
+  if (stage === undefined || !('region' in stage) || reachable?.has(stage.region) !== false) return null;
+  if (records.instances.some((report) => report.region === stage.region && isReachable(report, reachable))) return null;
+  const reason = `stage ${number} names the region ${stage.region}, which is unknown or unreachable`;
+  return { code: 'region-unreachable', reason };
 }
 
-export function unreachableProblem(number: number, region: string): string {
-  return `stage ${number} names the region ${region}, which is unknown or unreachable`;
+/** Returns null if the stage needs no instance, because the change has no effect on any that it could have chosen. */
+function explainNobody(
+  situation: Situation,
+  effects: Effects,
+  affected: readonly Offer[],
+  number: number,
+): string | null {
+  const { records, start, reachable } = situation;
+  const { instances, prefix } = records;
+  const stage = start.stages[number - 1];
+  if (affected.length > 0) {
+    const stateOf = (report: InstanceReport): string => {
+      if (!isReachable(report, reachable)) return `unreachable in ${servingRegion(report)}`;
+      if (report.state === 'unhealthy') return report.hasCheck === undefined ? 'unhealthy, and of 0.4' : 'unhealthy';
+      return report.state === 'baking' ? 'not healthy yet' : 'outside the stage';
+    };
+    const described = affected.map(({ report }) => [report.name, stateOf(report)]);
+    const hint = described.some(([, state]) => state === 'unhealthy')
+      ? '. To test a fix on unhealthy instances, pass --include-unhealthy'
+      : '';
+    const names = listText(described.map(([name, state]) => `${name} (${state})`).sort());
+    return `no instance of ${prefix} that would run the change is healthy and reachable: ${names}${hint}`;
+  }
+  if (instances.length === 0) return `no instance is registered under ${prefix}`;
+  if (!instances.some((report) => effects.readsChange(report))) return `no instance of ${prefix} reads a changed key`;
+  const isEmptyRegion =
+    stage !== undefined && 'region' in stage && instances.every(({ region }) => region !== stage.region);
+  return isEmptyRegion ? `no instance of ${prefix} is registered in ${stage.region}` : null;
+}
+
+/**
+ * Chooses the instances that join the current stage: a replacement for each member that has retired, and in the last stage one for each
+ * change that nobody runs. The newest come first, because a deployment is about to stop the others.
+ */
+export function chooseAdditions(situation: Situation, effects: Effects): Map<string, SelectionRecord> {
+  const { records, start, members } = situation;
+  const additions = new Map<string, SelectionRecord>();
+  const replaced = new Set(members.map(({ selection }) => selection?.replaces));
+  const vacancies = retiredInStage(situation).filter(({ process }) => !replaced.has(process));
+  if (vacancies.length === 0 && !isLastStage(situation)) return additions;
+  const { eligible, uncovered } = choicesOf(situation, effects);
+  let ranked = newestFirst(eligible, records);
+  const add = (offer: Offer, replaces?: string): void => {
+    additions.set(offer.report.process, {
+      ...selectionOf(situation, offer),
+      ...(replaces !== undefined && { replaces }),
+    });
+    ranked = ranked.filter((other) => other !== offer);
+  };
+  // A stage that names a region must not spread beyond it.
+  const begun = start.stages.slice(0, records.lastStage(start)?.number);
+  const isNamed = ({ region }: Member): boolean => begun.some((stage) => 'region' in stage && stage.region === region);
+  for (const vacancy of vacancies) {
+    const offers = isNamed(vacancy) ? ranked.filter(({ report }) => report.region === vacancy.region) : ranked;
+    for (const offer of pick(offers, uncovered, 1)) add(offer, vacancy.process);
+  }
+  if (isLastStage(situation)) for (const offer of cover(ranked, uncovered)) add(offer);
+  return additions;
+}
+
+export function selectionOf({ records, start }: Situation, { report, indexes }: Offer): SelectionRecord {
+  return {
+    id: start.id,
+    stage: records.lastStage(start)?.number ?? 0,
+    name: report.name.slice(0, 256),
+    region: report.region,
+    ...(indexes.length < start.changes.length && { runs: encodeIndexes(indexes) }),
+    ...(report.state === 'unhealthy' && { unhealthy: true }),
+  };
+}
+
+/** Takes `count` offers: first those that run uncovered changes, and then the others in their order. */
+function pick(offers: readonly Offer[], uncovered: Set<number>, count: number): Offer[] {
+  const chosen = new Set(cover(offers, uncovered, count));
+  for (const offer of offers) {
+    if (chosen.size >= count) break;
+    chosen.add(offer);
+  }
+  return [...chosen];
+}
+
+/** Takes the offer that runs the most uncovered changes, again and again. Among equal ones, the first wins. */
+function cover(offers: readonly Offer[], uncovered: Set<number>, countMax = Infinity): Offer[] {
+  const chosen: Offer[] = [];
+  if (uncovered.size === 0) return chosen;
+  const distinct = new Map<Indexes, Offer>();
+  for (const offer of offers) if (!distinct.has(offer.indexes)) distinct.set(offer.indexes, offer);
+  while (chosen.length < countMax) {
+    const [best] = [...distinct.values()]
+      .map((offer) => ({ offer, gain: offer.indexes.filter((index) => uncovered.has(index)).length }))
+      .sort((a, b) => b.gain - a.gain);
+    if (best === undefined || best.gain === 0) break;
+    chosen.push(best.offer);
+    cross(uncovered, best.offer.indexes);
+  }
+  return chosen;
+}
+
+function cross(uncovered: Set<number>, indexes: Indexes): void {
+  for (const index of indexes) uncovered.delete(index);
 }
 
 /** The order depends only on the rollout, so that concurrent controllers choose the same instances. */
-function shuffled(reports: readonly InstanceReport[], id: string): InstanceReport[] {
-  return reports
-    .map((report) => ({ report, rank: hashText(`${id}/${report.process}`) }))
-    .sort((a, b) => a.rank - b.rank || compareText(a.report.process, b.report.process))
-    .map(({ report }) => report);
+function shuffled(offers: readonly Offer[], id: string): Offer[] {
+  return rankedBy(offers, ({ process }) => hashText(`${id}/${process}`));
 }
 
-/** The changed keys that no instance reads while it runs the candidate. */
-export function untestedKeys(records: RolloutRecords, { id, changes }: StartRecord): string[] {
-  const running = [...records.reports.values()].filter(({ rollout }) => rollout === id);
-  return changes.map(({ key }) => key).filter((key) => !running.some((report) => reads(report, key)));
+function newestFirst(offers: readonly Offer[], records: RolloutRecords): Offer[] {
+  const writtenMs = (process: string): number => timeOfVersion(records.version(records.keys.report(process)) ?? '');
+  return rankedBy(offers, ({ sinceMs, process }) => -(sinceMs ?? writtenMs(process)));
+}
+
+function rankedBy(offers: readonly Offer[], rankOf: (report: InstanceReport) => number): Offer[] {
+  return offers
+    .map((offer) => ({ offer, rank: rankOf(offer.report) }))
+    .sort((a, b) => a.rank - b.rank || compareText(a.offer.report.process, b.offer.report.process))
+    .map(({ offer }) => offer);
+}
+
+/** The instances that share their name and region with another one. */
+export function namesakesOf({ instances }: RolloutRecords): InstanceReport[] {
+  const labelOf = ({ name, region }: InstanceReport): string => JSON.stringify([name, region]);
+  const counts = new Map<string, number>();
+  for (const report of instances) counts.set(labelOf(report), (counts.get(labelOf(report)) ?? 0) + 1);
+  return instances.filter((report) => counts.get(labelOf(report)) !== 1);
 }

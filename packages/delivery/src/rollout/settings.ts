@@ -10,13 +10,17 @@ export type Stage = Amount | { readonly region: string };
 export interface RolloutSettings {
   readonly stages: readonly Stage[];
   readonly bakeMs: number;
-  /** How long a stage waits for its instances, and then for its gate. */
+  /** How long a stage waits for each instance from its selection, and for its gate. */
   readonly deadlineMs: number;
   /** How many of the selected instances may disappear. */
   readonly tolerate: Amount;
   /** The gate itself is never stored, because another machine would then run a command from the store. */
   readonly hasGate: boolean;
   readonly hold: boolean;
+  /** What happens if a changed key or an instance that would run it stays untested. The default is `warn`, which only names them. */
+  readonly untested?: 'warn' | 'refuse';
+  /** Selects unhealthy instances first, which must then recover within the deadline. The default is false. */
+  readonly includeUnhealthy?: boolean;
 }
 
 export const bakeMsDefault = 60_000;

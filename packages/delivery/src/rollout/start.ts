@@ -3,17 +3,24 @@ import type { TxnAction } from '@skerry/client';
 import { candidateLimits, messageBytesMax } from '@skerry/protocol';
 import { changeSetOf, type Decisions } from '../change-set.ts';
 import type { KeyChange, Plan, StoredValue } from '../plan-types.ts';
-import { applyRecordKey, encodeRecord, hashOf } from '../record.ts';
+import { applyRecordKey, encodeRecord, hashOf, type Attribution } from '../record.ts';
+import { makeWay, type TakeoverOptions } from './abandoned.ts';
 import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from './formats.ts';
-import { requireNoRollout } from './guard.ts';
-import { chooseStage, unreachableProblem } from './selection.ts';
+import { findGaps, hasGaps, reachableChanges, untestedFault, type Gaps } from './gaps.ts';
+import { situationOf } from './members.ts';
+import { conclude } from './outcome.ts';
+import { listText, RolloutRefusal } from './reasons.ts';
+import { chooseStage, findUnreachableStage } from './selection.ts';
 import { settingsProblem, stageText, type RolloutSettings } from './settings.ts';
-import { RolloutRefusal, RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+import { readChanged, readOutsiders, readSurvey } from './survey.ts';
 
-export interface StartOptions extends RolloutOptions, Decisions {
+export interface StartOptions extends RolloutOptions, Decisions, TakeoverOptions {
   readonly settings: RolloutSettings;
   /** Explains the change in the rollout's status, and after the promotion in the history. */
   readonly message?: string | undefined;
+  /** Called before the start if keys or instances will stay untested. */
+  readonly onGaps?: (gaps: Gaps) => void;
 }
 
 /** What a promotion writes. */
@@ -23,6 +30,8 @@ interface Candidate {
   readonly record: Uint8Array;
   readonly recordVersion: string | null;
   readonly message: string | null;
+  /** The summary repeats the attribution of the apply record, by which an undo recognizes that record. */
+  readonly by: Attribution;
 }
 
 /** The start keeps the replaced values for an undo, and both must fit into one transaction. */
@@ -35,10 +44,13 @@ export async function startRollout(db: RolloutClient, plan: Plan, options: Start
   const store = new RolloutStore(db, prefix, options);
   const candidate = candidateOf(store, plan, options);
   const { changes, recordVersion } = candidate;
-  const unchanged = await requireNoRollout(db, prefix, options);
   const start = startOf(candidate, { ...settings, id: randomHex(db.runtime.random, 8), region: plan.region });
-  const problem = settingsProblem(settings) ?? sizeProblem(candidate, start) ?? (await stagesProblem(store, start));
-  if (problem !== null) throw new RolloutRefusal(problem);
+  const problem = settingsProblem(settings) ?? sizeProblem(candidate, start);
+  if (problem !== null) throw new RolloutRefusal('invalid', problem);
+  const { unchanged, aborted } = await makeWay(db, prefix, options);
+  // The instances of the aborted rollout can be selected again once they are back.
+  if (aborted !== null) await conclude(store, aborted);
+  await checkStages(store, start, options);
   const record = applyRecordKey(prefix);
   // The node checks the nesting of prefixes in both branches, so this finds a refusal before any instance has run the candidate.
   if (recordVersion === null) await store.write({ else: [{ set: record, value: candidate.record }] });
@@ -46,6 +58,7 @@ export async function startRollout(db: RolloutClient, plan: Plan, options: Start
   for (const { key, version } of changes) conditions.push({ key, version });
   if (!(await store.write({ if: conditions, then: writesOf(store, candidate, start) })))
     throw new RolloutRefusal(
+      'changed',
       `${prefix} changed after it was planned, or another rollout started; run the command again`,
     );
   return start.id;
@@ -53,15 +66,16 @@ export async function startRollout(db: RolloutClient, plan: Plan, options: Start
 
 function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Candidate {
   const { message = null } = options;
-  const changeSet = changeSetOf(plan, options, { ...store.attribution(), message });
+  const by = { ...store.attribution(), message };
+  const changeSet = changeSetOf(plan, options, by);
   if (changeSet === null || changeSet.changes.length === 0)
-    throw new RolloutRefusal('the plan changes no key, so there is nothing to roll out');
+    throw new RolloutRefusal('invalid', 'the plan changes no key, so there is nothing to roll out');
   const entries = new Map(plan.entries.map((entry) => [entry.key, entry]));
   const changes = changeSet.changes.map((change) => {
     const { stored = null, secret = true } = entries.get(change.key) ?? {};
     return { ...change, stored, secret };
   });
-  return { changes, record: encodeRecord(changeSet.record), recordVersion: changeSet.recordVersion, message };
+  return { changes, record: encodeRecord(changeSet.record), recordVersion: changeSet.recordVersion, message, by };
 }
 
 function startOf(
@@ -75,7 +89,7 @@ function startOf(
     ...(flags !== undefined && { flags }),
     ...(secret && { secret }),
   }));
-  return { ...rest, changes: encoded, recordVersion, message };
+  return { ...rest, changes: encoded, recordVersion, message, hasHeartbeat: true };
 }
 
 function sizeProblem({ changes, message }: Candidate, start: StartRecord): string | null {
@@ -92,23 +106,37 @@ function sizeProblem({ changes, message }: Candidate, start: StartRecord): strin
   return `the candidate replaces ${replaced} bytes, and a rollout keeps at most ${replacedBytesMax} for an undo; ${remedy}`;
 }
 
-async function stagesProblem(store: RolloutStore, start: StartRecord): Promise<string | null> {
+/** Refuses a rollout whose stages cannot run, and names what it will leave untested. */
+async function checkStages(store: RolloutStore, start: StartRecord, { onGaps }: StartOptions): Promise<void> {
   const reachable = await store.probe();
-  for (const [index, stage] of start.stages.entries())
-    if ('region' in stage && !reachable.has(stage.region)) return unreachableProblem(index + 1, stage.region);
-  const first = chooseStage(await store.read(), { start, number: 1, reachable });
-  return typeof first === 'string' ? first : null;
+  const records = await store.read();
+  const situation = situationOf(records, start, reachable);
+  for (const index of start.stages.keys()) {
+    const fault = findUnreachableStage(situation, index + 1);
+    if (fault !== null) throw new RolloutRefusal(fault.code, fault.reason);
+  }
+  const [stored, outsiders] = await Promise.all([readChanged(store, start), readOutsiders(store, start)]);
+  const survey = await readSurvey(store, { records, start, stored, outsiders });
+  const gaps = findGaps(situation, survey, reachableChanges(situation, survey.effects));
+  const first = chooseStage(situation, survey.effects, 1);
+  if (hasGaps(gaps)) onGaps?.(gaps);
+  if ('code' in first) {
+    const others = gaps.instances.filter(({ why }) => why === 'other-prefix');
+    const names = listText(others.map(({ name, prefix }) => `${name} (under ${prefix})`));
+    const cause =
+      others.length === 0
+        ? ''
+        : `. Only instances that register under ${store.prefix} can be selected, and these do not: ${names}`;
+    throw new RolloutRefusal(first.code, first.reason + cause);
+  }
+  const fault = untestedFault(start.untested, gaps);
+  if (fault !== null) throw new RolloutRefusal(fault.code, fault.reason);
 }
 
-function writesOf(store: RolloutStore, { changes, record, message }: Candidate, start: StartRecord): TxnAction[] {
+function writesOf(store: RolloutStore, { changes, record, by }: Candidate, start: StartRecord): TxnAction[] {
   const { keys } = store;
   const { id, stages } = start;
-  const summary: SummaryRecord = {
-    ...store.attribution(),
-    message,
-    stages: stages.map(stageText),
-    keyCount: changes.length,
-  };
+  const summary: SummaryRecord = { ...by, stages: stages.map(stageText), keyCount: changes.length };
   const undo = changes.map(({ key, value, stored }): UndoEntry => ({
     key,
     hash: value && hashOf(value),

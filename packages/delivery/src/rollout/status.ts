@@ -1,12 +1,28 @@
 import { compareText } from '@skerry/base';
-import type { InstanceReport, RegionStatus, RolloutAbort, RolloutPromotion } from '@skerry/protocol';
+import {
+  isUnattended,
+  type InstanceReport,
+  type RegionStatus,
+  type RolloutAbort,
+  type RolloutPromotion,
+} from '@skerry/protocol';
 import type { Attribution } from '../record.ts';
 import { summariesMax } from './cleanup.ts';
-import { supersededReason } from './endings.ts';
-import { weighEvidence, type Tally } from './evidence.ts';
-import { decodeValue, type FailedInstance, type StartRecord } from './formats.ts';
+import { superseded } from './endings.ts';
+import { findFailure, tallyOf, type Tally } from './evidence.ts';
+import {
+  decodeValue,
+  readArchive,
+  stageSize,
+  type AbortRecord,
+  type Change,
+  type FailedInstance,
+  type StartRecord,
+} from './formats.ts';
+import { findGaps, keysOutside, noGaps, reachableChanges, runningChanges, type Gaps, type Survey } from './gaps.ts';
+import { isReachable, situationOf, type Reachable } from './members.ts';
+import type { EndReason } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
-import { untestedKeys } from './selection.ts';
 import { stageText, type RolloutSettings } from './settings.ts';
 
 /* The model that the CLI and the console show. Names, reasons and messages in it are untrusted text. */
@@ -17,6 +33,8 @@ export type RolloutState = 'running' | 'held' | 'promoted' | 'aborted' | 'undone
 export interface RolloutSummary extends Attribution {
   readonly id: string;
   readonly state: RolloutState;
+  /** How it ended, or that it is held. Null while it runs. */
+  readonly reason: EndReason | null;
   readonly stages: readonly string[];
   /** The stage that runs, or at which the rollout was aborted; null if there is none, or if that is unknown. */
   readonly stage: number | null;
@@ -26,6 +44,12 @@ export interface RolloutSummary extends Attribution {
   readonly promotion: RolloutPromotion | null;
   /** The instance that caused the abort, or whose failure no controller has acted on yet. */
   readonly failure: FailedInstance | null;
+  /** The keys that its promotion named as untested. */
+  readonly untested: readonly string[];
+  /** Its changes are still kept, so `rolloutChanges` returns them. */
+  readonly hasChanges: boolean;
+  /** It was promoted and not undone, and the list of what it replaced is still kept. An undo can be refused for other reasons. */
+  readonly canUndo: boolean;
 }
 
 export interface StageStatus {
@@ -36,7 +60,7 @@ export interface StageStatus {
   readonly total: number | null;
 }
 
-/** A null value means that the key does not exist, unless `hidden` is set. */
+/** A null value means that the key does not exist, unless `hidden` or `omitted` is set. */
 export interface ChangeStatus {
   readonly key: string;
   readonly action: 'create' | 'update' | 'delete';
@@ -44,6 +68,8 @@ export interface ChangeStatus {
   readonly to: Uint8Array | null;
   /** True if the values are secret, and were left out. */
   readonly hidden: boolean;
+  /** True if the values were left out because one was purged, or is a secret of an ended rollout. */
+  readonly omitted: boolean;
 }
 
 export interface OpenRollout {
@@ -54,8 +80,12 @@ export interface OpenRollout {
   readonly changes: readonly ChangeStatus[];
   /** The regions that the latest stage left out because they were unreachable. */
   readonly leftOut: readonly string[];
-  /** The changed keys that no instance with the candidate reads. */
+  /** The changed keys that no instance runs at present. */
   readonly untested: readonly string[];
+  /** What will stay untested, even after the remaining stages. */
+  readonly gaps: Gaps;
+  /** It is not held, and its controller has stopped. */
+  readonly unattended: boolean;
   /** Why a write of one of its keys keeps the rollout from being promoted, or null. */
   readonly hotfix: string | null;
 }
@@ -66,7 +96,14 @@ export interface InstanceGroup {
   readonly state: InstanceReport['state'];
   /** The rollout whose candidate they run, or null for stored values. */
   readonly rollout: string | null;
-  readonly instances: readonly Pick<InstanceReport, 'name' | 'process' | 'reason'>[];
+  /** They are known only through an unreachable region, so the other fields are their last reports, and may be outdated. */
+  readonly unknown: boolean;
+  /** The region that serves them while their home is unreachable, or null. */
+  readonly via: string | null;
+  /** `hasCheck` tells whether the instance has a health check. It is null for one of 0.4, which cannot confirm its health on request. */
+  readonly instances: readonly (Pick<InstanceReport, 'name' | 'process' | 'reason'> & {
+    readonly hasCheck: boolean | null;
+  })[];
 }
 
 export interface RegionInstances {
@@ -88,17 +125,21 @@ export interface RolloutStatus {
 export interface StatusInput {
   readonly regions: readonly RegionStatus[] | null;
   readonly showSecrets: boolean;
+  /** The remaining fields are about the open rollout. */
   readonly hotfix?: string | null;
+  readonly survey?: Survey | undefined;
+  /** Milliseconds since the Unix epoch. */
+  readonly nowMs?: number;
 }
 
-export function statusOf(records: RolloutRecords, { regions, showSecrets, hotfix = null }: StatusInput): RolloutStatus {
+export function statusOf(records: RolloutRecords, input: StatusInput): RolloutStatus {
   const { prefix, open, currentId } = records;
   const ids = new Set([...(currentId === null ? [] : [currentId]), ...records.summaryIds]);
   return {
     prefix,
-    open: open && { ...openOf(records, open, showSecrets), hotfix },
+    open: open && openOf(records, open, input),
     summaries: [...ids].flatMap((id) => summaryOf(records, id) ?? []).slice(0, summariesMax),
-    regions: regionsOf(records, regions),
+    regions: regionsOf(records, input.regions),
   };
 }
 
@@ -109,11 +150,19 @@ export function summaryOf(records: RolloutRecords, id: string): RolloutSummary |
   const { author, message, timeMs, stages, keyCount } = summary;
   const [start, stored, promotion] = [records.start(id), records.abort(id), records.promotion(id)];
   const state = stateOf(records, id);
-  const abort = stored ?? (state === 'aborted' ? { reason: supersededReason, author: null, timeMs } : null);
-  const verdict = start && weighEvidence(records, { start, isOverdue: false, reachable: null });
+  const abort: AbortRecord | null = stored ?? (state === 'aborted' ? { ...superseded, author: null, timeMs } : null);
+  const fault = start && findFailure(situationOf(records, start, null));
+  const reasons: Record<RolloutState, EndReason | null> = {
+    running: null,
+    held: 'held',
+    promoted: promotion?.forced === true ? 'forced' : 'passed',
+    aborted: abort?.code ?? 'unknown',
+    undone: 'undone',
+  };
   return {
     id,
     state,
+    reason: reasons[state],
     author,
     message,
     timeMs,
@@ -122,7 +171,10 @@ export function summaryOf(records: RolloutRecords, id: string): RolloutSummary |
     keyCount,
     abort: abort && { reason: abort.reason, author: abort.author, timeMs: abort.timeMs },
     promotion: promotion && { author: promotion.author, timeMs: promotion.timeMs },
-    failure: stored?.instance ?? (verdict?.kind === 'failed' ? verdict.instance : null),
+    failure: stored?.instance ?? fault?.instance ?? null,
+    untested: promotion?.untested ?? [],
+    hasChanges: start !== null || records.stored.has(records.keys.archive(id)),
+    canUndo: state === 'promoted' && records.stored.has(records.keys.undo(id)),
   };
 }
 
@@ -133,54 +185,101 @@ function stateOf(records: RolloutRecords, id: string): RolloutState {
   return stored.has(keys.held(id)) ? 'held' : 'running';
 }
 
-function openOf(records: RolloutRecords, start: StartRecord, showSecrets: boolean): Omit<OpenRollout, 'hotfix'> {
-  const { id, stages, bakeMs, deadlineMs, tolerate, hasGate, hold } = start;
+function openOf(records: RolloutRecords, start: StartRecord, input: StatusInput): OpenRollout {
+  const {
+    id,
+    stages,
+    bakeMs,
+    deadlineMs,
+    tolerate,
+    hasGate,
+    hold,
+    untested = 'warn',
+    includeUnhealthy = false,
+  } = start;
+  const { survey } = input;
+  const reachable = reachableOf(input.regions);
+  const situation = situationOf(records, start, reachable);
   const last = records.lastStage(start);
-  const running = stateOf(records, id) === 'held' ? Infinity : (last?.number ?? 0);
+  const current = stateOf(records, id) === 'held' ? Infinity : (last?.number ?? 0);
   return {
     id,
-    settings: { stages, bakeMs, deadlineMs, tolerate, hasGate, hold },
+    settings: { stages, bakeMs, deadlineMs, tolerate, hasGate, hold, untested, includeUnhealthy },
     stages: stages.map((stage, index) => {
       const record = records.stage(id, index + 1);
-      const state = index + 1 < running ? 'passed' : index + 1 === running ? 'running' : 'waiting';
+      const state = index + 1 < current ? 'passed' : index + 1 === current ? 'running' : 'waiting';
       return {
         stage: stageText(stage),
         state,
-        selected: record?.processes.length ?? null,
+        selected: record && stageSize(record),
         total: record?.total ?? null,
       };
     }),
-    tally: weighEvidence(records, { start, isOverdue: false, reachable: null }).tally,
-    changes: start.changes.map((change, index) => {
-      const hidden = change.secret === true && !showSecrets;
-      return {
-        key: change.key,
-        action: change.value === null ? 'delete' : change.replaces === null ? 'create' : 'update',
-        from: hidden ? null : records.value(records.keys.replaced(id, index)),
-        to: hidden ? null : decodeValue(change),
-        hidden,
-      };
-    }),
+    tally: tallyOf(situation.members),
+    changes: changesOf(records, id, input.showSecrets) ?? [],
     leftOut: last?.leftOut ?? [],
-    untested: untestedKeys(records, start),
+    untested: survey === undefined ? [] : keysOutside(situation, runningChanges(situation, survey.effects)),
+    gaps: survey === undefined ? noGaps : findGaps(situation, survey, reachableChanges(situation, survey.effects)),
+    unattended: isUnattendedIn(records, { id, reachable, nowMs: input.nowMs ?? 0 }),
+    hotfix: input.hotfix ?? null,
   };
+}
+
+/** The regions whose links are not down; null if that is unknown. */
+export function reachableOf(regions: readonly RegionStatus[] | null): Reachable {
+  return regions && new Set(regions.filter(({ state }) => state !== 'down').map(({ region }) => region));
+}
+
+export function isUnattendedIn(
+  records: RolloutRecords,
+  { id, reachable, nowMs }: { readonly id: string; readonly reachable: Reachable; readonly nowMs: number },
+): boolean {
+  return isUnattended(id, {
+    keys: records.keys,
+    get: (key) => records.stored.get(key),
+    hasHeartbeat: records.hasHeartbeat(id),
+    isReachable: (region) => reachable?.has(region) !== false,
+    nowMs,
+  });
+}
+
+/** The changes of an open or ended rollout; null if they are no longer kept. */
+export function changesOf(records: RolloutRecords, id: string, showSecrets: boolean): ChangeStatus[] | null {
+  const { changes } = records.start(id) ?? readArchive(records.value(records.keys.archive(id))) ?? {};
+  const statusOfChange = (change: Change, index: number): ChangeStatus => {
+    const hidden = change.secret === true && !showSecrets;
+    const from = records.value(records.keys.replaced(id, index));
+    const omitted = change.omitted === true || (from === null && change.replaces !== null);
+    const isDelete = change.value === null && change.omitted !== true;
+    return {
+      key: change.key,
+      action: isDelete ? 'delete' : change.replaces === null ? 'create' : 'update',
+      from: hidden || omitted ? null : from,
+      to: hidden || omitted ? null : decodeValue(change),
+      hidden,
+      omitted,
+    };
+  };
+  return changes?.map(statusOfChange) ?? null;
 }
 
 function regionsOf(records: RolloutRecords, links: readonly RegionStatus[] | null): RegionInstances[] {
   type Group = InstanceGroup & { readonly instances: InstanceGroup['instances'][number][] };
+  const reachable = reachableOf(links);
   const regions = new Map<string, Map<string, Group>>(links?.map(({ region }) => [region, new Map()]));
-  const reports = [...records.reports.values()].sort((a, b) => compareText(a.name, b.name));
-  for (const { region, version, state, rollout, name, process, reason } of reports) {
+  for (const report of records.instances.sort((a, b) => compareText(a.name, b.name))) {
+    const { region, version, state, rollout, name, process, reason, via = null, hasCheck = null } = report;
     const groups = regions.get(region) ?? new Map<string, Group>();
-    const label = JSON.stringify([rollout, version, state]);
-    const group = groups.get(label) ?? { version, state, rollout, instances: [] };
-    group.instances.push({ name, process, reason });
+    const label = JSON.stringify([rollout, version, state, via]);
+    const unknown = !isReachable(report, reachable);
+    const group = groups.get(label) ?? { version, state, rollout, unknown, via, instances: [] };
+    group.instances.push({ name, process, reason, hasCheck });
     regions.set(region, groups.set(label, group));
   }
   const sorted = <T>(map: ReadonlyMap<string, T>): [string, T][] => [...map].sort(([a], [b]) => compareText(a, b));
   return sorted(regions).map(([region, groups]) => ({
     region,
-    reachable: links?.some((link) => link.region === region && link.state !== 'down') ?? null,
+    reachable: reachable?.has(region) ?? null,
     groups: sorted(groups).map(([, group]) => group),
   }));
 }

@@ -3,22 +3,35 @@ import {
   SkerryError,
   type CallOptions,
   type Client,
+  type Page,
   type RegionCount,
   type Txn,
   type TxnCompare,
   type TxnOptions,
 } from '@skerry/client';
-import { prefixProblem, recordKey, type RegionStatus } from '@skerry/protocol';
+import { prefixProblem, recordKey, timeOfVersion, type RegionStatus } from '@skerry/protocol';
 import { DeliveryError } from '../errors.ts';
 import { limitsOf } from '../store.ts';
-import type { StoredKeys } from './evidence.ts';
 import { controllerKeys, type ControllerKeys } from './formats.ts';
-import { RolloutRecords, type Stored } from './records.ts';
+import { RolloutRecords, type Stored, type StoredKeys } from './records.ts';
 
 export type RolloutClient = Pick<
   Client,
-  'get' | 'set' | 'list' | 'entries' | 'txn' | 'watch' | 'regions' | 'replicated' | 'runtime' | 'limits'
->;
+  | 'get'
+  | 'set'
+  | 'list'
+  | 'entries'
+  | 'txn'
+  | 'watch'
+  | 'regions'
+  | 'replicated'
+  | 'runtime'
+  | 'limits'
+  | 'lease'
+  | 'home'
+  | 'connection'
+> &
+  Partial<Pick<Client, 'inRegion' | 'validate'>>;
 
 /** The deadline applies to each call, not to the whole rollout. */
 export type RolloutCallOptions = Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'>;
@@ -26,7 +39,7 @@ export type RolloutCallOptions = Pick<CallOptions, 'blocking' | 'timeoutMs' | 's
 export interface RolloutOptions extends RolloutCallOptions {
   /** Who acts, for the records. */
   readonly author?: string | null;
-  /** The time for the records, in milliseconds since the Unix epoch. No decision depends on it. The default is `Date.now`. */
+  /** The time for the records, in milliseconds since the Unix epoch. No write depends on it. The default is `Date.now`. */
   readonly wallClock?: () => number;
   /** How long a region may take to confirm a write before it counts as unreachable. The default is 5000. */
   readonly confirmMs?: number;
@@ -34,12 +47,9 @@ export interface RolloutOptions extends RolloutCallOptions {
   readonly skipSchema?: boolean | undefined;
 }
 
-/** The state of the prefix does not allow the command, which has changed nothing. */
-export class RolloutRefusal extends DeliveryError {
-  constructor(message: string) {
-    super('ROLLOUT', message);
-  }
-}
+/** The client limits its open calls. */
+const concurrentReadsMax = 500;
+const refusedKeyCodes: ReadonlySet<string> = new Set(['FORBIDDEN', 'BAD_REQUEST', 'KEY_TOO_LONG']);
 
 /** The calls on the records of one prefix. A call that misses its deadline rejects with `TIMEOUT`. */
 export class RolloutStore {
@@ -73,12 +83,15 @@ export class RolloutStore {
     return version === null ? null : { value, version };
   }
 
-  async read(): Promise<RolloutRecords> {
+  /** Without `withReports`, it leaves out the reports of the instances, which are most of the bytes. */
+  async read({ withReports = true }: { readonly withReports?: boolean } = {}): Promise<RolloutRecords> {
     const records = new RolloutRecords(this.prefix);
     // A listing omits forbidden keys, whereas a get reports the missing right.
     await this.get(this.keys.current);
-    for (const kind of ['rollout', 'report'] as const) {
-      const entries = this.db.entries(recordKey(kind, this.prefix), { ...this.#call, as: 'bytes', limit: 1_000 });
+    const reportNames = withReports ? [''] : ['failure/', 'heartbeat/', 'stopped/'];
+    const reports = reportNames.map((name) => recordKey('report', this.prefix, name));
+    for (const under of [recordKey('rollout', this.prefix), ...reports]) {
+      const entries = this.db.entries(under, { ...this.#call, as: 'bytes', limit: 1_000 });
       for await (const { key, value, version } of entries) records.take(key, { value, version });
     }
     return records;
@@ -86,10 +99,30 @@ export class RolloutStore {
 
   /** Reads ordinary keys. A listing also shows a key that holds another type than a register, which a get rejects. */
   async readKeys(keys: readonly string[]): Promise<StoredKeys> {
-    const pages = await Promise.all(keys.map((key) => this.db.list(key, { ...this.#call, as: 'bytes', limit: 1 })));
-    if (pages.some(({ timeout }) => timeout)) throw this.#timeout();
+    const pages = await Promise.all(keys.map((key) => this.list(key, { limit: 1 })));
     const found = pages.flatMap(({ entries }, index) => entries.filter(({ key }) => key === keys[index]));
     return { region: pages[0]?.region ?? null, values: new Map(found.map((entry) => [entry.key, entry])) };
+  }
+
+  /** Reads keys that the reports of instances name. One that the node refuses, for its form or for a missing right, counts as missing. */
+  async readNamedKeys(keys: readonly string[]): Promise<Map<string, Stored>> {
+    const values = new Map<string, Stored>();
+    const read = async (key: string): Promise<void> => {
+      try {
+        for (const [found, stored] of (await this.readKeys([key])).values) values.set(found, stored);
+      } catch (error) {
+        if (!(error instanceof SkerryError && refusedKeyCodes.has(error.code))) throw error;
+      }
+    };
+    for (let at = 0; at < keys.length; at += concurrentReadsMax)
+      await Promise.all(keys.slice(at, at + concurrentReadsMax).map(read));
+    return values;
+  }
+
+  async list(under: string, options: { readonly limit: number; readonly after?: string }): Promise<Page<Uint8Array>> {
+    const page = await this.db.list(under, { ...this.#call, ...options, as: 'bytes' });
+    if (page.timeout) throw this.#timeout();
+    return page;
   }
 
   /** Returns false if a condition does not hold. */
@@ -142,6 +175,11 @@ export class RolloutStore {
     const confirmed = written.replicatedTo ?? [];
     if (confirmed.length > 1 && (await this.catchUp(confirmed.length))) return new Set(confirmed);
     return new Set(written.region == null ? [] : [written.region]);
+  }
+
+  /** The store's time of the last probe. Unlike this machine's clock, it can be compared with the versions of records. */
+  async probedMs(): Promise<number> {
+    return timeOfVersion((await this.get(this.keys.probe))?.version ?? '');
   }
 
   /** Waits until this region has the writes of so many regions. Returns false if that takes too long. */

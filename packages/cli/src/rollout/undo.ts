@@ -1,0 +1,42 @@
+import { planUndo, undoRollout, type RolloutOptions, type UndoPlan } from '@skerry/delivery';
+import type { Session } from '../command.ts';
+import { confirm } from '../delivery/confirm.ts';
+import { clientOf } from '../delivery/planning.ts';
+import { exitCode, type ExitCode } from '../exit-code.ts';
+import { countOf } from '../files/report.ts';
+import { formatJson, visible } from '../output.ts';
+import { namesText } from './outcome-text.ts';
+import { changesJson, changesText } from './status-text.ts';
+
+interface UndoCall {
+  readonly prefix: string;
+  readonly id: string | undefined;
+  readonly flags: { readonly message?: string; readonly yes?: boolean; readonly showSecrets?: boolean };
+  readonly options: RolloutOptions;
+}
+
+/** Shows what a promotion replaced, asks on a terminal, and restores it. */
+export async function undo(session: Session, { prefix, id, flags, options }: UndoCall): Promise<ExitCode> {
+  const { terminal, output } = session;
+  const db = clientOf(session);
+  const plan = await planUndo(db, prefix, { ...options, id, showSecrets: flags.showSecrets === true });
+  if (output !== 'json') terminal.out(planText(plan));
+  else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan));
+  const { changes, unreachable, hasLaterApply } = plan;
+  if (hasLaterApply) terminal.err('Warning: another apply came after this rollout, and its changes stay\n');
+  if (unreachable.length > 0)
+    terminal.err(`Warning: this region may lack later changes from an unreachable one: ${namesText(unreachable)}\n`);
+  if (flags.yes !== true)
+    await confirm(terminal, `Restore ${countOf(changes.length, 'key')} under ${visible(prefix)}?`);
+  // The ID keeps a promotion that happens during the question from being undone unseen.
+  const result = await undoRollout(db, prefix, { ...options, id: plan.id, message: flags.message });
+  const text = `undone: restored ${countOf(result.keys.length, 'key')}. The next plan shows that as drift\n`;
+  const json = { ...result, reason: 'undone', changes: changesJson(changes), unreachable };
+  terminal.out(output === 'json' ? formatJson(json) : text);
+  return exitCode.valid;
+}
+
+function planText({ id, summary: { message }, changes }: UndoPlan): string {
+  const head = `Undo of the rollout ${visible(id)}${message === null ? '' : `: ${visible(message)}`}\n`;
+  return head + changesText(changes, { from: 'stored', to: 'restored' });
+}

@@ -1,0 +1,122 @@
+import { SkerryError, type Client, type TxnCompare } from '@skerry/client';
+import { timeOfVersion } from '@skerry/protocol';
+import { explainForbidden } from '../store.ts';
+import { cleanUp } from './cleanup.ts';
+import { writeAbort, type AbortCause } from './endings.ts';
+import { findFailure } from './evidence.ts';
+import type { StartRecord } from './formats.ts';
+import { requireNoRollout } from './guard.ts';
+import { situationOf, type Reachable } from './members.ts';
+import { RolloutRefusal } from './reasons.ts';
+import type { RolloutRecords } from './records.ts';
+import { isUnattendedIn, reachableOf, summaryOf, type RolloutSummary } from './status.ts';
+import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+
+/* A rollout that cannot succeed, or that nobody attends to, must not block the next change of its prefix. */
+
+export interface TakeoverOptions {
+  /** Aborts any open rollout of the prefix first, for emergencies. */
+  readonly abortOpen?: boolean | undefined;
+  /** Called after an open rollout was aborted to make way. */
+  readonly onAborted?: (summary: RolloutSummary) => void;
+}
+
+interface Way {
+  /** The condition under which no rollout has started since. */
+  readonly unchanged: TxnCompare;
+  readonly aborted: StartRecord | null;
+}
+
+/** A plain apply also accepts a part of a client, which then cannot end a rollout. */
+function isRolloutClient(db: Pick<Client, 'get'>): db is RolloutClient {
+  return 'entries' in db && 'runtime' in db;
+}
+
+/** Refuses if a rollout of the prefix is open, unless it is abandoned or `abortOpen` is set. It then aborts that rollout. */
+export async function makeWay(
+  db: Pick<Client, 'get'>,
+  prefix: string,
+  options: RolloutOptions & TakeoverOptions,
+): Promise<Way> {
+  try {
+    return { unchanged: await requireNoRollout(db, prefix, options), aborted: null };
+  } catch (error) {
+    if (!(error instanceof RolloutRefusal) || !isRolloutClient(db)) throw error;
+  }
+  const store = new RolloutStore(db, prefix, options);
+  const aborted = await abortOpen(store, options).catch((error: unknown) => explainForbidden(error, 'write', prefix));
+  return { unchanged: await requireNoRollout(db, prefix, options), aborted };
+}
+
+async function abortOpen(
+  store: RolloutStore,
+  { abortOpen: isEmergency, onAborted }: TakeoverOptions,
+): Promise<StartRecord | null> {
+  // The probe brings in a heartbeat from another region. An emergency waits for no other region.
+  const reachable = isEmergency === true ? null : await store.probe();
+  const nowMs = isEmergency === true ? 0 : await store.probedMs();
+  const records = await store.read();
+  const { open: start } = records;
+  if (start === null) return null;
+  const emergency = { code: 'abort-open', reason: 'a later apply was given --abort-open' } as const;
+  const cause = abandonment(records, start, { reachable, nowMs }) ?? (isEmergency === true ? emergency : null);
+  if (cause === null) {
+    if (!isUnattendedIn(records, { id: start.id, reachable, nowMs })) return null;
+    const seconds = Math.ceil((dueMsOf(records, start) - nowMs) / 1_000);
+    throw new RolloutRefusal(
+      'open',
+      `a rollout of ${store.prefix} is open, and unattended; finish it with skerry rollout resume or abort, pass --abort-open, or apply again after its deadline in ${seconds} s`,
+    );
+  }
+  if (!(await writeAbort(store, start.id, { ...cause, stage: records.lastStage(start)?.number ?? 0 }))) return null;
+  const summary = summaryOf(await store.read({ withReports: false }), start.id);
+  if (summary !== null) onAborted?.(summary);
+  return start;
+}
+
+/** Why the next apply aborts the open rollout; null if it does not. */
+export function abandonment(
+  records: RolloutRecords,
+  start: StartRecord,
+  { reachable, nowMs }: { readonly reachable: Reachable; readonly nowMs: number },
+): AbortCause | null {
+  const failure = findFailure(situationOf(records, start, reachable));
+  if (failure !== null) return failure;
+  if (nowMs < dueMsOf(records, start) || !isUnattendedIn(records, { id: start.id, reachable, nowMs })) return null;
+  return { code: 'unattended', reason: 'its controller had stopped, and its deadline had passed' };
+}
+
+/** The deadline runs from the last step of a controller. */
+function dueMsOf(records: RolloutRecords, start: StartRecord): number {
+  const { keys } = records;
+  const steps = [
+    keys.start(start.id),
+    keys.stage(start.id, records.lastStage(start)?.number ?? 0),
+    ...[...records.selected(start)].map((process) => keys.selection(process)),
+  ];
+  return (
+    steps.reduce((latest, key) => Math.max(latest, timeOfVersion(records.version(key) ?? '')), 0) + start.deadlineMs
+  );
+}
+
+/** Rejects as an apply would because of an open rollout, but writes nothing. */
+export async function checkWay(db: RolloutClient, prefix: string, options: RolloutOptions = {}): Promise<void> {
+  try {
+    await requireNoRollout(db, prefix, options);
+  } catch (error) {
+    if (!(error instanceof RolloutRefusal)) throw error;
+    const store = new RolloutStore(db, prefix, options);
+    const [records, regions] = await Promise.all([store.read(), store.regions()]);
+    const known = { reachable: reachableOf(regions), nowMs: store.attribution().timeMs };
+    if (records.open !== null && abandonment(records, records.open, known) === null) throw error;
+  }
+}
+
+/** Cleans up after an apply that has aborted a rollout. If that fails, the next rollout makes up for it. */
+export async function tidyUp(db: Pick<Client, 'get'>, prefix: string, options: RolloutOptions): Promise<void> {
+  try {
+    if (isRolloutClient(db)) await cleanUp(new RolloutStore(db, prefix, options));
+  } catch (error) {
+    if (!(error instanceof SkerryError)) throw error;
+  }
+}

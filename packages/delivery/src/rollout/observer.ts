@@ -1,0 +1,238 @@
+import { randomHex } from '@skerry/base';
+import type { RollCall } from '@skerry/protocol';
+import { Deadlines, type Patience } from './deadlines.ts';
+import { Effects } from './effects.ts';
+import { Stop, superseded } from './endings.ts';
+import { weighEvidence, type Tally, type Verdict } from './evidence.ts';
+import { RolloutFeed } from './feed.ts';
+import type { SelectionRecord, StageRecord, StartRecord } from './formats.ts';
+import { isLastStage, retiredInStage, situationOf, type Situation } from './members.ts';
+import { findObstacle, obstacleReason } from './obstacles.ts';
+import { choicesOf, chooseAdditions, selectionOf } from './selection.ts';
+import { sleep, type RolloutStore } from './store.ts';
+import { readChanged, readSurvey } from './survey.ts';
+
+export interface Evidence extends Situation {
+  readonly effects: Effects;
+  readonly verdict: Verdict;
+}
+
+export interface ObserverOptions {
+  /** How long an instance may take to respond to a roll call. */
+  readonly callMs: number;
+  readonly onStage: (stage: StageRecord) => void;
+  readonly onTally: (tally: Tally) => void;
+  /** Called before instances join a stage that has begun. It can prevent that by throwing. */
+  readonly onAdditions: (names: readonly string[]) => void;
+}
+
+/**
+ * Watches over the current stage, keeps it staffed, and throws {@link Stop} when it fails.
+ *
+ * The feed only says when to look. Every step forward rests on a fresh read, and so does every abort for silence.
+ */
+export class StageObserver {
+  readonly feed: RolloutFeed;
+  stage: StageRecord = { number: 0, processes: [], total: 0, leftOut: [] };
+  readonly #store: RolloutStore;
+  readonly #start: StartRecord;
+  readonly #options: ObserverOptions;
+  readonly #patience: Patience;
+  readonly #caller: string;
+  #deadlines: Deadlines;
+  #effects: Effects;
+  /** The regions that confirmed the last probe, and when it ended. */
+  #reachable: ReadonlySet<string> | null = null;
+  #probedMs = 0;
+  /** The additions that this process has written. The feed must show them before the next ones are chosen. */
+  readonly #added = new Set<string>();
+
+  constructor(store: RolloutStore, start: StartRecord, options: ObserverOptions) {
+    const { bakeMs, deadlineMs, changes } = start;
+    this.#store = store;
+    this.#start = start;
+    this.#options = options;
+    this.#patience = { bakeMs, deadlineMs, callMs: options.callMs, noticeMs: (2 * store.confirmMs) / 5 };
+    this.#caller = randomHex(store.db.runtime.random, 4);
+    this.#deadlines = new Deadlines(this.#patience);
+    this.#effects = new Effects(start, [], new Map());
+    this.feed = new RolloutFeed(store, new Set(changes.map(({ key }) => key)));
+  }
+
+  /** Reads the current records, and stops if they end the rollout. It follows another controller that has advanced. */
+  async gather(nonce?: string): Promise<Evidence> {
+    const [store, start, askedMs] = [this.#store, this.#start, this.nowMs];
+    const reachable = await this.#probe();
+    const stored = await readChanged(store, start);
+    const records = await store.read();
+    if (records.open?.id !== start.id) throw new Stop(superseded);
+    const obstacle = findObstacle(records, start, stored);
+    if (obstacle?.kind === 'hotfix') throw new Stop({ code: 'hotfix', reason: obstacleReason(obstacle) });
+    this.#effects = (await readSurvey(store, { records, start, stored, outsiders: [] })).effects;
+    const last = records.lastStage(start);
+    if (last !== null && last.number > this.stage.number) this.enter(last);
+    const evidence = this.#weigh(situationOf(records, start, reachable), nonce, askedMs);
+    const { verdict } = evidence;
+    if (verdict.kind === 'failed' || verdict.kind === 'missing') throw new Stop(verdict.fault);
+    return (await this.staff(evidence)) ? { ...evidence, verdict: { ...verdict, kind: 'waiting' } } : evidence;
+  }
+
+  enter(stage: StageRecord): void {
+    this.stage = stage;
+    this.#deadlines = new Deadlines(this.#patience);
+    this.#options.onStage(stage);
+  }
+
+  /** Waits until the feed shows that all instances have baked. */
+  async awaitBaked(): Promise<Evidence> {
+    for (;;) {
+      const evidence = await this.look();
+      if (evidence?.verdict.kind === 'passed') return evidence;
+    }
+  }
+
+  /** Waits until all instances have baked, and have then confirmed that they are alive and healthy (I25). */
+  async awaitConfirmed(): Promise<Evidence> {
+    for (let wasSlow = false; ;) {
+      const baked = await this.awaitBaked();
+      const nonce = await this.#callRoll(baked);
+      const isPassed = ({ verdict, members }: Evidence): boolean =>
+        verdict.kind === 'passed' && members.length === baked.members.length;
+      let seen = await this.look(nonce);
+      while (seen === null || seen.verdict.kind === 'unconfirmed') seen = await this.look(nonce);
+      if (!isPassed(seen)) continue;
+      // The first confirmations grow old while the call waits for the last one, or for a dead instance's lease.
+      if (this.#isCallSlow && (!wasSlow || seen.verdict.tally.gone > baked.verdict.tally.gone)) {
+        wasSlow = true;
+        continue;
+      }
+      const evidence = await this.gather(nonce);
+      if (isPassed(evidence)) return evidence;
+      await this.pause();
+    }
+  }
+
+  /** Waits briefly for news, and acts on it. Returns null if the feed is not up to date. */
+  async look(nonce?: string): Promise<Evidence | null> {
+    const { confirmMs } = this.#store;
+    await this.feed.changed(confirmMs / 10);
+    if (!this.feed.isLoaded) return null;
+    const evidence = this.#glance(nonce);
+    if (evidence === null || evidence.verdict.kind === 'missing') {
+      await this.gather(nonce);
+      await this.pause();
+      return null;
+    }
+    const { verdict, members, records } = evidence;
+    // A reported failure needs no fresh read.
+    if (verdict.kind === 'failed') throw new Stop(verdict.fault);
+    this.#options.onTally(verdict.tally);
+    if (this.#missingSelections(evidence).size > 0) {
+      // An instance of a region that was lost since the last probe must not be selected.
+      const reachable = await this.#probe();
+      await this.staff({ ...situationOf(records, this.#start, reachable), effects: this.#effects });
+      return null;
+    }
+    const isInDoubt =
+      (verdict.kind === 'unconfirmed' && this.#isCallSlow) || members.some(({ state }) => state === 'lost');
+    if (isInDoubt && this.nowMs - this.#probedMs >= confirmMs) await this.#probe();
+    return evidence;
+  }
+
+  /** Writes the selections that are missing. Returns false if there were none. */
+  async staff(evidence: Situation & { readonly effects: Effects }): Promise<boolean> {
+    const [store, { id }] = [this.#store, this.#start];
+    const missing = [...this.#missingSelections(evidence)];
+    const selected = new Set(evidence.members.map(({ process }) => process));
+    const additions = missing.filter(([process]) => !selected.has(process));
+    if (additions.length > 0) this.#options.onAdditions(additions.map(([process, { name }]) => name ?? process));
+    for (const [process] of additions) this.#added.add(process);
+    for (const chunk of store.batchesOf(missing)) {
+      const then = chunk.map(([process, one]) => ({ set: store.keys.selection(process), value: JSON.stringify(one) }));
+      if (!(await store.write({ if: store.stillOpen(id), then }))) throw new Stop(superseded);
+    }
+    return missing.length > 0;
+  }
+
+  /** Keeps a feed that lags, or a region that is lost, from causing a busy loop of reads. */
+  pause(): Promise<void> {
+    return sleep(this.#store.db, this.#store.confirmMs / 10, this.#store.options.signal);
+  }
+
+  get nowMs(): number {
+    return this.#store.db.runtime.nowMs();
+  }
+
+  /** Returns null if the feed needs a fresh read to be understood. */
+  #glance(nonce: string | undefined): Evidence | null {
+    const [{ records, storedKeys }, start] = [this.feed, this.#start];
+    if (records.open?.id !== start.id || records.lastStage(start)?.number !== this.stage.number) return null;
+    if (findObstacle(records, start, storedKeys)?.kind === 'hotfix') return null;
+    if (!records.instances.every((report) => this.#effects.knows(report))) return null;
+    const situation = situationOf(records, start, this.#reachable);
+    if (situation.members.some(({ report, selection }) => report !== undefined && selection === undefined)) return null;
+    return this.#weigh(situation, nonce, this.nowMs);
+  }
+
+  get #isCallSlow(): boolean {
+    return this.nowMs - this.#deadlines.calledMs >= this.#store.confirmMs;
+  }
+
+  #weigh(situation: Situation, nonce: string | undefined, atMs: number): Evidence {
+    const deadlines = this.#deadlines;
+    deadlines.observe(situation.members, this.nowMs);
+    const verdict = weighEvidence(situation, { nonce, isOverdue: (member) => deadlines.isOverdue(member, atMs) });
+    const isEarly = verdict.kind === 'passed' && (this.#lacksAddition(situation) || this.#expectsSuccessor(situation));
+    return { ...situation, effects: this.#effects, verdict: isEarly ? { ...verdict, kind: 'waiting' } : verdict };
+  }
+
+  #lacksAddition({ records }: Situation): boolean {
+    return [...this.#added].some((process) => !records.selections.has(process));
+  }
+
+  /** If the only instance that ran a key has just stopped, its successor is usually starting. The last stage waits a moment for it. */
+  #expectsSuccessor(situation: Situation): boolean {
+    const waitMs = Math.min(this.#start.deadlineMs, 3 * this.#store.confirmMs);
+    const recent = retiredInStage(situation).filter(
+      (member) => member.state === 'stopped' && this.#deadlines.absentMs(member, this.nowMs) < waitMs,
+    );
+    if (recent.length === 0 || !isLastStage(situation)) return false;
+    const { uncovered } = choicesOf(situation, this.#effects);
+    return recent.some(({ selection }) => this.#effects.decode(selection?.runs).some((index) => uncovered.has(index)));
+  }
+
+  /** A member lacks its selection if the stage has just begun, or if a concurrent rollout that lost has replaced it. */
+  #missingSelections(evidence: Situation & { readonly effects: Effects }): Map<string, SelectionRecord> {
+    const { records, start, members, effects } = evidence;
+    const missing = this.#lacksAddition(evidence)
+      ? new Map<string, SelectionRecord>()
+      : chooseAdditions(evidence, effects);
+    for (const { process, report, selection, state, name, region } of members) {
+      const isExpiring = selection?.stopped !== true && records.notices.get(process)?.rollout !== start.id;
+      if (state === 'stopped' && isExpiring) {
+        const unwritten = { id: start.id, stage: this.stage.number, name, region: region ?? '', runs: '' };
+        missing.set(process, { ...(selection ?? unwritten), stopped: true });
+      } else if (report !== undefined && selection === undefined)
+        missing.set(process, selectionOf(evidence, { report, indexes: effects.predicted(report) }));
+    }
+    return missing;
+  }
+
+  /** Returns the nonce. Instances of 0.4 cannot respond, so a stage that has no others writes no call. */
+  async #callRoll({ members }: Situation): Promise<string> {
+    const [store, { id }] = [this.#store, this.#start];
+    const call: RollCall = { nonce: randomHex(store.db.runtime.random, 4) };
+    const then = [{ set: store.keys.rollCall(id, this.#caller), value: JSON.stringify(call) }];
+    const canRespond = members.some(({ report }) => report?.hasCheck !== undefined);
+    if (canRespond && !(await store.write({ if: store.stillOpen(id), then }))) throw new Stop(superseded);
+    this.#deadlines.calledMs = this.nowMs;
+    this.feed.wake();
+    return call.nonce;
+  }
+
+  async #probe(): Promise<ReadonlySet<string>> {
+    this.#reachable = await this.#store.probe();
+    this.#probedMs = this.nowMs;
+    return this.#reachable;
+  }
+}

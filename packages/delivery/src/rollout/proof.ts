@@ -1,0 +1,36 @@
+import { confirmedChanges, findGaps, keysOutside, noGaps, type Gaps } from './gaps.ts';
+import type { Situation } from './members.ts';
+import type { RolloutStore } from './store.ts';
+import { readChanged, readOutsiders, readSurvey } from './survey.ts';
+
+/** What a promotion or a hold rests on. */
+export interface Proof {
+  /** The number of instances that had baked the candidate, and were healthy at the end. */
+  readonly healthy: number;
+  /** The changed keys that none of them ran. This includes the keys that no instance would run, unlike `gaps`. */
+  readonly untested: readonly string[];
+  readonly gaps: Gaps;
+  /** The names of those that have no health check, so that only their schema, check and reload were tested. */
+  readonly unchecked: readonly string[];
+  /** The names of those that run 0.4. They cannot confirm their health, so their reports can be up to 15 s old. */
+  readonly unconfirmed: readonly string[];
+}
+
+export const noProof: Proof = { healthy: 0, untested: [], gaps: noGaps, unchecked: [], unconfirmed: [] };
+
+export async function readProof(store: RolloutStore, situation: Situation): Promise<Proof> {
+  const { records, start, members } = situation;
+  const [stored, outsiders] = await Promise.all([readChanged(store, start), readOutsiders(store, start)]);
+  const survey = await readSurvey(store, { records, start, stored, outsiders });
+  const confirmed = confirmedChanges(situation, survey.effects);
+  const healthy = members.filter(({ state }) => state === 'healthy');
+  const namesWith = (hasCheck: false | undefined): string[] =>
+    healthy.flatMap(({ name, report }) => (report?.hasCheck === hasCheck ? [name] : [])).sort();
+  return {
+    healthy: healthy.length,
+    untested: keysOutside(situation, confirmed),
+    gaps: findGaps(situation, survey, confirmed),
+    unchecked: namesWith(false),
+    unconfirmed: namesWith(undefined),
+  };
+}

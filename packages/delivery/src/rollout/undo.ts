@@ -1,0 +1,206 @@
+import type { TxnAction, TxnCompare } from '@skerry/client';
+import { timeOfVersion } from '@skerry/protocol';
+import { applyRecordKey, decodeRecord, encodeRecord, hashOf, type ApplyRecord } from '../record.ts';
+import { callOptionsOf } from '../store.ts';
+import { readUndo, type UndoEntry } from './formats.ts';
+import { RolloutRefusal, shellWord } from './reasons.ts';
+import type { RolloutRecords, Stored } from './records.ts';
+import { changesOf, summaryOf, type ChangeStatus, type RolloutSummary } from './status.ts';
+import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
+
+export interface UndoOptions extends RolloutOptions {
+  /** The promoted rollout. The default is the last one, but only if no apply has followed it. */
+  readonly id?: string | undefined;
+  /** Explains the undo in the history. */
+  readonly message?: string | undefined;
+}
+
+/** What an undo would do. */
+export interface UndoPlan {
+  readonly prefix: string;
+  readonly id: string;
+  readonly summary: RolloutSummary;
+  /** From the stored values to the restored ones. */
+  readonly changes: readonly ChangeStatus[];
+  /** These regions may have later changes that this region does not know. */
+  readonly unreachable: readonly string[];
+  /** Another apply has followed the promotion. The undo leaves its changes in place. */
+  readonly hasLaterApply: boolean;
+}
+
+export interface UndoResult {
+  readonly prefix: string;
+  readonly id: string;
+  readonly keys: readonly string[];
+}
+
+interface Restoration extends UndoEntry {
+  readonly stored: Stored | undefined;
+  /** Null deletes the key. */
+  readonly value: Uint8Array | null;
+}
+
+interface Undo {
+  readonly records: RolloutRecords;
+  readonly summary: RolloutSummary;
+  readonly restorations: readonly Restoration[];
+  readonly applied: (ApplyRecord & { readonly version: string }) | null;
+  readonly hasLaterApply: boolean;
+}
+
+/** A controller of 0.4 read its clock twice, for the apply record and then for the summary. */
+const startMsMax = 60_000;
+/** No value has this hash, so a key that is recorded with it is drift. */
+const prunedHash = 'pruned';
+
+/** Reads what {@link undoRollout} would restore, and rejects as it would. Secret values are hidden unless `showSecrets` is set. */
+export async function planUndo(
+  db: RolloutClient,
+  prefix: string,
+  options: UndoOptions & { readonly showSecrets?: boolean } = {},
+): Promise<UndoPlan> {
+  const store = new RolloutStore(db, prefix, options);
+  const [{ records, summary, restorations, hasLaterApply }, regions] = await Promise.all([
+    readUndoOf(store, options.id),
+    store.regions(),
+  ]);
+  const secrets =
+    options.showSecrets === true
+      ? new Set()
+      : await secretKeys(
+          store,
+          changesOf(records, summary.id, false),
+          restorations.map(({ key }) => key),
+        );
+  const changes = restorations.map(({ key, stored, value }): ChangeStatus => {
+    const hidden = secrets.has(key);
+    const action = value === null ? 'delete' : stored === undefined ? 'create' : 'update';
+    return {
+      key,
+      action,
+      from: hidden ? null : (stored?.value ?? null),
+      to: hidden ? null : value,
+      hidden,
+      omitted: false,
+    };
+  });
+  const unreachable = (regions ?? []).filter(({ state }) => state === 'down').map(({ region }) => region);
+  return { prefix, id: summary.id, summary, changes, unreachable, hasLaterApply };
+}
+
+/** Restores what a promotion replaced. The restored keys count as drift, so that the next pipeline run does not erase them. */
+export async function undoRollout(db: RolloutClient, prefix: string, options: UndoOptions = {}): Promise<UndoResult> {
+  const store = new RolloutStore(db, prefix, options);
+  const undo = await readUndoOf(store, options.id);
+  const { restorations, records } = undo;
+  const { id } = undo.summary;
+  const undone = store.keys.undone(id);
+  const conditions: TxnCompare[] = [{ key: undone, version: null }];
+  const writes: TxnAction[] = [{ set: undone, value: JSON.stringify(store.attribution()) }];
+  for (const { key, stored, value, flags } of restorations) {
+    conditions.push({ key, version: stored?.version ?? null });
+    writes.push(value === null ? { delete: key } : { set: key, value, ...(flags !== undefined && { flags }) });
+  }
+  const record = withPrunedKeys(undo, records.prefix);
+  if (record !== null) {
+    conditions.push({ key: applyRecordKey(prefix), version: undo.applied?.version ?? null });
+    writes.push({ set: applyRecordKey(prefix), value: encodeRecord(record) });
+  }
+  const call = { message: options.message ?? `undo of the rollout ${id}`, skipSchema: options.skipSchema === true };
+  if (!(await store.write({ if: conditions, then: writes }, call)))
+    throw new RolloutRefusal('changed', 'a key changed during the undo, so nothing was undone');
+  return { prefix, id, keys: restorations.map(({ key }) => key) };
+}
+
+/** A pruned key has left the apply record, and would come back as a key that no plan mentions. Null if the record needs no change. */
+function withPrunedKeys({ applied, restorations }: Undo, prefix: string): ApplyRecord | null {
+  const paths = restorations.filter(({ hash }) => hash === null).map(({ key }) => key.slice(prefix.length));
+  if (applied === null || paths.length === 0) return null;
+  return { ...applied, hashes: new Map([...applied.hashes, ...paths.map((path) => [path, prunedHash] as const)]) };
+}
+
+async function readUndoOf(store: RolloutStore, named: string | undefined): Promise<Undo> {
+  const { prefix } = store;
+  const records = await store.read({ withReports: false });
+  const summary = requirePromoted(records, named);
+  const stored = await store.get(applyRecordKey(prefix));
+  const record = stored?.value ? decodeRecord(stored.value) : null;
+  const applied = stored && record && { ...record, version: stored.version };
+  const promotedVersion = records.version(store.keys.promotion(summary.id)) ?? '';
+  const hasLaterApply = applied !== null && applied.version > promotedVersion && !isRecordOf(applied, summary);
+  if (hasLaterApply && named === undefined)
+    throw new RolloutRefusal('later-apply', laterApplyText(prefix, summary.id, { applied, promotedVersion }));
+  return { records, summary, applied, hasLaterApply, restorations: await readRestorations(store, records, summary.id) };
+}
+
+function requirePromoted(records: RolloutRecords, named: string | undefined): RolloutSummary {
+  const { prefix } = records;
+  const id = named ?? records.lastPromotedId;
+  if (id === null)
+    throw new RolloutRefusal('not-open', `no rollout of ${prefix} was promoted, so there is nothing to undo`);
+  const summary = summaryOf(records, id);
+  if (summary === null)
+    throw new RolloutRefusal('invalid', `${prefix} has no rollout ${id}; see skerry rollout status`);
+  if (summary.state === 'promoted') return summary;
+  const what = named === undefined ? `the last promotion of ${prefix}` : `the rollout ${id}`;
+  const problem =
+    summary.state === 'undone' ? 'was undone already' : `is ${summary.state}, so there is nothing to undo`;
+  throw new RolloutRefusal('not-open', `${what} ${problem}`);
+}
+
+function isRecordOf({ author, message, timeMs }: ApplyRecord, summary: RolloutSummary): boolean {
+  const leadMs = summary.timeMs - timeMs;
+  return author === summary.author && message === summary.message && leadMs >= 0 && leadMs <= startMsMax;
+}
+
+function laterApplyText(
+  prefix: string,
+  id: string,
+  { applied, promotedVersion }: { readonly applied: NonNullable<Undo['applied']>; readonly promotedVersion: string },
+): string {
+  const { author, message, timeMs, version } = applied;
+  // The record's own time is from before the first write, but from another clock than the history's.
+  const beforeMs = Math.max(Math.min(timeMs, timeOfVersion(version) - 1), timeOfVersion(promotedVersion));
+  const by = `${author === null ? '' : ` by ${author}`}${message === null ? '' : ` (${JSON.stringify(message)})`}`;
+  const [word, before] = [shellWord(prefix), new Date(beforeMs).toISOString()];
+  return (
+    `the last change of ${prefix} is an apply${by}, which came after the promotion of ${id}. ` +
+    `To revert that apply, run: skerry kv rollback ${word} --prefix --to ${before}. ` +
+    `To undo the rollout and keep that apply, run: skerry rollout undo ${word} ${id}`
+  );
+}
+
+async function readRestorations(store: RolloutStore, records: RolloutRecords, id: string): Promise<Restoration[]> {
+  const entries = readUndo(records.value(store.keys.undo(id)));
+  const notKept = (what: string): RolloutRefusal =>
+    new RolloutRefusal(
+      'not-kept',
+      `${what} that the rollout ${id} replaced was purged, is no longer kept, or has not reached this region, so nothing was undone; apply the value that you want`,
+    );
+  if (entries === null || entries.some(({ key }) => !key.startsWith(store.prefix))) throw notKept('a value');
+  const { values } = await store.readKeys(entries.map(({ key }) => key));
+  return entries.map((entry, index) => {
+    const [stored, value] = [values.get(entry.key), records.value(store.keys.replaced(id, index))];
+    if (entry.existed && value === null) throw notKept(`the value of ${entry.key}`);
+    if ((stored === undefined ? null : stored.value === null ? '' : hashOf(stored.value)) === entry.hash)
+      return { ...entry, stored, value };
+    throw new RolloutRefusal(
+      'changed',
+      `${entry.key} has changed since the promotion, so nothing was undone; see skerry kv history`,
+    );
+  });
+}
+
+/** The keys that were secret during the rollout, or are now. */
+async function secretKeys(
+  store: RolloutStore,
+  changes: readonly ChangeStatus[] | null,
+  keys: readonly string[],
+): Promise<Set<string>> {
+  const verdicts = await store.db.validate?.(
+    keys.map((key) => ({ key, value: null })),
+    callOptionsOf(store.options),
+  );
+  const earlier = (changes ?? []).filter(({ hidden }) => hidden).map(({ key }) => key);
+  return new Set([...earlier, ...keys.filter((_, index) => verdicts?.[index]?.secret ?? changes === null)]);
+}
