@@ -1,8 +1,9 @@
 import type { ErrorCode } from '@skerry/protocol';
-import type { NodeStatus } from '@skerry/replica';
+import type { NodeStatus, RegionStatus } from '@skerry/replica';
 import type { NodeAccess } from './access/node-access.ts';
 import { keyWarnings } from './access/warnings.ts';
 import { Metrics } from './admin/metrics.ts';
+import { takeCensus } from './admin/rollout-census.ts';
 import { certificateMetrics } from './certificates.ts';
 import type { ClientGateway } from './clients/gateway.ts';
 import type { FrontEnds } from './front-ends/front-ends.ts';
@@ -38,12 +39,22 @@ export interface MetricSources {
 export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Metrics {
   const { config, storage } = parts;
   const { requests, gateway, started } = sources;
+  const regions = (): readonly RegionStatus[] => started().replica?.regions() ?? [];
   return new Metrics({
     labels: { region: config.region, node: config.node },
     status: sources.status,
-    regions: () => started().replica?.regions() ?? [],
+    regions,
     conflicts: () => started().replica?.conflictCounts() ?? [],
     storage: () => storage.stats(),
+    census: () =>
+      takeCensus({
+        ask: (request) =>
+          new Promise((resolve) =>
+            requests.open({ onAnswer: (_, answer) => resolve(answer), isBackground: true }, request, null),
+          ),
+        regions,
+        listLimitMax: () => config.limits.listLimitMax,
+      }),
     latencies: {
       request_duration_seconds: () => requests.latencies,
       admission_queue_seconds: () => requests.queueTime,

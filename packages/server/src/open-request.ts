@@ -19,6 +19,8 @@ export interface RequestOwner {
    * missing quorum. That shorter timeout then restarts whenever the request's queue makes progress, up to this limit.
    */
   readonly overallTimeoutMs?: number | undefined;
+  /** No client waits for its requests, so they are left out of the request latencies. */
+  readonly isBackground?: boolean;
 }
 
 /**

@@ -432,7 +432,7 @@ export class OpenRequests {
         open.flow.queue.lastProgressMs = nowMs;
       this.#close(open, answer, answer.kind === 'error' ? null : nowMs);
       if (kind === 'watch') this.#watches.remove(handle);
-      this.latencies.observe(kind, nowMs - open.arrivedMs);
+      if (open.source.owner.isBackground !== true) this.latencies.observe(kind, nowMs - open.arrivedMs);
       const meter = caller?.limiter() ?? null;
       // Errors and renewals can occur at any rate, so charging their bytes would create a debt that is never paid off.
       if (meter?.countsBytes === true && answer.kind !== 'error' && overLimitOf(open.request.operation) !== 'serve')

@@ -6,7 +6,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { auditRoutes, markAudited } from '../access/audit-routes.ts';
-import { callerOf, requireOperate } from '../access/callers.ts';
+import { callerOf, requireOperate, rightsOf } from '../access/callers.ts';
 import type { NodeAccess } from '../access/node-access.ts';
 import type { ServerConfig } from '../config.ts';
 import type { NotReadyReason } from '../lifecycle/not-ready-reason.ts';
@@ -153,8 +153,8 @@ export function makeAdminApi(options: AdminApiOptions): FastifyInstance {
     isNatsConnected: started()?.links.carrier.nats?.().connected ?? null,
     storagePendingMs: options.storagePendingMs(),
   }));
-  app.get('/metrics', async (_request, reply) => {
-    const text = await options.metrics.text();
+  app.get('/metrics', async ({ raw }, reply) => {
+    const text = await options.metrics.text(rightsOf(raw));
     return reply.type(options.metrics.contentType).send(text);
   });
   app.get('/status', async () => {

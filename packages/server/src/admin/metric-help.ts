@@ -60,6 +60,17 @@ export const metricGroups: readonly MetricGroup[] = [
     },
   },
   {
+    title: 'Instances and rollouts',
+    help: {
+      instances:
+        'Registered agents and bindings of all regions, by prefix and state: healthy, baking, unhealthy, or unknown if their reports come from an unreachable region.',
+      rollouts_open:
+        'Open rollouts, by prefix and state: running, held, unattended, failed, or unknown if the controller is unreachable or of version 0.4.',
+      rollout_metrics_age_seconds:
+        'Age of the two metrics above. It is NaN, and they are absent, if the node cannot read the records, as without a quorum.',
+    },
+  },
+  {
     title: 'Raft',
     help: {
       commit_duration_seconds: 'Leader latency from proposing to applying an entry.',

@@ -2,8 +2,11 @@ import { isLagKnown } from '@skerry/protocol';
 import { Counter, collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { NodeStatus, RegionStatus, Replica } from '@skerry/replica';
 import type { StorageStats } from '@skerry/storage-lmdb';
+import type { Rights } from '../access/rights.ts';
 import { histogramOf, type LatencySource } from './histograms.ts';
 import { helpOf } from './metric-help.ts';
+import type { PrefixCensus } from './rollout-census.ts';
+import { RolloutMetrics } from './rollout-metrics.ts';
 
 /** The sources of the metrics. They are read on each scrape, so collection costs nothing in between. */
 export interface MetricSources {
@@ -18,6 +21,7 @@ export interface MetricSources {
   readonly regions: () => readonly RegionStatus[];
   readonly conflicts: () => ReturnType<Replica['conflictCounts']>;
   readonly storage: () => Promise<StorageStats>;
+  readonly census: () => Promise<readonly PrefixCensus[]>;
   /** By name, without the prefix. */
   readonly latencies: Readonly<Record<string, LatencySource>>;
 }
@@ -28,10 +32,12 @@ const lagSampleMs = 500;
 /** Renders the metrics in the Prometheus text format. All names start with `skerry_`, and values are in base units. */
 export class Metrics {
   readonly #registry: Registry = new Registry();
+  readonly #rollouts: RolloutMetrics;
   readonly sources: MetricSources;
 
   constructor(sources: MetricSources) {
     this.sources = sources;
+    this.#rollouts = new RolloutMetrics(sources.census, sources.labels);
     this.#registry.setDefaultLabels(sources.labels);
     for (const [name, source] of Object.entries(sources.latencies))
       this.#registry.registerMetric(histogramOf(name, source, prefix));
@@ -44,7 +50,9 @@ export class Metrics {
     return this.#registry.contentType;
   }
 
-  async text(): Promise<string> {
+  /** `rights` are those of the scraper. */
+  async text(rights: Rights): Promise<string> {
+    const rollouts = await this.#rollouts.text(rights);
     for (const [name, value] of Object.entries(this.sources.numbers())) this.#set(name, value);
     for (const [name, [label, counts = []]] of Object.entries(this.sources.counts())) {
       for (const [labelValue, count] of counts) this.#set(name, count, { [label]: labelValue });
@@ -56,7 +64,7 @@ export class Metrics {
       const labels = { reason, loser_region: loserRegion, winner_region: winnerRegion };
       this.#set('conflicts_recorded_total', count, labels);
     }
-    return this.#registry.metrics();
+    return `${await this.#registry.metrics()}\n${rollouts}`;
   }
 
   #setStorage(stats: StorageStats): void {

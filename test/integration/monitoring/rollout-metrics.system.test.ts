@@ -1,0 +1,164 @@
+import { connect, type Client } from '@skerry/client';
+import { bindConfig } from '@skerry/config';
+import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
+import { TestRegion } from '../../../packages/server/src/testing/region.ts';
+import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+
+let north: HttpRegion;
+let south: TestRegion;
+let db: Client;
+
+beforeAll(async () => {
+  // The small pages make every listing span several of them.
+  const common = { partitions: 2, limits: { listLimitMax: 3 } };
+  north = await HttpRegion.start(['a'], { ...common, region: 'north', regions: 'south' });
+  const regions = `north=${north.secure.server.peerUrl}`;
+  south = await TestRegion.start(['b'], { ...common, region: 'south', regions, bootstrapToken });
+  await north.untilFinalized();
+  db = await connect({ endpoints: [north.secure.server.clientUrl], accessToken: bootstrapToken });
+});
+afterAll(async () => {
+  await db.close();
+  await Promise.all([north.stop(), south.stop()]);
+});
+
+const patiently = { timeout: 30_000 };
+
+async function scrape(token = bootstrapToken): Promise<string> {
+  return (await north.secure.fetch('GET /metrics', { port: 'admin', token })).text();
+}
+
+/** The series of one metric and prefix that are not zero, by state. */
+function statesIn(text: string, metric: string, prefix: string): Record<string, number> {
+  const start = `skerry_${metric}{prefix=${JSON.stringify(prefix)},state="`;
+  const lines = text.split('\n').filter((line) => line.startsWith(start) && !line.endsWith(' 0'));
+  return Object.fromEntries(lines.map((line) => [line.slice(start.length).split('"')[0], Number(line.split('} ')[1])]));
+}
+
+async function expectStates(metric: string, prefix: string, states: Record<string, number>): Promise<void> {
+  await expect.poll(async () => statesIn(await scrape(), metric, prefix), patiently).toEqual(states);
+}
+
+async function put(key: string, record: unknown = {}): Promise<void> {
+  await db.set(key, JSON.stringify(record));
+}
+
+function report(prefix: string, process: string, fields: Partial<InstanceReport> = {}): Promise<void> {
+  const usual = { name: process, region: 'north', reads: [], version: 'v', rollout: null, reason: null };
+  return put(rolloutKeys(prefix).report(process), { ...usual, process, state: 'healthy', ...fields });
+}
+
+/** Opens the rollout `r1`, whose controller has had a heartbeat in `region`. Null means a controller of 0.4. */
+async function open(prefix: string, region: string | null = 'north') {
+  const keys = rolloutKeys(prefix);
+  await put(keys.start('r1'), { id: 'r1', changes: [], bakeMs: 1, ...(region !== null && { hasHeartbeat: true }) });
+  if (region !== null) await put(keys.attendance('r1'), { region });
+  await put(keys.current, { id: 'r1' });
+  return keys;
+}
+
+test('a binding is counted in its state, until it is closed', async () => {
+  await db.set('bound/app', 'v');
+  let isHealthy = true;
+  const config = await bindConfig(db, {
+    prefix: 'bound/',
+    schema: { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } },
+    format: 'text',
+    rollout: { prefix: 'bound/', health: () => isHealthy, healthIntervalMs: 10 },
+  });
+  onTestFinished(() => config.close());
+  await expectStates('instances', 'bound/', { healthy: 1 });
+  isHealthy = false;
+  await expectStates('instances', 'bound/', { unhealthy: 1 });
+  await config.close();
+  await expect.poll(scrape, patiently).not.toContain('bound/');
+});
+
+test('superseded and malformed reports are ignored, and nested or unusual prefixes are counted apart', async () => {
+  await report('shop/', 'old', { state: 'unhealthy' });
+  await report('shop/', 'new', { earlier: ['old'] });
+  await report('shop/', 'misfiled', { process: 'other', state: 'unhealthy' });
+  await put(rolloutKeys('shop/').report('junk'), 'junk');
+  await report('shop/', 'starting', { state: 'baking' });
+  await report('shop/"eu"\\\n/', 'old', { state: 'unhealthy' });
+  // The other keys of this rollout would exceed the size limit.
+  const long = 'x'.repeat(1_023 - rolloutKeys('').current.length) + '/';
+  await put(rolloutKeys(long).current, { id: 'r1' });
+  await report('shop/', 'last');
+  await expectStates('instances', 'shop/', { healthy: 2, baking: 1 });
+  await expectStates('instances', 'shop/"eu"\\\n/', { unhealthy: 1 });
+});
+
+test('an open rollout has exactly one state, and an ended one has none', async () => {
+  const failure = { name: 'web', process: 'p', region: 'north', reason: 'bad', afterMs: 1 };
+  const keys = await open('roll/');
+  for (const process of ['a', 'b', 'c', 'd']) await put(keys.selection(process), { id: 'r1', stage: 1 });
+  await put(keys.failure('r0', 'web'), failure);
+  await put(keys.heartbeat('r0', 'c'));
+  await expectStates('rollouts_open', 'roll/', { unattended: 1 });
+  await put(keys.heartbeat('r1', 'c'));
+  await expectStates('rollouts_open', 'roll/', { running: 1 });
+  await db.delete(keys.heartbeat('r1', 'c'));
+  await put(keys.held('r1'));
+  await expectStates('rollouts_open', 'roll/', { held: 1 });
+  await put(keys.failure('r1', 'web'), failure);
+  await expectStates('rollouts_open', 'roll/', { failed: 1 });
+  await put(keys.abort('r1'));
+  await put((await open('roll/promoted/')).promotion('r1'));
+  await db.delete((await open('roll/cleaned/')).start('r1'));
+  await open('roll/legacy/', null);
+  await expectStates('rollouts_open', 'roll/legacy/', { unknown: 1 });
+  expect((await scrape()).match(/^skerry_rollouts_open\{prefix="roll.*/gm)).toHaveLength(1);
+});
+
+test('a token sees the names of only those prefixes under which it may read, and the sum of the others', async () => {
+  const token = await north.secure.token('metrics', [{ prefix: 'public/unused/', allow: ['read'] }]);
+  const before = statesIn(await scrape(token), 'instances', '')['baking'] ?? 0;
+  for (const prefix of ['secret/a/', 'secret/b/', 'public/']) await report(prefix, 'p', { state: 'baking' });
+  await expectStates('instances', 'public/', { baking: 1 });
+  const text = await scrape(token);
+  expect(new Set(text.match(/prefix="[^"]*"/g))).toEqual(new Set(['prefix=""', 'prefix="public/"']));
+  expect(statesIn(text, 'instances', '')['baking']).toBe(before + 2);
+});
+
+test('a scrape writes nothing, and its reads do not appear in the request latencies', async () => {
+  const counters = (text: string): unknown =>
+    text.match(/^skerry_(region_entries_total|request_duration_seconds_count\{[^}]*"(get|list)").*/gm);
+  const age = (text: string): number => Number(/^skerry_rollout_metrics_age_seconds\S* (.*)/m.exec(text)?.[1]);
+  await db.list('shop/');
+  const before = counters(await scrape());
+  const sinceMs = performance.now();
+  await expect.poll(async () => performance.now() - 1_000 * age(await scrape()), patiently).toBeGreaterThan(sinceMs);
+  expect(before).toContainEqual(expect.stringContaining('"list"'));
+  expect(counters(await scrape())).toEqual(before);
+});
+
+test('what is known only through an unreachable region is unknown, unless the instance has failed over', async () => {
+  await report('far/', 'fine', { region: 'south' });
+  await report('far/', 'sick', { region: 'south', state: 'unhealthy' });
+  await report('far/', 'moved', { region: 'south', via: 'north' });
+  await open('far/', 'south');
+  await put((await open('far2/', 'south')).heartbeat('r1', 'c'));
+  await expectStates('rollouts_open', 'far2/', { running: 1 });
+  await expectStates('rollouts_open', 'far/', { unattended: 1 });
+  await expectStates('instances', 'far/', { healthy: 2, unhealthy: 1 });
+  await north.secure.http('POST /chaos/cut', { port: 'admin', body: { regions: ['south'] } });
+  await expectStates('instances', 'far/', { healthy: 1, unknown: 2 });
+  for (const prefix of ['far/', 'far2/']) await expectStates('rollouts_open', prefix, { unknown: 1 });
+});
+
+test('a node without a quorum responds to a scrape, and exports no counts', async () => {
+  const region = await TestRegion.plan(['a', 'b']);
+  onTestFinished(() => region.stop());
+  const [{ adminUrl }] = await Promise.all([
+    region.startNode('a', { bootstrap: ['a', 'b'] }),
+    region.startNode('b', { bootstrap: ['a', 'b'] }),
+  ]);
+  await region.untilReady('a');
+  await region.kill('b');
+  const text = await (await fetch(`${adminUrl}/metrics`)).text();
+  expect(text).toMatch(/^skerry_rollout_metrics_age_seconds\S* nan$/im);
+  expect(text).not.toMatch(/^skerry_(instances|rollouts_open)/m);
+});
