@@ -170,3 +170,121 @@ tests:
         exp_samples:
           - { labels: '{alertname="SkerryLeaseOverdue",region="north"}', value: 1 }
           - { labels: '{alertname="SkerryHousekeepingStalled",region="east"}', value: 1 }
+  - name: unhealthy instances fire one alert for each prefix, but other states and a short failure fire none
+    interval: 1m
+    input_series:
+      - series: 'skerry_instances{region="north",node="a",prefix="shop/",state="unhealthy"}'
+        values: '2x8 0x3'
+      - series: 'skerry_instances{region="north",node="b",prefix="shop/",state="unhealthy"}'
+        values: '2x3 stale'
+      - series: 'skerry_instances{region="south",node="c",prefix="shop/",state="unhealthy"}'
+        values: '2x8 0x3'
+      - series: 'skerry_instances{region="north",node="a",state="unhealthy"}'
+        values: '1x8 0x3'
+      - series: 'skerry_instances{region="north",node="a",prefix="brief/",state="unhealthy"}'
+        values: '0 0 0 1 1 1 1 0x4'
+      - series: 'skerry_instances{region="north",node="a",prefix="fine/",state="healthy"}'
+        values: '3x11'
+      - series: 'skerry_instances{region="north",node="a",prefix="fine/",state="baking"}'
+        values: '3x11'
+      - series: 'skerry_instances{region="north",node="a",prefix="fine/",state="unknown"}'
+        values: '3x11'
+      - series: 'skerry_instances{region="north",node="a",prefix="fine/",state="unhealthy"}'
+        values: '0x11'
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: SkerryInstancesUnhealthy
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: SkerryInstancesUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: warning, prefix: shop/ }
+            exp_annotations:
+              summary: 'shop/: unhealthy instances: 2'
+              runbook_url: docs/operations.md#skerryinstancesunhealthy
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: 'unnamed prefixes: unhealthy instances: 1'
+              runbook_url: docs/operations.md#skerryinstancesunhealthy
+      - eval_time: 10m
+        alertname: SkerryInstancesUnhealthy
+        exp_alerts: []
+  - name: an unattended or failed rollout fires one alert, but a running, held, resumed or promptly aborted one fires none
+    interval: 1m
+    input_series:
+      - series: 'skerry_rollouts_open{region="north",node="a",prefix="left/",state="unattended"}'
+        values: '1x5 stale'
+      - series: 'skerry_rollouts_open{region="south",node="c",prefix="left/",state="unattended"}'
+        values: '1x5 stale'
+      - series: 'skerry_rollouts_open{region="north",node="a",prefix="broken/",state="failed"}'
+        values: '1x5 stale'
+      - series: 'skerry_rollouts_open{region="south",node="c",prefix="broken/",state="failed"}'
+        values: '1x5 stale'
+      - series: 'skerry_rollouts_open{region="north",node="a",prefix="resumed/",state="unattended"}'
+        values: '_ _ 1 1 stale'
+      - series: 'skerry_rollouts_open{region="north",node="a",prefix="aborted/",state="failed"}'
+        values: '_ _ _ 1 stale'
+      - series: 'skerry_rollouts_open{region="north",node="a",prefix="running/",state="running"}'
+        values: '1x8'
+      - series: 'skerry_rollouts_open{region="north",node="a",prefix="held/",state="held"}'
+        values: '1x8'
+      - series: 'skerry_rollouts_open{region="north",node="a",prefix="unknown/",state="unknown"}'
+        values: '1x8'
+      - series: 'skerry_rollouts_open{region="north",node="a",state="unattended"}'
+        values: '0x8'
+      - series: 'skerry_rollouts_open{region="north",node="a",state="failed"}'
+        values: '0x8'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryRolloutUnattended
+        exp_alerts:
+          - exp_labels: { severity: warning, prefix: left/ }
+            exp_annotations:
+              summary: 'left/: a rollout is open, but its controller has stopped'
+              runbook_url: docs/operations.md#skerryrolloutunattended
+      - eval_time: 3m
+        alertname: SkerryRolloutFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, prefix: broken/ }
+            exp_annotations:
+              summary: 'broken/: a rollout has failed, and nobody has aborted it'
+              runbook_url: docs/operations.md#skerryrolloutfailed
+      - eval_time: 7m
+        alertname: SkerryRolloutUnattended
+        exp_alerts: []
+      - eval_time: 7m
+        alertname: SkerryRolloutFailed
+        exp_alerts: []
+  - name: agents that have lost contact or never had any fire one alert for each job, but a short outage fires none
+    interval: 1m
+    input_series:
+      - series: 'skerry_agent_repairs_total{job="shop",instance="lost"}'
+        values: '0x10'
+      - series: 'skerry_agent_last_contact_timestamp_seconds{job="shop",instance="lost"}'
+        values: '0x7 480+60x2'
+      - series: 'skerry_agent_repairs_total{job="shop",instance="never"}'
+        values: '0x10'
+      - series: 'skerry_agent_last_contact_timestamp_seconds{job="shop",instance="never"}'
+        values: '_x8 480+60x2'
+      - series: 'skerry_agent_repairs_total{job="shop",instance="fine"}'
+        values: '0x10'
+      - series: 'skerry_agent_last_contact_timestamp_seconds{job="shop",instance="fine"}'
+        values: '0+60x10'
+      - series: 'skerry_agent_repairs_total{job="search",instance="brief"}'
+        values: '0x10'
+      - series: 'skerry_agent_last_contact_timestamp_seconds{job="search",instance="brief"}'
+        values: '0+60x3 180x2 420+60x3'
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: SkerryAgentsDisconnected
+        exp_alerts: []
+      - eval_time: 6m
+        alertname: SkerryAgentsDisconnected
+        exp_alerts:
+          - exp_labels: { severity: warning, job: shop }
+            exp_annotations:
+              summary: 'shop: agents without contact with Skerry: 2'
+              runbook_url: docs/operations.md#skerryagentsdisconnected
+      - eval_time: 9m
+        alertname: SkerryAgentsDisconnected
+        exp_alerts: []

@@ -148,3 +148,35 @@ groups:
         annotations:
           summary: '{{ $labels.region }}: {{ $labels.remote_region }} has not confirmed its writes for {{ $value | humanizeDuration }}'
           runbook_url: docs/operations.md#skerryunconfirmedwrites
+      # Every node counts the instances and rollouts of all regions, so these rules take the maximum and not the sum.
+      - alert: SkerryInstancesUnhealthy
+        expr: max by (prefix) (skerry_instances{state="unhealthy"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.prefix "unnamed prefixes" }}: unhealthy instances: {{ $value }}'
+          runbook_url: docs/operations.md#skerryinstancesunhealthy
+      - alert: SkerryRolloutUnattended
+        expr: max by (prefix) (skerry_rollouts_open{state="unattended"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.prefix "unnamed prefixes" }}: a rollout is open, but its controller has stopped'
+          runbook_url: docs/operations.md#skerryrolloutunattended
+      - alert: SkerryRolloutFailed
+        expr: max by (prefix) (skerry_rollouts_open{state="failed"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ or $labels.prefix "unnamed prefixes" }}: a rollout has failed, and nobody has aborted it'
+          runbook_url: docs/operations.md#skerryrolloutfailed
+      - alert: SkerryAgentsDisconnected
+        # An agent that has had no contact since its start exports no timestamp, but every agent exports the counter.
+        expr: >-
+          count by (job) (skerry_agent_repairs_total
+          unless timestamp(skerry_agent_last_contact_timestamp_seconds) - skerry_agent_last_contact_timestamp_seconds < 60)
+        for: 4m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }}: agents without contact with Skerry: {{ $value }}'
+          runbook_url: docs/operations.md#skerryagentsdisconnected

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { agentMetricHelp } from '../../../packages/cli/src/agent/metric-help.ts';
 import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from './dev-process.ts';
 
@@ -17,14 +18,17 @@ beforeAll(async () => {
 
 afterAll(() => dev.stop());
 
-test('alerts and dashboard ask for metrics that a node has', async () => {
+test('alerts and dashboard ask for metrics that a node or an agent has', async () => {
   await dev.skerry('kv', 'set', 'k', 'v');
-  const response = await fetch(`${dev.nodes()[0]?.admin ?? ''}/metrics`);
-  const known = new Set(Array.from((await response.text()).matchAll(/^(skerry_\w+)/gm), ([, name]) => name));
+  const scrape = async (): Promise<string> => (await fetch(`${dev.nodes()[0]?.admin ?? ''}/metrics`)).text();
+  // A scrape does not wait long for the counts of instances.
+  await expect.poll(scrape, { timeout: 30_000 }).toMatch(/^skerry_instances/m);
+  const known = new Set(Array.from((await scrape()).matchAll(/^(skerry_\w+)/gm), ([, name]) => name));
   // Those that come with the first of their kind.
   known.add('skerry_conflicts_recorded_total');
   // Exported only with TLS.
   known.add('skerry_certificate_expiry_timestamp_seconds');
+  for (const name of Object.keys(agentMetricHelp)) known.add(`skerry_${name}`);
   const asked = [read('infra/monitoring/alerts.yaml'), read('infra/monitoring/dashboard.json')].flatMap((text) =>
     Array.from(text.matchAll(/skerry_\w+/g), ([name]) => name),
   );
