@@ -79,7 +79,7 @@ async function unpackDebian(packages) {
   if (packages.length === 0) return;
   const downloads = join(localPrefixes.Debian, 'downloads');
   mkdirSync(downloads, { recursive: true });
-  await mustRun('apt-get', ['download', '-qq', ...packages], downloads);
+  await mustRun('apt-get', ['download', '-qq', ...new Set(packages)], downloads);
   for (const file of readdirSync(downloads)) await mustRun('dpkg-deb', ['-x', file, localPrefixes.Debian], downloads);
   rmSync(downloads, { recursive: true });
 }

@@ -43,6 +43,11 @@ const parts = {
     run: runFiles,
   },
   http: { summary: 'schemathesis, and the Go and Java examples', directory: 'test/integration/http/', run: runFiles },
+  monitoring: {
+    summary: 'the metrics gate and the alerts, with a real Prometheus',
+    directory: 'test/integration/monitoring/',
+    run: runFiles,
+  },
   system: {
     summary: 'slow system tests: the tutorial, backups under load, autoscaling, NATS topologies, installation from git',
     directory: '',

@@ -1,0 +1,115 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { freePorts } from '../../lib/ports.ts';
+import { entry } from '../cli/dev-process.ts';
+import { endpointOf, skerry, startRegion } from '../cli/in-process.ts';
+import { hasPrometheus, startPrometheus } from './prometheus.ts';
+
+const monitoring = fileURLToPath(new URL('../../../infra/monitoring/', import.meta.url));
+const patiently = { timeout: 90_000, interval: 500 };
+
+/** Runs the CLI until the test ends, or until the returned function kills it. */
+function background(endpoint: string, args: readonly string[]): () => Promise<void> {
+  const env = { ...process.env, SKERRY_ENDPOINTS: endpoint };
+  const child = spawn(process.execPath, [entry, ...args], { env, stdio: 'ignore' });
+  const exited = once(child, 'exit');
+  const kill = async (): Promise<void> => {
+    child.kill('SIGKILL');
+    await exited;
+  };
+  onTestFinished(kill);
+  return kill;
+}
+
+describe.skipIf(!hasPrometheus)('the alerts (skipped without prometheus)', () => {
+  test('pass their unit tests in promtool', () => {
+    const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', `${monitoring}alerts.test.yaml`]);
+    expect(status, `${String(stdout)}${String(stderr)}`).toBe(0);
+  });
+
+  test('match the series of real nodes and agents once for each problem, as do the dashboard panels', async () => {
+    const directory = createTestDirectory('alerts');
+    onTestFinished(() => removeTestDirectory(directory));
+    const region = await startRegion(['a', 'b']);
+    const endpoint = endpointOf(region, 'a');
+    const [webPort, apiPort, lostPort, closedPort] = await freePorts(4);
+    const [files, sickFile] = [join(directory, 'config'), join(directory, 'sick')];
+    mkdirSync(files);
+    writeFileSync(join(files, 'app'), 'old');
+    for (const prefix of ['web/', 'api/']) {
+      const apply = () => skerry(endpoint, ['apply', files, '--prefix', prefix]);
+      await expect.poll(apply, patiently).toMatchObject({ code: 0 });
+    }
+    const agent = (name: string, port: number | undefined): string[] => [
+      'agent',
+      '--prefix',
+      `${name}/`,
+      '--dir',
+      join(directory, name),
+      '--metrics-port',
+      String(port),
+      '--health',
+      `test ! -e '${sickFile}.${name}'`,
+    ];
+    background(endpoint, agent('web', webPort));
+    background(endpoint, agent('api', apiPort));
+    background(`ws://127.0.0.1:${closedPort}`, agent('lost', lostPort));
+    const job = (name: string, ports: readonly unknown[]) => ({
+      job_name: name,
+      static_configs: [{ targets: ports.map((port) => `127.0.0.1:${String(port)}`) }],
+    });
+    const jobs = [
+      job(
+        'skerry',
+        region.nodes.map(({ ports }) => ports[2]),
+      ),
+      job('agents', [webPort, apiPort, lostPort]),
+    ];
+    const prometheus = await startPrometheus(jobs, { interval: '2s', rules: [`${monitoring}alerts.yaml`] });
+    onTestFinished(() => prometheus.stop());
+    // The unit tests cover the delays, so a pending alert is enough here.
+    const alerts = async (): Promise<string[]> =>
+      (await prometheus.query('ALERTS{alertname=~"Skerry(Instances|Rollout|Agents).*"}'))
+        .map(({ metric }) => `${metric['alertname']} ${metric['prefix'] ?? metric['job']}`)
+        .sort();
+    const values = async (query: string): Promise<string[]> =>
+      (await prometheus.query(query)).map(({ value }) => value[1]);
+    const lost = 'SkerryAgentsDisconnected agents';
+    await expect
+      .poll(() => values('skerry_instances{prefix!="", state="healthy"}'), patiently)
+      .toEqual(['1', '1', '1', '1']);
+    await expect.poll(alerts, patiently).toEqual([lost]);
+
+    writeFileSync(join(files, 'app'), 'new');
+    const killController = background(endpoint, ['apply', files, '--prefix', 'web/', '--stages', '1', '--bake', '10m']);
+    await expect.poll(() => values('skerry_agent_version_info{rollout!=""}'), patiently).toEqual(['1']);
+    await expect
+      .poll(() => values('skerry_rollouts_open{prefix="web/", state="running"}'), patiently)
+      .toEqual(['1', '1']);
+    await killController();
+    writeFileSync(`${sickFile}.api`, '');
+    const unhealthy = 'SkerryInstancesUnhealthy api/';
+    await expect.poll(alerts, patiently).toEqual([lost, unhealthy, 'SkerryRolloutUnattended web/']);
+
+    const { panels } = JSON.parse(readFileSync(`${monitoring}dashboard.json`, 'utf8')) as {
+      panels: { targets: { expr: string }[] }[];
+    };
+    const queries = panels
+      .flatMap(({ targets }) => targets.map(({ expr }) => expr.replaceAll('$region', '.*')))
+      .filter((query) => /skerry_(instances|rollouts)/.test(query));
+    const sum = (query: string): Promise<string[]> => values(`sum(${query})`);
+    expect(await Promise.all(queries.map(sum))).toEqual([['2'], ['1'], ['1']]);
+
+    writeFileSync(`${sickFile}.web`, '');
+    await expect.poll(alerts, patiently).toContain('SkerryRolloutFailed web/');
+    for (const name of ['web', 'api']) rmSync(`${sickFile}.${name}`);
+    await expect.poll(alerts, patiently).toEqual([lost, 'SkerryRolloutFailed web/']);
+    expect(await skerry(endpoint, ['rollout', 'abort', 'web/'])).toMatchObject({ err: '' });
+    await expect.poll(alerts, patiently).toEqual([lost]);
+  });
+});
