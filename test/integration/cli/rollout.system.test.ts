@@ -1,5 +1,5 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig, type Config } from '@skerry/config';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -10,7 +10,7 @@ import { bootstrapToken } from '../../../packages/server/src/testing/secure-regi
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import type { CommandResult } from './dev-process.ts';
 import { skerry } from './in-process.ts';
-import { followRolloutStatus } from '@skerry/delivery';
+import { followRolloutStatus, promoteRollout, rolloutStatus } from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 
 type Values = Readonly<Record<string, string>>;
@@ -43,27 +43,43 @@ function run(...words: string[]): Promise<CommandResult> {
   return skerry(env.SKERRY_ENDPOINTS, words, { env });
 }
 
-/** Three instances of a prefix whose one key is `old`. The value `bad` fails their health check. */
-async function fleetOf(prefix: string) {
+/** Returns a function that writes files, and gives the command that applies them. */
+function applier(prefix: string) {
   const directory = join(root, prefix);
-  mkdirSync(directory, { recursive: true });
-  const applying = (value: string, flags = ''): string[] => {
-    writeFileSync(join(directory, 'app'), value);
+  return (files: Values, flags = ''): string[] => {
+    for (const [name, value] of Object.entries(files)) {
+      mkdirSync(dirname(join(directory, name)), { recursive: true });
+      writeFileSync(join(directory, name), value);
+    }
     return ['apply', directory, '--prefix', prefix, ...flags.split(' ').filter((word) => word !== '')];
   };
+}
+
+/** A healthy instance that reads these directories of the prefix. The value `bad` fails its health check. */
+async function instanceOf(prefix: string, instance: string, layers: readonly string[], isWell = () => true) {
+  let config: Config<Values> | undefined = undefined;
+  const health = (): boolean => {
+    if (Object.values(config?.value ?? {}).includes('bad')) throw new Error('returned \u001b[2J502');
+    return isWell();
+  };
+  const rollout = { prefix, instance, health, healthIntervalMs: 10 };
+  config = await bindConfig(db, { prefix: layers.map((layer) => prefix + layer), schema, format: 'text', rollout });
+  onTestFinished(() => config.close());
+  await expect.poll(() => healthyNames(prefix)).toContain(instance);
+  return config;
+}
+
+async function healthyNames(prefix: string): Promise<string[]> {
+  const groups = (await rolloutStatus(db, prefix)).regions.flatMap((one) => one.groups);
+  return groups.flatMap(({ state, instances }) => (state === 'healthy' ? instances.map(({ name }) => name) : []));
+}
+
+/** Three instances of a prefix whose one key is `old`. */
+async function fleetOf(prefix: string) {
+  const applying = (app: string, flags = ''): string[] => applier(prefix)({ app }, flags);
   expect((await run(...applying('old'))).code).toBe(0);
-  const configs: Config<Values>[] = [];
-  for (const index of [0, 1, 2]) {
-    const health = (): void => {
-      if (configs[index]?.value['app'] === 'bad') throw new Error('returned \u001b[2J502');
-    };
-    const rollout = { prefix, instance: `web-${index}`, health, healthIntervalMs: 10 };
-    configs.push(await bindConfig(db, { prefix, schema, format: 'text', rollout }));
-    onTestFinished(() => configs[index]?.close());
-  }
-  await expect
-    .poll(async () => (await run('rollout', 'status', prefix)).out)
-    .toMatch(/healthy +3 +web-0, web-1, web-2/);
+  const configs = await Promise.all([0, 1, 2].map((index) => instanceOf(prefix, `web-${index}`, [''])));
+  expect((await run('rollout', 'status', prefix)).out).toMatch(/healthy +3 +web-0, web-1, web-2/);
   const running = (): unknown[] => configs.map(({ value }) => value['app']).sort();
   return { applying, running, stored: async () => (await db.get(`${prefix}app`)).value };
 }
@@ -159,7 +175,117 @@ test('the report that a restarted instance has left behind does not abort a roll
   expect([code, out]).toEqual([0, expect.stringContaining('stage 1 of 1: 3 of 3 instances')]);
 });
 
+test('a change is tested where its layer takes effect, and what stays untested is named or refused', async () => {
+  const prefix = 'shop/layered/';
+  const applying = applier(prefix);
+  await run(...applying({ 'default/t': '1', 'north/t': '2' }));
+  const north = await instanceOf(prefix, 'north-1', ['default/', 'north/']);
+  const hidden = await run(...applying({ 'default/t': '3' }, '--stages 1 --bake 30ms'));
+  expect(hidden.out).toMatch(
+    /affects none of its instances\n.*\npromoted: changed 1 key, which no instance has run\n$/,
+  );
+
+  await instanceOf(prefix, 'south-1', ['default/', 'south/']);
+  const bad = await run(...applying({ 'default/t': 'bad' }, '--stages 1 --bake 5s -o json'));
+  expect(JSON.parse(bad.out)).toMatchObject({
+    reason: 'instance-failed',
+    rollout: { returned: ['south-1'], selected: 1 },
+  });
+  const both = await run(...applying({ 'default/t': '4', 'north/t': '5' }, '--stages 1 --bake 30ms -o json'));
+  expect(JSON.parse(both.out).rollout).toMatchObject({ reason: 'passed', healthy: 2, untested: [] });
+
+  await north.close();
+  await instanceOf(`${prefix}north/`, 'inner', ['']);
+  const alone = await run(...applying({ 'north/t': '6' }, '--stages 1 --bake 30ms'));
+  expect([alone.code, alone.err]).toEqual([
+    2,
+    expect.stringContaining('these do not: inner (under shop/layered/north/)'),
+  ]);
+  const refused = await run(...applying({ 'default/t': '6' }, '--stages 1 --bake 30ms --untested refuse -o json'));
+  expect([refused.code, JSON.parse(refused.out)]).toMatchObject([
+    2,
+    { reason: 'untested', rollout: null, gaps: { keys: [`${prefix}north/t`], instances: [{ name: 'inner' }] } },
+  ]);
+  const warned = await run(...applying({}, '--stages 1 --bake 30ms'));
+  expect(warned.out.match(/warning: untested: shop\/layered\/north\/t\n.*untested: inner/g)).toHaveLength(2);
+  expect((await run('rollout', 'status', prefix)).out).toContain(`Promoted untested: ${prefix}north/t`);
+});
+
+test('a promotion replaces an instance that stopped during the hold, and the gate learns the names', async () => {
+  const prefix = 'shop/deployed/';
+  const applying = applier(prefix);
+  await run(...applying({ t: '1' }));
+  const first = await instanceOf(prefix, 'pod "1"', ['']);
+  const gate = `test "$SKERRY_ROLLOUT_INSTANCES" = 'pod "1"' && test "$(cat "$SKERRY_ROLLOUT_INSTANCES_FILE")" = 'pod "1"' && test "$SKERRY_ROLLOUT_STAGE_START" -ge ${Math.floor(Date.now() / 1_000)}`;
+  expect((await run(...applying({ t: '2' }, '--stages 1 --bake 30ms --hold'), '--gate', gate)).out).toContain('held:');
+  const second = await instanceOf(prefix, 'pod-2', ['']);
+  await first.close();
+  await expect(promoteRollout(db, prefix, { replace: false })).rejects.toMatchObject({ reason: 'incomplete' });
+  expect(second.value).toEqual({ t: '1' });
+  const { out } = await run('rollout', 'promote', prefix);
+  expect(out).toMatch(/waiting for pod-2 to bake\npromoted: changed 1 key, after 1 instance ran the change\n$/);
+});
+
+test('an apply aborts a rollout that its controller has left, once it has failed or in an emergency', async () => {
+  const prefix = 'shop/cancelled/';
+  const applying = applier(prefix);
+  await run(...applying({ t: '1' }));
+  let isSick = false;
+  const [canary, other] = [await instanceOf(prefix, 'a', [''], () => !isSick), await instanceOf(prefix, 'b', [''])];
+  const cancel = async (value: string): Promise<void> => {
+    const terminal = testTerminal({ env });
+    const applied = runCli(applying({ t: value }, '--stages 100% --bake 1m'), terminal);
+    await expect.poll(() => [canary.value['t'], other.value['t']]).toEqual([value, value]);
+    terminal.interrupt();
+    await applied;
+  };
+  await cancel('2');
+  expect((await run('rollout', 'ls')).out).toMatch(/cancelled\/ +\w+ +unattended in stage 1 of 1/);
+  expect((await run(...applying({ t: '3' }))).err).toMatch(/is open, and unattended; .* deadline in \d+ s/);
+  isSick = true;
+  await expect.poll(() => other.value['t']).toBe('1');
+  isSick = false;
+  expect((await run(...applying({ t: '3' }))).out).toMatch(
+    /aborted the open rollout \w+: a .*failed after .*\nApplied/,
+  );
+
+  await expect.poll(() => healthyNames(prefix)).toHaveLength(2);
+  await cancel('4');
+  expect((await run(...applying({ t: '5' }, '--abort-open'))).out).toMatch(/--abort-open\nApplied/);
+  expect((await rolloutStatus(db, prefix)).summaries.map(({ reason }) => reason)).toEqual([
+    'abort-open',
+    'instance-failed',
+  ]);
+});
+
+test('an undo shows its diff, asks, and does not skip over a later apply unless it is given the ID', async () => {
+  const prefix = 'shop/undone/';
+  const applying = applier(prefix);
+  await run(...applying({ a: 'a1', b: 'b1', pruned: 'p1' }));
+  await instanceOf(prefix, 'web', ['']);
+  rmSync(join(root, prefix, 'pruned'));
+  const { id } = JSON.parse(
+    (await run(...applying({ a: 'a2' }, '--stages 1 --bake 30ms --prune -o json'))).out,
+  ).rollout;
+  const declined = await skerry(env.SKERRY_ENDPOINTS, ['rollout', 'undo', prefix], { env, reply: 'n' });
+  expect([declined.code, declined.out]).toEqual([2, expect.stringContaining('-a2\n+a1\n')]);
+  await run(...applying({ b: 'worse' }));
+  const stored = async () => (await db.list(prefix)).entries.map(({ value }) => value);
+  const refused = await run('rollout', 'undo', prefix, '-o', 'json');
+  expect([refused.code, JSON.parse(refused.out).reason, await stored()]).toEqual([2, 'later-apply', ['a2', 'worse']]);
+
+  const [, rollback = '', named = ''] =
+    /run: skerry (kv rollback .*?)\. .*run: skerry (.*?)\. /.exec(refused.err) ?? [];
+  expect([(await run(...rollback.split(' '))).code, await stored()]).toEqual([0, ['a2', 'b1']]);
+  expect(named).toBe(`rollout undo ${prefix} ${id}`);
+  expect([(await run(...named.split(' '), '-m', 'incident 7')).code, await stored()]).toEqual([0, ['a1', 'b1', 'p1']]);
+  expect((await run('kv', 'history', `${prefix}a`)).out).toContain('incident 7');
+  expect((await run('plan', join(root, prefix), '--prefix', prefix, '--prune')).out).toContain(`drift ${prefix}pruned`);
+});
+
 test.each([
+  ['--include-unhealthy', '--include-unhealthy needs --stages'],
+  ['--stages 1 --untested ignore', 'warn, refuse'],
   ['--stages 1 --bake 30', 'needs a unit'],
   ['--stages 50%,10%', 'larger than the one before'],
   ['--stages 2,region:north,2', 'larger than the one before'],
