@@ -55,7 +55,9 @@ it('a candidate has an effect exactly if the merged layers differ, and its other
 it('a set of indexes survives its encoding, and any other text decodes to indexes in range', () => {
   const indexes = fc.uniqueArray(fc.nat(249)).map((all) => all.sort((a, b) => a - b));
   fc.assert(
-    fc.property(indexes, (all) => void expect(decodeIndexes(encodeIndexes(all), 250)).toEqual(all)),
+    fc.property(indexes, (all) => {
+      expect(decodeIndexes(encodeIndexes(all), 250)).toEqual(all);
+    }),
     { seed: 66 },
   );
   expect([encodeIndexes([]), decodeIndexes(undefined, 2), decodeIndexes('fz-f', 6)]).toEqual([

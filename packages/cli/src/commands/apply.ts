@@ -27,7 +27,7 @@ import { formatJson, visible } from '../output.ts';
 import { applyInStages, changesKeys } from '../rollout/apply.ts';
 import { settingsOf, withStages, type StageFlags } from '../rollout/flags.ts';
 import { takeoverText } from '../rollout/outcome-text.ts';
-import { printProgress } from '../rollout/run.ts';
+import { printProgress, reasonOf } from '../rollout/run.ts';
 import { withMessage, type MessageFlags } from './call-flags.ts';
 
 interface ApplyFlags extends PlanFlags, MessageFlags, StageFlags {
@@ -115,6 +115,7 @@ async function applyPlan(
   const { terminal, output } = session;
   let result: ApplyResult | null = null;
   let written = 0;
+  let reason: string | null = null;
   const spinner = new Spinner(terminal);
   const onProgress = (count: number, total: number): void => {
     written = count;
@@ -129,11 +130,13 @@ async function applyPlan(
       );
     result = await apply(clientOf(session), plan, { ...options, onProgress });
   } catch (error) {
+    reason = reasonOf(error, session);
     if (written === 0) throw asCliError(error);
     throw new CliError(`${visible((error as Error).message)}\n${incompleteText(written)}`, exitCode.incomplete);
   } finally {
     spinner.end();
-    if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result }));
+    if (output === 'json')
+      terminal.out(formatJson({ ...planJson(plan, flags), result, ...(reason !== null && { reason }) }));
   }
   return printResult(session, result);
 }

@@ -10,6 +10,7 @@ import { conclude, requireOpen, type RolloutOutcome } from './outcome.ts';
 import { readProof } from './proof.ts';
 import { listText, RolloutRefusal } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
+import { chooseAdditions } from './selection.ts';
 import type { RolloutSettings } from './settings.ts';
 import { reachableOf } from './status.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
@@ -118,7 +119,13 @@ async function confirm(
     },
   });
   try {
-    await observer.gather();
+    const evidence = await observer.gather();
+    const { selected, stopped } = evidence.verdict.tally;
+    if (selected === 0 && stopped > 0 && chooseAdditions(evidence, evidence.effects).size === 0)
+      throw new RolloutRefusal(
+        'incomplete',
+        `all selected instances have stopped, and none can take their place; ${remedy}`,
+      );
     return await observer.awaitConfirmed();
   } catch (error) {
     if (!(error instanceof Stop)) throw error;

@@ -1,6 +1,6 @@
 import { utf8Encode } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import { servingRegion, timeOfVersion } from '@skerry/protocol';
+import { timeOfVersion } from '@skerry/protocol';
 import { expiryMs } from './deadlines.ts';
 import { Stop, superseded, writeAbort, writePromotion } from './endings.ts';
 import type { Tally } from './evidence.ts';
@@ -92,18 +92,25 @@ class Controller {
   }
 
   async run(): Promise<RolloutOutcome> {
-    const [store, start, observer] = [this.#store, this.#start, this.#observer];
-    const heartbeat = new Heartbeat(store, start.id);
+    const { feed } = this.#observer;
     try {
-      await this.#advance()
-        .catch((error: unknown) => {
-          if (!(error instanceof Stop)) throw error;
-          return writeAbort(store, start.id, { ...error.abort, stage: observer.stage.number });
-        })
-        .finally(() => heartbeat.stop());
-      return await conclude(store, start, { proof: this.#proof, followed: observer.feed.records });
+      await this.#attend();
+      return await conclude(this.#store, this.#start, { proof: this.#proof, followed: feed.records });
     } finally {
-      observer.feed.close();
+      feed.close();
+    }
+  }
+
+  async #attend(): Promise<void> {
+    const [store, { id }] = [this.#store, this.#start];
+    const heartbeat = new Heartbeat(store, id);
+    try {
+      await this.#advance();
+    } catch (error) {
+      if (!(error instanceof Stop)) throw error;
+      await writeAbort(store, id, { ...error.abort, stage: this.#observer.stage.number });
+    } finally {
+      await heartbeat.stop();
     }
   }
 
@@ -134,8 +141,7 @@ class Controller {
   async #awaitNamesakes({ records, reachable, verdict }: Evidence): Promise<boolean> {
     const observer = this.#observer;
     const { feed } = observer;
-    const presentIn = (known: RolloutRecords): string[] =>
-      namesakesOf(known).flatMap((report) => (reachable?.has(servingRegion(report)) === false ? [] : [report.process]));
+    const presentIn = (known: RolloutRecords): string[] => namesakesOf(known, reachable).map(({ process }) => process);
     const unproven = presentIn(records).filter((process) => !this.#proven.has(process));
     if (unproven.length === 0) return false;
     this.#report('namesakes', verdict.tally);

@@ -6,6 +6,7 @@ import { Deadlines } from './deadlines.ts';
 import type { StartRecord } from './formats.ts';
 import { confirmedChanges, findGaps, reachableChanges, untestedFault, type Outsider } from './gaps.ts';
 import { aftermathOf } from './outcome.ts';
+import { namesakesOf } from './selection.ts';
 import { statusOf } from './status.ts';
 
 const current = { hasCheck: true };
@@ -78,6 +79,12 @@ describe('an untested key', () => {
     expect([scene.staff(), gapsOf(scene)]).toEqual([[], { keys: ['shop/south/limit'], instances }]);
     expect(gapsOf(scene, [], reachableChanges).keys).toEqual(['shop/south/limit']);
     expect(gapsOf(tested(), [], reachableChanges).keys).toEqual([]);
+  });
+
+  it('is not predicted for an instance that is only starting', () => {
+    const scene = tested();
+    for (const process of ['s1', 's2']) scene.report(process, { ...layeredIn('south'), state: 'baking' });
+    expect([gapsOf(scene, [], reachableChanges).keys, gapsOf(scene).keys]).toEqual([[], ['shop/south/limit']]);
   });
 
   it('is named if its only instance has disappeared on the candidate', () => {
@@ -191,6 +198,12 @@ describe('an instance that has failed over', () => {
       { via: null, unknown: true, instances: [{ process: 'stale', hasCheck: null }] },
     ]);
   });
+});
+
+it('a report in a lost region is no namesake that a stage must wait for', () => {
+  const scene = new Scene().report('a', { name: 'web', region: 'west' });
+  scene.report('b', { name: 'web', region: 'west', via: 'south' });
+  expect([namesakesOf(scene, scene.reachable).length, namesakesOf(scene, null).length]).toEqual([0, 2]);
 });
 
 it('a sick fleet needs includeUnhealthy, which selects unhealthy instances of 0.5 first', () => {

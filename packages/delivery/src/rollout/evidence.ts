@@ -131,7 +131,9 @@ function findDeparture(
       `it lost its region, and dropped the change when it failed over to ${successor.via}`,
     );
   const how =
-    successor === undefined ? 'it disappeared without a clean stop' : 'it lost its lease, and dropped the change';
+    successor === undefined
+      ? 'it disappeared: it crashed, lost its connection, or runs 0.4, which cannot announce a clean stop'
+      : 'it lost its lease, and dropped the change';
   return blame(vanished, 'instance-disappeared', how);
 }
 

@@ -61,9 +61,9 @@ function changesRunBy(members: readonly Member[], effects: Effects): Set<number>
 
 /** The changes that the members run, or that a later stage can give to an instance. */
 export function reachableChanges(situation: Situation, effects: Effects): Set<number> {
-  const { eligible, uncovered } = choicesOf(situation, effects);
+  const { eligible, starting, uncovered } = choicesOf(situation, effects);
   const covered = [...situation.start.changes.keys()].filter((index) => !uncovered.has(index));
-  return new Set([covered, ...new Set(eligible.map(({ indexes }) => indexes))].flat());
+  return new Set([covered, ...new Set([...eligible, ...starting].map(({ indexes }) => indexes))].flat());
 }
 
 export function keysOutside({ start }: Situation, indexes: ReadonlySet<number>): string[] {

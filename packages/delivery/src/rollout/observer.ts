@@ -1,7 +1,7 @@
 import { randomHex } from '@skerry/base';
 import type { RollCall } from '@skerry/protocol';
 import { Deadlines, type Patience } from './deadlines.ts';
-import { Effects } from './effects.ts';
+import { Effects, type Indexes } from './effects.ts';
 import { Stop, superseded } from './endings.ts';
 import { weighEvidence, type Tally, type Verdict } from './evidence.ts';
 import { RolloutFeed } from './feed.ts';
@@ -44,6 +44,8 @@ export class StageObserver {
   /** The regions that confirmed the last probe, and when it ended. */
   #reachable: ReadonlySet<string> | null = null;
   #probedMs = 0;
+  /** When the last stage began to wait for an instance that is starting. */
+  #startingMs: number | null = null;
   /** The additions that this process has written. The feed must show them before the next ones are chosen. */
   readonly #added = new Set<string>();
 
@@ -182,7 +184,7 @@ export class StageObserver {
     const deadlines = this.#deadlines;
     deadlines.observe(situation.members, this.nowMs);
     const verdict = weighEvidence(situation, { nonce, isOverdue: (member) => deadlines.isOverdue(member, atMs) });
-    const isEarly = verdict.kind === 'passed' && (this.#lacksAddition(situation) || this.#expectsSuccessor(situation));
+    const isEarly = verdict.kind === 'passed' && (this.#lacksAddition(situation) || this.#expectsInstance(situation));
     return { ...situation, effects: this.#effects, verdict: isEarly ? { ...verdict, kind: 'waiting' } : verdict };
   }
 
@@ -190,15 +192,19 @@ export class StageObserver {
     return [...this.#added].some((process) => !records.selections.has(process));
   }
 
-  /** If the only instance that ran a key has just stopped, its successor is usually starting. The last stage waits a moment for it. */
-  #expectsSuccessor(situation: Situation): boolean {
-    const waitMs = Math.min(this.#start.deadlineMs, 3 * this.#store.confirmMs);
-    const recent = retiredInStage(situation).filter(
-      (member) => member.state === 'stopped' && this.#deadlines.absentMs(member, this.nowMs) < waitMs,
+  /** The last stage waits a moment if the only instance for a key has just stopped or is starting, as happens during a deployment. */
+  #expectsInstance(situation: Situation): boolean {
+    if (!isLastStage(situation)) return false;
+    const [{ nowMs }, waitMs] = [this, Math.min(this.#start.deadlineMs, 3 * this.#store.confirmMs)];
+    const { uncovered, starting } = choicesOf(situation, this.#effects);
+    const isNeeded = (indexes: Indexes): boolean => indexes.some((index) => uncovered.has(index));
+    if (starting.some(({ indexes }) => isNeeded(indexes)) && nowMs - (this.#startingMs ??= nowMs) < waitMs) return true;
+    return retiredInStage(situation).some(
+      (member) =>
+        member.state === 'stopped' &&
+        this.#deadlines.absentMs(member, nowMs) < waitMs &&
+        isNeeded(this.#effects.decode(member.selection?.runs)),
     );
-    if (recent.length === 0 || !isLastStage(situation)) return false;
-    const { uncovered } = choicesOf(situation, this.#effects);
-    return recent.some(({ selection }) => this.#effects.decode(selection?.runs).some((index) => uncovered.has(index)));
   }
 
   /** A member lacks its selection if the stage has just begun, or if a concurrent rollout that lost has replaced it. */

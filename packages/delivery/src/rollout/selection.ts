@@ -3,7 +3,15 @@ import { encodeIndexes, servingRegion, timeOfVersion, type InstanceReport } from
 import type { Effects, Indexes } from './effects.ts';
 import type { Fault } from './evidence.ts';
 import type { SelectionRecord, StageRecord } from './formats.ts';
-import { isLastStage, isReachable, isRetired, retiredInStage, type Member, type Situation } from './members.ts';
+import {
+  isLastStage,
+  isReachable,
+  isRetired,
+  retiredInStage,
+  type Member,
+  type Reachable,
+  type Situation,
+} from './members.ts';
 import { listText } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
 import { amountOf } from './settings.ts';
@@ -19,6 +27,8 @@ export interface Choices {
   readonly affected: readonly Offer[];
   /** Those of them that a stage may add. */
   readonly eligible: readonly Offer[];
+  /** Those whose first health check has not passed yet. They are usually eligible a moment later. */
+  readonly starting: readonly Offer[];
   /** The changes that no present member runs. Choosing an offer removes its changes. */
   readonly uncovered: Set<number>;
 }
@@ -36,10 +46,9 @@ export function choicesOf({ records, start, reachable, members }: Situation, eff
   for (const indexes of new Set(running.map((offer) => offer.indexes))) cross(uncovered, indexes);
   const isFit = ({ state, hasCheck }: InstanceReport): boolean =>
     state === 'healthy' || (state === 'unhealthy' && start.includeUnhealthy === true && hasCheck !== undefined);
-  const eligible = present.filter(
-    ({ report }) => isFit(report) && report.declines !== start.id && !selected.has(report.process),
-  );
-  return { affected, eligible, uncovered };
+  const free = present.filter(({ report }) => report.declines !== start.id && !selected.has(report.process));
+  const starting = free.filter(({ report }) => report.state === 'baking');
+  return { affected, eligible: free.filter(({ report }) => isFit(report)), starting, uncovered };
 }
 
 /** Chooses the instances of the next stage, or returns the reason why the rollout fails. */
@@ -204,8 +213,9 @@ function rankedBy(offers: readonly Offer[], rankOf: (report: InstanceReport) => 
     .map(({ offer }) => offer);
 }
 
-/** The instances that share their name and region with another one. */
-export function namesakesOf({ instances }: RolloutRecords): InstanceReport[] {
+/** The reachable instances that share their name and region with another one. */
+export function namesakesOf(records: RolloutRecords, reachable: Reachable): InstanceReport[] {
+  const instances = records.instances.filter((report) => isReachable(report, reachable));
   const labelOf = ({ name, region }: InstanceReport): string => JSON.stringify([name, region]);
   const counts = new Map<string, number>();
   for (const report of instances) counts.set(labelOf(report), (counts.get(labelOf(report)) ?? 0) + 1);
