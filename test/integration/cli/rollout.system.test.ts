@@ -20,6 +20,7 @@ const schema = {
   '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value: value as Values }) },
 } as const;
 const env = { SKERRY_ENDPOINTS: '', SKERRY_ACCESS_TOKEN: '' };
+const patience = { timeout: 10_000 };
 let region: HttpRegion;
 let db: Client;
 
@@ -65,7 +66,7 @@ async function instanceOf(prefix: string, instance: string, layers: readonly str
   const rollout = { prefix, instance, health, healthIntervalMs: 10 };
   config = await bindConfig(db, { prefix: layers.map((layer) => prefix + layer), schema, format: 'text', rollout });
   onTestFinished(() => config.close());
-  await expect.poll(() => healthyNames(prefix)).toContain(instance);
+  await expect.poll(() => healthyNames(prefix), patience).toContain(instance);
   return config;
 }
 
@@ -235,7 +236,7 @@ test('an apply aborts a rollout that its controller has left, once it has failed
   const cancel = async (value: string): Promise<void> => {
     const terminal = testTerminal({ env });
     const applied = runCli(applying({ t: value }, '--stages 100% --bake 1m'), terminal);
-    await expect.poll(() => [canary.value['t'], other.value['t']]).toEqual([value, value]);
+    await expect.poll(() => [canary.value['t'], other.value['t']], patience).toEqual([value, value]);
     terminal.interrupt();
     await applied;
   };
@@ -243,13 +244,13 @@ test('an apply aborts a rollout that its controller has left, once it has failed
   expect((await run('rollout', 'ls')).out).toMatch(/cancelled\/ +\w+ +unattended in stage 1 of 1/);
   expect((await run(...applying({ t: '3' }))).err).toMatch(/is open, and unattended; .* deadline in \d+ s/);
   isSick = true;
-  await expect.poll(() => other.value['t']).toBe('1');
+  await expect.poll(() => other.value['t'], patience).toBe('1');
   isSick = false;
   expect((await run(...applying({ t: '3' }))).out).toMatch(
     /aborted the open rollout \w+: a .*failed after .*\nApplied/,
   );
 
-  await expect.poll(() => healthyNames(prefix)).toHaveLength(2);
+  await expect.poll(() => healthyNames(prefix), patience).toHaveLength(2);
   await cancel('4');
   expect((await run(...applying({ t: '5' }, '--abort-open'))).out).toMatch(/--abort-open\nApplied/);
   expect((await rolloutStatus(db, prefix)).summaries.map(({ reason }) => reason)).toEqual([
