@@ -87,7 +87,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --voters    real clients wait for a majority of regions and take global locks, while regions are cut off, evicted, rebuilt, restored and added
   --history   three small regions record history, which is trimmed and purged; other modes keep their own shapes
   --front-ends clients use program, range and changes as the etcd and Consul APIs do, while operators move lock regions
-  --rollouts  controllers and instances run staged rollouts, with crashes, concurrent starts, aborts and hotfixes
+  --rollouts  controllers and instances run staged rollouts, with layers, deployments, crashes, failovers, concurrent starts and hotfixes
   --instances instances must run whole versions and never go back, through failovers, restarts and restored clusters
   --age       bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
   --upgrade   every world starts as an upgraded cluster that an operator finalizes at a random moment; combines with any mode

@@ -5,6 +5,7 @@ import {
   type ConflictEntry,
   type ListEntry,
   type StorageReader,
+  type StoredEntry,
   type StoredPartition,
 } from '@skerry/replica';
 import type { Machine } from './machine.ts';
@@ -99,6 +100,19 @@ export function storedCopies(world: World): { readonly node: NodeId; readonly fo
   const first = copies[0];
   const count = copiesIn(world) ?? copies.length;
   return first === undefined ? [] : copies.slice(0, Math.max(1, count));
+}
+
+/** The entries of a region, each partition from the running node that has applied the most. Null if a partition has no running node. */
+export function newestEntries(world: World): StoredEntry[] | null {
+  const entries: StoredEntry[] = [];
+  for (let partition = 0; partition < partitionCountIn(world); partition++) {
+    const appliedOn = ({ replica }: Machine): number => replica?.partitionsForTests[partition]?.state.applied ?? 0;
+    const holders = [...world.machines.values()].filter((machine) => holds(machine, partition));
+    const [newest] = holders.sort((a, b) => appliedOn(b) - appliedOn(a));
+    if (newest === undefined) return null;
+    entries.push(...stored(world, { name: newest.name, partition }, (view, one) => [...storedEntries(view, one, '')]));
+  }
+  return entries;
 }
 
 export function storedLedger(world: World): ConflictEntry[] {

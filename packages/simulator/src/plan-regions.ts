@@ -78,8 +78,27 @@ export interface InstancesPlan {
   readonly disaster: DisasterKind | null;
 }
 
+/** What a candidate does to the instances that run it. `rollouts/candidates.ts` describes each. */
+export type CandidateQuality = 'good' | 'picky' | 'sick' | 'invalid' | 'wedge' | 'crash' | 'quit';
+
 export interface RolloutsPlan {
+  /** One pipeline rolls out good changes, and the only disturbances are clean stops. Every rollout must then be promoted. */
+  readonly isCalm: boolean;
+  /** Each region starts jobs at random moments. Otherwise one region runs them one after the other, so that more rollouts finish. */
+  readonly hasRivals: boolean;
   readonly instances: number;
+  /** One more instance registers under a longer prefix. */
+  readonly hasNestedInstance: boolean;
+  /** Each candidate draws one of these. */
+  readonly qualities: readonly CandidateQuality[];
+  /** How instances are replaced one by one: the new one starts before the old one stops, or after it. */
+  readonly deployment: 'surge' | 'recreate' | null;
+  /** All nodes of one region stop for some seconds, before the first rollout or later. Some of its instances fail over. */
+  readonly outage: 'before' | 'during' | null;
+  /** The first stored values fail the health checks. */
+  readonly isFleetSick: boolean;
+  /** All controllers die at the end, and an apply must get past the rollout that they leave open. */
+  readonly isAbandoned: boolean;
   /** How often an instance crashes or pauses. */
   readonly instanceFaults: number;
   /** The chance that an operator aborts, promotes, undoes or writes a hotfix, instead of running a controller. */

@@ -4,7 +4,7 @@ import { bindConfig, type Config, type StandardSchema } from '@skerry/config';
 import { lock, type Hold } from '@skerry/recipes';
 import { textOf } from '../clients/caller.ts';
 import { storedCopies } from '../placement.ts';
-import { prefix as configPrefix, valuesText, type Values } from '../rollouts/checker.ts';
+import { prefix as configPrefix, valuesText, type Values } from '../rollouts/values.ts';
 import type { Caller, Fleet } from '../rollouts/fleet.ts';
 import { Instance } from '../rollouts/instance.ts';
 import type { World } from '../world.ts';
@@ -40,7 +40,17 @@ export class Resident {
     this.#fleet = fleet;
     this.#timeline = timeline;
     const isBinding = (fleet.system.plan.seed + world.index) % 2 === 0;
-    this.#instance = new Instance(fleet, { name: `web-${world.region}`, world, isBinding, isPicky: false });
+    const shape = {
+      name: `web-${world.region}`,
+      world,
+      isBinding,
+      scope: '',
+      layers: [],
+      isPicky: false,
+      recoveryMs: 0,
+      mayFailOver: false,
+    };
+    this.#instance = new Instance(fleet, shape);
   }
 
   get db(): Client {

@@ -6,7 +6,7 @@ import { findTwins } from '../clients/twins.ts';
 import { WriteCall } from '../clients/write-call.ts';
 import type { Cycle } from '../plan-age.ts';
 import type { UsersPlan } from '../plan-users.ts';
-import { prefix as configPrefix } from '../rollouts/checker.ts';
+import { prefix as configPrefix } from '../rollouts/values.ts';
 import { Fleet } from '../rollouts/fleet.ts';
 import type { System } from '../system.ts';
 import { Users } from '../users/users.ts';

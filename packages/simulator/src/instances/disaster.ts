@@ -2,7 +2,7 @@ import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/
 import { ask } from '../clients/retrying-read.ts';
 import { backupOf, loseDisks, type Disks } from '../lost-disks.ts';
 import type { DisasterKind } from '../plan-regions.ts';
-import { storedValues } from '../rollouts/operator.ts';
+import { storedValues } from '../rollouts/values.ts';
 import type { World } from '../world.ts';
 import type { Instance } from './instance.ts';
 import type { Write } from './ledger.ts';

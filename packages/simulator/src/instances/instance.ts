@@ -1,7 +1,7 @@
 import { randomChance, randomInt, type SeededRandom } from '@skerry/base';
 import type { Client } from '@skerry/client';
 import { bindConfig, followPrefix, type PrefixVersion, type RolloutOptions, type StandardSchema } from '@skerry/config';
-import { prefix, textOf, valuesText, type Values } from '../rollouts/checker.ts';
+import { prefix, textOf, valuesText, type Values } from '../rollouts/values.ts';
 import { foreverMs } from '../rollouts/fleet.ts';
 import { RoamingProcess } from '../voters/roaming-process.ts';
 import type { World } from '../world.ts';

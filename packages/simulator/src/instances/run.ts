@@ -1,8 +1,7 @@
 import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import { decodeLinkFrame } from '@skerry/replica';
 import type { InstancesPlan } from '../plan-regions.ts';
-import { prefix, valuesText, type Values } from '../rollouts/checker.ts';
-import { storedValues } from '../rollouts/operator.ts';
+import { prefix, storedValues, valuesText, type Values } from '../rollouts/values.ts';
 import type { System } from '../system.ts';
 import { isFinalized } from '../upgrade.ts';
 import type { RunViolation } from '../violation.ts';

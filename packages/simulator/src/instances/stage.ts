@@ -1,7 +1,7 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client, TxnResponse } from '@skerry/client';
 import type { InstancesPlan } from '../plan-regions.ts';
-import { prefix, type Values } from '../rollouts/checker.ts';
+import { prefix, type Values } from '../rollouts/values.ts';
 import { Fleet } from '../rollouts/fleet.ts';
 import type { System } from '../system.ts';
 import { ClientListeners } from '../users/client-listeners.ts';
@@ -46,12 +46,7 @@ export class Stage {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.system.queue.after(ms, () => {
-        resolve();
-        this.system.owePromises();
-      });
-    });
+    return this.fleet.sleep(ms);
   }
 
   /** Waits until `isDone` or for `msMax`. Returns whether it is done. */

@@ -1,8 +1,8 @@
 import { hashText, randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
 import type { Client, RegionCount } from '@skerry/client';
 import { abortRollout, plan, promoteRollout, rolloutStatus, runRollout, startRollout } from '@skerry/delivery';
-import { prefix } from '../rollouts/checker.ts';
-import { tapped } from '../rollouts/fleet.ts';
+import { prefix } from '../rollouts/values.ts';
+import { tapped, validateNothing } from '../rollouts/fleet.ts';
 import type { World } from '../world.ts';
 import { candidateMark } from './checker.ts';
 import type { Changes, Write } from './ledger.ts';
@@ -164,10 +164,7 @@ export class Writers {
   /** Keeps a candidate running on the instances for a while, so that the other writers' changes are hotfixes of other keys. */
   async #rollOut(): Promise<void> {
     const [stage, random] = [this.#stage, this.#random];
-    // Schemas are checked by the server, which the simulator leaves out.
-    const validate = (values: readonly unknown[]): Promise<unknown> =>
-      Promise.resolve(values.map(() => ({ schemas: [], secret: false, violations: [] })));
-    const db: Client = tapped(await stage.clientIn(this.pipeline), { validate });
+    const db: Client = tapped(await stage.clientIn(this.pipeline), { validate: validateNothing });
     const options = { wallClock: () => Math.round(stage.system.queue.nowMs), confirmMs: 300 };
     const value = `${candidateMark}${++this.#valueCount}`;
     const files = new Map(rolloutKeys.map((key) => [key, utf8Encode(value)]));

@@ -1,103 +1,126 @@
-import { utf8Decode } from '@skerry/base';
 import type { Txn } from '@skerry/client';
-import { parseRecordKey, type InstanceReport, type RolloutStart } from '@skerry/protocol';
+import { parseRecordKey, type InstanceReport, type RolloutSelection, type RolloutStart } from '@skerry/protocol';
+import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
+import { tagOf } from './candidates.ts';
+import type { Command } from './command.ts';
+import { Evidence } from './evidence.ts';
+import { nameOf } from './layers.ts';
+import type { Life } from './life.ts';
+import { selectedLives, type Rollout } from './rollout.ts';
+import { prefix, type Changes, type Values } from './values.ts';
 
-export const prefix = 'app/';
-
-/** Values by their keys without the prefix. */
-export type Values = ReadonlyMap<string, string>;
-
-/**
- * What is known of one rollout from the writes of its controllers. A write counts from when it is sent until it is refused, because an
- * instance can see it before its sender has a response.
- */
-export interface Rollout {
-  readonly start: RolloutStart & { readonly stages: readonly unknown[]; readonly tolerate: { readonly count: number } };
-  /** Marks the values that no other rollout introduces. */
-  readonly tag: string;
-  readonly selected: Set<string>;
-  /** The processes of each stage, in every form that a controller has sent. */
-  readonly stages: Map<number, (readonly string[])[]>;
-  /** The processes that have reported healthy on the candidate. */
-  readonly healthy: Set<string>;
-  readonly startMs: number;
-  /** When an abort or a promotion was last sent; infinite before that. */
-  endMs: number;
-  promotions: number;
-  aborts: number;
-}
-
-/** Checks I22 and I23 against the calls of the controllers and the instances, in true time. It uses none of their decisions. */
+/** Checks I22, I23 and I25 against the calls of the controllers and what the instances ran, in true time. It uses none of their decisions. */
 export class RolloutChecker {
   readonly violations: RunViolation[] = [];
   readonly rollouts: Map<string, Rollout> = new Map();
-  /** A hotfix or an undo was sent. */
+  readonly registrations: Map<string, Life> = new Map();
+  /** The stored values from which each candidate was planned, by its tag. */
+  readonly planned: Map<string, Values> = new Map();
+  /** A hotfix, a plain apply or an undo was sent. */
   hasMeddled = false;
-  readonly #nowMs: () => number;
+  readonly #system: System;
+  /** Every value that was sent or proposed for a key, as `KEY=VALUE`. */
+  readonly #written = new Set<string>();
 
-  constructor(nowMs: () => number) {
-    this.#nowMs = nowMs;
+  constructor(system: System) {
+    this.#system = system;
   }
 
   violate(invariant: string, message: string): void {
     if (this.violations.length < 20)
-      this.violations.push({ invariant, message: `at ${Math.round(this.#nowMs())} ms, ${message}` });
+      this.violations.push({ invariant, message: `at ${Math.round(this.#system.queue.nowMs)} ms, ${message}` });
+  }
+
+  /** Call it before the values are sent. */
+  mayWrite(changes: Changes): void {
+    for (const [key, value] of changes) this.#written.add(`${key}=${value}`);
   }
 
   /** Notes a controller's transaction. Returns the function to call if it is refused. */
-  sent({ then = [] }: Txn, { isForced }: { readonly isForced: boolean }): () => void {
+  sent({ then = [] }: Txn, command: Command): () => void {
     const undos: (() => void)[] = [];
     for (const action of then) {
       if (!('set' in action) || typeof action.value !== 'string') continue;
+      const { value } = action;
       const [kind, second = '', third = ''] = parseRecordKey(action.set)?.name.split('/') ?? [];
-      if (kind === 'selection') this.rollouts.get((JSON.parse(action.value) as RolloutStart).id)?.selected.add(second);
-      else if (kind === 'controller' && second === 'stage') this.#staged(third, action.value);
-      else if (kind === 'events' && third === 'start') this.#started(action.value);
-      else if (kind === 'events') undos.push(this.#ended(second, { isPromotion: third === 'promotion', isForced }));
+      if (kind === 'selection') this.rollouts.get((JSON.parse(value) as RolloutSelection).id)?.selected.add(second);
+      else if (kind === 'controller' && second === 'stage') this.#staged(this.#named(third), value, command);
+      else if (kind === 'events' && third === 'start') this.#started(value);
+      else if (kind === 'events' && third === 'abort') undos.push(this.#ended(this.#named(second), 'aborts'));
+      else if (kind === 'events' && third === 'promotion') {
+        if (!command.isForced) this.#requireTested(this.#named(second), value, command);
+        undos.push(this.#ended(this.#named(second), 'promotions'));
+      }
     }
     return () => {
       for (const undo of undos) undo();
     };
   }
 
+  #named(id: string): Rollout {
+    return this.rollouts.get(id) as Rollout;
+  }
+
   #started(value: string): void {
-    const start = JSON.parse(value) as Rollout['start'] & { readonly message: string };
-    const known = { selected: new Set<string>(), healthy: new Set<string>(), startMs: this.#nowMs(), endMs: Infinity };
-    this.rollouts.set(start.id, { start, tag: start.message, stages: new Map(), promotions: 0, aborts: 0, ...known });
+    const start = JSON.parse(value) as RolloutStart & Rollout['settings'] & { readonly message: string };
+    const { id, message: tag, bakeMs } = start;
+    const changes = new Map(start.changes.map((change) => [change.key.slice(prefix.length), change.value]));
+    this.mayWrite(changes);
+    this.rollouts.set(id, {
+      id,
+      tag,
+      bakeMs,
+      changes,
+      settings: start,
+      replaced: this.planned.get(tag) ?? new Map(),
+      stages: new Map(),
+      selected: new Set(),
+      healthy: new Set(),
+      unaffected: new Set(),
+      failed: new Set(),
+      startMs: this.#system.queue.nowMs,
+      endMs: Infinity,
+      promotions: 0,
+      aborts: 0,
+    });
   }
 
-  #staged(id: string, value: string): void {
+  #staged(rollout: Rollout, value: string, command: Command): void {
     const { number, processes } = JSON.parse(value) as { readonly number: number; readonly processes: string[] };
-    const rollout = this.rollouts.get(id) as Rollout;
-    if (number > 1) this.#requireEvidence(rollout, number - 1);
+    if (number > 1) this.#requireEvidence(rollout, number - 1, command);
     rollout.stages.set(number, [...(rollout.stages.get(number) ?? []), processes]);
+    command.freshMs = this.#system.queue.nowMs;
   }
 
-  #ended(
-    id: string,
-    { isPromotion, isForced }: { readonly isPromotion: boolean; readonly isForced: boolean },
-  ): () => void {
-    const rollout = this.rollouts.get(id) as Rollout;
-    if (isPromotion && !isForced) this.#requireEvidence(rollout, rollout.start.stages.length);
-    const counter = isPromotion ? 'promotions' : 'aborts';
+  #ended(rollout: Rollout, counter: 'promotions' | 'aborts'): () => void {
     rollout[counter]++;
-    rollout.endMs = this.#nowMs();
+    rollout.endMs = this.#system.queue.nowMs;
     return () => rollout[counter]--;
   }
 
-  #requireEvidence({ start, tag, stages, healthy }: Rollout, stage: number): void {
-    const silent = (stages.get(stage) ?? []).map((processes) => processes.filter((one) => !healthy.has(one)).length);
-    if (healthy.size === 0 || Math.min(...silent) > start.tolerate.count)
-      this.violate(
-        'I23',
-        `${tag} passed stage ${stage} with ${healthy.size} healthy and ${silent.join(' or ')} silent instances`,
-      );
+  #requireEvidence(rollout: Rollout, stage: number, command: Command): Evidence {
+    const evidence = new Evidence(rollout, { system: this.#system, registrations: this.registrations, command, stage });
+    const problem = evidence.findProblem();
+    if (problem !== null) this.violate(problem.invariant, problem.message);
+    return evidence;
+  }
+
+  #requireTested(rollout: Rollout, record: string, command: Command): void {
+    const { tag, settings } = rollout;
+    const { untested = [] } = JSON.parse(record) as { readonly untested?: readonly string[] };
+    command.gaps = this.#requireEvidence(rollout, settings.stages.length, command).findGaps();
+    for (const key of command.gaps.keys) {
+      if (settings.untested === 'refuse')
+        this.violate('I25', `${tag} is promoted despite "refuse", and ${key} is untested`);
+      else if (!untested.includes(key))
+        this.violate('I25', `the promotion of ${tag} does not name the untested ${key}`);
+    }
   }
 
   /** The rollouts that are not promoted, and of which `values` has a part. */
   candidatesIn(values: Values): Rollout[] {
-    const tags = new Set(values.values());
+    const tags = new Set([...values.values()].map(tagOf));
     return [...this.rollouts.values()].filter(({ tag, promotions }) => promotions === 0 && tags.has(tag));
   }
 
@@ -106,39 +129,46 @@ export class RolloutChecker {
     for (const { tag } of this.candidatesIn(values)) this.violate('I22', `${reader} has ${tag} before its promotion`);
   }
 
-  /** Checks the values to which an instance switches. `process` is the one that it has registered last. */
-  requireContained(name: string, process: string, values: Values): void {
-    for (const { tag, selected, start } of this.candidatesIn(values)) {
-      if (!selected.has(process)) this.violate('I22', `${name} runs ${tag}, but no stage has selected it`);
-      const missing = start.changes.find(({ key, value }) => (values.get(key.slice(prefix.length)) ?? null) !== value);
-      if (missing !== undefined) this.violate('I22', `${name} runs ${tag} without its change of ${missing.key}`);
+  /** Checks the values to which an instance switches. */
+  requireContained(life: Life, values: Values): void {
+    for (const { tag, selected, changes } of this.candidatesIn(values)) {
+      if (!selected.has(life.report?.process ?? ''))
+        this.violate('I22', `${life.name} runs ${tag}, but no stage has selected it`);
+      const missing = [...changes.keys()].find((key) => {
+        const name = nameOf(life.directories, key);
+        const stack = life.directories.map((directory) => directory + name);
+        return name !== undefined && !this.#mayResultIn(stack, changes, values.get(name));
+      });
+      if (missing !== undefined) this.violate('I22', `${life.name} runs ${tag} without its change of ${missing}`);
     }
   }
 
-  /** `passedMs`: for how long the instance has run the candidate that the report names, and passed its checks; null if it has not. */
-  reported({ name, process, rollout: id, state }: InstanceReport, passedMs: (rollout: Rollout) => number | null): void {
-    const rollout = this.rollouts.get(id ?? '');
-    if (rollout === undefined || state !== 'healthy') return;
-    if (
-      rollout.promotions === 0 &&
-      !rollout.healthy.has(process) &&
-      (passedMs(rollout) ?? -1) < rollout.start.bakeMs - 1
-    )
-      this.violate(
-        'I23',
-        `${name} reports healthy on ${rollout.tag} after passing its checks for ${passedMs(rollout)} ms`,
-      );
+  /** True if these keys of one name, the lowest layer first, can give `value` under the candidate. */
+  #mayResultIn(stack: readonly string[], changes: Changes, value: string | undefined): boolean {
+    for (const key of stack.toReversed()) {
+      const changed = changes.get(key);
+      if (typeof changed === 'string') return value === changed;
+      if (changed === undefined && this.#written.has(`${key}=${value}`)) return true;
+    }
+    return value === undefined;
+  }
+
+  /** Checks a report that an instance sends. */
+  reported(life: Life, report: InstanceReport): void {
+    const { process, state, runs } = report;
+    life.report = report;
+    this.registrations.set(process, life);
+    const rollout = this.rollouts.get(report.rollout ?? '');
+    if (rollout === undefined) return;
+    if (runs === '') rollout.unaffected.add(process);
+    if (state !== 'healthy' || runs === '') return;
+    if (rollout.promotions === 0 && !rollout.healthy.has(process) && life.bakeOf(rollout) === null)
+      this.violate('I23', `${life.name} reports healthy on ${rollout.tag} without a whole bake of any of its changes`);
     rollout.healthy.add(process);
   }
-}
 
-export function textOf(value: string | Uint8Array): string {
-  return typeof value === 'string' ? value : (utf8Decode(value) ?? '');
-}
-
-export function valuesText(values: Values): string {
-  return [...values]
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([key, value]) => `${key}=${value}`)
-    .join(' ');
+  /** The selected instances that were told to stop cleanly. */
+  stoppedIn(rollout: Rollout): Life[] {
+    return selectedLives(rollout, this.registrations).filter(({ isStopped }) => isStopped);
+  }
 }

@@ -14,6 +14,15 @@ export interface Caller {
   readonly process: UserProcess;
 }
 
+/** One call of `runRollout`. */
+export interface ControllerRun {
+  readonly id: string;
+  readonly world: World;
+  readonly startMs: number;
+  /** When it returned, was canceled or crashed; infinite before that. */
+  endMs: number;
+}
+
 /** Longer than any run, so that a process that stalls for so long has crashed. */
 export const foreverMs = 1e9;
 
@@ -23,12 +32,29 @@ export class Fleet {
   readonly checker: RolloutChecker;
   /** The faults are over, and nobody starts anything new. */
   isStopped = false;
+  /** The number of tags so far. */
+  tagCount = 0;
+  readonly controllers: ControllerRun[] = [];
+  /** The regions that have had an outage. */
+  readonly stoppedRegions: Set<World> = new Set();
   readonly #doors: ClientListeners;
 
   constructor(system: System, listeners: ClientListeners = new ClientListeners(system)) {
     this.system = system;
-    this.checker = new RolloutChecker(() => system.queue.nowMs);
+    this.checker = new RolloutChecker(system);
     this.#doors = listeners;
+  }
+
+  /** True if no node of the region has had a fault, so that its clients learn of each of its writes within milliseconds. */
+  isSteady(world: World): boolean {
+    const { faults, link } = this.system.plan;
+    return faults.size === 0 && !link.faults.has('regionCrash') && !this.stoppedRegions.has(world);
+  }
+
+  /** True if both regions are steady, and have always received each other's writes without delay. */
+  areConnected(one: World, other: World): boolean {
+    const { faults } = this.system.plan.link;
+    return this.isSteady(one) && this.isSteady(other) && (one === other || faults.size === 0);
   }
 
   async connect(world: World, random: SeededRandom, options: Partial<ConnectOptions> = {}): Promise<Caller> {
@@ -43,6 +69,15 @@ export class Fleet {
     });
     const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
     return { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000, ...options }), process };
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.system.queue.after(ms, () => {
+        resolve();
+        this.system.owePromises();
+      });
+    });
   }
 
   /** Runs a task beside the others. A refusal or a failed call is an ordinary end. */
@@ -68,4 +103,9 @@ export function tapped(db: Client, methods: Readonly<Partial<Record<keyof Client
       return typeof member === 'function' ? member.bind(target) : member;
     },
   });
+}
+
+/** Replaces `validate`. Schemas are checked by the server, which the simulator leaves out. */
+export function validateNothing(values: readonly unknown[]): Promise<unknown> {
+  return Promise.resolve(values.map(() => ({ schemas: [], secret: false, violations: [] })));
 }

@@ -1,10 +1,20 @@
 import type { SeededRandom } from '@skerry/base';
 import type { Client, Lease, LeaseOptions, SetOptions, WatchOptions } from '@skerry/client';
-import { bindConfig, ConfigError, followPrefix, type PrefixVersion, type StandardSchema } from '@skerry/config';
+import {
+  bindConfig,
+  ConfigError,
+  followPrefix,
+  type PrefixVersion,
+  type RolloutOptions,
+  type StandardSchema,
+} from '@skerry/config';
 import { parseRecordKey, type InstanceReport } from '@skerry/protocol';
 import type { World } from '../world.ts';
-import { prefix, textOf, valuesText, type Rollout, type Values } from './checker.ts';
+import { fuseMsOf, hasQuality, tagOf } from './candidates.ts';
 import { foreverMs, tapped, type Caller, type Fleet } from './fleet.ts';
+import { healthMisses, Life } from './life.ts';
+import type { Rollout } from './rollout.ts';
+import { prefix, textOf, valuesText, type Values } from './values.ts';
 
 /** How long an instance may take to leave a candidate after it has seen the failure or the abort. */
 const leaveMsMax = 300;
@@ -12,39 +22,63 @@ const leaveMsMax = 300;
 /** A rollout that ended so shortly before another began may have been concurrent with it, as its region was cut off. */
 const rivalMs = 8_000;
 
+/** How long a candidate of the quality `wedge` keeps the application from recovering. */
+const wedgeMs = 1_200;
+
+/** Failovers and returns take seconds less than by default, so that a short run has both. */
+const failoverTiming = { regionGoneMs: 150, returnAfterMs: 600, returnProbeEveryMs: 300, idleMs: 1_000 };
+
 export interface InstanceShape {
   readonly name: string;
   readonly world: World;
   /** It uses `bindConfig`, and otherwise `followPrefix`, as the agent does. */
   readonly isBinding: boolean;
+  /** It follows this directory of the prefix, and registers under it. Empty for the prefix itself. */
+  readonly scope: string;
+  readonly layers: readonly string[];
   /** It also fails its health check on values that others accept. */
   readonly isPicky: boolean;
+  /** How long its checks keep failing after it has left values that make it sick. */
+  readonly recoveryMs: number;
+  /** It knows the nodes of all regions, and fails over quickly. */
+  readonly mayFailOver: boolean;
 }
 
-export function isInvalid(values: Values): boolean {
-  return [...values.values()].some((value) => value.endsWith('invalid'));
-}
-
-/** One process of an instance, from its start to its crash. */
+/** One process of an instance, from its start to its crash or stop. */
 export class Instance {
   readonly shape: InstanceShape;
-  values: Values = new Map();
+  readonly life: Life;
   /** What a restart finds on its disk. */
   kept: Pick<PrefixVersion, 'values' | 'memory'> | undefined;
+  /** Called when a candidate ends the process. */
+  onFatal: (how: 'crash' | 'quit') => void = () => {};
+  /** When its last pause ends. */
+  awakeMs = 0;
   readonly #fleet: Fleet;
   #caller: Caller | null = null;
+  #follower: { close(): Promise<void> } | null = null;
   #isDead = false;
-  #process = '';
+  #hasMoved = false;
+  #sickUntilMs = 0;
+  #wedgedUntilMs = 0;
   readonly #leases: Lease[] = [];
-  /** Since when it runs each candidate, by rollout. */
-  readonly #sinceMs = new Map<Rollout, number>();
+  /** The rollouts whose tagged values it runs. */
+  readonly #running = new Set<Rollout>();
   /** The rollouts that it has seen fail or be aborted. */
   readonly #condemned = new Set<Rollout>();
 
   constructor(fleet: Fleet, shape: InstanceShape, kept?: Instance['kept']) {
+    const { name, world, scope, layers } = shape;
+    const directories = layers.map((layer) => `${scope}${layer.replace('{region}', world.region)}/`);
     this.#fleet = fleet;
     this.shape = shape;
     this.kept = kept;
+    this.life = new Life({
+      name,
+      home: world.region,
+      prefix: prefix + scope,
+      directories: layers.length > 0 ? directories : [scope],
+    });
   }
 
   /** Its client and process, or null until it has connected. */
@@ -52,28 +86,29 @@ export class Instance {
     return this.#caller;
   }
 
+  get values(): Values {
+    return this.life.values;
+  }
+
+  /** It has its first values, and has neither crashed nor begun to stop. */
+  get isUp(): boolean {
+    return this.values.size > 0 && !this.#isDead && !this.life.isStopped;
+  }
+
+  /** True if it runs a candidate from which the application may refuse to switch back. */
+  get isWedged(): boolean {
+    return hasQuality(this.values, 'wedge') && this.#wedgedUntilMs > 0;
+  }
+
   async start(random: SeededRandom): Promise<void> {
     const { name, world, isBinding } = this.shape;
-    this.#caller = await this.#fleet.connect(world, random);
+    this.#caller = await this.#fleet.connect(world, random, this.#failoverOptions());
     if (this.#isDead) return this.crash();
     const db = this.#tap(this.#caller.db);
-    const rollout = { prefix, instance: name, health: () => !this.#isSick, healthIntervalMs: 100, healthMisses: 2 };
-    if (isBinding) return this.#bind(db, rollout);
-    const valuesOf = ({ values }: PrefixVersion): Values =>
-      new Map([...values].map(([key, value]) => [key, textOf(value)]));
-    followPrefix(db, {
-      ...rollout,
-      initial: this.kept?.values,
-      memory: this.kept?.memory,
-      check: (version) => {
-        if (!this.#accepts(valuesOf(version))) throw new Error('invalid');
-      },
-      activate: (version) => this.#run(valuesOf(version)),
-      keep: (version) => {
-        this.#fleet.checker.requireStored(`the cache of ${name}`, valuesOf(version));
-        this.kept = version;
-      },
-    });
+    const health = (): boolean => this.#checkHealth();
+    const rollout = { prefix: this.life.prefix, instance: name, health, healthIntervalMs: 100, healthMisses };
+    if (isBinding) await this.#bind(db, rollout);
+    else this.#follow(db, rollout);
   }
 
   crash(): void {
@@ -81,19 +116,72 @@ export class Instance {
     this.#caller?.process.stall(foreverMs);
   }
 
+  /** Stops as after SIGTERM. */
+  async stop(): Promise<void> {
+    const { checker, system } = this.#fleet;
+    system.trace.line(`${this.shape.name} stops`);
+    if (checker.rollouts.has(this.life.report?.rollout ?? ''))
+      system.sometimes.saw('selected instance stopped cleanly');
+    this.life.isStopped = true;
+    await this.#follower?.close();
+    await this.#caller?.db.close();
+    this.crash();
+  }
+
   pause(forMs: number): void {
+    this.awakeMs = Math.max(this.awakeMs, this.#nowMs + forMs);
     this.#caller?.process.stall(forMs);
   }
 
-  async #bind(db: Client, rollout: { readonly prefix: string }): Promise<void> {
+  get #nowMs(): number {
+    return this.#fleet.system.queue.nowMs;
+  }
+
+  #failoverOptions(): Parameters<Fleet['connect']>[2] {
+    const { machines, trace } = this.#fleet.system;
+    if (!this.shape.mayFailOver) return {};
+    const onMove = (region: string): void => {
+      trace.line(`${this.shape.name} moves to ${region}`);
+      this.#hasMoved = true;
+    };
+    const endpoints = machines.map(({ name }) => `ws://${name}/client`);
+    return { endpoints, region: this.shape.world.region, timing: failoverTiming, onMove };
+  }
+
+  #follow(db: Client, rollout: RolloutOptions): void {
+    const valuesOf = ({ values }: PrefixVersion): Values =>
+      new Map([...values].map(([key, value]) => [key, textOf(value)]));
+    this.#follower = followPrefix(db, {
+      ...rollout,
+      layers: this.shape.layers,
+      initial: this.kept?.values,
+      memory: this.kept?.memory,
+      check: (version) => {
+        if (!this.#accepts(valuesOf(version))) throw new Error('invalid');
+      },
+      activate: (version) => {
+        if (this.#nowMs < this.#wedgedUntilMs) throw new Error('wedged');
+        this.#run(valuesOf(version));
+      },
+      keep: (version) => {
+        this.#fleet.checker.requireStored(`the cache of ${this.shape.name}`, valuesOf(version));
+        this.kept = version;
+      },
+    });
+  }
+
+  async #bind(db: Client, rollout: RolloutOptions): Promise<void> {
     const validate = (input: unknown): { value: Values } | { issues: { message: string }[] } => {
       const value = new Map(Object.entries(input as Record<string, string>));
       return this.#accepts(value) ? { value } : { issues: [{ message: 'invalid' }] };
     };
     const schema: StandardSchema<Values> = { '~standard': { version: 1, vendor: 'simulator', validate } };
+    const layers = this.shape.layers.map((layer) => `${rollout.prefix}${layer}/`);
+    const options = { prefix: layers.length > 0 ? layers : rollout.prefix, schema, rollout, startTimeoutMs: 120_000 };
     for (;;) {
       try {
-        const config = await bindConfig(db, { prefix, schema, format: 'text', rollout, startTimeoutMs: 120_000 });
+        const config = await bindConfig(db, { ...options, format: 'text' });
+        this.#follower = config;
         config.onChange((values) => this.#run(values));
         return this.#run(config.value);
       } catch (error) {
@@ -103,37 +191,64 @@ export class Instance {
     }
   }
 
+  get #hasSickValues(): boolean {
+    return hasQuality(this.values, 'sick') || (this.shape.isPicky && hasQuality(this.values, 'picky'));
+  }
+
   get #isSick(): boolean {
-    return [...this.values.values()].some(
-      (value) => value.endsWith('sick') || (this.shape.isPicky && value.endsWith('picky')),
-    );
+    return this.#hasSickValues || this.#nowMs < Math.max(this.#sickUntilMs, this.#wedgedUntilMs);
+  }
+
+  #checkHealth(): boolean {
+    const isHealthy = !this.#isSick;
+    this.life.note(isHealthy ? 'passed' : 'failed', this.#nowMs);
+    return isHealthy;
   }
 
   #accepts(values: Values): boolean {
-    if (!isInvalid(values)) return true;
+    if (!hasQuality(values, 'invalid')) return true;
     for (const rollout of this.#fleet.checker.candidatesIn(values)) this.#condemn(rollout);
     return false;
   }
 
   #run(values: Values): void {
     const { checker, system } = this.#fleet;
-    const { name } = this.shape;
+    const { name, recoveryMs } = this.shape;
+    if (this.#isDead) return;
     system.trace.line(`${name} runs ${valuesText(values)}`);
-    checker.requireContained(name, this.#process, values);
-    for (const rollout of checker.candidatesIn(values)) {
-      if (this.#sinceMs.has(rollout)) continue;
-      if (this.#condemned.has(rollout))
-        checker.violate('I23', `${name} runs ${rollout.tag} after its failure or abort`);
-      this.#sinceMs.set(rollout, system.queue.nowMs);
-      system.sometimes.saw('candidate run');
-    }
-    for (const rollout of this.#sinceMs.keys()) {
-      if ([...values.values()].includes(rollout.tag)) continue;
-      this.#sinceMs.delete(rollout);
+    checker.requireContained(this.life, values);
+    for (const rollout of this.#running) {
+      if ([...values.values()].map(tagOf).includes(rollout.tag)) continue;
+      this.#running.delete(rollout);
       if (!this.#mayLeave(rollout))
         checker.violate('promotion', `${name} left ${rollout.tag} for ${valuesText(values)}`);
     }
-    this.values = values;
+    if (this.#hasSickValues) this.#sickUntilMs = this.#nowMs + recoveryMs;
+    this.life.values = values;
+    this.life.note('switch', this.#nowMs);
+    for (const rollout of checker.candidatesIn(values)) if (!this.#running.has(rollout)) this.#begin(rollout);
+  }
+
+  #begin(rollout: Rollout): void {
+    const { checker, system } = this.#fleet;
+    const { tag } = rollout;
+    if (this.#condemned.has(rollout))
+      checker.violate('I23', `${this.shape.name} runs ${tag} after its failure or abort`);
+    this.#running.add(rollout);
+    system.sometimes.saw('candidate run');
+    if (this.life.report?.via !== undefined) system.sometimes.saw('candidate run through another region');
+    if (tag.includes('.wedge')) {
+      system.sometimes.saw('candidate wedged an instance');
+      this.#wedgedUntilMs = this.#nowMs + wedgeMs;
+    }
+    const how = (['crash', 'quit'] as const).find((one) => tag.includes(`.${one}`));
+    if (how === undefined) return;
+    this.#caller?.process.setTimer(fuseMsOf(tag), () => {
+      if (!this.isUp || !checker.candidatesIn(this.values).includes(rollout)) return;
+      const when = this.life.bakeOf(rollout) === null ? 'during' : 'after';
+      system.sometimes.saw(`candidate ${how === 'crash' ? 'crashed' : 'stopped'} an instance ${when} its bake`);
+      this.onFatal(how);
+    });
   }
 
   /** An instance does not return to the old values after a promotion that nothing has disturbed. */
@@ -142,7 +257,8 @@ export class Instance {
     const hasRival = [...rollouts.values()].some(
       (other) => other !== rollout && other.endMs > rollout.startMs - rivalMs,
     );
-    const isDisturbed = rollout.aborts > 0 || hasRival || hasMeddled || this.#leases.some(({ held }) => !held);
+    const hasUnregistered = this.life.isStopped || this.#hasMoved || this.#leases.some(({ held }) => !held);
+    const isDisturbed = rollout.aborts > 0 || hasRival || hasMeddled || hasUnregistered;
     return rollout.promotions === 0 || isDisturbed || this.#isSick || this.#condemned.has(rollout);
   }
 
@@ -150,7 +266,7 @@ export class Instance {
     const { checker } = this.#fleet;
     this.#condemned.add(rollout);
     const look = (): void => {
-      if (checker.candidatesIn(this.values).includes(rollout))
+      if (checker.candidatesIn(this.values).includes(rollout) && this.#wedgedUntilMs < rollout.startMs)
         checker.violate(
           'I23',
           `${this.shape.name} still runs ${rollout.tag}, ${leaveMsMax} ms after its failure or abort`,
@@ -159,36 +275,53 @@ export class Instance {
     this.#caller?.process.setTimer(leaveMsMax, look);
   }
 
+  #report(report: InstanceReport): void {
+    const { checker, system } = this.#fleet;
+    const { name, process, via, state, rollout, runs, confirms } = report;
+    const last = this.life.report;
+    system.trace.line(`${name} reports ${JSON.stringify({ process, via, state, rollout, runs, confirms })}`);
+    if (via !== last?.via)
+      system.sometimes.saw(`instance registered ${via === undefined ? 'at home again' : 'through another region'}`);
+    if (
+      last?.recovering === true &&
+      report.recovering === undefined &&
+      rollout === last.rollout &&
+      state !== 'unhealthy'
+    )
+      system.sometimes.saw('sick instance recovered on a candidate');
+    checker.reported(this.life, report);
+  }
+
   #tap(db: Client): Client {
     const { checker, system } = this.#fleet;
     const condemn = (id = ''): void => {
       const rollout = checker.rollouts.get(id);
       if (rollout !== undefined) this.#condemn(rollout);
     };
-    const passedMs = (rollout: Rollout): number | null =>
-      this.#isSick || !this.#sinceMs.has(rollout) ? null : system.queue.nowMs - (this.#sinceMs.get(rollout) ?? 0);
     return tapped(db, {
       inRegion: (region: string) => this.#tap(db.inRegion(region) as Client),
       set: (key: string, value: string | Uint8Array, options: SetOptions) => {
-        const [kind, id] = parseRecordKey(key)?.name.split('/') ?? [];
-        if (kind === 'failure') condemn(id);
-        if (kind === 'instance') {
-          const report = JSON.parse(textOf(value)) as InstanceReport;
-          this.#process = report.process;
-          checker.reported(report, passedMs);
+        const [kind, id = ''] = parseRecordKey(key)?.name.split('/') ?? [];
+        if (kind === 'instance') this.#report(JSON.parse(textOf(value)) as InstanceReport);
+        if (kind === 'stopped' && this.life.report?.via !== undefined) this.life.movedHome.add(id);
+        if (kind === 'failure') {
+          system.trace.line(`${this.shape.name} stores ${textOf(value)}`);
+          checker.rollouts.get(id)?.failed.add(this.shape.name);
+          condemn(id);
         }
         return db.set(key, value, options);
       },
       lease: async (ttlMs: number, options: LeaseOptions) => {
         const lease = await db.lease(ttlMs, options);
-        if (this.#leases.push(lease) > 1) system.sometimes.saw('instance lost its lease');
+        if (this.#leases.push(lease) > 1 && !this.life.isStopped && !this.#hasMoved)
+          system.sometimes.saw('instance lost its lease');
         return lease;
       },
       async *watch(key: string, options: WatchOptions) {
         for await (const batch of db.watch(key, options)) {
           for (const event of batch.events) {
             const [kind, id, name] = parseRecordKey(event.key)?.name.split('/') ?? [];
-            if (kind === 'events' && name === 'abort' && event.value !== null) condemn(id);
+            if (event.value !== null && (kind === 'failure' || (kind === 'events' && name === 'abort'))) condemn(id);
           }
           yield batch;
         }

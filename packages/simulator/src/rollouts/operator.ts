@@ -1,159 +1,200 @@
-import { randomChance, randomInt, randomPick, utf8Encode, type SeededRandom } from '@skerry/base';
+import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
 import type { Client, Txn, TxnOptions } from '@skerry/client';
-import {
-  abortRollout,
-  plan,
-  promoteRollout,
-  runRollout,
-  startRollout,
-  undoRollout,
-  type RolloutOptions,
-  type RolloutOutcome,
-  type Stage,
-} from '@skerry/delivery';
+import { planUndo, RolloutRefusal, undoRollout, type RolloutOutcome } from '@skerry/delivery';
+import type { CurrentRollout } from '@skerry/protocol';
 import type { World } from '../world.ts';
-import { prefix, type Values } from './checker.ts';
-import { foreverMs, tapped, type Caller, type Fleet } from './fleet.ts';
+import { drawKey } from './candidates.ts';
+import { stateOf } from './command.ts';
+import { foreverMs, tapped, validateNothing, type Caller, type ControllerRun, type Fleet } from './fleet.ts';
+import { checkCalm } from './outcomes.ts';
+import { Pipeline } from './pipeline.ts';
+import { keys, type Rollout } from './rollout.ts';
+import { prefix, textOf, valuesText } from './values.ts';
 
-export const fileNames: readonly string[] = ['a', 'b', 'c'];
 /** Operators act at multiples of this, so that those of different regions often act at the same moment. */
 const slotMs = 500;
-const qualities = ['good', 'good', 'good', 'good', 'picky', 'sick', 'invalid'];
+const actions = ['abort', 'abort', 'promote', 'force', 'hotfix', 'hotfix', 'delete', 'apply', 'undo', 'undo'] as const;
 
-export async function storedValues(db: Client): Promise<Values> {
-  const { entries } = await db.list(prefix);
-  return new Map(entries.map(({ key, value }) => [key.slice(prefix.length), value ?? '']));
-}
-
-/** The pipeline and the people of one region. */
+/** The CI jobs and the people of one region. */
 export class Operator {
+  readonly pipeline: Pipeline;
   readonly #fleet: Fleet;
   readonly #world: World;
   readonly #random: SeededRandom;
-  readonly #options: RolloutOptions;
-  #count = 0;
+  /** Each crashes one running job. */
+  readonly #crashes = new Set<() => void>();
+  /** The promoted rollouts that a plain apply of this region has followed. */
+  readonly #overtaken = new Set<string>();
 
   constructor(fleet: Fleet, world: World, random: SeededRandom) {
+    this.pipeline = new Pipeline(fleet, world, random.fork());
     this.#fleet = fleet;
     this.#world = world;
     this.#random = random;
-    this.#options = { author: world.region, wallClock: () => Math.round(fleet.system.queue.nowMs), confirmMs: 600 };
+  }
+
+  connect(): Promise<Caller> {
+    return this.#fleet.connect(this.#world, this.#random, { failover: false });
   }
 
   /** Acts until the faults are over. Each controller runs in a process of its own, which may crash. */
   async live(meddleChance: number): Promise<void> {
     const [fleet, random] = [this.#fleet, this.#random];
-    const { db, process } = await fleet.connect(this.#world, random);
+    const { db, process } = await this.connect();
     for (;;) {
       const thinkMs = randomInt(random, 1, fleet.system.plan.thinkMsMax);
       await process.sleep(thinkMs + slotMs - ((fleet.system.queue.nowMs + thinkMs) % slotMs));
       if (fleet.isStopped) return;
-      fleet.spawn(randomChance(random, meddleChance) ? this.#meddle(db) : this.#control());
+      fleet.spawn(randomChance(random, meddleChance) ? this.#meddle(db) : this.#runJob());
     }
+  }
+
+  /** Runs one job after the other, until the faults are over. */
+  async runJobs(): Promise<void> {
+    const fleet = this.#fleet;
+    for (await fleet.sleep(400); !fleet.isStopped; await fleet.sleep(randomInt(this.#random, 100, 700)))
+      await new Promise<void>((resolve) => void fleet.attempt(this.#runJob(resolve)).then(resolve));
+  }
+
+  /** Rolls out one good change after the other, and requires each to be promoted. */
+  async liveCalmly(): Promise<void> {
+    const [fleet, pipeline] = [this.#fleet, this.pipeline];
+    const { db } = await this.connect();
+    for (await fleet.sleep(600); !fleet.isStopped; await fleet.sleep(200)) {
+      let id: string | undefined;
+      try {
+        id = await pipeline.start(db);
+        const outcome = await pipeline.resume(db, { id });
+        checkCalm(fleet, outcome.state === 'held' ? await this.#promoteLater(db) : outcome);
+      } catch (error) {
+        if (
+          id === undefined &&
+          fleet.system.plan.rollouts?.deployment === 'recreate' &&
+          error instanceof RolloutRefusal &&
+          error.reason === 'nobody-selected'
+        )
+          continue;
+        return fleet.checker.violate('liveness', `a good change is not promoted: ${String(error)}`);
+      }
+    }
+  }
+
+  crashJobs(): void {
+    for (const crash of this.#crashes) crash();
   }
 
   /** Ends the open rollout. */
-  async finish(db: Client): Promise<void> {
-    const isResumed = randomChance(this.#random, 0.5);
-    if (!isResumed || (await this.#resume(this.#tap(db))).state === 'held')
-      await abortRollout(this.#tap(db), prefix, this.#options);
+  async finish(db: Client, id: string): Promise<void> {
+    const isResumed = randomChance(this.#random, 0.3);
+    if (!isResumed || (await this.pipeline.resume(db, { id })).state === 'held') await this.pipeline.abort(db);
   }
 
-  async #control(): Promise<void> {
-    const [fleet, random] = [this.#fleet, this.#random];
-    const caller: Caller = await fleet.connect(this.#world, random);
-    const db = this.#tap(caller.db);
-    const cancelCrash = caller.process.setTimer(randomInt(random, 1, 8_000), () => {
-      fleet.system.sometimes.saw('controller crashed');
-      caller.process.stall(foreverMs);
-    });
+  /** Starts or resumes a rollout. The job crashes or is canceled at a random moment, often just after it has selected instances. */
+  async #runJob(onCrash?: () => void): Promise<void> {
+    const [{ system }, random, pipeline] = [this.#fleet, this.#random, this.pipeline];
+    const { db, process } = await this.connect();
+    const canceled = new AbortController();
+    let run: ControllerRun | undefined;
+    const end = (how: 'crashed' | 'canceled'): void => {
+      system.trace.line(`fault a controller in ${this.#world.region} has ${how}`);
+      system.sometimes.saw(`controller ${how}`);
+      if (run !== undefined) run.endMs = Math.min(run.endMs, system.queue.nowMs);
+      if (how === 'canceled') return canceled.abort();
+      process.stall(foreverMs);
+      this.#crashes.delete(crash);
+      onCrash?.();
+    };
+    const crash = (): void => end('crashed');
+    const fail = (): void => end(randomPick(random, ['crashed', 'crashed', 'canceled']));
+    const cancelTimer = process.setTimer(randomInt(random, 1, 15_000), fail);
+    this.#crashes.add(crash);
     try {
-      const id = randomChance(random, 0.65) ? await this.#start(db) : undefined;
-      if ((await this.#resume(db, id)).state === 'held') this.#note(await promoteRollout(db, prefix, this.#options));
+      const id = randomChance(random, 0.4) ? (this.#openId() ?? (await pipeline.start(db))) : await pipeline.start(db);
+      const onSelected = (): void => void (randomChance(random, 0.1) && fail());
+      const outcome = await pipeline.resume(db, {
+        id,
+        signal: canceled.signal,
+        onRun: (one) => (run = one),
+        onSelected,
+      });
+      const { state } = outcome.state === 'held' ? await this.#promoteLater(db) : outcome;
+      if (state === 'promoted' && randomChance(random, 0.35)) await this.#undo(db, drawKey(system, random));
     } finally {
-      cancelCrash();
-      await caller.db.close();
+      cancelTimer();
+      this.#crashes.delete(crash);
+      await db.close();
     }
   }
 
-  async #start(db: Client): Promise<string> {
-    const random = this.#random;
-    const tag = `${this.#world.region}.${++this.#count}.${randomPick(random, qualities)}`;
-    const files = new Map(await storedValues(db));
-    const spared = randomPick(random, [...fileNames, '']);
-    for (const name of fileNames) if (name !== spared) files.set(name, tag);
-    if (randomChance(random, 0.3)) files.delete('c');
-    const planned = await plan(db, new Map([...files].map(([name, text]) => [name, utf8Encode(text)])), {
-      prefix,
-      prune: true,
-    });
-    const region = randomPick(random, this.#fleet.system.worlds).region;
-    const stages = randomPick<Stage[]>(random, [
-      [{ count: 1 }],
-      [{ count: 1 }, { percent: 100 }],
-      [{ count: 1 }, { percent: 50 }, { percent: 100 }],
-      [{ region }, { percent: 100 }],
-    ]);
-    const bakeMs = randomPick(random, [150, 400]);
-    const [hasGate, hold] = [randomChance(random, 0.2), randomChance(random, 0.2)];
-    const settings = {
-      stages,
-      bakeMs,
-      deadlineMs: bakeMs + 1_500,
-      tolerate: { count: randomPick(random, [0, 0, 1]) },
-      hasGate,
-      hold,
-    };
-    return startRollout(db, planned, { ...this.#options, settings, message: tag, drift: 'overwrite' });
-  }
-
-  async #resume(db: Client, id?: string): Promise<RolloutOutcome> {
-    const gate = (): Promise<string | null> => Promise.resolve(randomChance(this.#random, 0.05) ? 'by chance' : null);
-    return this.#note(await runRollout(db, prefix, { ...this.#options, gate, ...(id !== undefined && { id }) }));
+  async #promoteLater(db: Client): Promise<RolloutOutcome> {
+    await new Promise<void>((resolve) => void db.runtime.setTimer(randomInt(this.#random, 1, 800), resolve));
+    return this.pipeline.promote(db, { force: false });
   }
 
   async #meddle(db: Client): Promise<unknown> {
-    const { checker, system } = this.#fleet;
-    const action = randomPick(this.#random, ['abort', 'abort', 'promote', 'force', 'hotfix', 'delete', 'undo']);
-    system.trace.line(`${this.#world.region} operator: ${action}`);
-    const force = action === 'force';
-    if (action === 'abort') return this.#note(await abortRollout(this.#tap(db), prefix, this.#options));
-    if (action === 'promote' || force)
-      return this.#note(await promoteRollout(this.#tap(db, force), prefix, { ...this.#options, force }));
+    const [{ checker, system }, random, pipeline] = [this.#fleet, this.#random, this.pipeline];
+    const [action, key] = [randomPick(random, actions), drawKey(system, random)];
+    system.trace.line(`${this.#world.region} operator: ${action} ${key}`);
+    if (action === 'abort') return pipeline.abort(db);
+    if (action === 'promote' || action === 'force') return pipeline.promote(db, { force: action === 'force' });
     checker.hasMeddled = true;
-    if (action === 'undo')
-      return undoRollout(db, prefix, this.#options).then(() => system.sometimes.saw('promotion undone'));
-    const key = prefix + randomPick(this.#random, fileNames);
-    return action === 'delete' ? db.delete(key) : db.set(key, `${this.#world.region}.${++this.#count}.hotfix`);
+    if (action === 'apply') return this.#apply(db, key);
+    if (action === 'undo') return this.#undo(db, key);
+    // No instance's layers become empty.
+    if (action === 'delete') return key === 'default/a' ? null : db.delete(prefix + key);
+    const value = `${pipeline.newTag('hotfix')}@${key}`;
+    checker.mayWrite(new Map([[key, value]]));
+    return db.set(prefix + key, value);
   }
 
-  #note(outcome: RolloutOutcome): RolloutOutcome {
-    const { sometimes, trace } = this.#fleet.system;
-    const { id, message, state, abort, promotion, failure } = outcome;
-    trace.line(`rollout ${id} ${message} is ${state}: ${abort?.reason}`);
-    if (promotion !== null) sometimes.saw(abort === null ? 'rollout promoted' : 'abort concurrent with a promotion');
-    else if (failure !== null) sometimes.saw('rollout stopped by an instance');
-    else if (abort?.reason.includes('concurrently') === true) sometimes.saw('rollout lost to a concurrent start');
-    else if (abort?.reason.includes('was changed') === true) sometimes.saw('rollout stopped by a hotfix');
-    return outcome;
+  #openId(): string | undefined {
+    const state = stateOf(this.#world);
+    const { id = '' } = JSON.parse(state.get(keys.current) ?? '{}') as Partial<CurrentRollout>;
+    return state.has(keys.start(id)) && !state.has(keys.abort(id)) && !state.has(keys.promotion(id)) ? id : undefined;
   }
 
-  #tap(db: Client, isForced = false): Client {
-    const { checker, system } = this.#fleet;
-    return tapped(db, {
-      // Schemas are checked by the server, which the simulator leaves out.
-      validate: (values: readonly unknown[]) =>
-        Promise.resolve(values.map(() => ({ schemas: [], secret: false, violations: [] }))),
-      txn: async (txn: Txn, options: TxnOptions) => {
-        const onRefused = checker.sent(txn, { isForced });
-        const response = await db.txn(txn, options);
-        if (response.valid && !response.succeeded) onRefused();
-        else
-          system.trace.line(
-            `${this.#world.region} wrote ${JSON.stringify(response.results.map(({ key }) => key.split('\0').at(-1)))}`,
-          );
-        return response;
-      },
+  /** The rollouts whose promotion is in this region, in the order of their starts. */
+  #promoted(): Rollout[] {
+    const state = stateOf(this.#world);
+    return [...this.#fleet.checker.rollouts.values()].filter(({ id }) => state.has(keys.promotion(id)));
+  }
+
+  async #apply(db: Client, key: string): Promise<void> {
+    const promoted = this.#promoted();
+    if (await this.pipeline.apply(db, { key, abortOpen: randomChance(this.#random, 0.5) }))
+      for (const { id } of promoted) this.#overtaken.add(id);
+  }
+
+  /** An undo restores exactly what its rollout replaced. Without an ID, it refuses after a later apply. */
+  async #undo(db: Client, key: string): Promise<void> {
+    const [{ checker, system }, random] = [this.#fleet, this.#random];
+    checker.hasMeddled = true;
+    if (randomChance(random, 0.5)) await this.#apply(db, key);
+    const last = this.#promoted().at(-1)?.id;
+    const id = randomChance(random, 0.35) ? last : undefined;
+    const overtaken = new Set(id === undefined ? this.#overtaken : []);
+    const written = new Map<string, string | null>();
+    const txn = (sent: Txn, options: TxnOptions): Promise<unknown> => {
+      for (const action of sent.then ?? []) {
+        if ('delete' in action && action.delete.startsWith(prefix))
+          written.set(action.delete.slice(prefix.length), null);
+        if ('set' in action && action.set.startsWith(prefix))
+          written.set(action.set.slice(prefix.length), textOf(action.value as Uint8Array));
+      }
+      return db.txn(sent, options);
+    };
+    const options = { ...this.pipeline.options, ...(id !== undefined && { id }) };
+    if (randomChance(random, 0.3)) await planUndo(tapped(db, { validate: validateNothing }), prefix, options);
+    const result = await undoRollout(tapped(db, { txn }), prefix, options).catch((error: unknown) => {
+      if (error instanceof RolloutRefusal && error.reason === 'later-apply')
+        system.sometimes.saw('undo refused after a later apply');
+      throw error;
     });
+    const { tag, changes, replaced } = checker.rollouts.get(result.id) as Rollout;
+    const expected = valuesText(new Map([...changes.keys()].map((one) => [one, replaced.get(one) ?? null])));
+    system.sometimes.saw(id === undefined ? 'promotion undone' : 'undo by ID');
+    if (overtaken.has(result.id)) checker.violate('undo', `${tag} was undone without its ID after a later apply`);
+    if (result.id !== (id ?? result.id) || valuesText(written) !== expected)
+      checker.violate('undo', `the undo of ${tag} wrote ${valuesText(written)} instead of ${expected}`);
   }
 }

@@ -1,36 +1,49 @@
 import { assertPresent, randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/base';
+import type { Client } from '@skerry/client';
 import { rolloutStatus } from '@skerry/delivery';
-import { reportLeaseMs } from '@skerry/protocol';
+import { parseRecordKey, reportLeaseMs } from '@skerry/protocol';
 import { Faults } from '../faults.ts';
 import { LinkFaults } from '../link-faults.ts';
+import { newestEntries } from '../placement.ts';
 import type { RolloutsPlan } from '../plan-regions.ts';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
-import { prefix, valuesText, type Values } from './checker.ts';
+import { drawFirstValues, hasQuality } from './candidates.ts';
+import { stateOf } from './command.ts';
 import { Fleet, type Caller } from './fleet.ts';
-import { Instance, isInvalid, type InstanceShape } from './instance.ts';
-import { fileNames, Operator, storedValues } from './operator.ts';
+import { merge } from './layers.ts';
+import { Monitor } from './monitor.ts';
+import { Operator } from './operator.ts';
+import { keys } from './rollout.ts';
+import { Supervisor } from './supervisor.ts';
+import { prefix, storedValues, valuesText, type Values } from './values.ts';
 
 const convergeMsMax = 60_000;
 const lookEveryMs = 300;
+/** A dead controller's heartbeat has expired, and its rollout's deadline has passed, after this time. */
+const abandonedMsMax = reportLeaseMs + 8_000;
 
 /** Runs the `--rollouts` mode: controllers and instances under faults, after which every instance must run the stored values. */
 export class RolloutsRun {
   readonly #fleet: Fleet;
   readonly #plan: RolloutsPlan;
   readonly #random: SeededRandom;
-  readonly #instances = new Map<string, Instance>();
+  readonly #supervisor: Supervisor;
+  readonly #operators: readonly Operator[];
   /** One plain reader for each region. */
   readonly #readers: Caller[] = [];
-  /** When the last paused instance continues. */
-  #awakeMs = 0;
+  /** Resolves when the pipeline of a calm run has finished its last rollout. */
+  #calmPipeline: Promise<void> = Promise.resolve();
   #problem: string | null = 'the regions did not respond';
 
   constructor(system: System, plan: RolloutsPlan, random: SeededRandom) {
-    this.#fleet = new Fleet(system);
+    const fleet = new Fleet(system);
+    this.#fleet = fleet;
     this.#plan = plan;
     this.#random = random;
+    this.#supervisor = new Supervisor(fleet, plan, random.fork());
+    this.#operators = system.worlds.map((world) => new Operator(fleet, world, random.fork()));
   }
 
   get violations(): RunViolation[] {
@@ -65,38 +78,41 @@ export class RolloutsRun {
   }
 
   async #begin(): Promise<void> {
-    const [fleet, random] = [this.#fleet, this.#random];
-    const { worlds, queue, plan } = fleet.system;
-    for (const world of worlds) this.#readers.push(await fleet.connect(world, random));
+    const [fleet, plan, random] = [this.#fleet, this.#plan, this.#random];
+    const { system, checker } = fleet;
+    for (const operator of this.#operators) this.#readers.push(await operator.connect());
     const { db } = assertPresent(this.#readers[0], 'a reader');
-    await db.txn({ then: fileNames.map((name) => ({ set: prefix + name, value: 'first' })) }, { regions: 'all' });
+    const values = drawFirstValues(system, random, plan.isFleetSick);
+    checker.mayWrite(values);
+    system.trace.line(`the first values are ${valuesText(values)}`);
+    await assertPresent(this.#operators[0], 'an operator').pipeline.fill(db, values);
     for (const reader of this.#readers) fleet.spawn(this.#read(reader));
-    for (let index = 0; index < this.#plan.instances; index++) {
-      const world = worlds[index % worlds.length] as World;
-      this.#launch({ name: `web-${index + 1}`, world, isBinding: randomChance(random, 0.5), isPicky: index % 2 === 1 });
+    this.#supervisor.start();
+    new Monitor(fleet, this.#supervisor.instances).look();
+    const main = randomPick(random, this.#operators);
+    const others = system.worlds.filter((world) => world !== main.pipeline.world);
+    if (plan.outage !== null) fleet.spawn(this.#stopRegion(randomPick(random, others)));
+    if (plan.outage === 'before') await fleet.sleep(600);
+    if (plan.isCalm) this.#calmPipeline = fleet.attempt(main.liveCalmly());
+    else if (plan.hasRivals) for (const operator of this.#operators) fleet.spawn(operator.live(plan.meddleChance));
+    else {
+      fleet.spawn(main.runJobs());
+      if (plan.meddleChance > 0) fleet.spawn(randomPick(random, this.#operators).live(plan.meddleChance));
     }
-    for (const world of worlds) fleet.spawn(new Operator(fleet, world, random.fork()).live(this.#plan.meddleChance));
-    for (let count = 0; count < this.#plan.instanceFaults; count++)
-      queue.after(randomInt(random, 500, plan.safetyMs), () => this.#hurtInstance());
   }
 
-  #launch(shape: InstanceShape): void {
-    const instance = new Instance(this.#fleet, shape, this.#instances.get(shape.name)?.kept);
-    this.#instances.set(shape.name, instance);
-    this.#fleet.spawn(instance.start(this.#random.fork()));
-  }
-
-  #hurtInstance(): void {
-    const { system, isStopped } = this.#fleet;
-    if (isStopped) return;
-    const instance = randomPick(this.#random, [...this.#instances.values()]);
-    const pauseMs = randomPick(this.#random, [0, 0, 0, 1_000, reportLeaseMs + 2_000]);
-    system.trace.line(`fault ${instance.shape.name} ${pauseMs === 0 ? 'crashes' : `pauses for ${pauseMs} ms`}`);
-    this.#awakeMs = Math.max(this.#awakeMs, system.queue.nowMs + pauseMs);
-    if (pauseMs > 0) return instance.pause(pauseMs);
-    system.sometimes.saw('instance crashed');
-    instance.crash();
-    this.#launch(instance.shape);
+  async #stopRegion(world: World): Promise<void> {
+    const [fleet, random] = [this.#fleet, this.#random];
+    const isEarly = this.#plan.outage === 'before';
+    await fleet.sleep(isEarly ? 400 : randomInt(random, 500, 2_500));
+    const [forMs, isReset] = [randomInt(random, isEarly ? 3_000 : 1_500, 7_000), randomChance(random, 0.7)];
+    if (fleet.isStopped) return;
+    fleet.system.trace.line(`fault ${world.region} stops for ${forMs} ms`);
+    fleet.system.sometimes.saw('region stopped');
+    fleet.stoppedRegions.add(world);
+    for (const machine of world.machines.values()) world.crash(machine, isReset);
+    await fleet.sleep(forMs);
+    for (const machine of world.machines.values()) if (!machine.isUp) world.start(machine);
   }
 
   async #read({ db }: Caller): Promise<void> {
@@ -108,29 +124,72 @@ export class RolloutsRun {
 
   async #converge(): Promise<void> {
     const fleet = this.#fleet;
-    const world = randomPick(this.#random, fleet.system.worlds);
-    const { db, process } = await fleet.connect(world, this.#random);
-    const operator = new Operator(fleet, world, this.#random.fork());
-    await process.sleep(this.#awakeMs - fleet.system.queue.nowMs);
+    const operator = randomPick(this.#random, this.#operators);
+    const { db } = await operator.connect();
+    this.#problem = 'the last rollout of a calm run does not end';
+    await this.#calmPipeline;
+    if (this.#plan.isAbandoned) await this.#abandon(operator, db);
+    const awakeMs = Math.max(...[...this.#supervisor.instances].map((instance) => instance.awakeMs));
+    await fleet.sleep(Math.max(0, awakeMs - fleet.system.queue.nowMs));
     for (let looks = 0, quiet = 0; quiet < 3; looks++) {
-      await process.sleep(lookEveryMs);
+      await fleet.sleep(lookEveryMs);
       const { open } = await rolloutStatus(db, prefix);
-      if (open !== null && looks % 5 === 0) fleet.spawn(operator.finish(db));
+      if (open !== null && looks % 5 === 0) fleet.spawn(operator.finish(db, open.id));
       const problem = open === null ? await this.#difference() : `the rollout ${open.id} does not end`;
       quiet = problem === null ? quiet + 1 : 0;
       this.#problem = problem ?? 'the instances do not stay on the stored values';
     }
+    await this.#requireCleanUp(operator, db);
     this.#problem = null;
+  }
+
+  /** Crashes all controllers. An apply must then abort the rollout that they leave open, unless it is held. */
+  async #abandon({ pipeline }: Operator, db: Client): Promise<void> {
+    const fleet = this.#fleet;
+    const dueMs = fleet.system.queue.nowMs + abandonedMsMax;
+    for (const operator of this.#operators) operator.crashJobs();
+    for (;;) {
+      await fleet.sleep(1_500);
+      await fleet.attempt(pipeline.apply(db, { key: 'default/a', abortOpen: false }));
+      const { open } = await rolloutStatus(db, prefix);
+      if (open === null || stateOf(pipeline.world).has(keys.held(open.id))) return;
+      if (fleet.system.queue.nowMs > dueMs)
+        return fleet.checker.violate(
+          'unattended',
+          `an apply is still refused ${abandonedMsMax} ms after the last controller died`,
+        );
+    }
+  }
+
+  /** A stop notice or a heartbeat has a lease, or the end of a later rollout deletes it. */
+  async #requireCleanUp({ pipeline }: Operator, db: Client): Promise<void> {
+    const fleet = this.#fleet;
+    const find = (): string[] =>
+      (newestEntries(pipeline.world) ?? [])
+        .map(({ key, lease }) => (lease === null ? (parseRecordKey(key)?.name ?? '') : ''))
+        .filter((name) => /^(stopped|heartbeat)\//.test(name));
+    const before = find();
+    const findLeft = (): string[] => find().filter((name) => before.includes(name));
+    let rollouts = 0;
+    for (let attempt = 0; attempt < 5 && findLeft().length > 0; attempt++) {
+      const started = pipeline.start(db, { stages: [{ count: 1 }], includeUnhealthy: true, untested: 'warn' });
+      await fleet.attempt(started.then(() => pipeline.abort(db)).then(() => rollouts++));
+      await fleet.sleep(lookEveryMs);
+    }
+    if (rollouts > 1 && findLeft().length > 0)
+      fleet.checker.violate('cleanup', `${findLeft().join(', ')} outlasted ${rollouts} later rollouts without a lease`);
   }
 
   async #difference(): Promise<string | null> {
     const [stored, ...others] = await Promise.all(this.#readers.map(({ db }) => storedValues(db)));
-    const text = valuesText(stored as Values);
-    if (others.some((values) => valuesText(values) !== text)) return 'the regions store different values';
-    for (const { shape, values } of this.#instances.values()) {
-      if (this.#fleet.checker.candidatesIn(values).length > 0) return `${shape.name} still runs ${valuesText(values)}`;
-      if (valuesText(values) !== text && !isInvalid(stored as Values))
-        return `${shape.name} runs ${valuesText(values)}, but the store has ${text}`;
+    if (others.some((values) => valuesText(values) !== valuesText(stored as Values)))
+      return 'the regions store different values';
+    for (const { life } of this.#supervisor.instances) {
+      const { name, values, directories } = life;
+      const wanted = merge(directories, stored as Values);
+      if (this.#fleet.checker.candidatesIn(values).length > 0) return `${name} still runs ${valuesText(values)}`;
+      if (valuesText(values) !== valuesText(wanted) && !hasQuality(wanted, 'invalid'))
+        return `${name} runs ${valuesText(values)}, but the store has ${valuesText(wanted)}`;
     }
     return null;
   }

@@ -1,0 +1,58 @@
+import { newestEntries } from '../placement.ts';
+import type { World } from '../world.ts';
+import { prefix, textOf, type Values } from './values.ts';
+
+/** The keys of a region with their values, records included. */
+export type RegionState = ReadonlyMap<string, string>;
+
+/** Reads the state machines directly, without a call. The state is empty while the region is down. */
+export function stateOf(world: World): RegionState {
+  return new Map((newestEntries(world) ?? []).map(({ key, value }) => [key, textOf(value ?? '')]));
+}
+
+export function valuesIn(state: RegionState): Values {
+  return new Map(
+    [...state].flatMap(([key, value]) => (key.startsWith(prefix) ? [[key.slice(prefix.length), value]] : [])),
+  );
+}
+
+/** The gaps that the checker has found at a promotion. */
+export interface TrueGaps {
+  readonly keys: readonly string[];
+  /** The affected instances that have registered under a longer prefix. */
+  readonly nested: readonly string[];
+}
+
+/** One call of the delivery package, and what it could know: the true state of its region whenever it began to list records. */
+export class Command {
+  readonly world: World;
+  readonly isForced: boolean;
+  /** Its next advance needs signs of life from after this time: its own start, or that of its stage, or the end of its gate. */
+  freshMs: number;
+  /** Set when it sends an unforced promotion. */
+  gaps: TrueGaps | null = null;
+  readonly #listings: { readonly start: string; readonly state: RegionState }[] = [];
+
+  constructor(world: World, { isForced = false }: { readonly isForced?: boolean } = {}) {
+    this.world = world;
+    this.isForced = isForced;
+    this.freshMs = world.queue.nowMs;
+  }
+
+  /** Call it before a listing of the records whose keys begin with `start`. */
+  lists(start: string): void {
+    this.#listings.push({ start, state: stateOf(this.world) });
+  }
+
+  /** The states before the listings that included the key, the latest last. If several kinds do, the narrowest is meant to read it. */
+  statesFor(key: string): RegionState[] {
+    const including = this.#listings.filter(({ start }) => key.startsWith(start));
+    const length = Math.max(...including.map(({ start }) => start.length));
+    return including.filter(({ start }) => start.length === length).map(({ state }) => state);
+  }
+
+  /** The record that its last listing of the key must have found, unless the record changed meanwhile. */
+  knew(key: string): string | undefined {
+    return this.statesFor(key).at(-1)?.get(key);
+  }
+}

@@ -1,0 +1,128 @@
+import { rolloutKeys, type InstanceReport, type RolloutSelection } from '@skerry/protocol';
+import type { System } from '../system.ts';
+import { stateOf, valuesIn, type Command, type RegionState, type TrueGaps } from './command.ts';
+import { keysInEffect } from './layers.ts';
+import type { Life } from './life.ts';
+import { keys, selectedLives, type Registrations, type Rollout } from './rollout.ts';
+import { prefix } from './values.ts';
+
+interface EvidenceOptions {
+  readonly system: System;
+  readonly registrations: Registrations;
+  readonly command: Command;
+  readonly stage: number;
+}
+
+/** What the instances had really done when a controller decided that a stage has passed (I23, I25). */
+export class Evidence {
+  readonly #rollout: Rollout;
+  readonly #options: EvidenceOptions;
+
+  constructor(rollout: Rollout, options: EvidenceOptions) {
+    this.#rollout = rollout;
+    this.#options = options;
+  }
+
+  /** Why the stage should not have passed, or null. One of the forms in which controllers have sent the stage must have passed. */
+  findProblem(): { readonly invariant: string; readonly message: string } | null {
+    const problems = this.#forms().map((processes) => this.#problemOf(processes));
+    return problems.includes(null) ? null : (problems[0] ?? null);
+  }
+
+  /** The keys that an instance known to the controller would run, and that none has tested. */
+  findGaps(): TrueGaps {
+    const [rollout, { registrations, command, system }] = [this.#rollout, this.#options];
+    const now = stateOf(command.world);
+    const freshMs = Math.min(...this.#forms().map((processes) => this.#freshMs(processes)));
+    const selected = selectedLives(rollout, registrations);
+    const isTested = (key: string): boolean =>
+      selected.some((life) => (life.bakeOf(rollout, [key])?.lastPassMs ?? -1) >= freshMs);
+    const [untested, nested] = [new Set<string>(), new Set<string>()];
+    for (const [process, life] of registrations) {
+      if (!this.#isKnown(process, life, now)) continue;
+      const wouldRun = this.#wouldRun(life, { now, isSelected: selected.includes(life) });
+      if (wouldRun.length > 0 && life.prefix !== prefix) nested.add(life.name);
+      for (const key of wouldRun.filter((one) => !isTested(one))) {
+        untested.add(prefix + key);
+        if (stateOf(system.worlds.find(({ region }) => region === life.home) ?? command.world).size === 0)
+          system.sometimes.saw('untested key of an unreachable region');
+      }
+    }
+    return { keys: [...untested], nested: [...nested] };
+  }
+
+  /** The processes that count in each form of the stage: those of its record, and those whose selection the controller has listed. */
+  #forms(): string[][] {
+    const [{ id, stages, selected, unaffected }, { command, stage }] = [this.#rollout, this.#options];
+    const listed = [...selected].filter((process) => {
+      const selection = JSON.parse(command.knew(keys.selection(process)) ?? 'null') as RolloutSelection | null;
+      return selection?.id === id && selection.stage <= stage;
+    });
+    return (stages.get(stage) ?? [[]]).map((processes) =>
+      [...new Set([...processes, ...listed])].filter((process) => !unaffected.has(process)),
+    );
+  }
+
+  /** A sign of life counts from this time. A bake whose report has not reached the controller's region does not delay it. */
+  #freshMs(processes: readonly string[]): number {
+    const [rollout, { registrations, command }] = [this.#rollout, this.#options];
+    const bakedMs = processes.map((process) => {
+      const report = JSON.parse(command.knew(keys.report(process)) ?? 'null') as InstanceReport | null;
+      const isReported = report?.rollout === rollout.id && report.state === 'healthy';
+      return isReported ? (registrations.get(process)?.bakeOf(rollout)?.doneMs ?? 0) : 0;
+    });
+    return Math.max(command.freshMs, ...bakedMs);
+  }
+
+  #problemOf(processes: readonly string[]): ReturnType<Evidence['findProblem']> {
+    const [rollout, { registrations, stage }] = [this.#rollout, this.#options];
+    const { tag, healthy, settings, stages } = rollout;
+    if (!stages.has(stage)) return { invariant: 'I23', message: `${tag} passed stage ${stage}, which never began` };
+    const freshMs = this.#freshMs(processes);
+    const isSilent = (process: string): boolean => !healthy.has(process);
+    const isStale = (process: string): boolean =>
+      isSilent(process) || (registrations.get(process)?.bakeOf(rollout)?.lastPassMs ?? -1) < freshMs;
+    const checks = [
+      ['I23', isSilent, 'reported healthy'],
+      ['I25', isStale, `passed a check on it since ${Math.round(freshMs)} ms`],
+    ] as const;
+    for (const [invariant, isMissing, evidence] of checks) {
+      const missing = processes.filter(isMissing);
+      const failed = missing.filter((process) => !this.#hasLeftCleanly(process));
+      if (failed.length <= settings.tolerate.count && missing.length < Math.max(1, processes.length)) continue;
+      const names = missing.map((process) => registrations.get(process)?.name).join(', ');
+      return {
+        invariant,
+        message: `${tag} passed stage ${stage}, but of ${processes.length} instances, ${names} had not ${evidence}`,
+      };
+    }
+    return null;
+  }
+
+  #hasLeftCleanly(process: string): boolean {
+    const life = this.#options.registrations.get(process);
+    return life !== undefined && (life.isStopped || life.movedHome.has(process));
+  }
+
+  /** The report was in the controller's region before its last listing, and still is. Reports that it never listed count too. */
+  #isKnown(process: string, life: Life, now: RegionState): boolean {
+    const { command } = this.#options;
+    const key = rolloutKeys(life.prefix).report(process);
+    const state = command.statesFor(key).at(-1) ?? command.statesFor(keys.report(process)).at(-1);
+    return !this.#hasLeftCleanly(process) && state?.has(key) === true && now.has(key);
+  }
+
+  /**
+   * A hotfix can change which keys take effect. A key therefore counts only if it does so in each state that the controller may have
+   * used. A selected instance reports the effect itself, from the values of the region that serves it.
+   */
+  #wouldRun(life: Life, { now, isSelected }: { readonly now: RegionState; readonly isSelected: boolean }): string[] {
+    const [{ changes }, { command, system }] = [this.#rollout, this.#options];
+    const serving = system.worlds.filter(({ region }) => isSelected && region === (life.report?.via ?? life.home));
+    const states = [...command.statesFor(keys.report('')).slice(-2), now, ...serving.map(stateOf)];
+    const effects = states
+      .filter(({ size }) => size > 0)
+      .map((state) => keysInEffect(life.directories, valuesIn(state), changes));
+    return [...changes.keys()].filter((key) => effects.every((effect) => effect.includes(key)));
+  }
+}

@@ -1,0 +1,77 @@
+import type { World } from '../world.ts';
+import { stateOf } from './command.ts';
+import type { Fleet } from './fleet.ts';
+import type { Instance } from './instance.ts';
+import { keys, type Rollout } from './rollout.ts';
+
+const lookEveryMs = 50;
+/** How long an instance may run a candidate whose failure is stored in its region. */
+const leaveMsMax = 300;
+/** How long an instance may take to register after a failover: it waits for its old lease, and then for a random backoff. */
+const registerMsMax = 3_000;
+
+/** Checks what an instance must do without a controller, and within a time limit. It judges only instances in steady regions. */
+export class Monitor {
+  readonly #fleet: Fleet;
+  readonly #instances: ReadonlySet<Instance>;
+  /** Since when each duty has been open without interruption, by its description. */
+  #sinceMs = new Map<string, number>();
+  readonly #counted = new Set<Rollout>();
+
+  constructor(fleet: Fleet, instances: ReadonlySet<Instance>) {
+    this.#fleet = fleet;
+    this.#instances = instances;
+  }
+
+  look(): void {
+    const { checker, system } = this.#fleet;
+    const { nowMs } = system.queue;
+    const open = new Map<string, number>();
+    for (const { invariant, message, msMax } of [...this.#instances].flatMap((one) => this.#dutiesOf(one))) {
+      const sinceMs = this.#sinceMs.get(message) ?? nowMs;
+      if (nowMs - sinceMs <= msMax) open.set(message, sinceMs);
+      else checker.violate(invariant, `${message} for ${msMax} ms`);
+    }
+    this.#sinceMs = open;
+    this.#count();
+    system.queue.after(lookEveryMs, () => this.look());
+  }
+
+  #dutiesOf(instance: Instance): { invariant: string; message: string; msMax: number }[] {
+    const fleet = this.#fleet;
+    const { name, home, report } = instance.life;
+    const world = fleet.system.worlds.find(({ region }) => region === instance.caller?.db.connection?.region);
+    const isAwake = instance.isUp && instance.awakeMs < fleet.system.queue.nowMs;
+    if (world === undefined || report === null || !isAwake || !fleet.isSteady(world)) return [];
+    if (world.region !== home && report.via !== world.region)
+      return [
+        { invariant: 'failover', message: `${name} has not registered through ${world.region}`, msMax: registerMsMax },
+      ];
+    return fleet.checker
+      .candidatesIn(instance.values)
+      .filter((rollout) => !instance.isWedged && hasFailure(world, rollout))
+      .map(({ tag }) => ({
+        invariant: 'I23',
+        message: `${name} has run ${tag} despite a stored failure`,
+        msMax: leaveMsMax,
+      }));
+  }
+
+  /** Counts the failed rollouts that no controller has aborted, and that an instance has left without a failure of its own. */
+  #count(): void {
+    const { checker, system } = this.#fleet;
+    for (const { life } of this.#instances) {
+      const rollout = checker.rollouts.get(life.report?.declines ?? '');
+      if (rollout === undefined || rollout.aborts > 0 || this.#counted.has(rollout)) continue;
+      if (rollout.failed.size === 0 || rollout.failed.has(life.name)) continue;
+      this.#counted.add(rollout);
+      system.sometimes.saw('failure ended a candidate without a controller');
+    }
+  }
+}
+
+function hasFailure(world: World, { id, failed }: Rollout): boolean {
+  if (failed.size === 0) return false;
+  const state = stateOf(world);
+  return [...failed].some((name) => state.has(keys.failure(id, name)));
+}
