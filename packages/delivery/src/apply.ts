@@ -21,6 +21,8 @@ export interface ApplyOptions extends Decisions, CallOptions, TakeoverOptions {
   readonly message?: string | undefined;
   /** The author in the apply record. The history always names the access token instead. */
   readonly author?: string | null;
+  /** The time in the apply record, in milliseconds since the Unix epoch. The default is `Date.now`. */
+  readonly wallClock?: () => number;
   /** If false, a change that exceeds one transaction runs as several. The default is true, which refuses such a change. */
   readonly atomic?: boolean;
   /** Called after each transaction with the number of keys written so far. */
@@ -44,8 +46,8 @@ export interface ApplyResult extends Pick<TxnResponse, 'timeout' | 'ticket' | 'r
 
 /** Returns the transactions that {@link apply} would run, and throws the {@link DeliveryError} with which it would refuse. */
 export function prepare(db: Pick<Store, 'limits'>, plan: Plan, options: ApplyOptions = {}): ChangeSet[] {
-  const { author = null, message = null, atomic = true } = options;
-  const whole = changeSetOf(plan, options, { author, message, timeMs: Date.now() });
+  const { author = null, message = null, atomic = true, wallClock = Date.now } = options;
+  const whole = changeSetOf(plan, options, { author, message, timeMs: wallClock() });
   if (whole === null) return [];
   const limits = limitsOf(db);
   const parts = splitChangeSet(whole, plan.record, limits);
