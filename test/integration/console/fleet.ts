@@ -1,6 +1,15 @@
 import type { Client } from '@skerry/client';
 import { bindConfig, type Config } from '@skerry/config';
-import { apply, plan, rolloutStatus, startRollout, type Plan, type Stage } from '@skerry/delivery';
+import {
+  apply,
+  plan,
+  promoteRollout,
+  rolloutStatus,
+  startRollout,
+  type Plan,
+  type RolloutSettings,
+  type Stage,
+} from '@skerry/delivery';
 import { expect, onTestFinished } from 'vitest';
 
 type Values = Readonly<Record<string, string>>;
@@ -10,6 +19,8 @@ export interface Fleet {
   start(value: string, options: { readonly message: string; readonly stages: readonly Stage[] }): Promise<string>;
   /** The values that the instances run, without duplicates. */
   running(): (string | undefined)[];
+  /** Closes the instances that do not run the first value. */
+  stopCanaries(): Promise<void>;
 }
 
 export const failureReason = 'health check returned 502 <img src=x>';
@@ -19,11 +30,30 @@ const schema = {
   '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value: value as Values }) },
 } as const;
 
+export const settings: RolloutSettings = {
+  stages: [{ percent: 100 }],
+  bakeMs: 200,
+  deadlineMs: 60_000,
+  tolerate: { count: 0 },
+  hasGate: false,
+  hold: true,
+};
+
+export function planOf(db: Client, prefix: string, files: Values): Promise<Plan> {
+  return plan(db, new Map(Object.entries(files).map(([name, text]) => [name, Buffer.from(text)])), { prefix });
+}
+
+/** Starts a rollout and forces its promotion. Returns its ID. */
+export async function forceRollout(db: Client, planned: Plan, message: string): Promise<string> {
+  const id = await startRollout(db, planned, { settings, message, author: 'pipeline' });
+  await promoteRollout(db, planned.prefix, { force: true, author: 'alice' });
+  return id;
+}
+
 /** Binds three instances for each client to the key `app` of a prefix. A value that contains `broken` fails their health check. */
 export async function startFleet(clients: readonly [Client, ...Client[]], prefix: string): Promise<Fleet> {
   const [db] = clients;
-  const planOf = (value: string): Promise<Plan> => plan(db, new Map([['app', Buffer.from(value)]]), { prefix });
-  await apply(db, await planOf(settingsOf('blue')), {});
+  await apply(db, await planOf(db, prefix, { app: settingsOf('blue') }), {});
   await db.replicated({ regions: 'all' });
   const configs: Config<Values>[] = [];
   const bind = async (client: Client, index: number): Promise<void> => {
@@ -40,10 +70,20 @@ export async function startFleet(clients: readonly [Client, ...Client[]], prefix
       .flatMap(({ groups }) => groups)
       .flatMap(({ state, instances }) => (state === 'healthy' ? instances : []));
   await expect.poll(healthy, { timeout: 15_000 }).toHaveLength(configs.length);
-  const settings = { bakeMs: 200, deadlineMs: 30_000, tolerate: { count: 0 }, hasGate: false, hold: true };
   return {
     start: async (value, { message, stages }) =>
-      startRollout(db, await planOf(value), { settings: { ...settings, stages }, message, author: 'pipeline' }),
+      startRollout(db, await planOf(db, prefix, { app: value }), {
+        settings: { ...settings, stages },
+        message,
+        author: 'pipeline',
+      }),
     running: () => [...new Set(configs.map(({ value }) => value['app']))],
+    stopCanaries: async () => {
+      const canaries = configs.filter(({ value }) => value['app'] !== settingsOf('blue'));
+      for (const canary of canaries) {
+        await canary.close();
+        configs.splice(configs.indexOf(canary), 1);
+      }
+    },
   };
 }

@@ -2,11 +2,18 @@ import { SkerryError, type Client } from '@skerry/client';
 import {
   abortRollout,
   followRolloutStatus,
+  planUndo,
   promoteRollout,
+  rolloutChanges,
   rolloutPrefixes,
   rolloutStatus,
+  undoRollout,
+  type ChangeStatus,
   type RolloutOutcome,
   type RolloutStatus,
+  type StatusOptions,
+  type UndoPlan,
+  type UndoResult,
 } from '@skerry/delivery';
 import type { Caller } from '../model/fleet.ts';
 import type { Nodes } from './nodes.ts';
@@ -22,7 +29,14 @@ export interface PrefixList {
   readonly total: number;
 }
 
-export type RolloutCommand = { readonly kind: 'promote' } | { readonly kind: 'abort'; readonly reason: string };
+export type RolloutCommand =
+  | { readonly kind: 'promote'; readonly hasSeenGaps: boolean }
+  | { readonly kind: 'abort'; readonly reason: string };
+
+interface RolloutName {
+  readonly prefix: string;
+  readonly id: string;
+}
 
 export const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
@@ -30,11 +44,17 @@ export function needsFinalization(error: unknown): boolean {
   return error instanceof SkerryError && error.code === 'UPGRADE_FIRST';
 }
 
-/** Reads the status of the first `count` prefixes. Null below cluster version 0.4. */
-export async function readPrefixes({ database }: RolloutSource, count: number): Promise<PrefixList | null> {
+/** Reads the status of `count` prefixes, the urgent ones first. Null below cluster version 0.4. */
+export async function readPrefixes(
+  { database }: RolloutSource,
+  count: number,
+  urgent: ReadonlySet<string>,
+): Promise<PrefixList | null> {
   const db = await database();
   try {
-    const prefixes = await rolloutPrefixes(db, patience);
+    const prefixes = (await rolloutPrefixes(db, patience)).toSorted(
+      (a, b) => Number(urgent.has(b)) - Number(urgent.has(a)),
+    );
     const statuses = await Promise.all(prefixes.slice(0, count).map((prefix) => rolloutStatus(db, prefix, patience)));
     return { statuses, total: prefixes.length };
   } catch (error) {
@@ -56,19 +76,53 @@ export async function* followStatus(
   else yield await rolloutStatus(db, prefix, { ...patience, signal });
 }
 
-export async function readWithSecrets({ database }: RolloutSource, prefix: string): Promise<RolloutStatus> {
-  return rolloutStatus(await database(), prefix, { ...patience, showSecrets: true });
+/** Null if the changes are no longer kept. */
+export async function readChanges(
+  { database }: RolloutSource,
+  { prefix, id }: RolloutName,
+  { showSecrets = false }: Pick<StatusOptions, 'showSecrets'> = {},
+): Promise<readonly ChangeStatus[] | null> {
+  return rolloutChanges(await database(), prefix, { ...patience, id, showSecrets });
+}
+
+export async function readUndoPlan(
+  { database }: RolloutSource,
+  { prefix, id }: RolloutName,
+  { showSecrets = false }: Pick<StatusOptions, 'showSecrets'> = {},
+): Promise<UndoPlan> {
+  return planUndo(await database(), prefix, { ...patience, id, showSecrets });
+}
+
+export async function sendUndo(
+  { nodes, database }: RolloutSource,
+  { prefix, id }: RolloutName,
+  message: string,
+): Promise<UndoResult> {
+  const [db, caller] = await Promise.all([database(), readCaller(nodes)]);
+  return undoRollout(db, prefix, {
+    ...patience,
+    id,
+    author: caller?.author ?? null,
+    ...(message !== '' && { message }),
+  });
 }
 
 /** Rejects if the rollout with this ID is no longer the open one. */
 export async function sendCommand(
   { nodes, database }: RolloutSource,
-  { prefix, id }: { readonly prefix: string; readonly id: string },
+  { prefix, id }: RolloutName,
   command: RolloutCommand,
 ): Promise<RolloutOutcome> {
   const [db, caller] = await Promise.all([database(), readCaller(nodes)]);
   const options = { ...patience, id, author: caller?.author ?? null };
-  if (command.kind === 'promote') return promoteRollout(db, prefix, options);
+  if (command.kind === 'promote') {
+    // A tab must not act as a controller for a whole bake time, nor promote with gaps that appeared after its user confirmed.
+    return promoteRollout(db, prefix, {
+      ...options,
+      replace: false,
+      ...(!command.hasSeenGaps && { untested: 'refuse' }),
+    });
+  }
   return abortRollout(db, prefix, { ...options, ...(command.reason !== '' && { reason: command.reason }) });
 }
 

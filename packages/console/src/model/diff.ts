@@ -14,7 +14,11 @@ const lineLengthMax = 2_000;
 const kinds: Readonly<Record<string, DiffLine['kind']>> = { ' ': 'same', '-': 'removed', '+': 'added' };
 
 /** The changed lines with their context. Null means that the key does not exist. JSON is compared indented. */
-export function diffOf(from: Uint8Array | null, to: Uint8Array | null): DiffLine[] {
+export function diffOf(
+  from: Uint8Array | null,
+  to: Uint8Array | null,
+  { isInHistory = true }: { readonly isInHistory?: boolean } = {},
+): DiffLine[] {
   const [before, after] = [from && contentOf(from), to && contentOf(to)];
   if (before?.kind === 'binary' || after?.kind === 'binary')
     return [{ kind: 'note', text: `Binary data: ${from?.length ?? 0} bytes before, ${to?.length ?? 0} bytes after` }];
@@ -26,7 +30,8 @@ export function diffOf(from: Uint8Array | null, to: Uint8Array | null): DiffLine
     .slice(0, linesMax)
     .map(({ kind, text }) => ({ kind, text: text.length > lineLengthMax ? `${text.slice(0, lineLengthMax)}…` : text }));
   if (lines.length <= linesMax) return shown;
-  return [...shown, { kind: 'note', text: `${lines.length - linesMax} more lines. To see all, run: skerry kv diff` }];
+  const advice = isInHistory ? '. To see all, run: skerry kv diff' : ' are not shown';
+  return [...shown, { kind: 'note', text: `${lines.length - linesMax} more lines${advice}` }];
 }
 
 function compare(before: string | null, after: string | null): DiffLine[] {

@@ -49,7 +49,7 @@ const concernKinds: readonly ConcernKind[] = [
     countIn: ({ open }) => Number(open?.failure != null),
   },
   {
-    tone: 'soon',
+    tone: 'wrong',
     names: ['unattended rollout'],
     countIn: ({ open }) => Number(open?.unattended === true && open.failure === null),
   },

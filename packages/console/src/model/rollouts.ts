@@ -1,9 +1,11 @@
-import type { InstanceGroup, OpenRollout, RolloutSummary } from '@skerry/delivery';
+import type { EndReason, InstanceGroup, OpenRollout, RolloutSummary } from '@skerry/delivery';
 import { countText, numberText } from './text.ts';
 
 /** The kinds of instances, from the most to the least urgent. Each has a symbol, so that none depends on its color. */
 export const instanceKinds = [
   { kind: 'unhealthy', symbol: '✕', label: 'unhealthy' },
+  { kind: 'unknown', symbol: '?', label: 'unknown' },
+  { kind: 'ended', symbol: '!', label: 'still on the candidate of an ended rollout' },
   { kind: 'baking', symbol: '◐', label: 'baking' },
   { kind: 'candidate', symbol: '✓', label: 'healthy on the candidate' },
   { kind: 'stored', symbol: '○', label: 'healthy on stored values' },
@@ -11,9 +13,41 @@ export const instanceKinds = [
 
 export type InstanceKind = (typeof instanceKinds)[number];
 
-export function kindOf({ state, rollout }: InstanceGroup): InstanceKind['kind'] {
-  if (state !== 'healthy') return state;
+/** `openId` is the ID of the open rollout, or null. */
+export function kindOf({ state, rollout, unknown }: InstanceGroup, openId: string | null): InstanceKind['kind'] {
+  if (unknown) return 'unknown';
+  if (state === 'unhealthy') return state;
+  if (rollout !== null && rollout !== openId) return 'ended';
+  if (state === 'baking') return state;
   return rollout === null ? 'stored' : 'candidate';
+}
+
+const reasonTexts: Readonly<Record<EndReason, string | null>> = {
+  passed: 'all stages passed',
+  forced: 'the promotion was forced, without checking the instances',
+  held: null,
+  undone: 'the promotion was undone',
+  'instance-failed': 'an instance failed',
+  'instance-disappeared': 'an instance disappeared without notice',
+  'region-lost': 'the region of a selected instance was lost',
+  deadline: 'the stage missed its deadline',
+  'too-many-stops': 'too many selected instances stopped',
+  'gate-failed': 'the gate failed',
+  'gate-timeout': 'the gate timed out',
+  hotfix: 'a key was changed outside the rollout',
+  superseded: 'another rollout replaced it',
+  'nobody-selected': 'no instance could be selected',
+  'region-unreachable': 'the region of a stage was unreachable',
+  untested: 'a change was untested',
+  operator: 'an operator aborted it',
+  unattended: 'it was unattended, and the next apply aborted it',
+  'abort-open': 'an apply with --abort-open aborted it',
+  unknown: null,
+};
+
+/** Null if the rollout is open, or if its controller stored no reason. The reason of a later release is shown as it is. */
+export function reasonText(reason: EndReason | null): string | null {
+  return reason !== null && Object.hasOwn(reasonTexts, reason) ? reasonTexts[reason] : reason;
 }
 
 export function instanceCount(groups: readonly InstanceGroup[]): number {
@@ -23,7 +57,7 @@ export function instanceCount(groups: readonly InstanceGroup[]): number {
 /** A point on the progress line: a stage, or the promotion. */
 export interface Step {
   readonly title: string;
-  readonly state: 'passed' | 'running' | 'waiting' | 'stopped';
+  readonly state: 'passed' | 'running' | 'stalled' | 'waiting' | 'stopped';
   readonly detail: string;
 }
 
@@ -41,29 +75,39 @@ function stageTitle(stage: string): string {
   return /^\d+$/.test(stage) ? countText(Number(stage), 'instance') : stage;
 }
 
-function openStage({ failure }: RolloutSummary, { stages, tally }: OpenRollout, index: number): Omit<Step, 'title'> {
+function openStage(
+  { failure }: RolloutSummary,
+  { stages, tally, unattended }: OpenRollout,
+  index: number,
+): Omit<Step, 'title'> {
   const { state = 'waiting', selected = null, total = null } = stages[index] ?? {};
   if (state === 'waiting' || selected === null || total === null) return { state, detail: state };
   if (state === 'passed') return { state, detail: `passed with ${numberText(selected)} of ${numberText(total)}` };
   if (failure !== null) return { state: 'stopped', detail: 'failed' };
-  const gone = tally.gone === 0 ? '' : `, ${numberText(tally.gone)} gone`;
-  return { state, detail: `running: ${numberText(tally.healthy)} of ${numberText(tally.selected)} healthy${gone}` };
+  const others = (['gone', 'stopped'] as const).map((name) =>
+    tally[name] === 0 ? '' : `, ${numberText(tally[name])} ${name}`,
+  );
+  const counts = `${numberText(tally.healthy)} of ${numberText(tally.selected)} healthy${others.join('')}`;
+  return unattended ? { state: 'stalled', detail: `stalled: ${counts}` } : { state, detail: `running: ${counts}` };
 }
 
-function endedStage({ promotion, stage, failure }: RolloutSummary, number: number): Omit<Step, 'title'> {
-  // A promotion can be forced, so it does not show that the stages passed.
-  if (promotion !== null) return { state: 'passed', detail: 'ended' };
+function endedStage({ promotion, stage, failure, reason }: RolloutSummary, number: number): Omit<Step, 'title'> {
+  if (reason === 'forced') return { state: 'waiting', detail: 'not checked' };
+  // The promotion of an undone rollout may have been forced.
+  if (promotion !== null) return { state: 'passed', detail: reason === 'passed' ? 'passed' : 'ended' };
   if (stage === null) return { state: 'waiting', detail: 'no result' };
   if (number === stage) return { state: 'stopped', detail: failure === null ? 'aborted' : 'failed' };
   return number < stage ? { state: 'passed', detail: 'passed' } : { state: 'waiting', detail: 'not reached' };
 }
 
-function promotionStep({ state }: RolloutSummary): Omit<Step, 'title'> {
+function promotionStep({ state, failure }: RolloutSummary): Omit<Step, 'title'> {
   switch (state) {
     case 'running':
-      return { state: 'waiting', detail: 'waiting' };
+      return { state: 'waiting', detail: failure === null ? 'waiting' : 'not reached' };
     case 'held':
-      return { state: 'running', detail: 'waits for an operator' };
+      return failure === null
+        ? { state: 'running', detail: 'waits for an operator' }
+        : { state: 'stopped', detail: 'failed while held' };
     case 'promoted':
       return { state: 'passed', detail: 'stored for all readers' };
     case 'aborted':

@@ -7,7 +7,7 @@ import { PrefixPage } from './rollouts/prefix.tsx';
 import { Prefixes } from './rollouts/prefixes.tsx';
 
 /** The prefixes that have instances or rollouts, or the prefix that the address names. */
-export function RolloutsView({ cluster, nodes, databases, rest }: ViewProps): JSX.Element {
+export function RolloutsView({ cluster, fleet, nodes, databases, rest }: ViewProps): JSX.Element {
   const region = guideOf(cluster)?.region ?? '';
   const source = { nodes, database: () => databases.ofRegion(region) };
   if (rest === '')
@@ -15,7 +15,7 @@ export function RolloutsView({ cluster, nodes, databases, rest }: ViewProps): JS
       <div class="rollouts">
         <h1>Rollouts</h1>
         <p>A rollout gives a change to a few instances first, and stops it if they become unhealthy.</p>
-        <Prefixes key={region} source={source} />
+        <Prefixes key={region} source={source} fleet={fleet} />
       </div>
     );
   return (

@@ -7,12 +7,14 @@ interface DiffProps {
   readonly label: string;
   readonly from: Uint8Array | null;
   readonly to: Uint8Array | null;
+  /** False if `skerry kv diff` cannot show these values. */
+  readonly isInHistory?: boolean;
 }
 
 const elements = { same: 'span', note: 'span', removed: 'del', added: 'ins' } as const;
 
-export function Diff({ label, from, to }: DiffProps): JSX.Element {
-  const lines = useMemo(() => diffOf(from, to), [from, to]);
+export function Diff({ label, from, to, isInHistory = true }: DiffProps): JSX.Element {
+  const lines = useMemo(() => diffOf(from, to, { isInHistory }), [from, to]);
   return (
     <pre class="content diff" tabIndex={0} aria-label={label}>
       {lines.map(({ kind, text }, i) => {

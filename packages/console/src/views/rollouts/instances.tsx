@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { instanceCount, type InstanceKind, instanceKinds, kindOf } from '../../model/rollouts.ts';
 import { countText, numberText } from '../../model/text.ts';
+import { Names } from '../../parts/names.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
 
@@ -13,25 +14,37 @@ const shownMore = 200;
 interface Marked {
   /** The process that made the last rollout fail. */
   readonly failed: string | null;
+  /** The ID of the open rollout. */
+  readonly openId: string | null;
 }
 
-export function Instances({ regions, failed }: Marked & { readonly regions: readonly RegionInstances[] }): JSX.Element {
-  const total = instanceCount(regions.flatMap(({ groups }) => groups));
+export function Instances({
+  regions,
+  ...marked
+}: Marked & { readonly regions: readonly RegionInstances[] }): JSX.Element {
+  const all = regions.flatMap(({ groups }) => groups).flatMap(({ instances }) => instances);
+  const total = all.length;
+  const namesWith = (check: false | null): string[] =>
+    all.filter(({ hasCheck }) => hasCheck === check).map(({ name }) => name);
   const [shown, more] = useFirst(regions, 'regions');
   return (
     <section class="card" aria-labelledby="instances">
       <h2 id="instances">{total === 0 ? 'No instance is registered' : countText(total, 'instance')}</h2>
       <div class="fleet">
-        {total > 0 && shown.map((region) => <Region key={region.region} {...region} failed={failed} />)}
+        {total > 0 && shown.map((region) => <Region key={region.region} {...region} {...marked} />)}
       </div>
       {more}
+      <div class="hint fleet-notes">
+        <Names label="Without a health check" names={namesWith(false)} />
+        <Names label="On release 0.4, which cannot confirm its health before a promotion" names={namesWith(null)} />
+      </div>
     </section>
   );
 }
 
-function Region({ region, reachable, groups, failed }: Marked & RegionInstances): JSX.Element {
+function Region({ region, reachable, groups, failed, openId }: Marked & RegionInstances): JSX.Element {
   const kinds = instanceKinds
-    .map((kind) => ({ kind, members: groups.filter((group) => kindOf(group) === kind.kind) }))
+    .map((kind) => ({ kind, members: groups.filter((group) => kindOf(group, openId) === kind.kind) }))
     .filter(({ members }) => members.length > 0);
   const [shown, more] = useFirst(
     kinds.flatMap(({ kind, members }) => members.map((group) => ({ kind, group }))),
@@ -43,7 +56,6 @@ function Region({ region, reachable, groups, failed }: Marked & RegionInstances)
         <Shown text={region} /> <span class="hint">{countText(instanceCount(groups), 'instance')}</span>{' '}
         {reachable === false && <State tone="wrong">unreachable</State>}
       </h3>
-      {reachable === false && groups.length > 0 && <p class="hint">These reports may be outdated.</p>}
       <div class="fleet-bar" aria-hidden="true">
         {kinds.map(({ kind: { kind, symbol }, members }) => (
           <span key={kind} class={`kind ${kind}`} style={{ flexGrow: instanceCount(members) }}>
@@ -52,7 +64,10 @@ function Region({ region, reachable, groups, failed }: Marked & RegionInstances)
         ))}
       </div>
       {shown.map(({ kind, group }) => (
-        <Group key={JSON.stringify([group.rollout, group.version, group.state])} {...{ kind, group, failed }} />
+        <Group
+          key={JSON.stringify([group.rollout, group.version, group.state, group.via, group.unknown])}
+          {...{ kind, group, failed }}
+        />
       ))}
       {more}
     </div>
@@ -63,8 +78,8 @@ function Group({
   kind,
   group,
   failed,
-}: Marked & { readonly kind: InstanceKind; readonly group: InstanceGroup }): JSX.Element {
-  const { version, rollout, instances } = group;
+}: Pick<Marked, 'failed'> & { readonly kind: InstanceKind; readonly group: InstanceGroup }): JSX.Element {
+  const { version, rollout, via, unknown, instances } = group;
   const [shown, more] = useFirst(
     instances.toSorted((a, b) => Number(b.process === failed) - Number(a.process === failed)),
     'names',
@@ -76,7 +91,9 @@ function Group({
           {kind.symbol}
         </span>{' '}
         {numberText(instances.length)} {kind.label}
-        {rollout !== null && kind.kind !== 'candidate' && ' on the candidate'}{' '}
+        {rollout !== null && (kind.kind === 'unhealthy' || kind.kind === 'baking') && ' on the candidate'}
+        {via !== null && <Shown text={`, via ${via}`} />}
+        {unknown && ', last seen on'}{' '}
         <code class="hint" title="Version">
           <Preview text={version ?? 'no version yet'} lengthMax={16} />
         </code>
@@ -86,7 +103,7 @@ function Group({
           <li key={process} class={reason !== null || process === failed ? 'noted' : ''}>
             <Preview text={name} />
             {process === failed && ' (failed the rollout)'}
-            {reason !== null && ': '}
+            {reason !== null && (unknown ? ' last reported: ' : ': ')}
             {reason !== null && <Preview text={reason} lengthMax={300} />}
           </li>
         ))}

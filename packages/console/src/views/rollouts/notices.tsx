@@ -1,6 +1,13 @@
 import type { JSX } from 'preact';
+import { shellWord } from '../../model/commands.ts';
 
-export function HowToStart({ title }: { readonly title: string }): JSX.Element {
+export function HowToStart({
+  title,
+  prefix = 'PREFIX',
+}: {
+  readonly title: string;
+  readonly prefix?: string;
+}): JSX.Element {
   return (
     <section class="card">
       <h2>{title}</h2>
@@ -10,7 +17,8 @@ export function HowToStart({ title }: { readonly title: string }): JSX.Element {
           <code>bindConfig</code>.
         </li>
         <li>
-          Start a rollout: <code>skerry apply DIRECTORY --prefix PREFIX --stages 1,25%,100%</code>
+          Start a rollout:{' '}
+          <code class="command">{`skerry apply DIRECTORY --prefix ${shellWord(prefix)} --stages 1,25%,100%`}</code>
         </li>
       </ol>
     </section>

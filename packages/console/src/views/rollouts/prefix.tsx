@@ -3,11 +3,13 @@ import { needsFinalization, type RolloutSource } from '../../io/rollouts.ts';
 import { whyOf } from '../../parts/asked.ts';
 import { Shown } from '../../parts/shown.tsx';
 import { Actions } from './actions.tsx';
-import { Candidate } from './candidate.tsx';
+import { RolloutChanges } from './changes.tsx';
+import { EarlierRollouts } from './earlier.tsx';
 import { Instances } from './instances.tsx';
 import { useLiveStatus } from './live-status.ts';
 import { HowToStart, NotFinalized } from './notices.tsx';
-import { EarlierRollouts, Summary } from './summary.tsx';
+import { Summary } from './summary.tsx';
+import { Undo } from './undo.tsx';
 
 interface PrefixProps {
   readonly source: RolloutSource;
@@ -25,22 +27,29 @@ export function PrefixPage({ source, prefix }: PrefixProps): JSX.Element {
   if (status === null) return problem || <p class="hint">Reading the rollouts…</p>;
   const { open, summaries, regions } = status;
   const [latest, ...earlier] = summaries;
+  const place = { source, prefix };
   return (
     <>
       {problem}
       {latest === undefined ? (
-        <HowToStart title="This prefix has had no rollout" />
+        <HowToStart title="This prefix has had no rollout" prefix={prefix} />
       ) : (
-        <section key={latest.id} class="card" aria-labelledby="latest-rollout">
-          <Summary summary={latest} open={open} />
-          <Actions source={source} prefix={prefix} id={latest.id} isOpen={open?.id === latest.id} />
+        <section key={latest.id} class="card" aria-label="Latest rollout">
+          <Summary prefix={prefix} summary={latest} open={open?.id === latest.id ? open : null} />
+          <Actions {...place} id={latest.id} open={open?.id === latest.id ? open : null} />
+          <Undo {...place} summary={latest} />
         </section>
       )}
-      <Instances regions={regions} failed={latest?.failure?.process ?? null} />
-      {lastOpen !== null && lastOpen.id === latest?.id && (
-        <Candidate key={`diff ${lastOpen.id}`} source={source} prefix={prefix} rollout={lastOpen} />
+      <Instances regions={regions} failed={latest?.failure?.process ?? null} openId={open?.id ?? null} />
+      {latest !== undefined && (
+        <RolloutChanges
+          key={`diff ${latest.id}`}
+          {...place}
+          summary={latest}
+          seen={lastOpen?.id === latest.id ? lastOpen : null}
+        />
       )}
-      {earlier.length > 0 && <EarlierRollouts summaries={earlier} />}
+      {earlier.length > 0 && <EarlierRollouts {...place} summaries={earlier} />}
     </>
   );
 }

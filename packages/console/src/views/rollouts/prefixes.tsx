@@ -3,7 +3,8 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { readPrefixes, type RolloutSource } from '../../io/rollouts.ts';
 import { linkTo } from '../../io/route.ts';
-import { instanceCount } from '../../model/rollouts.ts';
+import { concernsOf, type Fleet } from '../../model/fleet.ts';
+import { instanceCount, kindOf } from '../../model/rollouts.ts';
 import { numberText, timeText } from '../../model/text.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { Preview, Shown } from '../../parts/shown.tsx';
@@ -26,14 +27,21 @@ const columns: readonly Column<RolloutStatus>[] = [
     ),
   },
   { heading: 'Instances', cell: (status) => <InstanceTotal status={status} /> },
-  { heading: 'Last rollout', cell: ({ summaries: [last] }) => (last ? <RolloutBadge summary={last} /> : 'none') },
+  {
+    heading: 'Last rollout',
+    cell: ({ summaries: [last], open }) => (last ? <RolloutBadge summary={last} open={open} /> : 'none'),
+  },
   { heading: 'Started', cell: ({ summaries: [last] }) => (last ? timeText(last.timeMs) : '–') },
   { heading: 'Message', cell: ({ summaries: [last] }) => <Preview text={last?.message ?? '–'} /> },
 ];
 
-export function Prefixes({ source }: { readonly source: RolloutSource }): JSX.Element {
+export function Prefixes({ source, fleet }: { readonly source: RolloutSource; readonly fleet: Fleet }): JSX.Element {
   const [count, setCount] = useState(pagePrefixes);
-  const asked = useAsked(() => readPrefixes(source, count), [], { everyMs, again: count });
+  const urgent = new Set(concernsOf(fleet).flatMap(({ prefixes }) => prefixes.map(({ prefix }) => prefix)));
+  const asked = useAsked(() => readPrefixes(source, count, urgent), [], {
+    everyMs,
+    again: `${count} ${urgent.size > 0}`,
+  });
   if (asked.state === 'waiting') return <p class="hint">Reading the rollouts…</p>;
   if (asked.state === 'failed') return <p role="alert">The rollouts cannot be read: {asked.why}.</p>;
   if (asked.value === null) return <NotFinalized />;
@@ -54,11 +62,14 @@ export function Prefixes({ source }: { readonly source: RolloutSource }): JSX.El
 
 function InstanceTotal({ status }: { readonly status: RolloutStatus }): JSX.Element {
   const groups = status.regions.flatMap((region) => region.groups);
-  const unhealthy = instanceCount(groups.filter(({ state }) => state === 'unhealthy'));
+  const [unhealthy = 0, unknown = 0] = ['unhealthy', 'unknown'].map((kind) =>
+    instanceCount(groups.filter((group) => kindOf(group, null) === kind)),
+  );
   return (
     <>
       {numberText(instanceCount(groups))}{' '}
-      {unhealthy > 0 && <State tone="wrong">{numberText(unhealthy)} unhealthy</State>}
+      {unhealthy > 0 && <State tone="wrong">{numberText(unhealthy)} unhealthy</State>}{' '}
+      {unknown > 0 && <State tone="soon">{numberText(unknown)} unknown</State>}
     </>
   );
 }

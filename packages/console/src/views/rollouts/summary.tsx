@@ -1,10 +1,11 @@
 import type { FailedInstance, OpenRollout, RolloutState, RolloutSummary } from '@skerry/delivery';
 import type { JSX } from 'preact';
-import { type Step, stepsOf } from '../../model/rollouts.ts';
+import { rolloutCommand } from '../../model/commands.ts';
+import { reasonText, type Step, stepsOf } from '../../model/rollouts.ts';
 import { countText, secondsText, timeText } from '../../model/text.ts';
-import { Preview, Shown } from '../../parts/shown.tsx';
+import { Names } from '../../parts/names.tsx';
+import { Shown } from '../../parts/shown.tsx';
 import { State, type Tone } from '../../parts/state.tsx';
-import { type Column, Table } from '../../parts/table.tsx';
 
 const tones: Readonly<Record<RolloutState, Tone>> = {
   running: 'soon',
@@ -13,28 +14,37 @@ const tones: Readonly<Record<RolloutState, Tone>> = {
   aborted: 'wrong',
   undone: 'quiet',
 };
-const symbols: Readonly<Record<Step['state'], string>> = { passed: '✓', running: '◐', waiting: '', stopped: '✕' };
-
-export function RolloutBadge({ summary }: { readonly summary: RolloutSummary }): JSX.Element {
-  const { state, stage, stages } = summary;
-  const where = stage === null || state === 'held' ? '' : ` in stage ${stage} of ${stages.length}`;
-  return <State tone={tones[state]}>{state + where}</State>;
-}
+const symbols: Readonly<Record<Step['state'], string>> = {
+  passed: '✓',
+  running: '◐',
+  stalled: '!',
+  waiting: '',
+  stopped: '✕',
+};
 
 interface SummaryProps {
   readonly summary: RolloutSummary;
+  /** Null if this rollout has ended. */
   readonly open: OpenRollout | null;
 }
 
-/** The current or last rollout: its author, its progress line, and how it ended. */
-export function Summary({ summary, open }: SummaryProps): JSX.Element {
+export function RolloutBadge({ summary, open }: SummaryProps): JSX.Element {
+  const { state, stage, stages, failure } = summary;
+  const where = stage === null || state === 'held' ? '' : ` in stage ${stage} of ${stages.length}`;
+  if (open !== null && failure !== null) return <State tone="wrong">{`failed${where}, still open`}</State>;
+  if (open?.unattended === true) return <State tone="wrong">{`unattended${where}`}</State>;
+  return <State tone={tones[state]}>{state + where}</State>;
+}
+
+/** A rollout's author, its progress line, and how it ended. */
+export function Summary({ prefix, summary, open }: SummaryProps & { readonly prefix: string }): JSX.Element {
   const { id, message, keyCount } = summary;
   return (
     <>
-      <h2 id="latest-rollout">
+      <h2>
         {message === null ? 'Rollout without a message' : <Shown text={message} />}{' '}
         <span role="status">
-          <RolloutBadge summary={summary} />
+          <RolloutBadge summary={summary} open={open} />
         </span>
       </h2>
       <p class="hint">
@@ -44,7 +54,7 @@ export function Summary({ summary, open }: SummaryProps): JSX.Element {
       </p>
       <ol class="stages" aria-label="Stages">
         {stepsOf(summary, open).map(({ title, state, detail }, index) => (
-          <li key={index} class={state} aria-current={state === 'running' ? 'step' : undefined}>
+          <li key={index} class={state} aria-current={state === 'running' || state === 'stalled' ? 'step' : undefined}>
             <span class="point" aria-hidden="true">
               {symbols[state]}
             </span>
@@ -56,19 +66,66 @@ export function Summary({ summary, open }: SummaryProps): JSX.Element {
         ))}
       </ol>
       <Ending summary={summary} />
-      {open?.hotfix != null && (
+      {open !== null && <Obstacles prefix={prefix} open={open} hasFailed={summary.failure !== null} />}
+    </>
+  );
+}
+
+interface ObstaclesProps {
+  readonly prefix: string;
+  readonly open: OpenRollout;
+  readonly hasFailed: boolean;
+}
+
+/** What keeps an open rollout from finishing, and what it does not test. */
+function Obstacles({ prefix, open, hasFailed }: ObstaclesProps): JSX.Element {
+  const { hotfix, unattended, settings, leftOut, gaps, tally, stages } = open;
+  const abort = <code class="command">{rolloutCommand('abort', prefix)}</code>;
+  const resume = rolloutCommand('resume', prefix, settings.hasGate ? { flags: '--gate COMMAND' } : {});
+  const isLost = hasFailed || hotfix !== null;
+  // The progress line counts the stopped instances while a stage runs.
+  const stopped = stages.some(({ state }) => state === 'running') ? 0 : tally.stopped;
+  return (
+    <>
+      {hotfix !== null && (
         <p class="between violated" role="alert">
-          <Shown text={`The rollout cannot succeed: ${open.hotfix}. Abort it.`} />
+          <Shown text={`The rollout cannot succeed: ${hotfix}.`} />
         </p>
       )}
-      <Caveat label="Left out as unreachable" names={open?.leftOut ?? []} />
-      <Caveat label="Changed keys that no instance runs yet" names={open?.untested ?? []} />
+      {(unattended || isLost) && (
+        <div class="between">
+          {unattended && (
+            <p>
+              <strong>This rollout is unattended.</strong> Its controller has stopped, so it will not advance or end by
+              itself.
+            </p>
+          )}
+          {!isLost && (
+            <p>
+              To continue it, run <code class="command">{resume}</code>
+              {settings.hasGate && ' with the command of its gate, which is not stored'}
+            </p>
+          )}
+          <p>To end it, run {abort}</p>
+        </div>
+      )}
+      <div class="hint">
+        <Names label="Left out as unreachable" names={leftOut} />
+        <Names
+          label="Changed keys that no instance runs yet"
+          names={isLost ? [] : open.untested.filter((key) => !gaps.keys.includes(key))}
+        />
+        {stopped > 0 && <p>{countText(stopped, 'selected instance')} stopped cleanly.</p>}
+      </div>
     </>
   );
 }
 
 function Ending({ summary }: { readonly summary: RolloutSummary }): JSX.Element {
-  const { state, failure, abort, promotion } = summary;
+  const { failure, abort, promotion, untested } = summary;
+  // An operator gives the reason in words of their own.
+  const isByOperator = summary.reason === 'operator';
+  const reason = isByOperator ? null : reasonText(summary.reason);
   return (
     <>
       {failure !== null && (
@@ -82,56 +139,25 @@ function Ending({ summary }: { readonly summary: RolloutSummary }): JSX.Element 
       )}
       {abort !== null && (
         <p>
-          <Shown text={`Aborted ${byText(abort)}${failure === null ? `: ${abort.reason}` : ''}`} />.{' '}
+          <Shown text={`Aborted ${byText(abort)}${failure === null || isByOperator ? `: ${abort.reason}` : ''}`} />.{' '}
           {promotion === null && 'The rollout did not change the stored values.'}
         </p>
       )}
       {promotion !== null && (
         <p>
           <Shown text={`Promoted ${byText(promotion)}`} />.{' '}
-          {abort !== null && 'The abort was concurrent, so the promotion stands. '}
-          {state === 'promoted' && (
-            <>
-              To revert it, run: <code>skerry rollout undo</code>
-            </>
-          )}
+          {abort !== null && 'The abort was concurrent, so the promotion stands.'}
         </p>
       )}
+      {reason !== null && (
+        <p>
+          Reason: <Shown text={reason} />.
+        </p>
+      )}
+      <div class="caveats">
+        <Names label="Promoted without a test" names={untested} />
+      </div>
     </>
-  );
-}
-
-function Caveat({ label, names }: { readonly label: string; readonly names: readonly string[] }): JSX.Element | null {
-  if (names.length === 0) return null;
-  return (
-    <p class="hint">
-      {label}: <Preview text={names.join(', ')} lengthMax={300} />
-    </p>
-  );
-}
-
-const columns: readonly Column<RolloutSummary>[] = [
-  { heading: 'Message', cell: ({ message }) => <Preview text={message ?? '–'} /> },
-  { heading: 'Result', cell: (summary) => <RolloutBadge summary={summary} /> },
-  { heading: 'Started', cell: ({ timeMs }) => timeText(timeMs) },
-  { heading: 'Author', cell: ({ author }) => <Preview text={author ?? 'unknown'} /> },
-  {
-    heading: 'Reason',
-    cell: ({ failure, abort }) => (
-      <Preview
-        text={failure === null ? (abort?.reason ?? '–') : `${failure.name}: ${failure.reason}`}
-        lengthMax={200}
-      />
-    ),
-  },
-];
-
-export function EarlierRollouts({ summaries }: { readonly summaries: readonly RolloutSummary[] }): JSX.Element {
-  return (
-    <section class="card" aria-labelledby="earlier-rollouts">
-      <h2 id="earlier-rollouts">Earlier rollouts</h2>
-      <Table caption="Earlier rollouts" columns={columns} rows={summaries} keyOf={({ id }) => id} />
-    </section>
   );
 }
 

@@ -1,0 +1,44 @@
+import type { PrefixOverview } from '@skerry/delivery';
+import { expect, test } from 'vitest';
+import { concernsOf, type Fleet, type Scope, scopeOf, verdictOf } from './fleet.ts';
+
+const calm: PrefixOverview = { prefix: 'a/', instances: 9, unhealthy: 0, unknown: 0, open: null };
+const running = { id: 'a1', held: false, unattended: false, failure: null };
+const failure = { name: 'web-1', process: 'p1', region: 'north', reason: 'bad timeout', afterMs: 5 };
+
+function fleetOf(prefixes: readonly Partial<PrefixOverview>[], scope: Scope = 'all'): Fleet {
+  return { state: 'known', scope, prefixes: prefixes.map((fields) => ({ ...calm, ...fields })) };
+}
+
+test('the cluster is called healthy only if all instances are visible and none has a problem', () => {
+  expect(verdictOf(fleetOf([{ open: running }])).heading).toBe('Cluster is healthy');
+  const others: Fleet[] = [
+    { state: 'checking' },
+    { state: 'unknown', why: 'timeout' },
+    fleetOf([{}], 'some'),
+    fleetOf([], 'none'),
+    fleetOf([{ unhealthy: 1 }]),
+    fleetOf([{ unknown: 1 }]),
+    fleetOf([{ open: { ...running, unattended: true } }]),
+    fleetOf([{ open: { ...running, held: true, failure } }]),
+  ];
+  for (const fleet of others) expect(verdictOf(fleet).heading).not.toMatch(/cluster is healthy/i);
+});
+
+test('problems are added up by kind, and a failed rollout is not also counted as unattended', () => {
+  const fleet = fleetOf([
+    { unhealthy: 1, open: { ...running, unattended: true, failure } },
+    { prefix: 'b/', unhealthy: 2 },
+  ]);
+  expect(concernsOf(fleet).map(({ title, prefixes }) => [title, ...prefixes.map(({ prefix }) => prefix)])).toEqual([
+    ['3 unhealthy instances', 'b/', 'a/'],
+    ['1 failed rollout that is still open', 'a/'],
+  ]);
+});
+
+test('only the right to read the empty prefix covers all instances', () => {
+  const scopeWith = (prefix: string, action: string): Scope =>
+    scopeOf({ author: null, isOn: true, rules: [{ prefix, allow: [action] }] });
+  const scopes = [scopeWith('', 'read'), scopeWith('a/', 'read'), scopeWith('', 'operate'), scopeOf(null)];
+  expect(scopes).toEqual(['all', 'some', 'none', 'some']);
+});

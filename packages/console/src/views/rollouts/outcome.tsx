@@ -1,0 +1,30 @@
+import type { RolloutOutcome } from '@skerry/delivery';
+import type { JSX } from 'preact';
+import { Names } from '../../parts/names.tsx';
+import { GapList } from './gaps.tsx';
+
+/** What the instances had reported when this page's abort or promotion finished. */
+export function Outcome({ outcome }: { readonly outcome: RolloutOutcome }): JSX.Element {
+  const { state, returned, stuck, unknown, stopped, unchecked, unconfirmed, gaps } = outcome;
+  return (
+    <div role="status" aria-label="Outcome">
+      {state === 'aborted' ? (
+        <>
+          <Names label="Back on the stored values after the abort" names={returned} />
+          <div class="caveats wrong">
+            <Names label="Stuck after the abort" names={stuck.map(({ name, reason }) => `${name} (${reason})`)} />
+            <Names label="Not known to be back" names={unknown} />
+          </div>
+        </>
+      ) : (
+        <>
+          {/* The summary names the untested keys. */}
+          <GapList gaps={{ keys: [], instances: gaps.instances }} />
+          <Names label="Counted without a health check" names={unchecked} />
+          <Names label="Counted without a confirmation, because they run 0.4" names={unconfirmed} />
+        </>
+      )}
+      <Names label="Stopped cleanly during the rollout" names={stopped} />
+    </div>
+  );
+}

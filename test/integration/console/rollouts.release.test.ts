@@ -1,0 +1,351 @@
+import { once } from 'node:events';
+import { connect, type Client } from '@skerry/client';
+import { apply, runRollout, startRollout, type Gate } from '@skerry/delivery';
+import { encodeIndexes, rolloutKeys } from '@skerry/protocol';
+import type { Browser, Locator, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { chromiumPath, launch } from '../../lib/chromium.ts';
+import { freeBasePort } from '../../lib/ports.ts';
+import { DevProcess } from '../cli/dev-process.ts';
+import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
+import { forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';
+import { setSchema } from './keys.ts';
+import { createToken, putReports } from './records.ts';
+
+const accessToken = 'a-token-that-is-long-enough-for-everybody';
+const patiently = { timeout: 20_000 };
+const markup = '<img src=x onerror="window.injected=1">';
+
+let dev: DevProcess;
+let browser: Browser;
+let page: Page;
+let problems: string[];
+let db: Client;
+let far: Client;
+
+const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
+const news = (): Promise<string[]> => page.locator('.news p:not(.unseen)').allTextContents();
+const changedLines = async (diff: Locator): Promise<string[]> => {
+  await diff.waitFor();
+  return diff.locator('del, ins').allTextContents();
+};
+
+async function open(view: string, rest = ''): Promise<void> {
+  await page.goto(`${dev.nodes()[0]?.admin}/#/${view}/${encodeURIComponent(rest)}`);
+}
+
+async function signIn(token: string): Promise<void> {
+  await page.evaluate((text) => sessionStorage.setItem('skerry-access-token', text), token);
+  await page.reload();
+}
+
+async function signInWith(name: string, rules: Readonly<Record<string, readonly string[]>>): Promise<void> {
+  onTestFinished(() => signIn(accessToken));
+  await signIn(await createToken({ clientUrl: dev.nodes()[0]?.client ?? '', accessToken }, name, rules));
+}
+
+/** Stores reports until the test ends. */
+async function report(...[client, prefix, reports]: Parameters<typeof putReports>): Promise<void> {
+  onTestFinished(async () => {
+    for await (const { key } of db.entries(rolloutKeys(prefix).report(''))) await db.delete(key);
+  });
+  await putReports(client, prefix, reports);
+  await client.replicated({ regions: 'all' });
+}
+
+async function chaos(path: string, body: object): Promise<void> {
+  const headers = { 'content-type': 'application/json', authorization: `Bearer ${accessToken}` };
+  const init = { method: 'POST', headers, body: JSON.stringify(body) };
+  const response = await fetch(`${dev.nodes()[0]?.admin}/chaos/${path}`, init);
+  expect(response.status, await response.text()).toBe(200);
+}
+
+// Skipped without Chromium, which `npm run test:release` then names as missing.
+describe.skipIf(chromiumPath === null)(
+  'rollouts in the console (skipped without chromium)',
+  { timeout: 120_000 },
+  () => {
+    beforeAll(async () => {
+      dev = new DevProcess(await freeBasePort(), ['--regions', '2', '--nodes', '1'], {
+        SKERRY_BOOTSTRAP_TOKEN: accessToken,
+      });
+      [browser] = await Promise.all([launch(), dev.ready()]);
+      const [first, second] = dev.nodes();
+      db = await connect({ endpoints: [first?.client ?? ''], accessToken, failover: false });
+      far = await connect({ endpoints: [second?.client ?? ''], accessToken, failover: false });
+      ({ page, problems } = await openPage(browser, `${first?.admin}/`));
+      await signIn(accessToken);
+    }, 120_000);
+
+    afterEach(async () => {
+      expect([problems, await page.evaluate('window.injected')]).toEqual([[], undefined]);
+    });
+
+    afterAll(async () => {
+      await Promise.all([db?.close(), far?.close(), browser?.close()]);
+      await dev?.stop();
+    }, 30_000);
+
+    test('the banner names the prefixes of unhealthy instances, as far as the token may read them', async () => {
+      const sick = { state: 'unhealthy', reason: 'timeoutMs must be positive' } as const;
+      await report(db, 'prod/cart/', [sick, {}, {}]);
+      await report(far, 'prod/shop/', [sick, sick, {}]);
+      await expect.poll(news, patiently).toEqual(['3 unhealthy instances under prod/shop/ (2), prod/cart/ (1)']);
+      expect(await page.title()).toMatch(/^\(1\) Map/);
+      await inspect(page, 'unhealthy');
+      await signInWith('cart', { 'prod/cart/': ['read'] });
+      await expect.poll(news, patiently).toEqual(['1 unhealthy instance under prod/cart/']);
+      await putReports(db, 'prod/cart/', [{}]);
+      await page.getByRole('heading', { name: 'Nodes are healthy', exact: true }).waitFor();
+      await page.getByText('Instances under prefixes that you may not read are unknown').waitFor();
+      await signInWith('operator', { '': ['operate'] });
+      await page.getByText('The health of instances and rollouts is unknown: your token may not read').waitFor();
+      expect(await page.getByText('Cluster is healthy').count()).toBe(0);
+    });
+
+    test('a rollout whose controller was cancelled is unattended, and the page has the commands to finish it', async () => {
+      const prefix = "bob's shop/";
+      await startFleet([db], prefix);
+      const stages = [{ count: 1 }, { percent: 100 }];
+      await startRollout(db, await planOf(db, prefix, { app: settingsOf('green') }), {
+        settings: { ...settings, stages, hasGate: true },
+        message: 'Move to the green upstream',
+      });
+      await open('rollouts', prefix);
+      const job = new AbortController();
+      const gate: Gate = ({ signal }) => once(signal, 'abort').then(() => 'cancelled');
+      const running = runRollout(db, prefix, { signal: job.signal, gate }).catch(() => {});
+      await page.getByText('running: 1 of 1 healthy').waitFor();
+      expect(await news()).toEqual([]);
+      job.abort();
+      await running;
+      const card = page.getByRole('region', { name: 'Latest rollout' });
+      await card.getByText('unattended in stage 1 of 2').waitFor({ timeout: 30_000 });
+      expect(await card.textContent()).not.toContain('running');
+      expect(await card.locator('.command').allTextContents()).toEqual([
+        "skerry rollout resume 'bob'\\''s shop/' --gate COMMAND",
+        "skerry rollout abort 'bob'\\''s shop/'",
+      ]);
+      await expect.poll(news, patiently).toEqual([`1 unattended rollout under ${prefix}`]);
+      await inspect(page, 'unattended');
+      await open('rollouts');
+      await page.getByRole('row', { name: /bob's shop.*unattended in stage 1/ }).waitFor();
+      await page.locator('.news').getByRole('link').click();
+      for (const name of ['Abort…', 'Abort']) await button(name).click();
+      await card.getByText(/^Back on the stored values after the abort: web-\d$/).waitFor();
+      await expect.poll(news, patiently).toEqual([]);
+      await page.reload();
+      await card.getByText(/^Aborted by bootstrap at .*: an operator aborted/).waitFor();
+      expect(await changedLines(page.getByLabel(`Diff of ${prefix}app`))).toEqual([
+        'upstream: blue',
+        'upstream: green',
+      ]);
+    });
+
+    test('after an abort, only the instances that reported their return are called back', async () => {
+      const prefix = 'wedge/';
+      const keys = rolloutKeys(prefix);
+      await apply(db, await planOf(db, prefix, { app: settingsOf('blue') }), {});
+      await report(db, prefix, [{ hasCheck: true }, { hasCheck: false }, {}, { hasCheck: true }]);
+      const id = await startRollout(db, await planOf(db, prefix, { app: settingsOf('red') }), {
+        settings,
+        message: markup,
+      });
+      const job = new AbortController();
+      const running = runRollout(db, prefix, { signal: job.signal }).catch(() => {});
+      await open('rollouts', prefix);
+      await page.getByText('running: 0 of 4 healthy').waitFor();
+      await page.getByText('Without a health check: web-1', { exact: true }).waitFor();
+      await page.getByText(/^On release 0\.4, which cannot confirm .*: web-2$/).waitFor();
+      const notice = { name: 'web-3', process: 'p3', region: 'region-1', rollout: id };
+      await db.txn({
+        then: [{ set: keys.stopped('p3'), value: JSON.stringify(notice) }, { delete: keys.report('p3') }],
+      });
+      await page.getByText('0 of 3 healthy, 1 stopped').waitFor();
+      job.abort();
+      await running;
+      const failure = { name: 'web-1', process: 'p1', region: 'region-1', reason: markup, afterMs: 2_000 };
+      await db.set(keys.failure(id, 'web-1'), JSON.stringify(failure));
+      await db.delete(keys.report('p2'));
+      await putReports(db, prefix, [
+        { hasCheck: true, declines: id },
+        { hasCheck: false, declines: id, state: 'unhealthy', reason: 'the reload failed' },
+      ]);
+      await page.getByText('failed in stage 1 of 1, still open').waitFor();
+      await expect
+        .poll(news, patiently)
+        .toEqual(['1 unhealthy instance under wedge/', '1 failed rollout that is still open under wedge/']);
+      await inspect(page, 'failed-open');
+      for (const name of ['Abort…', 'Abort']) await button(name).click();
+      await expect
+        .poll(() => page.getByLabel('Outcome').locator('p').allTextContents(), patiently)
+        .toEqual([
+          'Back on the stored values after the abort: web-0',
+          'Stuck after the abort: web-1 (the reload failed)',
+          'Not known to be back: web-2',
+          'Stopped cleanly during the rollout: web-3',
+        ]);
+      await inspect(page, 'aborted');
+    });
+
+    test('a promotion shows its gaps before it is confirmed, and waits for the instances', async () => {
+      const prefix = 'gaps/';
+      await apply(db, await planOf(db, prefix, { app: 'old', jobs: 'old' }), {});
+      const reading = (key: string): object => ({ reads: [{ key, prefix: false }] });
+      const web = { ...reading('gaps/app'), hasCheck: true };
+      await report(db, prefix, [web, { ...reading('gaps/jobs'), name: 'worker', state: 'unhealthy', hasCheck: true }]);
+      await report(db, 'gaps/edge/', [{ ...reading('gaps/app'), name: 'edge-1' }]);
+      const id = await startRollout(db, await planOf(db, prefix, { app: 'new', jobs: 'new' }), { settings });
+      const keys = rolloutKeys(prefix);
+      const calls = async (): Promise<string[]> =>
+        (await db.list(keys.rollCall(id, ''))).entries.map(
+          ({ value }) => (JSON.parse(value ?? '') as { nonce: string }).nonce,
+        );
+      /** Answers the next roll call. */
+      const confirm = async (known: readonly string[]): Promise<void> => {
+        await expect.poll(async () => (await calls()).some((nonce) => !known.includes(nonce)), patiently).toBe(true);
+        await putReports(db, prefix, [{ ...web, rollout: id, runs: encodeIndexes([0]), confirms: await calls() }]);
+      };
+      const running = runRollout(db, prefix);
+      await open('rollouts', prefix);
+      await page.getByText('running: 0 of 1 healthy').waitFor();
+      await putReports(db, prefix, [{ ...web, rollout: id, runs: encodeIndexes([0]) }]);
+      await confirm([]);
+      await running;
+      await page.getByText('waits for an operator').waitFor();
+      await button('Promote…').click();
+      await expect
+        .poll(() => page.locator('form').getByLabel('Untested').locator('p').allTextContents(), patiently)
+        .toEqual([
+          'Untested keys: gaps/jobs',
+          'Instances that would run them: worker (region-1, unhealthy)',
+          'Instances under other prefixes, which no stage can select: edge-1 (region-1, under gaps/edge/)',
+        ]);
+      await inspect(page, 'gaps');
+      const known = await calls();
+      await button('Promote untested').click();
+      await page.getByText('Waiting for the instances to confirm their health…').waitFor();
+      expect((await db.get('gaps/app')).value).toBe('old');
+      await confirm(known);
+      await page.getByText('Promoted without a test: gaps/jobs').waitFor();
+      await page.getByText('Reason: all stages passed.').waitFor();
+      await page.getByText('1 still on the candidate of an ended rollout').waitFor();
+      await inspect(page, 'promoted-untested');
+    });
+
+    test('the promote button does not start a bake on an instance that replaced a stopped one', async () => {
+      const fleet = await startFleet([db], 'swap/');
+      await fleet.start(settingsOf('green'), { message: 'Move to the green upstream', stages: [{ count: 1 }] });
+      await runRollout(db, 'swap/');
+      await fleet.stopCanaries();
+      await open('rollouts', 'swap/');
+      await page.getByText('1 selected instance stopped cleanly.').waitFor();
+      for (const name of ['Promote…', 'Promote']) await button(name).click();
+      await page.getByText(/must bake first; to bake and promote, run skerry rollout promote swap\/$/).waitFor();
+      expect(fleet.running()).toEqual([settingsOf('blue')]);
+    });
+
+    test('an undo shows its diff, warns of a later apply, and reverts the rollout that was shown', async () => {
+      const prefix = 'shop/';
+      await report(db, prefix, [{ hasCheck: true }]);
+      await apply(db, await planOf(db, prefix, { app: settingsOf('blue'), limits: 'cart: 20' }), {});
+      const id = await forceRollout(
+        db,
+        await planOf(db, prefix, { app: settingsOf('green'), limits: 'cart: 20' }),
+        'Move to the green upstream',
+      );
+      await apply(db, await planOf(db, prefix, { app: settingsOf('green'), limits: 'cart: 30' }), {});
+      await open('rollouts', prefix);
+      await page.getByText(`skerry rollout undo shop/ ${id}`, { exact: true }).waitFor();
+      await button('Undo…').click();
+      await page.getByText('A later apply has changed shop/').waitFor();
+      const effect = page.getByLabel('Effect of the undo on shop/app');
+      expect(await changedLines(effect)).toEqual(['upstream: green', 'upstream: blue']);
+      await inspect(page, 'undo');
+      await takeScreenshot(page, 'undo');
+
+      await forceRollout(
+        db,
+        await planOf(db, prefix, { app: settingsOf('green'), limits: 'cart: 50' }),
+        'Allow larger carts',
+      );
+      await page.getByRole('heading', { name: 'Allow larger carts' }).waitFor();
+      expect(await button('Undo').count()).toBe(0);
+      await button('Show').click();
+      const earlier = page.getByRole('region', { name: 'Earlier rollout', exact: true });
+      expect(await changedLines(earlier.getByLabel('Diff of shop/app'))).toEqual(['upstream: blue', 'upstream: green']);
+      await earlier.getByRole('button', { name: 'Undo…' }).click();
+      await page.getByLabel('Message').fill(markup);
+      await inspect(page, 'undo-earlier');
+      await page.getByLabel('Message').press('Enter');
+      await earlier.getByText('The undo restored 1 key.').waitFor();
+      await page.getByRole('row', { name: 'green upstream undone' }).waitFor();
+      const values = [(await db.get('shop/app')).value, (await db.get('shop/limits')).value];
+      expect(values).toEqual([settingsOf('blue'), 'cart: 50']);
+      await open('keys', 'shop/app');
+      await page.getByText(markup).waitFor();
+    });
+
+    test('an undo hides secrets, and says when a right is missing, a key has changed or a value is gone', async () => {
+      const prefix = 'vault/';
+      const schema = { keys: ['vault/**'], format: 'text' as const, secret: true, token: accessToken };
+      await setSchema(dev.nodes()[0]?.client ?? '', 'vault', schema);
+      await report(db, prefix, [{ hasCheck: true }]);
+      await apply(db, await planOf(db, prefix, { 'db key': 'hunter1' }), {});
+      const id = await forceRollout(db, await planOf(db, prefix, { 'db key': 'hunter2' }), 'Rotate the password');
+      await open('rollouts', prefix);
+      await signInWith('viewer', { [prefix]: ['read'] });
+      const wasShown = await watchFor(page, 'hunter');
+      await button('Undo…').click();
+      const reveal = page.locator('form').getByRole('button', { name: 'Show secret value' });
+      await reveal.waitFor();
+      expect(await wasShown()).toBe(false);
+      await reveal.click();
+      expect(await changedLines(page.getByLabel('Effect of the undo'))).toEqual(['hunter2', 'hunter1']);
+      await button('Undo').click();
+      await page.getByText('not undone, because your token needs "write"').waitFor();
+
+      await signIn(accessToken);
+      await button('Undo…').click();
+      await reveal.waitFor();
+      await db.set('vault/db key', 'hunter3');
+      await button('Undo').click();
+      await page.getByText(/^The rollout was not undone: vault\/db key has changed since the promotion/).waitFor();
+      expect(await page.getByRole('alert').locator('.command').textContent()).toBe("skerry kv history 'vault/db key'");
+      expect((await db.get('vault/db key')).value).toBe('hunter3');
+      await inspect(page, 'undo-refused');
+
+      await db.set('vault/db key', 'hunter2');
+      await db.delete(rolloutKeys(prefix).replaced(id, 0));
+      await button('Undo…').click();
+      await page.getByText(/^The rollout cannot be undone: .*was purged/).waitFor();
+    });
+
+    test('the instances of an unreachable region are unknown, and an undo warns of that region', async () => {
+      const prefix = 'edge/';
+      const away = { region: 'region-2', hasCheck: true };
+      await report(far, prefix, [away, away, { hasCheck: true }]);
+      await apply(db, await planOf(db, prefix, { app: settingsOf('blue') }), {});
+      await forceRollout(db, await planOf(db, prefix, { app: settingsOf('green') }), 'Move to the green upstream');
+      await chaos('cut', { regions: ['region-2'] });
+      onTestFinished(() => chaos('heal', {}));
+      await putReports(db, prefix, [{ ...away, process: 'p9', via: 'region-1', earlier: ['p0'] }]);
+      await open('rollouts', prefix);
+      const region = page.getByRole('group', { name: 'region-2' });
+      await region.getByText('1 unknown').waitFor({ timeout: 30_000 });
+      await region.getByText('1 healthy on stored values, via region-1').waitFor();
+      await expect.poll(news, patiently).toContain('1 instance of unknown health under edge/');
+      await button('Undo…').click();
+      await page.getByText(/^Unreachable regions.*: region-2$/).waitFor();
+      await inspect(page, 'unreachable');
+    });
+
+    test('the health of instances is unknown once no node responds', async () => {
+      await open('map');
+      await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor({ timeout: 60_000 });
+      await dev.stop();
+      await page.getByText('The health of instances and rollouts is unknown:').waitFor();
+      await inspect(page, 'unknown');
+    });
+  },
+);
