@@ -5,4 +5,5 @@ export const longFiles: Readonly<Record<string, string>> = {
   'packages/replica/src/replica.ts': 'One class wires the parts of a node together and lists the order of a turn.',
   'packages/replica/src/testing/world.ts': 'One class simulates the clocks, disks and network of a region.',
   'packages/server/src/node-server.ts': 'One class wires the parts of a server together, and starts and stops them.',
+  'packages/server/src/requests.ts': 'One class takes a request through the steps of the admit stage, in order.',
 };

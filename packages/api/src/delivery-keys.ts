@@ -51,3 +51,18 @@ export function prefixesAbove(key: string): string[] {
   }
   return prefixes;
 }
+
+const valueHolder = /^(?:events\/[^/]*\/start$|controller\/(?:replaced|archive)\/)/;
+
+/** True for the records that contain values of ordinary keys: a rollout's start, its replaced values and its archive. */
+export function holdsValues(key: string): boolean {
+  const record = key.charCodeAt(0) === 0 ? parseRecordKey(key) : null;
+  return record?.kind === 'rollout' && valueHolder.test(record.name);
+}
+
+const valueTrace = /^(?:events\/[^/]*\/abort$|controller\/(?:undo|record)\/|failure\/)/;
+
+/** True for the records that a purge can change. They contain values, hashes of values, or the output of a failed check. */
+export function isPurgeable(key: string): boolean {
+  return key.charCodeAt(0) === 0 && (holdsValues(key) || valueTrace.test(parseRecordKey(key)?.name ?? ''));
+}

@@ -5,6 +5,7 @@ import { isAdministration, keysNamedBy } from './access/decide.ts';
 import { RateLimitDelays } from './access/delays.ts';
 import {
   asPendingCheck,
+  authorizeViolations,
   reauthorizeWatch,
   checkAccess,
   unauthenticated,
@@ -325,9 +326,11 @@ export class OpenRequests {
           open.authorizationQueries = [this.open({ onAnswer: (_, answer) => resolve(answer) }, query, null)];
       });
     };
-    const caller = source.isConnection ? source : callerKey(source.caller);
+    const { caller } = source;
+    const { audit } = this.#options.access;
     const context = {
-      caller,
+      caller: source.isConnection ? source : callerKey(caller),
+      mayViolate: (keys: readonly string[]) => caller === null || authorizeViolations(keys, { request, caller, audit }),
       partition: this.#partitionOf(request),
       isWanted: () => awaitingValidation.has(handle),
       ask,

@@ -9,11 +9,20 @@ import {
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
 import { isAdministration, keysNamedBy } from './decide.ts';
+import { recordReads } from './record-reads.ts';
 
 type Operation = ClientRequest['operation'];
 
 /** A transaction with more audited keys takes several lines. */
 const keysPerLine = 16;
+
+/**
+ * Instances and controllers read the records without values all the time, and a fleet usually shares one token. Such
+ * reads get one line in this interval for each caller, operation and prefix.
+ */
+const repeatIntervalMs = 60_000;
+/** With more distinct reads than this, the interval ends early. */
+const recentReadsMax = 10_000;
 
 /**
  * The audit log. It records all administrative requests, and requests for keys under the configured prefixes. Its
@@ -22,8 +31,13 @@ const keysPerLine = 16;
 export class Audit {
   #log: Logger;
   #prefixes: readonly string[];
+  readonly #nowMs: () => number;
+  /** The reads of records without values that were logged since `#recentSinceMs`. */
+  readonly #recentReads = new Set<string>();
+  #recentSinceMs = 0;
 
-  constructor(log: Logger, prefixes: readonly string[]) {
+  constructor(log: Logger, prefixes: readonly string[], nowMs: () => number = () => performance.now()) {
+    this.#nowMs = nowMs;
     this.#log = auditLogger(log);
     this.#prefixes = prefixes;
   }
@@ -47,7 +61,7 @@ export class Audit {
     // A purge destroys evidence, so it is recorded for every key.
     if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
     if ('skipSchema' in operation)
-      return this.#recordKeys(who, `${operation.kind} without schemas`, { keys: keysNamedBy(operation), refused });
+      return this.recordSkippedSchemas(who, operation, { keys: keysNamedBy(operation), refused });
     if (this.#prefixes.length === 0) return;
     // A revocation deletes the lease's keys without naming them. The entries for the writes that attached them name the
     // lease.
@@ -63,6 +77,36 @@ export class Audit {
     const isRange = 'prefix' in operation && operation.prefix !== false;
     const keys = keysNamedBy(operation).filter((key) => this.covers(key, isRange));
     this.#recordKeys(who, operation.kind, { keys, ...lease, refused });
+    this.#recordDeliveryReads(who, operation, refused);
+  }
+
+  /** Records a write of `keys` that is exempt from schemas, or the attempt at one. */
+  recordSkippedSchemas(
+    who: string,
+    { kind }: Operation,
+    details: { readonly keys: readonly string[]; readonly refused: string | null },
+  ): void {
+    this.#recordKeys(who, `${kind} without schemas`, details);
+  }
+
+  /** Records a read of delivery records as a read of the prefix that they are about. */
+  #recordDeliveryReads(who: string, operation: Operation, refused: string | null): void {
+    for (const { prefix, record, showsValues } of recordReads(operation)) {
+      if (!this.covers(prefix, true)) continue;
+      if (showsValues || !this.#isRepeated(JSON.stringify([who, operation.kind, prefix, refused === null])))
+        this.write(who, operation.kind, { keys: [prefix], record, refused });
+    }
+  }
+
+  #isRepeated(read: string): boolean {
+    const nowMs = this.#nowMs();
+    if (nowMs - this.#recentSinceMs >= repeatIntervalMs || this.#recentReads.size >= recentReadsMax) {
+      this.#recentReads.clear();
+      this.#recentSinceMs = nowMs;
+    }
+    const isRepeated = this.#recentReads.has(read);
+    this.#recentReads.add(read);
+    return isRepeated;
   }
 
   #recordKeys(

@@ -12,6 +12,7 @@ type ListOperation = Extract<Operation, { kind: 'list' }>;
 type TxnOperation = Extract<Operation, { kind: 'txn' }>;
 
 export const needsOperate = 'this operation requires a role that allows "operate"';
+export const skipNeedsOperate = 'skipping schemas requires a role that allows "operate"';
 const needsWrite = 'a lease requires a role that allows "write" on some prefix';
 
 /** Removes from a response everything that its caller may not see. Returns null if nothing is left to send. */
@@ -36,7 +37,7 @@ export function decide(request: ClientRequest, rights: Rights): Decision {
   if ('skipSchema' in operation) {
     const { skipSchema: _, ...plain } = operation;
     if (rights.mayOperate) return decide({ ...request, operation: plain }, rights);
-    return { kind: 'refuse', why: 'skipping schemas requires a role that allows "operate"' };
+    return { kind: 'refuse', why: skipNeedsOperate };
   }
   // Delivery records are the only system keys that clients may use. A call that names one has extended rights.
   if (!namesRecord(operation)) return decideByRules(request, rights);

@@ -1,6 +1,6 @@
 import { withGrantRecord, type Answer, type ClientRequest, type Release } from '@skerry/replica';
 import type { Audit } from './audit.ts';
-import { decide, type Decision, type ResponseFilter } from './decide.ts';
+import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from './rate-limit.ts';
@@ -90,6 +90,13 @@ export function checkAccess(
   const queries = leaseQueries(request, rights);
   const verdict = queries === null ? auditDecision(decision, audited) : checkLeases(decision, queries, audited);
   return usesRecords ? withRecordCheck(recordCheck(request), verdict) : verdict;
+}
+
+/** Decides and audits whether the caller may store a rollout whose candidate violates the schemas of `keys`. */
+export function authorizeViolations(keys: readonly string[], { request, caller, audit }: AuditedRequest): boolean {
+  const isAllowed = caller.rights()?.mayOperate === true;
+  audit?.recordSkippedSchemas(caller.name, request.operation, { keys, refused: isAllowed ? null : skipNeedsOperate });
+  return isAllowed;
 }
 
 function withAuthor(request: ClientRequest, { author = null, login = null }: Caller): ClientRequest {

@@ -1,6 +1,15 @@
 import type { RegionId } from '@skerry/base';
-import { allSteps, ticketText, validateEntriesMax, violationText, type ValidateOperation } from '@skerry/protocol';
+import {
+  allSteps,
+  candidateLimits,
+  ticketText,
+  validateEntriesMax,
+  violationText,
+  type ValidateOperation,
+  type Violation,
+} from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
+import { candidateValues, prefixOfStart } from './candidate-values.ts';
 import type { ValidationOptions } from './schema.ts';
 import type { KeyedValue, Schemas } from './schemas.ts';
 
@@ -12,12 +21,23 @@ export interface StageContext extends ValidationOptions {
   readonly partition: number;
   /** Sends a request with the node's own privileges. It is canceled when the caller's request ends. */
   readonly ask: (request: ClientRequest) => Promise<Answer>;
+  /** Decides and audits whether the caller may start a rollout whose candidate violates the schemas of these keys. */
+  readonly mayViolate: (keys: readonly string[]) => boolean;
+}
+
+/** A violation by the value at the index `at`. */
+interface Found {
+  readonly at: number;
+  readonly key: string;
+  readonly violation: Violation;
 }
 
 /** An error lists this many violations, and counts the rest. */
 const listedMax = 3;
+/** A key in a candidate can be as long as its record. Errors and the audit log show this much of it. */
+const keyLengthMax = 1_024;
 
-/** The part of the admit stage that keeps a write from violating a schema (I21). */
+/** The part of the admit stage that keeps a write, or the candidate of a rollout, from violating a schema (I21). */
 export class SchemaStage {
   readonly #schemas: Schemas;
   readonly #region: RegionId;
@@ -31,7 +51,8 @@ export class SchemaStage {
   appliesTo(operation: Operation): boolean {
     const { table } = this.#schemas;
     if (table.size === 0) return operation.kind === 'validate';
-    return operation.kind === 'validate' || valuesOf(operation).some(({ key }) => table.matching(key).length > 0);
+    if (operation.kind === 'validate') return true;
+    return valuesOf(operation).some(({ key }) => table.matching(key).length > 0 || prefixOfStart(key) !== null);
   }
 
   /** Returns the response to the request, or null if the request may proceed to the replica. */
@@ -53,24 +74,40 @@ export class SchemaStage {
     return Array.isArray(results) ? { kind: 'validation', results } : results;
   }
 
-  async #refusalOf(values: readonly KeyedValue[], context: StageContext): Promise<ErrorAnswer | null> {
+  async #refusalOf(written: readonly KeyedValue[], context: StageContext): Promise<ErrorAnswer | null> {
+    const found = await this.#violationsOf([...written, ...written.flatMap(candidateValues)], context);
+    if (!Array.isArray(found)) return found;
+    if (found.length === 0) return null;
+    const direct = found.filter(({ at }) => at < written.length);
+    if (direct.length > 0) return { kind: 'error', code: 'SCHEMA_VIOLATION', detail: detailOf(direct) };
+    // A controller of 0.4 never marks a start with `skipSchema`, so the caller's rights alone decide.
+    if (context.mayViolate([...new Set(found.map(({ key }) => key))].slice(0, candidateLimits.keysMax))) return null;
+    const detail = `${detailOf(found)}. A rollout of such a value requires a role that allows "operate"`;
+    return { kind: 'error', code: 'SCHEMA_VIOLATION', detail };
+  }
+
+  async #violationsOf(values: readonly KeyedValue[], context: StageContext): Promise<Found[] | ErrorAnswer> {
     const { version } = this.#schemas.table;
     const before = this.#schemasOf(values);
     const results = await this.#schemas.check(values, context);
     if (!Array.isArray(results)) return results;
-    const texts = values.flatMap(({ key }, at) => results[at]?.violations.map((one) => violationText(key, one)) ?? []);
-    if (texts.length > 0) {
-      const more = texts.length > listedMax ? [`and ${texts.length - listedMax} more`] : [];
-      return { kind: 'error', code: 'SCHEMA_VIOLATION', detail: [...texts.slice(0, listedMax), ...more].join('; ') };
-    }
-    if (version === this.#schemas.table.version) return null;
     // The node may have learned of another schema for these keys meanwhile.
-    return [...this.#schemasOf(values)].every((one) => before.has(one)) ? null : this.#refusalOf(values, context);
+    if (version !== this.#schemas.table.version && [...this.#schemasOf(values)].some((one) => !before.has(one)))
+      return this.#violationsOf(values, context);
+    return values.flatMap(
+      ({ key }, at) =>
+        results[at]?.violations.map((violation) => ({ at, key: key.slice(0, keyLengthMax), violation })) ?? [],
+    );
   }
 
   #schemasOf(values: readonly KeyedValue[]): ReadonlySet<object> {
     return new Set(values.flatMap(({ key }) => this.#schemas.table.matching(key)));
   }
+}
+
+function detailOf(found: readonly Found[]): string {
+  const texts = found.slice(0, listedMax).map(({ key, violation }) => violationText(key, violation));
+  return [...texts, ...(found.length > listedMax ? [`and ${found.length - listedMax} more`] : [])].join('; ');
 }
 
 /**

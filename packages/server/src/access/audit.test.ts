@@ -1,0 +1,13 @@
+import { rolloutKeys } from '@skerry/protocol';
+import { expect, it } from 'vitest';
+import { capturingLog } from '../testing/logs.ts';
+import { Audit } from './audit.ts';
+
+it('a repeated read of a record without values gets one line per minute and caller', () => {
+  const lines: string[] = [];
+  let nowMs = 0;
+  const audit = new Audit(capturingLog(lines), ['shop/'], () => nowMs);
+  const operation = { kind: 'get', key: rolloutKeys('shop/').current, consistent: true } as const;
+  for (; nowMs < 150_000; nowMs += 1_000) for (const who of ['a', 'b']) audit.recordDecision(who, { operation }, null);
+  expect(lines.map((line) => (JSON.parse(line) as { who: string }).who).join('')).toBe('ababab');
+});
