@@ -98,7 +98,7 @@ export type WriteOperation =
       readonly message?: string;
       readonly skipSchema?: true;
     }
-  /** Erases the key's past values from the history of every region. */
+  /** Erases the key's past values from the history of every region. The server erases them from the rollout records too. */
   | { readonly kind: 'purge'; readonly key: string }
   | CompactOperation
   | LeaseGrantOperation

@@ -36,6 +36,7 @@ import { Incarnations } from './peers/incarnations.ts';
 import type { PeerAcceptor, PeerListener, Upgrade } from './peers/listener.ts';
 import { PeerMesh } from './peers/mesh.ts';
 import type { BootstrapCheck } from './peers/bootstrap-check.ts';
+import { RecordPurges } from './purge/record-purges.ts';
 import { cryptoRandom } from './random.ts';
 import { LinkedRegions } from './region-link.ts';
 import { nodeWarnings } from './node-warnings.ts';
@@ -57,6 +58,7 @@ export type { NodeStorage, Urls } from './node-parts.ts';
 export class NodeServer {
   readonly #parts: NodeServerParts;
   readonly #requests: OpenRequests;
+  readonly #purges: RecordPurges;
   readonly access: NodeAccess;
   readonly origins: Origins;
   readonly maintenance: Maintenance;
@@ -97,8 +99,15 @@ export class NodeServer {
     const callerOf = (token: string | null): Caller => this.access.callerOf(token);
     this.#requests = new OpenRequests(
       {
-        request: (handle, request) => (this.#loop ? this.#loop.request(handle, request) : this.#refuseSoon(handle)),
-        cancel: (handle) => this.#loop?.cancel(handle),
+        request: (handle, request) => {
+          if (this.#loop === null) return this.#refuseSoon(handle);
+          this.#purges.onRequest(handle, request);
+          this.#loop.request(handle, request);
+        },
+        cancel: (handle) => {
+          this.#purges.onCancel(handle);
+          this.#loop?.cancel(handle);
+        },
         watchReady: (handle) => this.#loop?.watchReady(handle),
         watchProgress: (handle) => this.#loop?.watchProgress(handle),
         msSinceOtherWriter: (partition) => this.#replica?.msSinceOtherWriter(partition) ?? Infinity,
@@ -108,6 +117,16 @@ export class NodeServer {
     // No client is accepted or served before the loop exists, so the fallback is never visible.
     const clusterNowMs = (): number => this.#loop?.clusterNowMs() ?? 0;
     const { partitions: partitionCount, clientLimits } = config;
+    this.#purges = new RecordPurges({
+      requests: this.#requests,
+      region: regionId(config.region),
+      partitionCount,
+      timing: config.timing,
+      clusterNowMs,
+      hasRecords: () => this.access.clusterVersion() >= 4,
+      isLeader: () => this.status().partitions.some(({ partition, role }) => partition === 0 && role === 'leader'),
+      log,
+    });
     const origins = new Origins(config.allowedOrigins, {
       onForeign: (why) => log.warn(`rejected a request: ${why}`),
       consoles: () => consoleOrigins(this.#replica?.regions() ?? []),
@@ -278,7 +297,7 @@ export class NodeServer {
       answer: (answers, parked) => {
         this.#gateway.setSeen(replica.seen());
         this.#requests.park(parked);
-        this.#requests.deliver(answers);
+        this.#requests.deliver(this.#purges.withhold(answers, parked));
         this.#gateway.endTurn();
       },
       link: (effects) => this.#links?.performEffects(effects),
@@ -386,6 +405,7 @@ export class NodeServer {
   /** Loads the access rules, and only then starts to serve clients. */
   async #serve(): Promise<void> {
     await this.access.load(this.#requests, this.#parts.storage);
+    this.#purges.start();
     const exposed = this.#exposureWarning();
     if (exposed !== null) this.#parts.log.warn(`INSECURE: ${exposed}`);
     if (this.#stopped === null) this.#readiness.serve();
@@ -434,6 +454,7 @@ export class NodeServer {
     clearInterval(this.#statusLogTimer);
     this.#parts.certificates?.stop();
     this.access.stop();
+    this.#purges.stop();
     this.#peerListener?.close();
     this.#bootstrapCheck?.stop();
   }

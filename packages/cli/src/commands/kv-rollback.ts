@@ -198,14 +198,17 @@ async function printRollback(
 
 export function purgeCommand(context: CliContext): Command {
   const command = withWaitRegions(withDeadline(withConnection(new Command('purge'))))
-    .description("remove a key's old values from the history of all regions; the current value stays")
+    .description(
+      "remove a key's old values from the history and rollout records of all regions; the current value stays",
+    )
     .argument('<key>')
     .addHelpText(
       'after',
       `
 Use this for a secret that was stored by mistake. Overwrite or delete the key first, and rotate the secret: logs, backups
 and free disk pages can still hold a copy (see docs/history.md). A write that lost a merge stays in the conflict ledger,
-where skerry conflicts ls shows it until it expires. A purge cannot be undone.
+where skerry conflicts ls shows it until it expires. A purge cannot be undone. It aborts an open rollout that would
+give the key another value, and a rollout that replaced a purged value can no longer be undone.
 
 Example:
   skerry kv del app/password
@@ -225,8 +228,12 @@ Example:
     if (output === 'json') terminal.out(formatJson(result));
     else if (failed !== null) terminal.err(`${failed.text}\n`);
     else if (isUnknown)
-      terminal.err('Nothing was purged in this region. Other regions purge any old values that they have\n');
+      terminal.err(
+        "Nothing was purged in this region's history. Any old values in rollout records or other regions are purged\n",
+      );
     else terminal.out(`purged the old values of ${visible(key)}\n`);
+    if (failed !== null && result.outcome !== 'notApplied')
+      terminal.err('The purge may be incomplete. Run the command again until it succeeds\n');
     if (result.conflicts === true)
       terminal.err(
         `Warning: the conflict ledger keeps writes to this key until they expire. To list them, run: skerry conflicts ls ${visible(key)}\n`,

@@ -118,8 +118,8 @@ export abstract class HistoryCalls extends SchemaCalls {
   }
 
   /**
-   * Erases the past values of a key from the history of every region. The current value is kept, so overwrite or delete it first:
-   * `version` is null if the key has none. Pass `regions: 'all'` to wait until every region has the purge.
+   * Erases the past values of a key from the history and the rollout records of every region. The current value is kept, so overwrite
+   * or delete it first: `version` is null if the key has none. Pass `regions: 'all'` to wait until every region has the purge.
    */
   async purge(key: string, options: CallOptions = {}): Promise<PurgeResponse> {
     checkKnownOptions(options, callNames);

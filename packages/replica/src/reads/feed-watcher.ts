@@ -16,7 +16,7 @@ import { errorAnswer } from '../writes/answers.ts';
 import type { CursorPositions, CursorFormatter } from './cursors.ts';
 import { isWithin, type Narrowed } from './narrowed.ts';
 import type { TxnMarks } from './txn-marks.ts';
-import { EventBatch, eventBytes, PendingEvent, type WatchTarget } from './watch-events.ts';
+import { EventBatch, eventBytes, isOutdatedRecord, PendingEvent, type WatchTarget } from './watch-events.ts';
 import { feedRanges, readFeed } from './watch-feed.ts';
 import { hasRoom, WatchState, type OverwrittenValues, type PageRoom } from './watch-state.ts';
 import { sharedEvents, Watcher, type EntryChanges, type WatchHost } from './watcher.ts';
@@ -324,7 +324,10 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
         addEmptySpans(index);
         for (const change of changes) {
           // A purge from before a split is recorded in the partition that had the key then.
-          if (ranges.some(({ source }) => source.state.values.history.isPurged(change)))
+          if (
+            ranges.some(({ source }) => source.state.values.history.isPurged(change)) ||
+            isOutdatedRecord(partition, change)
+          )
             return this.#statePage(this.beginReset(), fullRoom);
           const event = batch.add(new PendingEvent(partition, change));
           room.events--;

@@ -1,4 +1,11 @@
-import { contentBytes, type TxnMark, type WatchEvent, type WatchSpan, type WholeRequest } from '@skerry/api';
+import {
+  contentBytes,
+  isPurgeable,
+  type TxnMark,
+  type WatchEvent,
+  type WatchSpan,
+  type WholeRequest,
+} from '@skerry/api';
 import { compareStamps, stampToText, valueStamp, type Value } from '@skerry/crdt';
 import type { Partition } from '../partition.ts';
 import type { Change } from '../state/values/feed.ts';
@@ -41,6 +48,16 @@ export function stateEventOf(key: string, value: Value | null, { whole }: WatchT
 /** A partition's records and feed can still contain keys that a split has moved to another partition. */
 export function belongsTo({ id, turn: { slices } }: Partition, key: string): boolean {
   return !slices.isSplit || slices.partitionOf(key) === id;
+}
+
+/**
+ * True for a past state of a rollout record that can reveal values of keys. A watch does not replay it, because those
+ * values may have been purged since, and a purge cannot find the records that are gone.
+ */
+export function isOutdatedRecord({ state }: Partition, { key, value, stamp }: Change): boolean {
+  if (value === null || !isPurgeable(key)) return false;
+  const current = state.read(key)?.value ?? null;
+  return current === null || compareStamps(valueStamp(current), stamp) !== 0;
 }
 
 /** A change to deliver. All watchers of the key share one, because building the view of a large value is slow. */
