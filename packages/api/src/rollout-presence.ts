@@ -16,7 +16,7 @@ export function servingRegion({ via, region }: Pick<InstanceReport, 'via' | 'reg
 /** The processes whose reports are ignored, because their instances have registered again. */
 export function supersededProcesses(reports: Iterable<InstanceReport>): Set<string> {
   const processes = new Set<string>();
-  for (const { earlier = [] } of reports) for (const process of earlier) processes.add(process);
+  for (const { earlier = [] } of reports) for (const id of earlier) processes.add(id);
   return processes;
 }
 

@@ -88,7 +88,7 @@ export async function promoteRollout(
   }
 }
 
-/** Refuses if the rollout has ended, or a hotfix stands in the way. */
+/** Refuses if the rollout has ended, or a hotfix prevents its promotion. */
 async function readPromotable(store: RolloutStore, start: StartRecord, isForced: boolean): Promise<Situation> {
   const reachable = isForced ? reachableOf(await store.regions()) : await store.probe();
   const stored = await readChanged(store, start);

@@ -17,7 +17,8 @@ export type AbortReason =
   | 'untested'
   | 'operator'
   | 'unattended'
-  | 'abort-open';
+  | 'abort-open'
+  | 'purged';
 
 /** `passed` and `forced` are promotions. `unknown` is an abort by a controller of 0.4. */
 export type EndReason = AbortReason | 'passed' | 'forced' | 'held' | 'undone' | 'unknown';
