@@ -201,7 +201,7 @@ describe.skipIf(chromiumPath === null)(
         (await db.list(keys.rollCall(id, ''))).entries.map(
           ({ value }) => (JSON.parse(value ?? '') as { nonce: string }).nonce,
         );
-      /** Answers the next roll call. */
+      /** Responds to the next roll call. */
       const confirm = async (known: readonly string[]): Promise<void> => {
         await expect.poll(async () => (await calls()).some((nonce) => !known.includes(nonce)), patiently).toBe(true);
         await putReports(db, prefix, [{ ...web, rollout: id, runs: encodeIndexes([0]), confirms: await calls() }]);
@@ -286,13 +286,13 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText(markup).waitFor();
     });
 
-    test('an undo hides secrets, and says when a right is missing, a key has changed or a value is gone', async () => {
+    test('an undo hides secrets, and says when a right is missing, a key has changed or a value was purged', async () => {
       const prefix = 'vault/';
       const schema = { keys: ['vault/**'], format: 'text' as const, secret: true, token: accessToken };
       await setSchema(dev.nodes()[0]?.client ?? '', 'vault', schema);
       await report(db, prefix, [{ hasCheck: true }]);
       await apply(db, await planOf(db, prefix, { 'db key': 'hunter1' }), {});
-      const id = await forceRollout(db, await planOf(db, prefix, { 'db key': 'hunter2' }), 'Rotate the password');
+      await forceRollout(db, await planOf(db, prefix, { 'db key': 'hunter2' }), 'Rotate the password');
       await open('rollouts', prefix);
       await signInWith('viewer', { [prefix]: ['read'] });
       const wasShown = await watchFor(page, 'hunter');
@@ -316,7 +316,7 @@ describe.skipIf(chromiumPath === null)(
       await inspect(page, 'undo-refused');
 
       await db.set('vault/db key', 'hunter2');
-      await db.delete(rolloutKeys(prefix).replaced(id, 0));
+      await db.purge('vault/db key');
       await button('Undo…').click();
       await page.getByText(/^The rollout cannot be undone: .*was purged/).waitFor();
     });
