@@ -42,6 +42,7 @@ const reasonTexts: Readonly<Record<EndReason, string | null>> = {
   operator: 'an operator aborted it',
   unattended: 'it was unattended, and the next apply aborted it',
   'abort-open': 'an apply with --abort-open aborted it',
+  purged: 'a value of its candidate was purged',
   unknown: null,
 };
 
