@@ -40,7 +40,10 @@ const pollMs = 50;
 /** A node's restart or an election interrupts the contact for less than this. */
 const silenceMsMax = 3_000;
 const contactCheckMs = 500;
-/** A supervisor signals the agent, its commands and the application at almost the same time, but in no fixed order. */
+/**
+ * A supervisor signals the agent, its commands and the application at almost the same time, but in no fixed order. The agent therefore
+ * holds back a candidate's failed step or first miss this long. If its own signal arrives meanwhile, the stop is clean.
+ */
 const signalSkewMs = 200;
 
 /** Runs until `signal` aborts or, with `--once`, until the directory has a version. */
@@ -189,17 +192,13 @@ class Agent {
       await probeHealth(probe, { env: { ...env, SKERRY_DIR: this.#directory.path }, signal });
       this.#hasProbeFailed = false;
     } catch (error) {
+      if (signal.aborted) throw error;
       const isFirstMiss = !this.#hasProbeFailed && this.#follower?.status.rollout != null;
       this.#hasProbeFailed = true;
       const leftMs = startMs + healthTimeoutMs - performance.now();
-      if (isFirstMiss) await this.#awaitStop(Math.min(signalSkewMs, leftMs / 2));
+      if (isFirstMiss) await delay(Math.max(0, Math.min(signalSkewMs, leftMs / 2)));
       throw error;
     }
-  }
-
-  /** Holds back a failure on a candidate, in case a shutdown has caused it. The closed follower then ignores the failure. */
-  async #awaitStop(limitMs: number): Promise<void> {
-    await delay(Math.max(0, limitMs));
   }
 
   async #step(step: Promise<void>, { rollout }: PrefixVersion): Promise<void> {
@@ -207,7 +206,7 @@ class Agent {
     try {
       await step;
     } catch (error) {
-      if (rollout !== null) await this.#awaitStop(signalSkewMs);
+      if (rollout !== null) await delay(signalSkewMs);
       throw error;
     } finally {
       this.#isInStep = false;
