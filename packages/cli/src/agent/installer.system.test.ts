@@ -8,7 +8,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { A, B, C, candidate, hostOf, layouts, release, textsIn, versionOf } from '../testing/agent-host.ts';
 import { Reloader } from './reloader.ts';
@@ -29,6 +29,29 @@ describe.each(layouts)('with the layout %s', (layout) => {
     await host.install(A);
     await expect(host.install(C, candidate)).rejects.toThrow('check exited with 1');
     expect(Object.values(textsIn(host.statePath))).not.toContain('C');
+  });
+
+  test.each(['a withdrawal', 'a crash'])('without a stored version, a candidate does not outlast %s', async (end) => {
+    const host = hostOf(layout);
+    await host.start();
+    await host.install(B, candidate);
+    await host.install(C, candidate);
+    expect(host.content()).toEqual(C);
+    await (end === 'a crash' ? host.start({ reloader: null }) : host.installer.withdraw());
+    const left = Object.values({ ...textsIn(host.root), ...textsIn(host.statePath) });
+    expect([host.read('main'), left.filter((text) => text === 'B' || text === 'C')]).toEqual([null, []]);
+    expect(readdirSync(layout === 'link' ? host.root : host.dir)).toEqual([basename(host.statePath)]);
+    await host.install(A);
+    expect(host.content()).toEqual(A);
+  });
+
+  test('a candidate that becomes the first stored version outlasts a crash', async () => {
+    const host = hostOf(layout);
+    await host.start();
+    await host.install(B, candidate);
+    await host.installer.keep(versionOf(B));
+    await host.start();
+    expect([host.content(), host.loaded]).toEqual([B, [B]]);
   });
 
   test('equal content causes no reload: at a promotion, after a restart, or with other modes', async () => {

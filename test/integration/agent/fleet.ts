@@ -1,0 +1,129 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Client } from '@skerry/client';
+import { readInstanceReport, rolloutKeys, type InstanceReport } from '@skerry/protocol';
+import { onTestFinished } from 'vitest';
+import { Program } from '../../compat/lib/programs.ts';
+import type { Cluster } from '../../faults/lib/cluster.ts';
+import { skerryBin } from '../../faults/lib/region-node.ts';
+import { temporaryDirectory } from '../deploy/program.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+export interface HostOptions {
+  /** The home region, counted from 1. */
+  readonly region?: number;
+  /** They follow the usual flags, and so replace them. */
+  readonly flags?: readonly string[];
+}
+
+/** A directory in which successive agents keep the prefix as `files`. Its application is unhealthy while `main` contains `bad`. */
+export class Host {
+  readonly name: string;
+  readonly root: string = temporaryDirectory();
+  /** The latest agent. */
+  agent: Program;
+  readonly #command: readonly string[];
+  readonly #endpoints: string;
+  readonly #home: string;
+
+  constructor(
+    name: string,
+    flags: readonly string[],
+    { endpoints, home }: { readonly endpoints: string; readonly home: string },
+  ) {
+    const files = ['--instance', name, '--dir', 'files', '--layout', 'volume'];
+    const health = ['--health', '! grep -q bad files/main', '--health-interval', '250ms', '--health-timeout', '10s'];
+    const reload = ['--reload', 'cat files/main >> loaded && echo >> loaded'];
+    this.name = name;
+    this.#command = [process.execPath, skerryBin, 'agent', ...files, ...health, ...reload, ...flags];
+    this.#endpoints = endpoints;
+    this.#home = home;
+    this.agent = this.start();
+  }
+
+  start({ hasHome = true } = {}): Program {
+    const env = { SKERRY_ENDPOINTS: this.#endpoints, ...(hasHome && { SKERRY_HOME: this.#home }) };
+    const agent = new Program(this.#command, { cwd: this.root, env });
+    onTestFinished(() => agent.kill());
+    return (this.agent = agent);
+  }
+
+  async stop(): Promise<void> {
+    this.agent.signal('SIGTERM');
+    await this.agent.ended;
+  }
+
+  get main(): string | null {
+    return this.#read('files/main');
+  }
+
+  /** The content of `main` at each reload. */
+  get loaded(): string[] {
+    return (this.#read('loaded') ?? '').split('\n').slice(0, -1);
+  }
+
+  #read(path: string): string | null {
+    return existsSync(join(this.root, path)) ? readFileSync(join(this.root, path), 'utf8') : null;
+  }
+}
+
+/** The agents and the pipeline of one prefix. The pipeline uses the first region. */
+export class Fleet {
+  readonly prefix: string;
+  readonly #cluster: Cluster;
+  readonly #db: Client;
+  readonly #source = temporaryDirectory();
+
+  constructor(cluster: Cluster, db: Client, prefix: string) {
+    this.#cluster = cluster;
+    this.#db = db;
+    this.prefix = prefix;
+  }
+
+  /** Starts an agent that knows the endpoints of all regions. */
+  add(name: string, { region = 1, flags = [] }: HostOptions = {}): Host {
+    const endpoints = this.#cluster.nodes.map(({ clientUrl }) => clientUrl).join(',');
+    return new Host(name, ['--prefix', this.prefix, ...flags], { endpoints, home: `region-${region}` });
+  }
+
+  /** Changes these files of the repository, and applies it. */
+  apply(files: Files, ...flags: readonly string[]): Program {
+    for (const [name, text] of Object.entries(files)) {
+      mkdirSync(dirname(join(this.#source, name)), { recursive: true });
+      writeFileSync(join(this.#source, name), text);
+    }
+    return this.run('apply', this.#source, '--prefix', this.prefix, ...flags);
+  }
+
+  run(...args: readonly string[]): Program {
+    const env = { SKERRY_ENDPOINTS: this.#cluster.region(0).nodes[0]?.clientUrl ?? '' };
+    const program = new Program([process.execPath, skerryBin, ...args], { cwd: this.#source, env });
+    onTestFinished(() => program.kill());
+    return program;
+  }
+
+  async stored(name = 'main'): Promise<string | null> {
+    return (await this.#db.get(this.prefix + name)).value;
+  }
+
+  /** The reports that the first region has. */
+  async reports(prefix = this.prefix): Promise<InstanceReport[]> {
+    const { entries } = await this.#db.list(rolloutKeys(prefix).report(''), { as: 'bytes' });
+    return entries.flatMap(({ value }) => readInstanceReport(value) ?? []);
+  }
+
+  /** Waits for a report of the host with these fields. */
+  reported(host: Host, fields: Partial<InstanceReport>, prefix = this.prefix): Promise<InstanceReport> {
+    const wanted = Object.entries({ name: host.name, ...fields });
+    const matches = (report: InstanceReport): boolean =>
+      wanted.every(([name, value]) => Reflect.get(report, name) === value);
+    return host.agent.until(`a report with ${JSON.stringify(fields)}`, async () =>
+      (await this.reports(prefix)).find(matches),
+    );
+  }
+
+  async healthy(...hosts: readonly Host[]): Promise<void> {
+    for (const host of hosts) await this.reported(host, { state: 'healthy', rollout: null });
+  }
+}
