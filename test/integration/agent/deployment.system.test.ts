@@ -11,8 +11,8 @@ import { temporaryDirectory } from '../deploy/program.ts';
 import { hasCommand } from '../storage/processes.ts';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
-const blockOfManual = (language: string): string =>
-  new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'ms').exec(read('docs/agent.md'))?.[1] ?? '';
+const blockOfManual = (language: string, index = 0): string =>
+  [...read('docs/agent.md').matchAll(new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\``, 'gms'))][index]?.[1] ?? '';
 const before = (word: string, command: readonly string[]): string[] => command.slice(0, command.indexOf(word));
 
 const containerfile = read('infra/containers/Containerfile');
@@ -136,9 +136,16 @@ test("systemd restarts the manual's unit however often, and with whichever code,
   expect(service).toMatch(/^Restart=always$/m);
 });
 
-test.skipIf(!hasCommand('systemd-analyze'))("systemd accepts the manual's unit (skipped without systemd)", () => {
-  const file = join(temporaryDirectory(), 'skerry-agent.service');
-  writeFileSync(file, blockOfManual('ini'));
-  const { status, stderr } = spawnSync('systemd-analyze', ['verify', file], { encoding: 'utf8' });
-  expect([status, stderr.split('\n').filter((line) => line.includes('skerry-agent'))]).toEqual([0, []]);
+test("the manual's unit and pod stop the agent before the application", () => {
+  expect(blockOfManual('ini')).toMatch(/^After=.*nginx\.service/m);
+  const { spec } = parse(blockOfManual('yaml')) as { spec: { containers: object[] } };
+  expect(spec.containers).toMatchObject([{ name: 'shop', lifecycle: { preStop: {} } }, { name: 'agent' }]);
+});
+
+test.skipIf(!hasCommand('systemd-analyze'))("systemd accepts the manual's units (skipped without systemd)", () => {
+  const directory = temporaryDirectory();
+  const files = ['skerry-agent.service', 'skerry-fetch.service'].map((name) => join(directory, name));
+  for (const [index, file] of files.entries()) writeFileSync(file, blockOfManual('ini', index));
+  const { status, stderr } = spawnSync('systemd-analyze', ['verify', ...files], { encoding: 'utf8' });
+  expect([status, stderr.split('\n').filter((line) => /skerry-(agent|fetch)/.test(line))]).toEqual([0, []]);
 });
