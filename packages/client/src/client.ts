@@ -20,6 +20,7 @@ import { Lease, type LeaseOptions } from './operations/lease.ts';
 import { Renewals } from './operations/renewals.ts';
 import type { CallResult } from './dispatch/call-entry.ts';
 import { Receipt } from './operations/receipt.ts';
+import type { KnownRegion } from './connection-types.ts';
 import type { Regions } from './failover/regions.ts';
 import { toTxnResponse, TxnBuilder, txnOperation, type Txn, type TxnResponse } from './operations/txn.ts';
 import { HistoryCalls } from './operations/history-calls.ts';
@@ -399,15 +400,8 @@ export class Client extends HistoryCalls {
     return this.#regions.token.text(this.#regions.welcome?.cluster ?? '');
   }
 
-  /**
-   * The regions that this client knows, in order of preference. `roundTripMs` is the last measured round-trip time in
-   * milliseconds, or null if none was measured. `current` marks the region in use.
-   */
-  get knownRegions(): readonly {
-    readonly region: string;
-    readonly roundTripMs: number | null;
-    readonly current: boolean;
-  }[] {
+  /** The regions that this client knows, in order of preference. */
+  get knownRegions(): readonly KnownRegion[] {
     return this.#regions.known;
   }
 

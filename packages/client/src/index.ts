@@ -51,3 +51,4 @@ export type { ValueToValidate } from './operations/schema-calls.ts';
 export type { ClientLimits, HistoryStatus, LockRegionRule, SkippedKey, Validation, Violation } from '@skerry/protocol';
 export type { AccessTokenSource } from './connection/access-token.ts';
 export type { Coverage, WholeBatch, WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
+export type { KnownRegion } from './connection-types.ts';
