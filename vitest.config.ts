@@ -62,8 +62,14 @@ const system: Options = {
   maxWorkers: Math.ceil(1.5 * availableParallelism()),
   sequence: { groupOrder: 1 },
 };
-/** The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file. */
-const ofServer = 'packages/server/src/{*,!(http)/**/*}.system.test.ts';
+/** Loading and optimizing the server and the CLI takes longer than most of these files, so they share their processes. */
+const sharing = [
+  // The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file.
+  'packages/server/src/{*,!(http)/**/*}.system.test.ts',
+  // `commands` runs `skerry server` in its process, which then exits when it is idle. `login` leaves signal handlers.
+  'packages/cli/src/{*,{backup,dev,server}/*,commands/!(commands)}.system.test.ts',
+  'test/integration/{monitoring,region,secure}/!(login).system.test.ts',
+];
 
 /** The tiers in `infra/lib` set this, and count the tests in that file. */
 const reportFile = process.env['SKERRY_TEST_REPORT'];
@@ -81,9 +87,8 @@ export default defineConfig({
       }),
       project('fast:processes', { include: [`${integration}/*.test.ts`], exclude: [otherTiers] }),
       project('check', { include: all('.check') }),
-      project('system', { ...system, include: all('.system'), exclude: [...all('.alone.system'), ofServer] }),
-      // Loading and optimizing the server takes longer than most of its test files, so these share their processes.
-      project('system:server', { ...system, include: [ofServer], exclude: all('.alone.system'), isolate: false }),
+      project('system', { ...system, include: all('.system'), exclude: [...all('.alone.system'), ...sharing] }),
+      project('system:shared', { ...system, include: sharing, exclude: all('.alone.system'), isolate: false }),
       project('system:alone', { include: all('.alone.system'), setupFiles: './test/setup/system.ts', ...serially(5) }),
       project('release', { include: all('.release'), testTimeout: 600_000, sequence: { groupOrder: 2 } }),
       project('soak', {
