@@ -10,7 +10,15 @@ import { bootstrapToken } from '../../../packages/server/src/testing/secure-regi
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
 import type { CommandResult } from './dev-process.ts';
 import { skerry } from './in-process.ts';
-import { followRolloutStatus, promoteRollout, rolloutStatus } from '@skerry/delivery';
+import {
+  followRolloutStatus,
+  plan,
+  promoteRollout,
+  rolloutStatus,
+  runRollout,
+  startRollout,
+  type Gate,
+} from '@skerry/delivery';
 import { rolloutKeys } from '@skerry/protocol';
 
 type Values = Readonly<Record<string, string>>;
@@ -225,6 +233,23 @@ test('a promotion replaces an instance that stopped during the hold, and the gat
   expect(second.value).toEqual({ t: '1' });
   const { out } = await run('rollout', 'promote', prefix);
   expect(out).toMatch(/waiting for pod-2 to bake\npromoted: changed 1 key, after 1 instance ran the change\n$/);
+});
+
+test('a stage that adds no instance gives its gate the start of the stage that has baked', async () => {
+  const prefix = 'shop/small/';
+  await run(...applier(prefix)({ t: '1' }));
+  await instanceOf(prefix, 'only', ['']);
+  const settings = { stages: [{ count: 1 }, { percent: 100 }], bakeMs: 30, deadlineMs: 10_000, tolerate: { count: 0 } };
+  const planned = await plan(db, new Map([['t', Buffer.from('2')]]), { prefix });
+  await startRollout(db, planned, { settings: { ...settings, hasGate: true, hold: false } });
+  const starts: number[] = [];
+  const gate: Gate = ({ stageStartMs }) => {
+    starts.push(stageStartMs);
+    return Promise.resolve(null);
+  };
+  await runRollout(db, prefix, { gate });
+  expect(starts).toEqual([starts[0], starts[0]]);
+  expect(Date.now() - (starts[0] ?? 0)).toBeLessThan(60_000);
 });
 
 test('an apply aborts a rollout that its controller has left, once it has failed or in an emergency', async () => {

@@ -242,7 +242,7 @@ describe.skipIf(!hasPrometheus)('the error rate gate (skipped without prometheus
       const result = await apply(
         value,
         '--stages',
-        '1,100%',
+        '1,2,100%',
         '--bake',
         '3s',
         '--gate',

@@ -39,7 +39,7 @@ export type Gate = (call: {
   readonly stage: number;
   /** The distinct names of the instances that have baked the candidate. It is empty if the change affects none. */
   readonly instances: readonly string[];
-  /** When the stage began, in milliseconds since the Unix epoch. */
+  /** When the stage began, in milliseconds since the Unix epoch. A stage that added no instance continues the one before it. */
   readonly stageStartMs: number;
   readonly signal: AbortSignal;
 }) => Promise<string | null>;
@@ -174,8 +174,11 @@ class Controller {
     const [{ id, deadlineMs }, observer] = [this.#start, this.#observer];
     const { number: stage } = observer.stage;
     this.#report('gate', verdict.tally);
-    const names = members.filter(({ state }) => state === 'healthy').map(({ name }) => name);
-    const stageStartMs = timeOfVersion(records.version(records.keys.stage(id, stage)) ?? '');
+    const healthy = members.filter(({ state }) => state === 'healthy');
+    const names = healthy.map(({ name }) => name);
+    // A stage that has nothing to bake ends as it begins, and would leave the gate no time to query.
+    const baked = healthy.reduce((latest, { selection }) => Math.max(latest, selection?.stage ?? 0), 0) || stage;
+    const stageStartMs = timeOfVersion(records.version(records.keys.stage(id, baked)) ?? '');
     const stop = new AbortController();
     const dueMs = observer.nowMs + deadlineMs;
     const result: { problem?: string | null } = {};
