@@ -23,10 +23,10 @@ export const releases: readonly Release[] = Object.keys(commits) as Release[];
 /** The only release whose nodes and regions must work together with this version. */
 export const previousRelease: Release = '0.4';
 
-const root = join(dirname(skerryBin), '..', '..');
+export const thisCheckout: string = join(dirname(skerryBin), '..', '..');
 const run = promisify(execFile);
 
-const cache = join(root, 'node_modules', '.cache', 'releases');
+const cache = join(thisCheckout, 'node_modules', '.cache', 'releases');
 
 const directoryOf = (release: Release): string => join(cache, `${release}-${commits[release].slice(0, 12)}`);
 
@@ -34,7 +34,7 @@ const directoryOf = (release: Release): string => join(cache, `${release}-${comm
 export function whyNoBuilds(...needed: readonly Release[]): string | null {
   for (const release of needed) {
     if (existsSync(directoryOf(release))) continue;
-    if (spawnSync('git', ['cat-file', '-e', `${commits[release]}^{commit}`], { cwd: root }).status !== 0)
+    if (spawnSync('git', ['cat-file', '-e', `${commits[release]}^{commit}`], { cwd: thisCheckout }).status !== 0)
       return `version ${release} cannot be built, because commit ${commits[release]} is not in the git history`;
   }
   return null;
@@ -56,7 +56,9 @@ async function build(release: Release): Promise<void> {
   mkdirSync(cache, { recursive: true });
   const [temporary, staging] = [createTestDirectory('builds'), createTestDirectory('builds', cache)];
   try {
-    await run('sh', ['-c', 'git archive "$1" | tar x -C "$2"', 'sh', commits[release], temporary], { cwd: root });
+    await run('sh', ['-c', 'git archive "$1" | tar x -C "$2"', 'sh', commits[release], temporary], {
+      cwd: thisCheckout,
+    });
     await run('node', ['infra/run.mjs', 'build'], { cwd: temporary });
     // `mv` works across file systems, and the rename is atomic, so an interrupted build is never used.
     await run('mv', [temporary, join(staging, 'checkout')]);

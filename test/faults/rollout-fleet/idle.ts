@@ -14,15 +14,30 @@ export async function checkIdle(region: Region, count: number): Promise<Report> 
   const before = await requestCounts(region);
   await pause(idleMs);
   const violations: string[] = [];
-  let renewals = 0;
+  let [renewals, others] = [0, 0];
   for (const [operation, total] of await requestCounts(region)) {
     const requests = total - (before.get(operation) ?? 0);
     if (renewalOperations.has(operation)) renewals += requests;
-    else if (requests > 0) violations.push(`idle instances sent ${requests} requests of the kind ${operation}`);
+    else if (requests > 0) {
+      others += requests;
+      violations.push(`idle instances sent ${requests} requests of the kind ${operation}`);
+    }
   }
   if (renewals < count || renewals > renewalsPerLeaseMax * count)
     violations.push(`${count} idle instances sent ${renewals} renewals in ${idleMs} ms`);
-  return report([{ name: `renewals in ${idleMs} idle ms`, value: renewals, unit: 'count' }], violations);
+  return report(
+    [
+      { name: `renewals in ${idleMs} idle ms`, value: renewals, unit: 'count' },
+      { name: `writes and other requests in ${idleMs} idle ms`, value: others, unit: 'count' },
+    ],
+    violations,
+  );
+}
+
+/** The number of client requests so far that were not renewals. It stays the same while a fleet is idle. */
+export async function activityOf(region: Region): Promise<number> {
+  const counts = [...(await requestCounts(region))];
+  return counts.reduce((sum, [operation, count]) => sum + (renewalOperations.has(operation) ? 0 : count), 0);
 }
 
 /** The client requests of all nodes, by operation. */

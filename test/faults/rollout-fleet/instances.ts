@@ -1,73 +1,102 @@
-import { connect, type Client } from '@skerry/client';
-import { bindConfig, type Config, type StandardSchema } from '@skerry/config';
+import { fork, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import type { Client } from '@skerry/client';
 import { rolloutKeys, type InstanceReport } from '@skerry/protocol';
 import { Tally } from '../fleet/workload.ts';
+import { besideSources } from '../lib/beside-sources.ts';
 import { inParallel } from '../lib/in-parallel.ts';
+import { processorMs } from '../lib/processor-time.ts';
 import type { Region } from '../lib/region.ts';
 import { pause, until } from '../lib/until.ts';
-import { bootstrapToken, hungMs, prefix } from './pipeline.ts';
+import { bootstrapToken, hungMs, prefix, type Site } from './pipeline.ts';
 
-type Values = Readonly<Record<string, string>>;
+export interface BindingsSpec {
+  readonly checkout: string;
+  readonly endpoints: readonly string[];
+  readonly accessToken: string;
+  readonly prefix: string;
+  readonly startTimeoutMs: number;
+}
 
-const schema: StandardSchema<Values> = {
-  '~standard': { version: 1, vendor: 'faults', validate: (value) => ({ value: value as Values }) },
-};
-const joiningAtOnce = 50;
+export type BindingsRequest =
+  | { readonly kind: 'grow'; readonly count: number }
+  | { readonly kind: 'usage' | 'changes' };
+
+export interface BindingsState {
+  /** In both directions, since the process started. */
+  readonly bytes: number;
+  readonly connections: number;
+  /** For each binding, the releases of its change events since the last request of the kind `changes`. Empty for other kinds. */
+  readonly changes: readonly (readonly unknown[])[];
+  /** Since the last request. */
+  readonly problems: readonly string[];
+}
+
+const deletesAtOnce = 50;
 const listEveryMs = 250;
 
-/** Bindings with a connection each, and a token that may only read, watch and report. */
+/** Bindings in a process of their own, with a health check and a connection each, and a token that may only read, watch and report. */
 export class Instances {
-  readonly #endpoints: readonly string[];
   readonly #admin: Client;
-  readonly #accessToken: string;
-  /** `changes` holds the releases of the change events since the last check. */
-  readonly #all: { readonly config: Config<Values>; readonly changes: unknown[] }[] = [];
+  readonly #child: ChildProcess;
+  readonly #ended: Promise<unknown>;
   readonly #tally = new Tally();
+  #count = 0;
 
-  private constructor(region: Region, admin: Client, accessToken: string) {
-    this.#endpoints = region.nodes.map(({ clientUrl }) => clientUrl);
+  private constructor(admin: Client, spec: BindingsSpec) {
     this.#admin = admin;
-    this.#accessToken = accessToken;
+    this.#child = fork(besideSources('../rollout-fleet/bindings.mjs'), [JSON.stringify(spec)], { execArgv: [] });
+    this.#ended = once(this.#child, 'exit');
   }
 
-  static async of(region: Region): Promise<Instances> {
+  static async of({ region, checkout }: Site): Promise<Instances> {
     const admin = await region.client(region.nodes, { accessToken: bootstrapToken });
-    return new Instances(region, admin, await createToken(region));
+    const endpoints = region.nodes.map(({ clientUrl }) => clientUrl);
+    const accessToken = await createToken(region);
+    const instances = new Instances(admin, { checkout, endpoints, accessToken, prefix, startTimeoutMs: hungMs });
+    await instances.#nextMessage();
+    return instances;
   }
 
   get count(): number {
-    return this.#all.length;
+    return this.#count;
   }
 
   get problems(): string[] {
     return this.#tally.problems;
   }
 
-  async growTo(count: number): Promise<void> {
-    const first = this.count;
-    await inParallel({ count: count - first, open: joiningAtOnce }, (index) => this.#join(first + index));
-    await this.settled();
+  /** The totals since the process started. */
+  async usage(): Promise<{ readonly bytes: number; readonly connections: number; readonly cpuMs: number }> {
+    const { bytes, connections } = await this.#ask({ kind: 'usage' });
+    return { bytes, connections, cpuMs: processorMs(this.#child.pid ?? null) };
   }
 
-  /** Waits until every instance reports that it is healthy on the same stored version. */
-  async settled(): Promise<void> {
+  async growTo(count: number): Promise<void> {
+    await this.#ask({ kind: 'grow', count });
+    this.#count = count;
     const isSettled = async (): Promise<boolean> => {
       // A listing is large, and must not compete with the instances.
       await pause(listEveryMs);
-      const versions: (string | null)[] = [];
-      for await (const { value } of this.#admin.entries(rolloutKeys(prefix).report(''), { limit: 1_000 })) {
-        const { state, rollout, version } = JSON.parse(value ?? '') as InstanceReport;
-        if (state === 'healthy' && rollout === null) versions.push(version);
-      }
-      return versions.length === this.count && new Set(versions).size === 1;
+      return this.isSettled();
     };
-    await until(`${this.count} healthy reports`, isSettled, hungMs);
+    await until(`${count} healthy reports`, isSettled, hungMs);
+  }
+
+  /** Whether every instance reports that it is healthy on the same stored version. */
+  async isSettled(): Promise<boolean> {
+    const versions: (string | null)[] = [];
+    for await (const { value } of this.#admin.entries(rolloutKeys(prefix).report(''), { limit: 1_000 })) {
+      const { state, rollout, version } = JSON.parse(value ?? '') as InstanceReport;
+      if (state === 'healthy' && rollout === null) versions.push(version);
+    }
+    return versions.length === this.count && new Set(versions).size === 1;
   }
 
   /** Since the last check, each instance must have had one change event, with this release. */
-  checkChanges(release: string): void {
-    for (const { changes } of this.#all) {
-      const seen = JSON.stringify(changes.splice(0));
+  async checkChanges(release: string): Promise<void> {
+    for (const changes of (await this.#ask({ kind: 'changes' })).changes) {
+      const seen = JSON.stringify(changes);
       if (seen !== JSON.stringify([release])) this.#tally.fail(`the change events for release ${release} were ${seen}`);
     }
   }
@@ -76,27 +105,25 @@ export class Instances {
   async deleteSelections(): Promise<void> {
     const keys: string[] = [];
     for await (const { key } of this.#admin.entries(rolloutKeys(prefix).selection(''))) keys.push(key);
-    await inParallel({ count: keys.length, open: joiningAtOnce }, (index) => this.#admin.delete(keys[index] as string));
+    await inParallel({ count: keys.length, open: deletesAtOnce }, (index) => this.#admin.delete(keys[index] as string));
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#all.map(({ config }) => config.close()));
+    this.#child.kill('SIGKILL');
+    await this.#ended;
   }
 
-  async #join(index: number): Promise<void> {
-    const first = index % this.#endpoints.length;
-    const endpoints = [...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)];
-    const config = await bindConfig(() => connect({ endpoints, accessToken: this.#accessToken }), {
-      prefix,
-      schema,
-      format: 'text',
-      startTimeoutMs: hungMs,
-      rollout: { prefix, instance: `web-${index}`, health: () => true },
-      onProblem: ({ message }) => this.#tally.fail(message),
-    });
-    const changes: unknown[] = [];
-    config.onChange((values) => changes.push(values['release']));
-    this.#all.push({ config, changes });
+  async #ask(request: BindingsRequest): Promise<BindingsState> {
+    this.#child.send(request);
+    const state = (await this.#nextMessage()) as BindingsState;
+    for (const problem of state.problems) this.#tally.fail(problem);
+    return state;
+  }
+
+  async #nextMessage(): Promise<unknown> {
+    const message = await Promise.race([once(this.#child, 'message'), this.#ended.then(() => null)]);
+    if (message === null) throw new Error('the process of the instances has ended');
+    return message[0];
   }
 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { fleet } from '../../faults/fleet/scenario.ts';
 import { tooSlow } from '../../faults/lib/scenario.ts';
+import { rolloutBesideReleased } from '../../faults/rollout-fleet/beside-released.ts';
 import { rolloutFleet } from '../../faults/rollout-fleet/scenario.ts';
 import { runShort } from '../faults/run-check.ts';
 
@@ -11,4 +12,8 @@ test.for(['native', 'etcd', 'consul'])('a region serves a fleet of %s clients', 
 
 test('the cost of a rollout grows no faster than its fleet, and idle instances only renew', async (context) => {
   await runShort(context, rolloutFleet, { trials: rolloutFleet.trials });
+});
+
+test('a rollout takes at most 1.5 times the traffic and CPU time of the previous release', async (context) => {
+  await runShort(context, rolloutBesideReleased, { trials: rolloutBesideReleased.trials });
 });
