@@ -3,13 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { repository } from './project.ts';
 
-/**
- * The lines of a transcript, without what varies between runs: the selected instance, and the time to its failure. That
- * time is absent if the instance's unhealthy report arrives before its failure record.
- */
+/** The lines of a transcript, without what varies between runs: the selected instance, and the time to its failure. */
 function linesOf(text: string): string[] {
   return text
-    .replaceAll(/web-\d \(region-\d\) failed(?: after \d+ m?s)?/g, 'INSTANCE failed')
+    .replaceAll(/web-\d \(region-\d\) failed after \d+ m?s/g, 'INSTANCE failed')
     .replaceAll(/web-\d is back/g, 'INSTANCE is back')
     .split('\n')
     .filter((line) => line !== '' && line !== '…');
