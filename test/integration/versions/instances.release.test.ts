@@ -1,15 +1,14 @@
 import { readFileSync, writeFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { bindConfig } from '@skerry/config';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Program } from '../../compat/lib/programs.ts';
-import { binOf, checkoutOf, clientOf, previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
+import { binOf, clientOf, previousRelease, whyNoBuilds } from '../../faults/lib/builds.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import type { Region } from '../../faults/lib/region.ts';
 import { startRegion } from './regions.ts';
+import { previousBindConfig, schema } from './service.ts';
 
-const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 const prefix = ['shop/default/', 'shop/{region}/'];
 const patience = { timeout: 30_000 };
 
@@ -18,12 +17,6 @@ function run(region: Region, bin: string, line: string): Program {
   const program = new Program([process.execPath, bin, ...line.split(' ')], { cwd: region.folder, env });
   onTestFinished(() => program.kill());
   return program;
-}
-
-async function previousBindConfig(): Promise<typeof bindConfig> {
-  await clientOf(previousRelease);
-  const library = pathToFileURL(join(await checkoutOf(previousRelease), 'packages', 'config', 'dist', 'index.js'));
-  return ((await import(library.href)) as { bindConfig: typeof bindConfig }).bindConfig;
 }
 
 // Skipped where the previous release cannot be built, as in a shallow clone.

@@ -1,0 +1,214 @@
+// A service whose instances, operators and nodes can each be of the previous release or of this one.
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { connect, type Client } from '@skerry/client';
+import { bindConfig } from '@skerry/config';
+import type { RolloutStatus } from '@skerry/delivery';
+import { recordKey } from '@skerry/protocol';
+import { expect, onTestFinished } from 'vitest';
+import { outputOf, Program } from '../../compat/lib/programs.ts';
+import { checkoutOf, clientOf, previousRelease } from '../../faults/lib/builds.ts';
+import { skerryBin } from '../../faults/lib/region-node.ts';
+import type { Region } from '../../faults/lib/region.ts';
+import { startRegion } from './regions.ts';
+
+export type Version = '0.4' | '0.5';
+
+export const versions: readonly Version[] = ['0.4', '0.5'];
+export const patience = { timeout: 60_000, interval: 200 };
+export const schema = {
+  '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) },
+} as const;
+
+export function otherThan(version: Version): Version {
+  return version === '0.4' ? '0.5' : '0.4';
+}
+
+export async function previousBindConfig(): Promise<typeof bindConfig> {
+  await clientOf(previousRelease);
+  const library = pathToFileURL(join(await checkoutOf(previousRelease), 'packages', 'config', 'dist', 'index.js'));
+  return ((await import(library.href)) as { bindConfig: typeof bindConfig }).bindConfig;
+}
+
+async function binsByVersion(): Promise<Record<Version, string>> {
+  return { '0.4': join(await checkoutOf('0.4'), 'dist', 'skerry', 'skerry.cjs'), '0.5': skerryBin };
+}
+
+export async function startNode(version: Version): Promise<Region> {
+  return startRegion({ nodes: 1, bin: (await binsByVersion())[version] });
+}
+
+export interface Instance {
+  /** The values of `default/app` that it has loaded, in order. */
+  readonly loads: () => string[];
+  readonly stop: () => Promise<unknown>;
+}
+
+export interface BindingOptions {
+  readonly name?: string;
+  /** The directories below the prefix. The default is `default` alone. */
+  readonly layers?: readonly string[];
+  /** The default is the region of the service. */
+  readonly home?: Region;
+  readonly isHealthy?: (app: string | undefined) => boolean;
+}
+
+/** The prefix `NAME/`. It begins with the value `1` in `default/app`. */
+export class Service {
+  readonly prefix: string;
+  readonly #region: Region;
+  readonly #bins: Record<Version, string>;
+  readonly #directory: string;
+  #db: Promise<Client> | null = null;
+
+  private constructor(region: Region, name: string, bins: Record<Version, string>) {
+    this.prefix = `${name}/`;
+    this.#region = region;
+    this.#bins = bins;
+    this.#directory = join(region.folder, `service-${name}`);
+  }
+
+  static async in(region: Region, name = 'shop'): Promise<Service> {
+    const service = new Service(region, name, await binsByVersion());
+    await outputOf(service.apply('0.4', '1'));
+    return service;
+  }
+
+  run(version: Version, line: string, rest: readonly string[] = []): Program {
+    const env = { SKERRY_ENDPOINTS: endpointsOf(this.#region).join() };
+    const command = [process.execPath, this.#bins[version], ...line.split(' '), ...rest];
+    const program = new Program(command, { cwd: this.#directory, env });
+    onTestFinished(() => program.kill());
+    return program;
+  }
+
+  /** Writes a file of the next apply. */
+  write(path: string, text: string): void {
+    const file = join(this.#directory, 'config', path);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
+  }
+
+  /** Applies `app`, in stages if there are any. `flags` begins with the stages. */
+  apply(version: Version, app: string, flags?: string): Program {
+    this.write('default/app', app);
+    const line = `apply config --prefix ${this.prefix} -m app-${app} -o json`;
+    if (flags === undefined) return this.run(version, line);
+    return this.#runController(version, `${line} --drift overwrite --bake 1s --stages ${flags}`);
+  }
+
+  /** Runs `skerry rollout COMMAND PREFIX -o json`. Flags may follow the command. */
+  rollout(version: Version, command: string): Program {
+    return this.#runController(version, `rollout ${command} ${this.prefix} -o json`);
+  }
+
+  async status(version: Version): Promise<RolloutStatus> {
+    return jsonOf<RolloutStatus>(this.rollout(version, 'status'));
+  }
+
+  /** Waits until a controller that was given `--gate` is at the gate of this stage. It stays there until {@link openGate}. */
+  async atGate(controller: Program, stage = 1): Promise<void> {
+    const file = join(this.#directory, `at-gate-${stage}`);
+    await controller.until(`the gate of stage ${stage}`, () => existsSync(file));
+    rmSync(file);
+  }
+
+  openGate(stage: number): void {
+    writeFileSync(join(this.#directory, `open-${stage}`), '');
+  }
+
+  /** The values of the rollout records and reports, by their names within the prefix. */
+  async records(): Promise<Record<'rollout' | 'report', Record<string, string>>> {
+    const db = await (this.#db ??= this.#region.client());
+    const read = async (under: string): Promise<Record<string, string>> => {
+      const { entries } = await db.list(under, { limit: 1_000 });
+      return Object.fromEntries(entries.map(({ key, value }) => [key.slice(under.length), value ?? '']));
+    };
+    return {
+      rollout: await read(recordKey('rollout', this.prefix)),
+      report: await read(recordKey('report', this.prefix)),
+    };
+  }
+
+  /** Starts an agent with a health check, and waits for its report. */
+  async agent(version: Version): Promise<Instance> {
+    const name = `agent-${version}`;
+    const commands = ['--health', 'true', '--reload', `(cat ${name}/default/app; echo) >> ${name}.loads`];
+    const agent = this.run(version, `agent --prefix ${this.prefix} --dir ${name} --instance ${name}`, commands);
+    await this.#awaitReport(name);
+    return {
+      loads: () =>
+        readFileSync(join(this.#directory, `${name}.loads`), 'utf8')
+          .trim()
+          .split('\n'),
+      stop: () => agent.kill(),
+    };
+  }
+
+  /** Starts a binding with a health check and a client of its own release, and waits for its report. */
+  async binding(version: Version, options: BindingOptions = {}): Promise<Instance> {
+    const { name = `binding-${version}`, layers = ['default'], home = this.#region, isHealthy = () => true } = options;
+    const [bind, open] =
+      version === '0.4' ? [await previousBindConfig(), await clientOf('0.4')] : [bindConfig, connect];
+    const loads: string[] = [];
+    const config = await bind(() => open({ endpoints: endpointsOf(home) }), {
+      prefix: layers.map((layer) => `${this.prefix}${layer}/`),
+      schema,
+      format: 'text',
+      startTimeoutMs: patience.timeout,
+      rollout: { prefix: this.prefix, instance: name, health: () => isHealthy(loads.at(-1)) },
+    });
+    onTestFinished(() => config.close());
+    const load = (value: unknown): number => loads.push((value as { app: string }).app);
+    load(config.value);
+    config.onChange(load);
+    await this.#awaitReport(name);
+    return { loads: () => loads, stop: () => config.close() };
+  }
+
+  /** An agent and a binding of each release. */
+  mixedFleet(): Promise<Instance[]> {
+    return Promise.all(versions.flatMap((version) => [this.agent(version), this.binding(version)]));
+  }
+
+  /** Waits until every instance reports that it is healthy on the stored values, so that the next rollout can select it. */
+  async settled(): Promise<void> {
+    const states = async (): Promise<Set<string>> =>
+      new Set((await this.#reports()).map(({ state, rollout }) => `${state} ${rollout}`));
+    await expect.poll(states, patience).toEqual(new Set(['healthy null']));
+  }
+
+  async #awaitReport(name: string): Promise<void> {
+    await expect
+      .poll(() => this.#reports(), patience)
+      .toContainEqual(expect.objectContaining({ name, state: 'healthy' }));
+  }
+
+  async #reports(): Promise<{ readonly state: string; readonly rollout: string | null }[]> {
+    const reports = Object.entries((await this.records()).report).filter(([name]) => name.startsWith('instance/'));
+    return reports.map(([, value]) => JSON.parse(value));
+  }
+
+  /** The flag `--gate` gets its command here. The command ends itself with its controller, because a kill does not reach it. */
+  #runController(version: Version, line: string): Program {
+    const gate =
+      'touch at-gate-$SKERRY_ROLLOUT_STAGE; until test -e open-$SKERRY_ROLLOUT_STAGE; do kill -0 $PPID || exit; sleep 0.2; done';
+    const hasGate = line.includes(' --gate');
+    return this.run(version, line.replace(' --gate', ''), hasGate ? ['--gate', gate] : []);
+  }
+}
+
+function endpointsOf({ nodes }: Region): string[] {
+  return nodes.map(({ clientUrl }) => clientUrl);
+}
+
+/** Rejects unless the program exits with 0. */
+export async function jsonOf<T>(program: Program): Promise<T> {
+  return JSON.parse(await outputOf(program)) as T;
+}
+
+/** Waits until each instance has loaded exactly these values. */
+export async function expectLoads(instances: readonly Instance[], values: readonly string[]): Promise<void> {
+  await expect.poll(() => instances.map(({ loads }) => loads()), patience).toEqual(instances.map(() => values));
+}
