@@ -1,0 +1,41 @@
+import { connect } from '@skerry/client';
+import { rolloutChanges, rolloutStatus } from '@skerry/delivery';
+import { recordKey } from '@skerry/protocol';
+import { expect, onTestFinished, test } from 'vitest';
+import { endpointOf, startRegion } from '../cli/in-process.ts';
+import { readJson } from './folders.ts';
+
+/*
+ * `rollout-records.release.test.ts` recorded the fixture with `SKERRY_RECORD_ROLLOUTS`. One rollout is archived. In the open one, `stopping`
+ * has stopped and is replaced by `successor`, `moving` has failed over from region-2, and `staying` runs 0.4.
+ */
+test('the rollout records of version 0.5 keep their meaning', async () => {
+  const region = await startRegion(['a'], { region: 'region-1' });
+  const db = await connect({ endpoints: [endpointOf(region, 'a')] });
+  onTestFinished(() => db.close());
+  const records = readJson<Record<'rollout' | 'report', Record<string, string>>>('format-9-rollouts', 'records.json');
+  await db.set('shop/default/app', '2');
+  const writes = (['rollout', 'report'] as const).flatMap((kind) =>
+    Object.entries(records[kind]).map(([name, value]) => ({ set: recordKey(kind, 'shop/', name), value })),
+  );
+  await db.txn({ then: writes });
+
+  const { open, summaries, regions } = await rolloutStatus(db, 'shop/');
+  expect(summaries).toMatchObject([
+    { state: 'running', stage: 2 },
+    { state: 'promoted', reason: 'passed', hasChanges: true },
+  ]);
+  expect(open).toMatchObject({ unattended: false, tally: { selected: 3, healthy: 3, gone: 0, stopped: 1 } });
+  const instances = regions.flatMap(({ groups }) =>
+    groups.flatMap(({ via, instances }) => instances.map(({ name, hasCheck }) => ({ name, via, hasCheck }))),
+  );
+  expect(instances).toEqual([
+    { name: 'staying', via: null, hasCheck: null },
+    { name: 'successor', via: null, hasCheck: true },
+    { name: 'moving', via: 'region-1', hasCheck: true },
+  ]);
+  const changes = await rolloutChanges(db, 'shop/', { id: summaries[1]?.id ?? '' });
+  expect(
+    changes?.map(({ key, from, to }) => [key, ...[from, to].map((bytes) => Buffer.from(bytes ?? []).toString())]),
+  ).toEqual([['shop/default/app', '1', '2']]);
+});
