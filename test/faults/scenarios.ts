@@ -53,7 +53,7 @@ import { regionSteady } from './region-steady.ts';
 import { regionStop } from './region-stop.ts';
 import { restartSize } from './restart-size.ts';
 import { rollingRestart } from './rolling-restart.ts';
-import { rolloutBesideReleased } from './rollout-fleet/beside-released.ts';
+import { rolloutBesideReleased } from './rollout-beside-released.ts';
 import { rolloutFleet } from './rollout-fleet/scenario.ts';
 import { slowLine } from './slow-line.ts';
 import { slowDisks } from './slow-disks.ts';

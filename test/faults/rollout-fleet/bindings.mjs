@@ -1,7 +1,7 @@
 // @ts-check
 /**
  * A process of bindings with a connection each: `node bindings.mjs SPEC`, where SPEC is a `BindingsSpec` as JSON. It loads the
- * libraries of the checkout that SPEC names, and answers each message with its `BindingsState`.
+ * libraries of the checkout that SPEC names, and responds to each message with its `BindingsState`.
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -34,11 +34,11 @@ const changes = [];
 const problems = [];
 
 process.on('disconnect', () => process.exit());
-process.on('message', (message) => void answer(/** @type {BindingsRequest} */ (message)));
+process.on('message', (message) => void respond(/** @type {BindingsRequest} */ (message)));
 process.send?.('ready');
 
 /** @param {BindingsRequest} request */
-async function answer(request) {
+async function respond(request) {
   if (request.kind === 'grow') {
     const joinAll = async () => {
       while (changes.length < request.count) await bind();

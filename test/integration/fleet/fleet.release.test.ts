@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fleet } from '../../faults/fleet/scenario.ts';
 import { tooSlow } from '../../faults/lib/scenario.ts';
-import { rolloutBesideReleased } from '../../faults/rollout-fleet/beside-released.ts';
+import { rolloutBesideReleased } from '../../faults/rollout-beside-released.ts';
 import { rolloutFleet } from '../../faults/rollout-fleet/scenario.ts';
 import { runShort } from '../faults/run-check.ts';
 

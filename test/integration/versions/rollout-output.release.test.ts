@@ -63,6 +63,7 @@ async function outputFields(version: Version): Promise<Set<string>> {
   return fields;
 }
 
+// Skipped where 0.4 cannot be built, as in a shallow clone.
 test.skipIf(whyNoBuilds('0.4') !== null)(
   'the JSON output of rollouts keeps every field, type and exit code of 0.4 (skipped without the git history)',
   async () => {

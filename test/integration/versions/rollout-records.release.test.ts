@@ -21,6 +21,7 @@ async function expectShown(service: Service, state: string): Promise<void> {
     expect(await outputOf(service.run('0.4', line))).toMatch(new RegExp(`${latest?.id}.* ${state}`));
 }
 
+// Skipped where 0.4 cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds('0.4') !== null)('the command of 0.4 (skipped without the git history)', () => {
   test('reads archives, heartbeats, roll calls, stop notices, replacements and reports after a failover', async () => {
     const cluster = cleanedUp(await Cluster.start({ sizes: [1, 1] }));

@@ -5,6 +5,7 @@ import { expectLoads, jsonOf, otherThan, patience, Service, startNode, versions 
 
 const pairs = versions.flatMap((nodes) => versions.map((first) => ({ nodes, first, second: otherThan(first) })));
 
+// Skipped where 0.4 cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds('0.4') !== null)(
   'a rollout to instances of 0.4 and 0.5 (skipped without the git history)',
   () => {

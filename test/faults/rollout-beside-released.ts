@@ -1,7 +1,7 @@
-import { checkoutOf, previousRelease, thisCheckout, whyNoBuilds } from '../lib/builds.ts';
-import { joined, report, type Figure, type Report, type Scenario, type ScenarioContext } from '../lib/scenario.ts';
-import { rollOut, whyNoFleet, withFleet, type Cost, type Fleet } from './cost.ts';
-import { checkIdle } from './idle.ts';
+import { checkoutOf, previousRelease, thisCheckout, whyNoBuilds } from './lib/builds.ts';
+import { joined, report, type Figure, type Report, type Scenario, type ScenarioContext } from './lib/scenario.ts';
+import { rollOut, whyNoFleet, withFleet, type Cost, type Fleet } from './rollout-fleet/cost.ts';
+import { checkIdle } from './rollout-fleet/idle.ts';
 
 const ratioMax = 1.5;
 const rolloutsPerTurn = 2;
