@@ -196,7 +196,8 @@ describe('in three regions', () => {
     const runs = hosts.map(({ loaded }) => loaded.filter((main) => main === 'new').length);
     // The canary and its three replacements.
     expect(runs.reduce((sum, count) => sum + count)).toBe(4);
-    expect(output).toContain('the change reached 4 instances');
+    const reached = runs.filter((count) => count > 0).length;
+    expect(output).toMatch(new RegExp(`reached ${reached} instance.*4 stopped\\), and ${9 - reached} instances never`));
     expect([await fleet.stored(), output.includes('stage 2')]).toEqual(['old', false]);
   });
 

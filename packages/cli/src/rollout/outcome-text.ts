@@ -67,7 +67,7 @@ function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed }: Rollout
 function aftermathLines({ stuck, unknown, stopped }: RolloutOutcome): string[] {
   const shown = stuck.slice(0, namesShownMax).map(({ name, reason }) => `  ${visible(`${name} is stuck: ${reason}`)}`);
   return [
-    ...listLine('  stopped', stopped),
+    ...listLine('  stopped', [...new Set(stopped)]),
     ...shown,
     ...listLine(
       '  also stuck',
@@ -106,7 +106,10 @@ function returnedText({ selected, returned, stuck, unknown, stopped }: RolloutOu
     return `${selected === 1 ? `${visible(first)} is` : `${selected} instances are`} back on the previous version`;
   const counts = { 'healthy on stored values': returned, stuck, unknown, stopped };
   const parts = Object.entries(counts).flatMap(([label, { length }]) => (length === 0 ? [] : [`${length} ${label}`]));
-  return `the change reached ${countOf(selected, 'instance')} (${parts.join(', ')})`;
+  // An instance that is restarted can be selected again.
+  const { size } = new Set([...returned, ...stuck.map(({ name }) => name), ...unknown, ...stopped]);
+  const processes = size < selected ? `, in ${selected} processes` : '';
+  return `the change reached ${countOf(size, 'instance')}${processes} (${parts.join(', ')})`;
 }
 
 function hintText({ stuck, unknown, prefix, cutOff }: RolloutOutcome): string {
