@@ -5,7 +5,7 @@ import { finishedIds, obsoleteKeys } from './cleanup.ts';
 import { decodeValue, encodeValue } from './formats.ts';
 import { findObstacle } from './obstacles.ts';
 import { amountOf, parseStage, type Stage } from './settings.ts';
-import { changesOf, statusOf } from './status.ts';
+import { changesOf, statusOf, summaryOf } from './status.ts';
 
 it('a failure that is known only from the report keeps its duration', () => {
   const scene = new Scene({ stages: [{ count: 1 }] }).select('n0');
@@ -101,6 +101,12 @@ it('a candidate keeps bytes that are not UTF-8, and a byte-order mark', () => {
 it('a start that cannot be decoded is no open rollout, and does not break the status', () => {
   const scene = new Scene({ changes: [{ key: 'shop/a', value: '%', encoding: 'base64', replaces: null }] });
   expect(statusOf(scene, { regions: null, showSecrets: false }).open).toBeNull();
+});
+
+it('a promotion by a controller of 0.4 may have been forced, so its reason is unknown', () => {
+  const reasonOf = (fields: object) =>
+    summaryOf(new Scene().put(keys.promotion('r1'), { ...by, ...fields }), 'r1')?.reason;
+  expect([{}, { forced: false }, { forced: true }].map(reasonOf)).toEqual(['unknown', 'passed', 'forced']);
 });
 
 describe('the cleanup', () => {

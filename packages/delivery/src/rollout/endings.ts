@@ -58,7 +58,10 @@ export async function writePromotion(
   const written = all.filter(({ isStored }) => !isStored);
   const txn = transactionOf({ prefix: store.prefix, changes: written, record, recordVersion });
   const kept = all.filter(({ isStored }) => isStored).map((change) => ({ key: change.key, version: change.version }));
-  const promotion = { set: store.keys.promotion(id), value: JSON.stringify({ ...store.attribution(), ...remarks }) };
+  const promotion = {
+    set: store.keys.promotion(id),
+    value: JSON.stringify({ ...store.attribution(), forced: false, ...remarks }),
+  };
   const isWritten = await store.write(
     { if: [...store.stillOpen(id), ...kept, ...(txn.if ?? [])], then: [promotion, ...(txn.then ?? [])] },
     { skipSchema: store.options.skipSchema === true, ...(message !== null && { message }) },

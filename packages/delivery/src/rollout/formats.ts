@@ -116,7 +116,8 @@ export interface AbortRecord extends RolloutAbort {
 }
 
 export interface PromotionRecord extends RolloutPromotion {
-  readonly forced?: true;
+  /** A controller of 0.4 does not record this. */
+  readonly forced?: boolean;
   /** The changed keys that an instance would run, and that none had confirmed. */
   readonly untested?: readonly string[];
 }

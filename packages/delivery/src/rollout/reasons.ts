@@ -20,7 +20,7 @@ export type AbortReason =
   | 'abort-open'
   | 'purged';
 
-/** `passed` and `forced` are promotions. `unknown` is an abort by a controller of 0.4. */
+/** `passed` and `forced` are promotions. `unknown` is an abort or a promotion by a controller of 0.4. */
 export type EndReason = AbortReason | 'passed' | 'forced' | 'held' | 'undone' | 'unknown';
 
 /**

@@ -155,7 +155,7 @@ export function summaryOf(records: RolloutRecords, id: string): RolloutSummary |
   const reasons: Record<RolloutState, EndReason | null> = {
     running: null,
     held: 'held',
-    promoted: promotion?.forced === true ? 'forced' : 'passed',
+    promoted: promotion?.forced === undefined ? 'unknown' : promotion.forced ? 'forced' : 'passed',
     aborted: abort?.code ?? 'unknown',
     undone: 'undone',
   };
