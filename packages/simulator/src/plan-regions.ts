@@ -89,6 +89,8 @@ export interface RolloutsPlan {
   readonly instances: number;
   /** One more instance registers under a longer prefix. */
   readonly hasNestedInstance: boolean;
+  /** How long after the others it starts, so that a rollout can be past its start. */
+  readonly nestedDelayMs: number;
   /** Each candidate draws one of these. */
   readonly qualities: readonly CandidateQuality[];
   /** How instances are replaced one by one: the new one starts before the old one stops, or after it. */

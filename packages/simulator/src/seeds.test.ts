@@ -17,7 +17,7 @@ testSeeds({
   '--voters': [1],
   '--history': [1],
   '--front-ends': [1_021_156_981],
-  '--rollouts': [1],
+  '--rollouts': [17],
   '--history --splits': [250_372_311],
 });
 

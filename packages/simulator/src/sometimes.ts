@@ -105,6 +105,7 @@ export const sometimesNames = [
   'lock region moved',
   'rule change refused for a lease',
   'range reproduced by changes',
+  // `rollouts/coverage.soak.test.ts` requires the events from here to 'version checked', which is not one of them.
   'candidate run',
   'rollout promoted',
   'rollout stopped by an instance',

@@ -1,5 +1,11 @@
 import type { Txn } from '@skerry/client';
-import { parseRecordKey, type InstanceReport, type RolloutSelection, type RolloutStart } from '@skerry/protocol';
+import {
+  decodeIndexes,
+  parseRecordKey,
+  type InstanceReport,
+  type RolloutSelection,
+  type RolloutStart,
+} from '@skerry/protocol';
 import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import { tagOf } from './candidates.ts';
@@ -162,8 +168,11 @@ export class RolloutChecker {
     if (rollout === undefined) return;
     if (runs === '') rollout.unaffected.add(process);
     if (state !== 'healthy' || runs === '') return;
-    if (rollout.promotions === 0 && !rollout.healthy.has(process) && life.bakeOf(rollout) === null)
-      this.violate('I23', `${life.name} reports healthy on ${rollout.tag} without a whole bake of any of its changes`);
+    const changed = [...rollout.changes.keys()];
+    const claimed = decodeIndexes(runs, changed.length).flatMap((index) => changed[index] ?? []);
+    const unbaked = claimed.find((key) => life.bakeOf(rollout, [key]) === null);
+    if (rollout.promotions === 0 && unbaked !== undefined)
+      this.violate('I23', `${life.name} reports healthy on ${rollout.tag} without a whole bake of ${unbaked}`);
     rollout.healthy.add(process);
   }
 

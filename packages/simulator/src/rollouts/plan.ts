@@ -41,11 +41,11 @@ export function withRollouts(plan: Plan): Plan {
       faultEveryMs: randomPick(random, [1_500, 4_000]),
       faults: new Set(hasLinkFaults ? [...linkFaults, 'regionCutOff' as const] : []),
     },
-    rollouts,
+    rollouts: { ...rollouts, nestedDelayMs: randomChance(random, 0.4) ? randomInt(random, 600, 2_000) : 0 },
   };
 }
 
-function drawRollouts(random: SeededRandom): RolloutsPlan {
+function drawRollouts(random: SeededRandom): Omit<RolloutsPlan, 'nestedDelayMs'> {
   const isCalm = randomChance(random, 0.2);
   const isRough = (chance: number): boolean => !isCalm && randomChance(random, chance);
   const hasRivals = isRough(0.3);

@@ -36,8 +36,11 @@ export class Supervisor {
       const layers = index < worlds.length || randomChance(random, 0.8) ? ['default', '{region}'] : [];
       this.#launch({ ...draw(index), scope: '', layers });
     }
-    if (plan.hasNestedInstance)
-      this.#launch({ ...draw(plan.instances), scope: randomPick(random, ['jobs/', 'jobs/', 'default/']), layers: [] });
+    if (plan.hasNestedInstance) {
+      const shape = { ...draw(plan.instances), scope: randomPick(random, ['jobs/', 'jobs/', 'default/']), layers: [] };
+      if (plan.nestedDelayMs === 0) this.#launch(shape);
+      else queue.after(plan.nestedDelayMs, () => this.#launch(shape));
+    }
     for (let count = 0; count < plan.instanceFaults; count++)
       queue.after(randomInt(random, 500, system.plan.safetyMs), () => this.#injectFault());
     if (plan.deployment !== null) this.#fleet.spawn(this.#deploy());
