@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig, type Config } from '@skerry/config';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -232,8 +233,60 @@ test('a promotion replaces an instance that stopped during the hold, and the gat
   await expect(promoteRollout(db, prefix, { replace: false })).rejects.toMatchObject({ reason: 'incomplete' });
   expect(second.value).toEqual({ t: '1' });
   const { out } = await run('rollout', 'promote', prefix);
-  expect(out).toMatch(/waiting for pod-2 to bake\npromoted: changed 1 key, after 1 instance ran the change\n$/);
+  expect(out).toMatch(
+    /waiting for pod-2 to bake\nstopped during the rollout: pod "1"\npromoted: changed 1 key, after 1 instance ran the change\n$/,
+  );
 });
+
+test('a key whose instance joins after the gate is gated before its promotion', async () => {
+  const prefix = 'shop/gated/';
+  const applying = applier(prefix);
+  await run(...applying({ 'north/t': '1', 'south/t': '1', 'west/t': '1' }));
+  await instanceOf(prefix, 'north', ['north/']);
+  const flags = ['--stages', '1', '--bake', '30ms', '--hold', '--gate', 'true'];
+  expect((await run(...applying({ 'north/t': '2', 'south/t': '2', 'west/t': '2' }), ...flags)).code).toBe(0);
+  await instanceOf(prefix, 'south', ['south/']);
+  expect((await run('rollout', 'promote', prefix)).err).toContain(
+    `no instance ran ${prefix}south/t when the gate passed`,
+  );
+  const gated: string[] = [];
+  const gate: Gate = async ({ instances }) => {
+    if (gated.push(instances.join()) === 1) await instanceOf(prefix, 'west', ['west/']);
+    return null;
+  };
+  await runRollout(db, prefix, { gate });
+  expect(gated).toEqual(['north,south', 'north,south,west']);
+  expect((await run('rollout', 'status', prefix)).out).toContain('Now: 3 of 3 healthy');
+  expect((await run('rollout', 'promote', prefix)).code).toBe(0);
+});
+
+test(
+  'a change that keeps stopping one of two instances does not pass between its restarts',
+  { tags: 'slow' },
+  async () => {
+    const prefix = 'shop/stopping/';
+    const applying = applier(prefix);
+    await run(...applying({ t: '1' }));
+    await instanceOf(prefix, 'steady', ['']);
+    let victim = await instanceOf(prefix, 'victim', ['']);
+    const applied = run(...applying({ t: '2' }, '--stages 100% --bake 1s -o json'));
+    for (let stops = 1; stops <= 5; stops++) {
+      for await (const { t } of victim.watch({ signal: AbortSignal.timeout(patience.timeout) })) if (t === '2') break;
+      await victim.close();
+      // The other instance finishes its bake while this one is away.
+      if (stops === 1) {
+        await expect.poll(async () => (await rolloutStatus(db, prefix)).open?.tally.healthy, patience).toBe(1);
+        await delay(2_000);
+      }
+      if (stops < 5)
+        victim = await bindConfig(db, { prefix, schema, format: 'text', rollout: { prefix, instance: 'victim' } });
+    }
+    expect(JSON.parse((await applied).out)).toMatchObject({
+      reason: 'too-many-stops',
+      rollout: { returned: ['steady'] },
+    });
+  },
+);
 
 test('a stage that adds no instance gives its gate the start of the stage that has baked', async () => {
   const prefix = 'shop/small/';

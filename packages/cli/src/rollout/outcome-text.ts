@@ -53,10 +53,11 @@ export function outcomeText(outcome: RolloutOutcome): string {
   return lines.map((line) => `${line}\n`).join('');
 }
 
-function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed }: RolloutOutcome): string[] {
+function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed, stopped }: RolloutOutcome): string[] {
   const unused = untested.filter((key) => !gaps.keys.includes(key));
   return [
     ...listLine('left out as unreachable', leftOut),
+    ...listLine('stopped during the rollout', [...new Set(stopped)]),
     ...listLine('no selected instance ran', unused),
     ...listLine('no health check', unchecked),
     ...listLine('health not confirmed, because they run 0.4', unconfirmed),
@@ -109,7 +110,8 @@ function returnedText({ selected, returned, stuck, unknown, stopped }: RolloutOu
   // An instance that is restarted can be selected again.
   const { size } = new Set([...returned, ...stuck.map(({ name }) => name), ...unknown, ...stopped]);
   const processes = size < selected ? `, in ${selected} processes` : '';
-  return `the change reached ${countOf(size, 'instance')}${processes} (${parts.join(', ')})`;
+  // An instance that has disappeared may have died before the change arrived.
+  return `the change ${unknown.length === 0 ? 'reached' : 'was sent to'} ${countOf(size, 'instance')}${processes} (${parts.join(', ')})`;
 }
 
 function hintText({ stuck, unknown, prefix, cutOff }: RolloutOutcome): string {

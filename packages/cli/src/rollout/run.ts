@@ -59,6 +59,10 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
       return print(`  added ${namesText(added)}${stopped === 0 ? '' : ` (${stopped} stopped so far)`}`);
     if (event === 'passed' && selected === 0)
       return print('  passed, because the change affects none of its instances');
+    if (event === 'shared')
+      return print(
+        'warning: another controller ran within the last 15 s; if it still does, either one can advance the rollout',
+      );
     if (event === 'namesakes') return print('instances share a name: waiting up to 17 s in case one was restarted');
     if (event !== 'stage') return print(event === 'gate' ? '  running the gate' : tally);
     print(`stage ${stage} of ${stageCount}: ${selected} of ${countOf(Math.max(total, selected), 'instance')}`);

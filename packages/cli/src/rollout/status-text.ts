@@ -80,6 +80,7 @@ function stagesText({ settings, stages, tally, leftOut, untested, gaps }: OpenRo
     { heading: 'STATE', cell: ({ state }) => (state === 'running' ? state + progress : state) },
   ]);
   const notes = [
+    ...(stages.every(({ state }) => state === 'passed') ? [`Now${progress}`] : []),
     ...listLine('Left out as unreachable', leftOut),
     ...listLine('Changed keys that no instance runs', untested),
     ...gapLines(gaps),

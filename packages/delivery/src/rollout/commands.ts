@@ -1,8 +1,8 @@
 import { expiryMs } from './deadlines.ts';
 import { Stop, writeAbort, writePromotion } from './endings.ts';
 import { findFailure, tallyOf, toleratedIn } from './evidence.ts';
-import type { StartRecord } from './formats.ts';
-import { untestedFault } from './gaps.ts';
+import { readHold, type StartRecord } from './formats.ts';
+import { ungatedKeys, untestedFault } from './gaps.ts';
 import { situationOf, type Situation } from './members.ts';
 import { StageObserver } from './observer.ts';
 import { findObstacle, obstacleReason } from './obstacles.ts';
@@ -126,7 +126,18 @@ async function confirm(
         'incomplete',
         `all selected instances have stopped, and none can take their place; ${remedy}`,
       );
-    return await observer.awaitConfirmed();
+    const confirmed = await observer.awaitConfirmed();
+    const { records, effects } = confirmed;
+    const ungated = ungatedKeys(
+      confirmed,
+      effects,
+      effects.decode(readHold(records.value(records.keys.held(start.id)))?.gated),
+    );
+    if (ungated.length === 0) return confirmed;
+    throw new RolloutRefusal(
+      'incomplete',
+      `no instance ran ${listText(ungated)} when the gate passed, so it must run again; ${remedy}`,
+    );
   } catch (error) {
     if (!(error instanceof Stop)) throw error;
     if (error.abort.code === 'superseded') requireNamed(await store.read({ withReports: false }), { id: start.id });
@@ -143,7 +154,7 @@ function findShortfall(situation: Situation): RolloutRefusal | null {
   const stage = records.lastStage(start)?.number ?? 0;
   const failure = findFailure(situation);
   const incomplete = (problem: string): RolloutRefusal => new RolloutRefusal('incomplete', `${problem}; ${remedy}`);
-  if (failure !== null) return new RolloutRefusal(failure.code, `${failure.reason}; ${remedy}`);
+  if (failure !== null) return new RolloutRefusal(failure.code, `${failure.reason}; abort the rollout`);
   if (stage < start.stages.length) return incomplete(`the rollout is in stage ${stage} of ${start.stages.length}`);
   const isHeld = records.stored.has(records.keys.held(start.id));
   if (pending > 0 && !isHeld) return incomplete(`only ${healthy} of ${selected} selected instances are healthy`);

@@ -1,11 +1,12 @@
 import { utf8Encode } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
-import { timeOfVersion } from '@skerry/protocol';
+import { encodeIndexes, timeOfVersion } from '@skerry/protocol';
 import { expiryMs } from './deadlines.ts';
+import type { Indexes } from './effects.ts';
 import { Stop, superseded, writeAbort, writePromotion } from './endings.ts';
 import type { Tally } from './evidence.ts';
-import { stageSize, type StartRecord } from './formats.ts';
-import { untestedFault } from './gaps.ts';
+import { stageSize, type HoldRecord, type StartRecord } from './formats.ts';
+import { confirmedChanges, ungatedKeys, untestedFault } from './gaps.ts';
 import { Heartbeat } from './heartbeat.ts';
 import { situationOf } from './members.ts';
 import { StageObserver, type Evidence } from './observer.ts';
@@ -21,9 +22,10 @@ import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.t
  * `stage`: it has begun. `tally`: its instances have changed. `added`: instances have joined it, usually to replace ones that stopped.
  * `gate`: the gate is running. `passed`: the stage is complete.
  * `namesakes`: instances share a name, so the next stage waits until the reports of restarted ones have expired.
+ * `shared`: another controller has a heartbeat. If it is alive, either one can advance the rollout.
  */
 export interface RolloutProgress extends Tally {
-  readonly event: 'stage' | 'tally' | 'added' | 'gate' | 'passed' | 'namesakes';
+  readonly event: 'stage' | 'tally' | 'added' | 'gate' | 'passed' | 'namesakes' | 'shared';
   readonly stage: number;
   readonly stageCount: number;
   /** The number of instances among which the stage chose. */
@@ -62,7 +64,7 @@ export async function runRollout(db: RolloutClient, prefix: string, options: Run
       'invalid',
       `the rollout of ${prefix} has a gate, whose command is not stored; pass --gate again`,
     );
-  return new Controller(store, start, options).run();
+  return new Controller(store, start, options).run({ isShared: records.hasHeartbeat(start.id) });
 }
 
 /** Takes a rollout through its stages. Each step is written on the condition that the rollout is open. */
@@ -75,6 +77,8 @@ class Controller {
   readonly #proven = new Set<string>();
   #tally: Tally = { selected: 0, healthy: 0, pending: 0, gone: 0, stopped: 0 };
   #proof: Proof | undefined;
+  /** The changes that the instances of the gate's last run had baked. Null without a gate. */
+  #gated: Indexes | null = null;
 
   constructor(store: RolloutStore, start: StartRecord, options: RunOptions) {
     this.#store = store;
@@ -91,9 +95,10 @@ class Controller {
     });
   }
 
-  async run(): Promise<RolloutOutcome> {
+  async run({ isShared }: { readonly isShared: boolean }): Promise<RolloutOutcome> {
     const { feed } = this.#observer;
     try {
+      if (isShared) this.#report('shared', this.#tally);
       await this.#attend();
       return await conclude(this.#store, this.#start, { proof: this.#proof, followed: feed.records });
     } finally {
@@ -115,7 +120,7 @@ class Controller {
   }
 
   async #advance(): Promise<void> {
-    const [{ gate }, observer] = [this.#options, this.#observer];
+    const observer = this.#observer;
     let evidence = await observer.gather();
     if (observer.stage.number === 0 && (await this.#awaitNamesakes(evidence))) evidence = await observer.gather();
     if (observer.stage.number === 0) await this.#beginNextStage(evidence);
@@ -124,14 +129,27 @@ class Controller {
       const { number } = observer.stage;
       const isLast = number >= this.#start.stages.length;
       if (!isLast && (await this.#awaitNamesakes(evidence))) evidence = await observer.awaitBaked();
-      if (gate !== undefined && observer.stage.number === number) await this.#runGate(gate, evidence);
-      evidence = await observer.awaitConfirmed();
+      evidence = await this.#pass(evidence, number);
       // Another controller has advanced meanwhile.
       if (observer.stage.number !== number) continue;
       this.#report('passed', evidence.verdict.tally);
       if (isLast) return this.#finish(evidence);
       await this.#beginNextStage(evidence);
     }
+  }
+
+  /** Runs the gate and the roll call. The gate runs again if an instance has joined since with a key that it has not seen. */
+  async #pass(baked: Evidence, number: number): Promise<Evidence> {
+    const [{ gate }, observer] = [this.#options, this.#observer];
+    for (let evidence = baked; ;) {
+      if (gate !== undefined && observer.stage.number === number) await this.#runGate(gate, evidence);
+      evidence = await observer.awaitConfirmed();
+      if (observer.stage.number !== number || !this.#needsGate(evidence)) return evidence;
+    }
+  }
+
+  #needsGate(evidence: Evidence): boolean {
+    return this.#gated !== null && ungatedKeys(evidence, evidence.effects, this.#gated).length > 0;
   }
 
   /**
@@ -170,7 +188,9 @@ class Controller {
     await observer.staff({ ...situationOf(records, start, reachable), effects });
   }
 
-  async #runGate(gate: Gate, { records, members, verdict }: Evidence): Promise<void> {
+  async #runGate(gate: Gate, evidence: Evidence): Promise<void> {
+    const { records, members, verdict, effects } = evidence;
+    this.#gated = [...confirmedChanges(evidence, effects)];
     const [{ id, deadlineMs }, observer] = [this.#start, this.#observer];
     const { number: stage } = observer.stage;
     this.#report('gate', verdict.tally);
@@ -206,9 +226,14 @@ class Controller {
     const [store, start, observer] = [this.#store, this.#start, this.#observer];
     const dueMs = observer.nowMs + start.deadlineMs;
     for (let evidence = first; ; evidence = await observer.awaitConfirmed()) {
+      if (this.#needsGate(evidence)) evidence = await this.#pass(evidence, observer.stage.number);
       const { gaps } = (this.#proof = await readProof(store, evidence));
       if (start.hold) {
-        const held = { if: store.stillOpen(start.id), then: [{ set: store.keys.held(start.id), value: '{}' }] };
+        const record: HoldRecord = this.#gated === null ? {} : { gated: encodeIndexes(this.#gated) };
+        const held = {
+          if: store.stillOpen(start.id),
+          then: [{ set: store.keys.held(start.id), value: JSON.stringify(record) }],
+        };
         if (!(await store.write(held))) throw new Stop(superseded);
         return;
       }

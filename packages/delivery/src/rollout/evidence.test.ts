@@ -204,6 +204,13 @@ it('a report in a lost region is no namesake that a stage must wait for', () => 
   const scene = new Scene().report('a', { name: 'web', region: 'west' });
   scene.report('b', { name: 'web', region: 'west', via: 'south' });
   expect([namesakesOf(scene, scene.reachable).length, namesakesOf(scene, null).length]).toEqual([0, 2]);
+  expect(scene.choose(1)).toMatchObject({ processes: ['b'], leftOut: [] });
+});
+
+it('a stage prefers the newest report of an instance that keeps crashing, even before its first check', () => {
+  const scene = new Scene({ includeUnhealthy: true });
+  for (const process of ['a', 'b', 'c']) scene.report(process, { ...current, name: 'web', state: 'unhealthy' });
+  expect(scene.report('d', { ...current, name: 'web', state: 'baking' }).chosen(1)).toEqual(['d']);
 });
 
 it('a sick fleet needs includeUnhealthy, which selects unhealthy instances of 0.5 first', () => {

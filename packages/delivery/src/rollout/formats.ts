@@ -122,6 +122,11 @@ export interface PromotionRecord extends RolloutPromotion {
   readonly untested?: readonly string[];
 }
 
+export interface HoldRecord {
+  /** The changes that the gate's instances ran, as `encodeIndexes` writes them. Absent if it saw all, or if there is no gate. */
+  readonly gated?: string;
+}
+
 export interface UndoEntry {
   readonly key: string;
   /** The hash of the promoted value, or null if the promotion deleted the key. */
@@ -219,6 +224,7 @@ export const readArchive: (value: Uint8Array | null) => { readonly changes: read
   fields({ changes: listOf(decodable) }),
   readArchivedChanges,
 );
+export const readHold: (value: Uint8Array | null) => HoldRecord | null = readerOf(fields({ gated: optional(text) }));
 export const readUndo: (value: Uint8Array | null) => readonly UndoEntry[] | null = readerOf(
   listOf(fields({ key: text, hash: textOrNull, existed: flag, flags: optional(text) })),
 );

@@ -46,6 +46,14 @@ export function confirmedChanges({ members }: Situation, effects: Effects): Set<
   );
 }
 
+/** The confirmed keys that no instance ran when the gate passed, because theirs joined the stage later. */
+export function ungatedKeys(situation: Situation, effects: Effects, gated: Indexes): string[] {
+  const confirmed = confirmedChanges(situation, effects);
+  return situation.start.changes
+    .filter((_, index) => confirmed.has(index) && !gated.includes(index))
+    .map(({ key }) => key);
+}
+
 /** The changes that members run at present, whether or not they have baked. */
 export function runningChanges({ members, start }: Situation, effects: Effects): Set<number> {
   return changesRunBy(

@@ -70,6 +70,12 @@ export function retiredInStage({ records, start, members }: Situation): Member[]
   return members.filter((member) => isRetired(member) && !earlier.has(member.process));
 }
 
+/** Those of them whose place no other instance has taken. */
+export function vacanciesOf(situation: Situation): Member[] {
+  const replaced = new Set(situation.members.map(({ selection }) => selection?.replaces));
+  return retiredInStage(situation).filter(({ process }) => !replaced.has(process));
+}
+
 export function isLastStage({ records, start }: Situation): boolean {
   return records.lastStage(start)?.number === start.stages.length;
 }

@@ -1,12 +1,12 @@
 import { randomHex } from '@skerry/base';
-import type { RollCall } from '@skerry/protocol';
+import { timeOfVersion, type RollCall } from '@skerry/protocol';
 import { Deadlines, type Patience } from './deadlines.ts';
-import { Effects, type Indexes } from './effects.ts';
+import { Effects } from './effects.ts';
 import { Stop, superseded } from './endings.ts';
 import { weighEvidence, type Tally, type Verdict } from './evidence.ts';
 import { RolloutFeed } from './feed.ts';
 import type { SelectionRecord, StageRecord, StartRecord } from './formats.ts';
-import { isLastStage, retiredInStage, situationOf, type Situation } from './members.ts';
+import { isLastStage, situationOf, vacanciesOf, type Situation } from './members.ts';
 import { findObstacle, obstacleReason } from './obstacles.ts';
 import { choicesOf, chooseAdditions, selectionOf } from './selection.ts';
 import { sleep, type RolloutStore } from './store.ts';
@@ -184,7 +184,9 @@ export class StageObserver {
     const deadlines = this.#deadlines;
     deadlines.observe(situation.members, this.nowMs);
     const verdict = weighEvidence(situation, { nonce, isOverdue: (member) => deadlines.isOverdue(member, atMs) });
-    const isEarly = verdict.kind === 'passed' && (this.#lacksAddition(situation) || this.#expectsInstance(situation));
+    const isEarly =
+      verdict.kind === 'passed' &&
+      (this.#lacksAddition(situation) || this.#expectsReplacement(situation) || this.#expectsCoverage(situation));
     return { ...situation, effects: this.#effects, verdict: isEarly ? { ...verdict, kind: 'waiting' } : verdict };
   }
 
@@ -192,19 +194,34 @@ export class StageObserver {
     return [...this.#added].some((process) => !records.selections.has(process));
   }
 
-  /** The last stage waits a moment if the only instance for a key has just stopped or is starting, as happens during a deployment. */
-  #expectsInstance(situation: Situation): boolean {
+  /** A stage does not shrink while a replacement may be starting, or a change that keeps stopping an instance would pass in between. */
+  #expectsReplacement(situation: Situation): boolean {
+    const { records } = situation;
+    const probedMs = timeOfVersion(records.version(records.keys.probe) ?? '');
+    return vacanciesOf(situation).some((member) => {
+      // The stop can be much older than this controller, for example after a hold.
+      const notice = records.version(records.keys.stopped(member.process));
+      const ageMs = Math.max(
+        this.#deadlines.absentMs(member, this.nowMs),
+        notice === null ? 0 : probedMs - timeOfVersion(notice),
+      );
+      // A supervisor delays a repeated restart.
+      const waitMs = member.selection?.replaces === undefined ? this.#startMsMax : this.#start.deadlineMs;
+      return member.state === 'stopped' && ageMs < waitMs;
+    });
+  }
+
+  /** The last stage waits a moment if the only instance for a key is starting. */
+  #expectsCoverage(situation: Situation): boolean {
     if (!isLastStage(situation)) return false;
-    const [{ nowMs }, waitMs] = [this, Math.min(this.#start.deadlineMs, 3 * this.#store.confirmMs)];
     const { uncovered, starting } = choicesOf(situation, this.#effects);
-    const isNeeded = (indexes: Indexes): boolean => indexes.some((index) => uncovered.has(index));
-    if (starting.some(({ indexes }) => isNeeded(indexes)) && nowMs - (this.#startingMs ??= nowMs) < waitMs) return true;
-    return retiredInStage(situation).some(
-      (member) =>
-        member.state === 'stopped' &&
-        this.#deadlines.absentMs(member, nowMs) < waitMs &&
-        isNeeded(this.#effects.decode(member.selection?.runs)),
-    );
+    const isNeeded = starting.some(({ indexes }) => indexes.some((index) => uncovered.has(index)));
+    return isNeeded && this.nowMs - (this.#startingMs ??= this.nowMs) < this.#startMsMax;
+  }
+
+  /** How long a stage waits for an instance to start. */
+  get #startMsMax(): number {
+    return Math.min(this.#start.deadlineMs, 3 * this.#store.confirmMs);
   }
 
   /** A member lacks its selection if the stage has just begun, or if a concurrent rollout that lost has replaced it. */

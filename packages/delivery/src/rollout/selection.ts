@@ -7,7 +7,7 @@ import {
   isLastStage,
   isReachable,
   isRetired,
-  retiredInStage,
+  vacanciesOf,
   type Member,
   type Reachable,
   type Situation,
@@ -45,7 +45,7 @@ export function choicesOf({ records, start, reachable, members }: Situation, eff
   const running = present.filter(({ report }) => selected.has(report.process));
   for (const indexes of new Set(running.map((offer) => offer.indexes))) cross(uncovered, indexes);
   const isFit = ({ state, hasCheck }: InstanceReport): boolean =>
-    state === 'healthy' || (state === 'unhealthy' && start.includeUnhealthy === true && hasCheck !== undefined);
+    state === 'healthy' || (start.includeUnhealthy === true && hasCheck !== undefined);
   const free = present.filter(({ report }) => report.declines !== start.id && !selected.has(report.process));
   const starting = free.filter(({ report }) => report.state === 'baking');
   return { affected, eligible: free.filter(({ report }) => isFit(report)), starting, uncovered };
@@ -64,13 +64,23 @@ export function chooseStage(situation: Situation, effects: Effects, number: numb
   const count = 'region' in stage ? Infinity : Math.max(0, amountOf(stage, total, Math.ceil) - running);
   const ranked = shuffled(eligible, start.id);
   const added: Offer[] = [];
-  for (const state of ['unhealthy', 'healthy']) {
-    const offers = ranked.filter((offer) => offer.report.state === state && isInStage(offer));
+  // An instance that keeps crashing leaves reports behind, and only the newest can be alive.
+  const newest = new Map(
+    newestFirst(affected, situation.records)
+      .reverse()
+      .map(({ report }) => [labelOf(report), report]),
+  );
+  const tierOf = ({ report }: Offer): number =>
+    newest.get(labelOf(report)) !== report ? 2 : Number(report.state === 'healthy');
+  for (const tier of [0, 1, 2]) {
+    const offers = ranked.filter((offer) => tierOf(offer) === tier && isInStage(offer));
     added.push(...pick(offers, uncovered, count - added.length));
   }
   const isLast = number === start.stages.length;
   if (isLast) added.push(...cover(ranked, uncovered));
-  const away = affected.filter(({ report }) => !isReachable(report, reachable));
+  const away = affected.filter(
+    ({ report }) => !isReachable(report, reachable) && newest.get(labelOf(report)) === report,
+  );
   const nobody =
     running + added.length > 0
       ? null
@@ -129,10 +139,9 @@ function explainNobody(
  * change that nobody runs. The newest come first, because a deployment is about to stop the others.
  */
 export function chooseAdditions(situation: Situation, effects: Effects): Map<string, SelectionRecord> {
-  const { records, start, members } = situation;
+  const { records, start } = situation;
   const additions = new Map<string, SelectionRecord>();
-  const replaced = new Set(members.map(({ selection }) => selection?.replaces));
-  const vacancies = retiredInStage(situation).filter(({ process }) => !replaced.has(process));
+  const vacancies = vacanciesOf(situation);
   if (vacancies.length === 0 && !isLastStage(situation)) return additions;
   const { eligible, uncovered } = choicesOf(situation, effects);
   let ranked = newestFirst(eligible, records);
@@ -161,7 +170,7 @@ export function selectionOf({ records, start }: Situation, { report, indexes }: 
     name: report.name.slice(0, 256),
     region: report.region,
     ...(indexes.length < start.changes.length && { runs: encodeIndexes(indexes) }),
-    ...(report.state === 'unhealthy' && { unhealthy: true }),
+    ...(report.state !== 'healthy' && start.includeUnhealthy === true && { unhealthy: true }),
   };
 }
 
@@ -213,10 +222,13 @@ function rankedBy(offers: readonly Offer[], rankOf: (report: InstanceReport) => 
     .map(({ offer }) => offer);
 }
 
+function labelOf({ name, region }: InstanceReport): string {
+  return JSON.stringify([name, region]);
+}
+
 /** The reachable instances that share their name and region with another one. */
 export function namesakesOf(records: RolloutRecords, reachable: Reachable): InstanceReport[] {
   const instances = records.instances.filter((report) => isReachable(report, reachable));
-  const labelOf = ({ name, region }: InstanceReport): string => JSON.stringify([name, region]);
   const counts = new Map<string, number>();
   for (const report of instances) counts.set(labelOf(report), (counts.get(labelOf(report)) ?? 0) + 1);
   return instances.filter((report) => counts.get(labelOf(report)) !== 1);

@@ -83,7 +83,10 @@ async function eraseFromRollout(store: RecordStore, rollout: Rollout, coverage: 
     };
     const writes = candidateErasure(rollout, records, coverage);
     // The failures go first, because nothing shows later that the candidate was purged.
-    if (writes.length > 0) await eraseFailures(store, rollout);
+    if (writes.length > 0 || mayQuote(records, coverage)) {
+      await eraseFailures(store, rollout);
+      writes.push(...abortErasure(keys.abort(id), records.abort));
+    }
     writes.push(...(await replacedErasure(store, { ...rollout, records }, coverage)));
     if (writes.length === 0) return false;
     const names = Object.keys(records) as (keyof Records)[];
@@ -135,7 +138,14 @@ function candidateErasure({ keys, id }: Rollout, records: Records, coverage: Cov
         undo.map((entry) => (hasPurgedHash(entry) ? { ...entry, hash: erasedHash } : entry)),
       ),
     );
-  return writes.length === 0 ? [] : [...writes, ...abortErasure(keys.abort(id), records.abort)];
+  return writes;
+}
+
+/** True if the records no longer tell which value of the key an aborted candidate had: it was secret, or its archive is gone. */
+function mayQuote(records: Records, { key, bounds }: Coverage): boolean {
+  if (records.abort === null || records.start !== null) return false;
+  if (bounds !== null && startVersion(records) >= bounds.startedBefore) return false;
+  return records.archive === null || changesOf(records.archive).some((one) => one.key === key && one.omitted === true);
 }
 
 /** The deletes of the replaced values that are purged. */
@@ -171,7 +181,7 @@ async function eraseFailures(store: RecordStore, { keys, id }: Rollout): Promise
 function abortErasure(key: string, stored: Stored | null): TxnOperation[] {
   const abort = readRolloutAbort(stored?.value ?? null);
   const instance = z.object({ instance: z.looseObject({ name: z.string() }) }).safeParse(abort).data?.instance;
-  if (instance === undefined) return [];
+  if (instance === undefined || instance['reason'] === erasedReason) return [];
   const reason = `${instance.name} failed: ${erasedReason}`;
   return [setJson(key, { ...abort, reason, instance: { ...instance, reason: erasedReason } })];
 }

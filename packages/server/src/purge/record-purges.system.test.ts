@@ -120,6 +120,20 @@ it('a purge erases a pruned value, under each prefix of its key', async () => {
   expect((await textOf('pruned/')) + (await textOf('pruned/db/'))).not.toContain('hunter2');
 });
 
+it.each([
+  ['was secret', 'secret/', { changes: [{ key: 'secret/pw', value: null, replaces: null, omitted: true }] }],
+  ['is no longer archived', 'unarchived/', null],
+])('a purge erases the reason of an abort whose candidate %s', async (_, prefix, archive) => {
+  const keys = rolloutKeys(prefix);
+  const instance = { name: 'web', process: 'p1', region: 'r', reason: 'cannot log in with hunter2', afterMs: 1 };
+  const abort = { reason: `web failed: ${instance.reason}`, author: null, timeMs: 1, instance };
+  await admin.ask(setOf(keys.abort('r1'), JSON.stringify(abort)));
+  if (archive !== null) await admin.ask(setOf(keys.archive('r1'), JSON.stringify(archive)));
+  await purge(`${prefix}pw`);
+  expect((await recordsOf(prefix))['events/r1/abort']).toContain('web failed');
+  expect(await textOf(prefix)).not.toContain('hunter2');
+});
+
 it('a purge erases an aborted candidate, also from the reasons of its failures', async () => {
   const [prefix, keys] = ['aborted/', rolloutKeys('aborted/')];
   await store({ prefix, id: 'r1', changes: [{ name: 'pw', to: 'hunter2' }] });
