@@ -5,6 +5,8 @@ import { checkIdle } from './rollout-fleet/idle.ts';
 
 const ratioMax = 1.5;
 const rolloutsPerTurn = 2;
+/** Three nodes and the fleet can saturate a small machine. The clients' reconnections would then outweigh the rollout in both builds. */
+const nodes = 1;
 
 type Build = 'released' | 'own';
 
@@ -41,7 +43,7 @@ export const rolloutBesideReleased: Scenario = {
     const costs: Record<Build, Cost[]> = { released: [], own: [] };
     const reports: Report[] = [];
     for (const [index, build] of turns.entries()) {
-      const turn = await withFleet(checkouts[build], async (fleet) => {
+      const turn = await withFleet({ checkout: checkouts[build], nodes }, async (fleet) => {
         costs[build].push(
           ...(await takeTurn(fleet, { ...context, say: (line) => context.say(`${labels[build]}: ${line}`) })),
         );

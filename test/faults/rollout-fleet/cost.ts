@@ -38,9 +38,12 @@ export function whyNoFleet(count: number): string | null {
   return limit < needed ? `${count} instances need ${needed} open files, and the limit is ${limit}` : null;
 }
 
-/** Runs `use` with three nodes that store a first release, and a fleet that is still empty. */
-export function withFleet<T>(checkout: string, use: (fleet: Fleet) => Promise<T>): Promise<T> {
-  return withRegion({ bin: binIn(checkout), settings: { bootstrapToken } }, async (region) => {
+/** Runs `use` with a region that stores a first release, and a fleet that is still empty. */
+export function withFleet<T>(
+  { checkout, nodes }: { readonly checkout: string; readonly nodes: number },
+  use: (fleet: Fleet) => Promise<T>,
+): Promise<T> {
+  return withRegion({ nodes, bin: binIn(checkout), settings: { bootstrapToken } }, async (region) => {
     const site = { region, checkout };
     await applyRelease(site, 'initial');
     const instances = await Instances.of(site);

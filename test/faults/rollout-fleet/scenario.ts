@@ -14,7 +14,7 @@ export const rolloutFleet: Scenario = {
   run: async (context) => {
     const skipped = whyNoFleet(context.trials);
     if (skipped !== null) return { ...report([], []), skipped };
-    return withFleet(thisCheckout, (fleet) => compareSizes(fleet, context));
+    return withFleet({ checkout: thisCheckout, nodes: 3 }, (fleet) => compareSizes(fleet, context));
   },
 };
 
