@@ -46,8 +46,8 @@ export class StageObserver {
   #probedMs = 0;
   /** When the last stage began to wait for an instance that is starting. */
   #startingMs: number | null = null;
-  /** The additions that this process has written. The feed must show them before the next ones are chosen. */
-  readonly #added = new Set<string>();
+  /** The processes that this controller has selected last, and when. */
+  #selected: { readonly processes: readonly string[]; readonly atMs: number } | null = null;
 
   constructor(store: RolloutStore, start: StartRecord, options: ObserverOptions) {
     const { bakeMs, deadlineMs, changes } = start;
@@ -76,6 +76,7 @@ export class StageObserver {
     const evidence = this.#weigh(situationOf(records, start, reachable), nonce, askedMs);
     const { verdict } = evidence;
     if (verdict.kind === 'failed' || verdict.kind === 'missing') throw new Stop(verdict.fault);
+    this.#selected = null;
     return (await this.staff(evidence)) ? { ...evidence, verdict: { ...verdict, kind: 'waiting' } } : evidence;
   }
 
@@ -95,17 +96,16 @@ export class StageObserver {
 
   /** Waits until all instances have baked, and have then confirmed that they are alive and healthy (I25). */
   async awaitConfirmed(): Promise<Evidence> {
-    for (let wasSlow = false; ;) {
+    for (let wasStalled = false; ;) {
       const baked = await this.awaitBaked();
       const nonce = await this.#callRoll(baked);
       const isPassed = ({ verdict, members }: Evidence): boolean =>
         verdict.kind === 'passed' && members.length === baked.members.length;
-      let seen = await this.look(nonce);
-      while (seen === null || seen.verdict.kind === 'unconfirmed') seen = await this.look(nonce);
+      const { seen, hasStalled } = await this.#awaitResponses(nonce);
       if (!isPassed(seen)) continue;
-      // The first confirmations grow old while the call waits for the last one, or for a dead instance's lease.
-      if (this.#isCallSlow && (!wasSlow || seen.verdict.tally.gone > baked.verdict.tally.gone)) {
-        wasSlow = true;
+      // The first confirmations grow old while the call waits for a straggler, or for a dead instance's lease.
+      if (hasStalled && (!wasStalled || seen.verdict.tally.gone > baked.verdict.tally.gone)) {
+        wasStalled = true;
         continue;
       }
       const evidence = await this.gather(nonce);
@@ -114,11 +114,25 @@ export class StageObserver {
     }
   }
 
+  /** A large fleet takes a while to respond, so only a long time without any response counts as a stall. */
+  async #awaitResponses(nonce: string): Promise<{ readonly seen: Evidence; readonly hasStalled: boolean }> {
+    let [count, progressMs, hasStalled] = [0, this.nowMs, false];
+    for (;;) {
+      const seen = await this.look(nonce);
+      hasStalled ||= this.nowMs - progressMs >= this.#store.confirmMs;
+      if (seen === null) continue;
+      if (seen.verdict.kind !== 'unconfirmed') return { seen, hasStalled };
+      const { length } = seen.members.filter(({ report }) => report?.confirms?.includes(nonce) === true);
+      if (length > count) [count, progressMs] = [length, this.nowMs];
+      // The silent instances may be in a region that was lost.
+      if (this.nowMs - progressMs >= this.#store.confirmMs) await this.#probeAgain();
+    }
+  }
+
   /** Waits briefly for news, and acts on it. Returns null if the feed is not up to date. */
   async look(nonce?: string): Promise<Evidence | null> {
-    const { confirmMs } = this.#store;
-    await this.feed.changed(confirmMs / 10);
-    if (!this.feed.isLoaded) return null;
+    await this.feed.changed(this.#store.confirmMs / 10);
+    if (!this.feed.isLoaded || this.#isFeedCatchingUp) return null;
     const evidence = this.#glance(nonce);
     if (evidence === null || evidence.verdict.kind === 'missing') {
       await this.gather(nonce);
@@ -132,12 +146,11 @@ export class StageObserver {
     if (this.#missingSelections(evidence).size > 0) {
       // An instance of a region that was lost since the last probe must not be selected.
       const reachable = await this.#probe();
-      await this.staff({ ...situationOf(records, this.#start, reachable), effects: this.#effects });
+      if (this.feed.isLoaded)
+        await this.staff({ ...situationOf(records, this.#start, reachable), effects: this.#effects });
       return null;
     }
-    const isInDoubt =
-      (verdict.kind === 'unconfirmed' && this.#isCallSlow) || members.some(({ state }) => state === 'lost');
-    if (isInDoubt && this.nowMs - this.#probedMs >= confirmMs) await this.#probe();
+    if (members.some(({ state }) => state === 'lost')) await this.#probeAgain();
     return evidence;
   }
 
@@ -148,11 +161,11 @@ export class StageObserver {
     const selected = new Set(evidence.members.map(({ process }) => process));
     const additions = missing.filter(([process]) => !selected.has(process));
     if (additions.length > 0) this.#options.onAdditions(additions.map(([process, { name }]) => name ?? process));
-    for (const [process] of additions) this.#added.add(process);
     for (const chunk of store.batchesOf(missing)) {
       const then = chunk.map(([process, one]) => ({ set: store.keys.selection(process), value: JSON.stringify(one) }));
       if (!(await store.write({ if: store.stillOpen(id), then }))) throw new Stop(superseded);
     }
+    if (missing.length > 0) this.#selected = { processes: missing.map(([process]) => process), atMs: this.nowMs };
     return missing.length > 0;
   }
 
@@ -170,14 +183,21 @@ export class StageObserver {
     const [{ records, storedKeys }, start] = [this.feed, this.#start];
     if (records.open?.id !== start.id || records.lastStage(start)?.number !== this.stage.number) return null;
     if (findObstacle(records, start, storedKeys)?.kind === 'hotfix') return null;
+    if (this.#selected !== null) return null;
     if (!records.instances.every((report) => this.#effects.knows(report))) return null;
     const situation = situationOf(records, start, this.#reachable);
     if (situation.members.some(({ report, selection }) => report !== undefined && selection === undefined)) return null;
     return this.#weigh(situation, nonce, this.nowMs);
   }
 
-  get #isCallSlow(): boolean {
-    return this.nowMs - this.#deadlines.calledMs >= this.#store.confirmMs;
+  /** The feed has not yet shown this controller's own selections. Waiting for it costs less than reading the whole fleet's records. */
+  get #isFeedCatchingUp(): boolean {
+    const [{ records }, { id }] = [this.feed, this.#start];
+    const { processes = [], atMs = 0 } = this.#selected ?? {};
+    const isUrgent = records.hasEnded(id) || records.failures(id).length > 0;
+    const lacksOne = processes.some((process) => records.selections.get(process)?.id !== id);
+    if (!lacksOne) this.#selected = null;
+    return lacksOne && !isUrgent && this.nowMs - atMs < this.#store.confirmMs;
   }
 
   #weigh(situation: Situation, nonce: string | undefined, atMs: number): Evidence {
@@ -185,13 +205,8 @@ export class StageObserver {
     deadlines.observe(situation.members, this.nowMs);
     const verdict = weighEvidence(situation, { nonce, isOverdue: (member) => deadlines.isOverdue(member, atMs) });
     const isEarly =
-      verdict.kind === 'passed' &&
-      (this.#lacksAddition(situation) || this.#expectsReplacement(situation) || this.#expectsCoverage(situation));
+      verdict.kind === 'passed' && (this.#expectsReplacement(situation) || this.#expectsCoverage(situation));
     return { ...situation, effects: this.#effects, verdict: isEarly ? { ...verdict, kind: 'waiting' } : verdict };
-  }
-
-  #lacksAddition({ records }: Situation): boolean {
-    return [...this.#added].some((process) => !records.selections.has(process));
   }
 
   /** A stage does not shrink while a replacement may be starting, or a change that keeps stopping an instance would pass in between. */
@@ -227,9 +242,7 @@ export class StageObserver {
   /** A member lacks its selection if the stage has just begun, or if a concurrent rollout that lost has replaced it. */
   #missingSelections(evidence: Situation & { readonly effects: Effects }): Map<string, SelectionRecord> {
     const { records, start, members, effects } = evidence;
-    const missing = this.#lacksAddition(evidence)
-      ? new Map<string, SelectionRecord>()
-      : chooseAdditions(evidence, effects);
+    const missing = chooseAdditions(evidence, effects);
     for (const { process, report, selection, state, name, region } of members) {
       const isExpiring = selection?.stopped !== true && records.notices.get(process)?.rollout !== start.id;
       if (state === 'stopped' && isExpiring) {
@@ -251,6 +264,10 @@ export class StageObserver {
     this.#deadlines.calledMs = this.nowMs;
     this.feed.wake();
     return call.nonce;
+  }
+
+  async #probeAgain(): Promise<void> {
+    if (this.nowMs - this.#probedMs >= this.#store.confirmMs) await this.#probe();
   }
 
   async #probe(): Promise<ReadonlySet<string>> {

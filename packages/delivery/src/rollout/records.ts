@@ -52,6 +52,7 @@ export class RolloutRecords {
   readonly #heartbeats = new Map<string, string>();
   readonly #stages = new Map<string, StageRecord>();
   readonly #starts = new Map<string, StartRecord>();
+  #instances: readonly InstanceReport[] | null = null;
   #superseded: ReadonlySet<string> | null = null;
 
   constructor(prefix: string) {
@@ -64,6 +65,7 @@ export class RolloutRecords {
     put(this.stored, key, stored);
     const value = stored?.value ?? null;
     const [kind, id = '', event] = this.#segments(key);
+    if (kind === 'instance' || kind === 'stopped') this.#instances = null;
     if (kind === 'instance') {
       const report = readInstanceReport(value);
       put(this.reports, id, report?.process === id ? report : null);
@@ -93,8 +95,10 @@ export class RolloutRecords {
   }
 
   /** The registered instances. */
-  get instances(): InstanceReport[] {
-    return [...this.reports.values()].filter(({ process }) => this.instance(process) !== undefined);
+  get instances(): readonly InstanceReport[] {
+    return (this.#instances ??= [...this.reports.values()].filter(
+      ({ process }) => this.instance(process) !== undefined,
+    ));
   }
 
   /** The registrations that have superseded others, by the earlier process. */

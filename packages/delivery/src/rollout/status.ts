@@ -267,7 +267,7 @@ function regionsOf(records: RolloutRecords, links: readonly RegionStatus[] | nul
   type Group = InstanceGroup & { readonly instances: InstanceGroup['instances'][number][] };
   const reachable = reachableOf(links);
   const regions = new Map<string, Map<string, Group>>(links?.map(({ region }) => [region, new Map()]));
-  for (const report of records.instances.sort((a, b) => compareText(a.name, b.name))) {
+  for (const report of records.instances.toSorted((a, b) => compareText(a.name, b.name))) {
     const { region, version, state, rollout, name, process, reason, via = null, hasCheck = null } = report;
     const groups = regions.get(region) ?? new Map<string, Group>();
     const label = JSON.stringify([rollout, version, state, via]);
