@@ -68,7 +68,8 @@ const sharing = [
   'packages/server/src/{*,!(http)/**/*}.system.test.ts',
   // `commands` runs `skerry server` in its process, which then exits when it is idle. `login` leaves signal handlers.
   'packages/cli/src/{*,{backup,dev,server}/*,commands/!(commands)}.system.test.ts',
-  'test/integration/{monitoring,region,secure}/!(login).system.test.ts',
+  'test/integration/{cli,link-nats,monitoring,region,schemas,secure,versions}/!(login).system.test.ts',
+  'packages/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
 ];
 
 /** The tiers in `infra/lib` set this, and count the tests in that file. */

@@ -130,7 +130,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
 
 test(
   'instances ignore the empty cluster that replaces theirs, and take a restored backup as a whole',
-  { timeout: 120_000 },
+  { timeout: 120_000, tags: 'slow' },
   async () => {
     const region: TestRegion = await startRegion(['a']);
     const endpoint = endpointOf(region, 'a');

@@ -9,8 +9,11 @@ import { runCheck, runShort } from './run-check.ts';
 test('a region whose leader is killed loses no acknowledged write, and applies none twice', (context) =>
   runCheck(context, failoverKill, 1));
 test('a region has every acknowledged write after a power cut', (context) => runCheck(context, powerCut, 1));
-test('the last node of a region serves reads and writes, which are promoted when the others return', (context) =>
-  runCheck(context, quorumless, 2));
+test(
+  'the last node of a region serves reads and writes, which are promoted when the others return',
+  { tags: 'slow' },
+  (context) => runCheck(context, quorumless, 2),
+);
 test('three regions that are 80 ms apart survive an outage over direct links', { timeout: 180_000 }, (context) =>
   runShort(context, datacenterOutage, { trials: 1, link: 'direct', only: 'outage' }),
 );
