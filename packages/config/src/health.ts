@@ -12,6 +12,9 @@ interface HealthOwner {
 /** How often a check that cannot wait for its interval is attempted while the instance is busy. */
 const busyRetryMs = 100;
 
+/** Without a reason, each abort would create an exception with a stack trace, which costs more than a typical check. */
+const checkEnded = new DOMException('This operation was aborted', 'AbortError');
+
 /** Runs the health check at its interval, and counts misses. */
 export class Health {
   readonly #owner: HealthOwner;
@@ -104,7 +107,7 @@ export class Health {
     this.#cancel = () => {
       this.#isChecking = false;
       cancelTimeout();
-      over.abort();
+      over.abort(checkEnded);
     };
     void this.#miss(over.signal).then(end);
   }

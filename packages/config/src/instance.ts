@@ -80,6 +80,7 @@ export class Instance<T> {
   #working: Promise<void> | null = null;
   #cancelTimer: () => void = () => {};
   #published = '';
+  #publishedHealth = '';
   #lastError = '';
 
   constructor(options: RolloutOptions & { readonly runtime: Runtime }, steps: Steps<T>) {
@@ -436,7 +437,13 @@ export class Instance<T> {
     this.#reporter.verify();
     const reason = this.#running?.judge(this.#runtime.nowMs()) ?? null;
     if (reason !== null) this.#fail(reason);
-    else this.#publish();
+    else if (this.#healthSummary() !== this.#publishedHealth) this.#publish();
+  }
+
+  /** Everything in the status and the report that a health check can change. Most checks change nothing. */
+  #healthSummary(): string {
+    const [{ reason, passedMs }, bake] = [this.#health, this.#bake];
+    return `${reason} ${passedMs === null} ${bake?.isBaked} ${bake?.isRecovering} ${bake?.confirms.join()}`;
   }
 
   /** The return to stored values does not wait for the record of the failure. */
@@ -453,6 +460,7 @@ export class Instance<T> {
   }
 
   #publish(): void {
+    this.#publishedHealth = this.#healthSummary();
     this.#reporter.sync();
     const { status } = this;
     const text = JSON.stringify(status);

@@ -6,6 +6,8 @@ import { sleep, type RolloutStore } from './store.ts';
 
 /** A reader sees the changes of this interval together, so that its cost does not grow with the number of reports. */
 const batchMs = 100;
+/** Each look at a fleet costs time for every instance, so the interval grows with a fleet of more than a thousand. */
+const batchMsPerInstance = 0.1;
 
 /** Follows the records of a prefix, and the stored values of some of its keys. */
 export class RolloutFeed {
@@ -55,7 +57,7 @@ export class RolloutFeed {
       cancel();
     }
     if (this.#failure !== null) throw this.#failure;
-    await sleep(db, batchMs, this.#stop.signal);
+    await sleep(db, Math.max(batchMs, batchMsPerInstance * this.records.reports.size), this.#stop.signal);
     this.#hasChanged = false;
   }
 

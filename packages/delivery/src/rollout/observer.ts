@@ -8,7 +8,7 @@ import { RolloutFeed } from './feed.ts';
 import type { SelectionRecord, StageRecord, StartRecord } from './formats.ts';
 import { isLastStage, situationOf, vacanciesOf, type Situation } from './members.ts';
 import { findObstacle, obstacleReason } from './obstacles.ts';
-import { choicesOf, chooseAdditions, selectionOf } from './selection.ts';
+import { choicesOf, chooseAdditions, isCovered, selectionOf } from './selection.ts';
 import { sleep, type RolloutStore } from './store.ts';
 import { readChanged, readSurvey } from './survey.ts';
 
@@ -228,7 +228,7 @@ export class StageObserver {
 
   /** The last stage waits a moment if the only instance for a key is starting. */
   #expectsCoverage(situation: Situation): boolean {
-    if (!isLastStage(situation)) return false;
+    if (!isLastStage(situation) || isCovered(situation, this.#effects)) return false;
     const { uncovered, starting } = choicesOf(situation, this.#effects);
     const isNeeded = starting.some(({ indexes }) => indexes.some((index) => uncovered.has(index)));
     return isNeeded && this.nowMs - (this.#startingMs ??= this.nowMs) < this.#startMsMax;

@@ -96,9 +96,8 @@ async function settle(
   // A return includes a reload and a health check. A promotion only changes the reports.
   const checksMax = isPromoted ? 10 : 50;
   const isSettled = (records: RolloutRecords): boolean => {
-    const situation = situationOf(withRoster(records, first.records), start, reachable);
-    if (isPromoted) return situation.members.every(({ report }) => report?.rollout !== start.id);
-    return fatesOf(situation).every(({ isFinal }) => isFinal);
+    if (isPromoted) return records.instances.every(({ rollout }) => rollout !== start.id);
+    return fatesOf(situationOf(withRoster(records, first.records), start, reachable)).every(({ isFinal }) => isFinal);
   };
   let { records } = first;
   for (let check = 1; check <= checksMax && !isSettled(records); check++) {

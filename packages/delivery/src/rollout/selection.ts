@@ -72,10 +72,9 @@ export function chooseStage(situation: Situation, effects: Effects, number: numb
   );
   const tierOf = ({ report }: Offer): number =>
     newest.get(labelOf(report)) !== report ? 2 : Number(report.state === 'healthy');
-  for (const tier of [0, 1, 2]) {
-    const offers = ranked.filter((offer) => tierOf(offer) === tier && isInStage(offer));
-    added.push(...pick(offers, uncovered, count - added.length));
-  }
+  const tiers: Offer[][] = [[], [], []];
+  for (const offer of ranked.filter(isInStage)) tiers[tierOf(offer)]?.push(offer);
+  for (const offers of tiers) added.push(...pick(offers, uncovered, count - added.length));
   const isLast = number === start.stages.length;
   if (isLast) added.push(...cover(ranked, uncovered));
   const away = affected.filter(
@@ -142,7 +141,7 @@ export function chooseAdditions(situation: Situation, effects: Effects): Map<str
   const { records, start } = situation;
   const additions = new Map<string, SelectionRecord>();
   const vacancies = vacanciesOf(situation);
-  if (vacancies.length === 0 && !isLastStage(situation)) return additions;
+  if (vacancies.length === 0 && (!isLastStage(situation) || isCovered(situation, effects))) return additions;
   const { eligible, uncovered } = choicesOf(situation, effects);
   let ranked = newestFirst(eligible, records);
   const add = (offer: Offer, replaces?: string): void => {
@@ -161,6 +160,14 @@ export function chooseAdditions(situation: Situation, effects: Effects): Map<str
   }
   if (isLastStage(situation)) for (const offer of cover(ranked, uncovered)) add(offer);
   return additions;
+}
+
+/** Some member runs every change, which is the usual case. It spares a look at the whole fleet. */
+export function isCovered({ start, members }: Situation, effects: Effects): boolean {
+  return members.some(({ state, report }) => {
+    if (report === undefined || (state !== 'healthy' && state !== 'pending')) return false;
+    return effects.reported(report)?.length === start.changes.length;
+  });
 }
 
 export function selectionOf({ records, start }: Situation, { report, indexes }: Offer): SelectionRecord {
@@ -223,7 +230,7 @@ function rankedBy(offers: readonly Offer[], rankOf: (report: InstanceReport) => 
 }
 
 function labelOf({ name, region }: InstanceReport): string {
-  return JSON.stringify([name, region]);
+  return `${region}\n${name}`;
 }
 
 /** The reachable instances that share their name and region with another one. */
