@@ -276,6 +276,7 @@ test(
       // The other instance finishes its bake while this one is away.
       if (stops === 1) {
         await expect.poll(async () => (await rolloutStatus(db, prefix)).open?.tally.healthy, patience).toBe(1);
+        // No event shows that the stage does not pass, so this gives it the time to do so.
         await delay(2_000);
       }
       if (stops < 5)
