@@ -12,6 +12,8 @@ import { choicesOf, chooseAdditions, isCovered, selectionOf } from './selection.
 import { sleep, type RolloutStore } from './store.ts';
 import { readChanged, readSurvey } from './survey.ts';
 
+const selectionsAtOnce = 100;
+
 export interface Evidence extends Situation {
   readonly effects: Effects;
   readonly verdict: Verdict;
@@ -161,12 +163,29 @@ export class StageObserver {
     const selected = new Set(evidence.members.map(({ process }) => process));
     const additions = missing.filter(([process]) => !selected.has(process));
     if (additions.length > 0) this.#options.onAdditions(additions.map(([process, { name }]) => name ?? process));
-    for (const chunk of store.batchesOf(missing)) {
+    let earlier: readonly string[] = [];
+    for (const chunk of store.batchesOf(missing, selectionsAtOnce)) {
+      await this.#awaitUptake(earlier);
+      earlier = chunk.map(([process]) => process);
       const then = chunk.map(([process, one]) => ({ set: store.keys.selection(process), value: JSON.stringify(one) }));
       if (!(await store.write({ if: store.stillOpen(id), then }))) throw new Stop(superseded);
     }
     if (missing.length > 0) this.#selected = { processes: missing.map(([process]) => process), atMs: this.nowMs };
     return missing.length > 0;
+  }
+
+  /**
+   * Waits until most of these instances have begun the candidate. Each opens two watches and writes a report, and thousands at once can
+   * delay a region's lease renewals until their own reports expire.
+   */
+  async #awaitUptake(processes: readonly string[]): Promise<void> {
+    const [{ records }, { id }, { confirmMs }] = [this.feed, this.#start, this.#store];
+    const isWaiting = (process: string): boolean => (records.reports.get(process)?.rollout ?? null) !== id;
+    const isOver = (): boolean => records.hasEnded(id) || records.failures(id).length > 0;
+    for (const dueMs = this.nowMs + confirmMs; this.nowMs < dueMs && !isOver();) {
+      if (2 * processes.filter(isWaiting).length <= processes.length) return;
+      await this.feed.changed(dueMs - this.nowMs);
+    }
   }
 
   /** Keeps a feed that lags, or a region that is lost, from causing a busy loop of reads. */
