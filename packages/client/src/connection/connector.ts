@@ -3,6 +3,7 @@ import type { MembersMessage, ServerMessage, WelcomeMessage } from '@skerry/prot
 import { retryDelayMs } from '../dispatch/call.ts';
 import { endpointUrls } from './directory.ts';
 import type { Host } from '../host.ts';
+import { Lateness } from './lateness.ts';
 import { Link, type LinkEnd, type LinkOptions } from './link.ts';
 
 /** Supplies the addresses to dial. The connector calls these functions each time, because their results can change. */
@@ -74,6 +75,7 @@ export class Connector {
   readonly #options: LinkOptions;
   readonly #listener: ConnectorListener;
   readonly #addresses: Addresses;
+  readonly #lateness = new Lateness();
   /** Who leads most partitions, as last told: surely in contact with a quorum then, so worth trying first after a loss. */
   #leader: string | null = null;
   #current: Link | null = null;
@@ -269,10 +271,11 @@ export class Connector {
       return;
     }
     this.#last = url;
-    this.#dialDueMs = nowMs + this.#staggerMs();
+    const lateMs = this.#lateness.patienceMs(nowMs);
+    this.#dialDueMs = nowMs + this.#staggerMs() + lateMs;
     const link = new Link(url, {
       host: this.#host,
-      options: { ...this.#options, ...this.#patientOptions(nowMs), careful: this.#careful },
+      options: { ...this.#options, ...this.#patientOptions(nowMs), careful: this.#careful, lateness: this.#lateness },
       listener: {
         onWelcome: (welcome) => {
           this.#up(link, welcome);
@@ -285,7 +288,7 @@ export class Connector {
         },
       },
     });
-    this.#dials.set(link, nowMs + this.#hastyOpenMs());
+    this.#dials.set(link, nowMs + this.#hastyOpenMs() + lateMs);
     link.tick(nowMs);
   }
 

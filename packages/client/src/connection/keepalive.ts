@@ -1,4 +1,5 @@
 import type { Socket } from '../host.ts';
+import { Lateness } from './lateness.ts';
 
 export interface KeepaliveOptions {
   /** From dialling to the welcome, and from each sign of life on that way to the next. */
@@ -11,6 +12,8 @@ export interface KeepaliveOptions {
   readonly suspectMs: number;
   /** Silence after a ping, beyond two round trips, that ends the connection. */
   readonly pongTimeoutMs: number;
+  /** Shared with the earlier and later connections to the same region. By default, a connection has its own. */
+  readonly lateness?: Lateness;
 }
 
 /** The loop was late by more than this: the silence may be this process's own. */
@@ -39,6 +42,7 @@ export type Beat =
 export class Keepalive {
   readonly #socket: Socket;
   readonly #options: KeepaliveOptions;
+  readonly #lateness: Lateness;
   /** When it was dialled, and then when the WebSocket was open: the welcome takes a round trip from there. */
   #openedMs: number;
   /** When the last sign of life came; 0: none did. */
@@ -65,6 +69,7 @@ export class Keepalive {
   constructor(socket: Socket, options: KeepaliveOptions, nowMs: number) {
     this.#socket = socket;
     this.#options = options;
+    this.#lateness = options.lateness ?? new Lateness();
     this.#openedMs = nowMs;
     this.#quietSinceMs = nowMs;
   }
@@ -86,13 +91,13 @@ export class Keepalive {
    */
   isSuspect(nowMs: number): boolean {
     this.#look(nowMs);
-    return this.#pingSentMs !== null && nowMs >= this.#pingSentMs + this.#options.suspectMs + this.#allowanceMs;
+    return this.#pingSentMs !== null && nowMs >= this.#pingSentMs + this.#options.suspectMs + this.#allowanceMs(nowMs);
   }
 
   /** Something large is under way, or was a moment ago: what waits behind it says nothing of the node. */
   isTransferring(nowMs: number): boolean {
     this.#look(nowMs);
-    return nowMs < this.#transferMs + this.#options.pongTimeoutMs + this.#allowanceMs;
+    return nowMs < this.#transferMs + this.#options.pongTimeoutMs + this.#allowanceMs(nowMs);
   }
 
   /** The node responded to a call while others were waiting for credit. */
@@ -107,10 +112,11 @@ export class Keepalive {
 
   greeted(nowMs: number): void {
     this.#greeted = true;
-    this.measured(nowMs - this.#openedMs);
+    this.measured(nowMs - this.#openedMs, nowMs);
   }
 
-  measured(roundTripMs: number): void {
+  measured(roundTripMs: number, nowMs: number): void {
+    this.#lateness.measured(roundTripMs, nowMs);
     this.#roundTripMs = Math.min(this.#roundTripMs ?? Number.POSITIVE_INFINITY, roundTripMs);
   }
 
@@ -133,19 +139,20 @@ export class Keepalive {
   }
 
   /** How much longer a pong may take than on a short, idle connection. */
-  get #allowanceMs(): number {
+  #allowanceMs(nowMs: number): number {
     const isOverloaded = this.#heardMs < this.#backlogMs + overloadKeptMs;
-    return roundTrips * this.roundTripMs + (isOverloaded ? overloadPatienceMs : 0);
+    const patienceMs = Math.max(isOverloaded ? overloadPatienceMs : 0, this.#lateness.patienceMs(nowMs));
+    return roundTrips * this.roundTripMs + patienceMs;
   }
 
   #check(nowMs: number): Beat {
     const { openTimeoutMs, quietMs, idleMs, suspectMs, pongTimeoutMs } = this.#options;
     if (!this.#greeted) {
-      const dueMs = this.#quietSinceMs + openTimeoutMs;
+      const dueMs = this.#quietSinceMs + openTimeoutMs + this.#lateness.patienceMs(nowMs);
       return nowMs < dueMs ? { kind: 'wait', untilMs: dueMs } : { kind: 'dead', detail: 'the handshake timed out' };
     }
     if (this.#pingSentMs !== null) {
-      const askedMs = this.#pingSentMs + this.#allowanceMs;
+      const askedMs = this.#pingSentMs + this.#allowanceMs(nowMs);
       const dueMs = askedMs + pongTimeoutMs;
       if (nowMs >= dueMs) return { kind: 'dead', detail: 'the node stopped responding' };
       const suspectDueMs = askedMs + suspectMs;
@@ -154,7 +161,7 @@ export class Keepalive {
     const dueMs = this.#quietSinceMs + (this.awaiting ? quietMs : idleMs);
     if (nowMs < dueMs) return { kind: 'wait', untilMs: dueMs };
     this.#pingSentMs = nowMs;
-    return { kind: 'ping', untilMs: nowMs + this.#allowanceMs + Math.min(suspectMs, pongTimeoutMs) };
+    return { kind: 'ping', untilMs: nowMs + this.#allowanceMs(nowMs) + Math.min(suspectMs, pongTimeoutMs) };
   }
 
   /** Parts of messages announce themselves by nothing but the counters of the socket. */

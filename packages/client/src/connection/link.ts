@@ -260,8 +260,9 @@ export class Link {
     if (ping === undefined) return;
     this.#pings.delete(nonce);
     this.#unread.delete(nonce);
-    const roundTripMs = this.#host.nowMs() - ping.sentMs;
-    this.#keepalive.measured(roundTripMs);
+    const nowMs = this.#host.nowMs();
+    const roundTripMs = nowMs - ping.sentMs;
+    this.#keepalive.measured(roundTripMs, nowMs);
     ping.done(roundTripMs);
   }
 

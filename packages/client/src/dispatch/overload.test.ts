@@ -79,6 +79,76 @@ describe('a client of an overloaded node', () => {
   });
 });
 
+describe('a client of a region that other clients overload', () => {
+  /** Makes a write every four seconds, as a lease does. */
+  async function writeRarely(cluster, db, count) {
+    const writes = [];
+    for (let at = 0; at < count; at++) {
+      writes.push(track(db.set('k', 'v')));
+      await cluster.host.advance(4_000);
+    }
+    return writes;
+  }
+
+  async function slowRegion(delayMs) {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    cluster.onRequest = () => applied;
+    for (const node of ['a', 'b']) cluster.delaysMs.set(node, delayMs);
+    return { cluster, db };
+  }
+
+  it.each([300, 600, 900])('stops dialling once it has seen that all nodes respond after %i ms', async (delayMs) => {
+    const { cluster, db } = await slowRegion(delayMs);
+    await writeRarely(cluster, db, 1);
+    const dials = cluster.dials.length;
+    // A quick response must not end the patience, because the delays of an overloaded node vary.
+    for (let round = 0; round < 5; round++) {
+      for (const nextMs of [0, delayMs]) {
+        for (const node of ['a', 'b']) cluster.delaysMs.set(node, nextMs);
+        expect(await writeRarely(cluster, db, 1)).toMatchObject([{ value: { outcome: 'applied' } }]);
+      }
+    }
+    expect(cluster.dials).toHaveLength(dials);
+  });
+
+  it('still leaves a node that falls silent, and does so quickly again after the overload', async () => {
+    const { cluster, db } = await slowRegion(300);
+    await writeRarely(cluster, db, 1);
+    cluster.delaysMs.clear();
+    cluster.silent.add('a');
+    track(db.set('k', 'v'));
+    await cluster.host.advance(900);
+    expect(cluster.last.node).toBe('b');
+    await cluster.host.advance(15_000);
+    cluster.silent.delete('a');
+    cluster.silent.add('b');
+    track(db.set('k', 'v'));
+    await cluster.host.advance(220);
+    expect(cluster.last.node).toBe('a');
+  });
+
+  it('stays with a node whose calls become slower step by step', async () => {
+    const { cluster, db } = await slowRegion(0);
+    for (const tookMs of [1_500, 2_500, 3_500]) {
+      cluster.onRequest = ({ answer }) => void cluster.host.setTimer(tookMs, () => answer(applied));
+      expect(await writeRarely(cluster, db, 1)).toMatchObject([{ value: { outcome: 'applied' } }]);
+    }
+    expect(cluster.dials).toEqual(['a']);
+  });
+
+  it('does not blame the node for a pause of its own process, but leaves it if the call stays open', async () => {
+    const cluster = new FakeCluster();
+    const db = await cluster.connect();
+    track(db.set('k', 'v'));
+    await cluster.host.settle();
+    await cluster.host.pause(3_000);
+    expect(cluster.dials).toEqual(['a']);
+    await cluster.host.pause(3_000);
+    expect(cluster.dials).toEqual(['a', 'b']);
+  });
+});
+
 describe('a client whose calls wait for an unreachable region', () => {
   it('sends other calls past them, and keeps the order of each key', async () => {
     const cluster = new FakeCluster();

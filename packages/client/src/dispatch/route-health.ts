@@ -6,6 +6,10 @@ import type { Routes } from './routes.ts';
 import { isForLeader } from './traits.ts';
 
 const stallMsMax = 30_000;
+/** A slow response lengthens the time that the next calls may take, up to this multiple of the configured time. */
+const slowStallTimesMax = 4;
+/** A check that is later than this follows a pause of this process. */
+const ownPauseMs = 100;
 
 interface RouteHealthParts {
   readonly routes: Routes;
@@ -21,7 +25,7 @@ interface RouteHealthParts {
 export class RouteHealth {
   readonly #parts: RouteHealthParts;
   readonly #stallMsMin: number;
-  /** How long a call may go without a response. It doubles for as long as switching nodes does not help. */
+  /** How long a call may go without a response. It follows the last response, and doubles for as long as switching nodes does not help. */
   #stallMs: number;
   /** The earliest time at which the main connection may switch again. */
   #switchDueMs = 0;
@@ -39,8 +43,10 @@ export class RouteHealth {
   }
 
   /** A call that waits behind other calls, or behind megabytes on the link, would wait at any other node too. */
-  isStalled({ requestId, request, sentMs, queue, route }: CallEntry, nowMs: number): boolean {
+  isStalled({ requestId, request, sentMs, wakeMs, queue, route }: CallEntry, nowMs: number): boolean {
     if (requestId === null || request.patient || nowMs < sentMs + this.#stallMs) return false;
+    // Timers run before sockets are read, so the response may be waiting after a pause. The next check decides, even if it is late too.
+    if (nowMs > wakeMs + ownPauseMs && wakeMs <= sentMs + this.#stallMs) return false;
     return queue?.isBusy(nowMs) !== true && route?.link?.isTransferring(nowMs) === false;
   }
 
@@ -76,7 +82,8 @@ export class RouteHealth {
       routes.main.link?.backlogged(nowMs);
     }
     if (route !== routes.main) return;
-    this.#stallMs = this.#stallMsMin;
+    const slowMs = Math.min(2 * (nowMs - entry.sentMs), slowStallTimesMax * this.#stallMsMin);
+    this.#stallMs = Math.max(this.#stallMsMin, slowMs);
     if (isForLeader(request) && !connector.isSeeking && routes.leaders.forwarded(routes.groupOf(request), nowMs))
       onDial();
   }
