@@ -9,7 +9,6 @@ import {
   type WholeRequest,
 } from '@skerry/api';
 import type { Partition } from '../partition.ts';
-import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
 import type { RequestHandle, WatchPage } from '../turn/replica-api.ts';
 import { errorAnswer } from '../writes/answers.ts';
@@ -297,14 +296,12 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
   #replayPage(fullRoom: PageRoom): WatchPage | null {
     const batch = new EventBatch();
     const room = { ...fullRoom };
-    const { txnMarks } = this.#host;
+    const { txnMarks, cache } = this.#host;
     for (const partition of this.#sources()) {
       const position = this.#positions[partition.id] as number;
       const ranges = feedRanges(this.#host.partitions, partition, position + 1);
       if (ranges === null) return this.#statePage(this.beginReset(), fullRoom);
       if (position >= partition.state.applied) continue;
-      const name = JSON.stringify(['feed', partition.id, this.key, this.prefix, this.within]);
-      const quiet = this.#host.cache.getOrCreate(name, quietSpansBytes, () => new QuietSpans());
       // The marks from before a split name the partitions of that time.
       if (this.#sendsSpans && ranges.length > 1) return this.#statePage(this.beginReset(), fullRoom);
       const marks = this.#sendsSpans
@@ -318,7 +315,7 @@ export class FeedWatcher extends Watcher<PendingEvent> implements WatchTarget {
           marks?.delete(at);
         }
       };
-      for (const { index, changes } of readFeed(partition, ranges, { target: this, quiet })) {
+      for (const { index, changes } of readFeed(partition, ranges, { target: this, cache })) {
         if (!hasRoom(room)) return this.#withProgress(this.#page(batch.events), batch.spans);
         if (marks !== null && !txnMarks.covers(partition, index)) return this.#statePage(this.beginReset(), fullRoom);
         addEmptySpans(index);

@@ -1,15 +1,15 @@
 import { logIndex } from '@skerry/raft';
 import type { Partition } from '../partition.ts';
 import { decodeChanges, resolveChange, type Change } from '../state/values/feed.ts';
-import type { QuietSpans } from '../state/quiet-spans.ts';
+import { QuietSpans, quietSpansBytes } from '../state/quiet-spans.ts';
 import { parentOf } from '../state/slice.ts';
+import { FeedFilters, feedFiltersBytes, type EntryRange } from './feed-filters.ts';
+import type { ReadCache } from './read-cache.ts';
 import { belongsTo, isWatched, type WatchTarget } from './watch-events.ts';
 
 /** The log entries `first` to `last`, whose changes are in the feed of `source`. */
-export interface FeedRange {
+export interface FeedRange extends EntryRange {
   readonly source: Partition;
-  readonly first: number;
-  readonly last: number;
 }
 
 /**
@@ -37,17 +37,19 @@ export function feedRanges(partitions: readonly Partition[], partition: Partitio
 }
 
 /**
- * Yields the changes in `ranges` to the watched keys of `partition`, by log entry. `quiet` lists the entries known to
- * have no such changes: the scan skips them, and adds those that it finds.
+ * Yields the changes in `ranges` to the watched keys of `partition`, by log entry. The scan skips the entries in which
+ * earlier scans found no such changes: watchers of one prefix share quiet spans, and all watchers of single keys share filters.
  */
 export function* readFeed(
   partition: Partition,
   ranges: readonly FeedRange[],
-  { target, quiet }: { readonly target: WatchTarget; readonly quiet: QuietSpans },
+  { target, cache }: { readonly target: WatchTarget; readonly cache: ReadCache },
 ): Iterable<{ readonly index: number; readonly changes: readonly Change[] }> {
   const isIncluded = ({ key }: { readonly key: string }): boolean =>
     isWatched(key, target) && belongsTo(partition, key);
-  for (const range of ranges) {
+  const name = JSON.stringify(['feed', partition.id, target.key, target.within]);
+  const quiet = target.prefix ? cache.getOrCreate(name, quietSpansBytes, () => new QuietSpans()) : new QuietSpans();
+  for (const range of target.prefix ? ranges : rangesWithKey(target.key, ranges, cache)) {
     let quietAfter = range.first - 1;
     for (const { index, bytes } of recordsIn(range, quiet)) {
       const changes = decodeChanges(bytes).filter(isIncluded);
@@ -60,6 +62,18 @@ export function* readFeed(
     }
     quiet.add(quietAfter, range.last);
   }
+}
+
+function* rangesWithKey(key: string, ranges: readonly FeedRange[], cache: ReadCache): Iterable<FeedRange> {
+  for (const { source, ...range } of ranges) {
+    const filters = cache.getOrCreate(`feed filters ${source.id}`, feedFiltersBytes, () => new FeedFilters());
+    for (const part of filters.candidates(key, range, (block) => changedKeys({ source, ...block })))
+      yield { source, ...part };
+  }
+}
+
+function* changedKeys(range: FeedRange): Iterable<string> {
+  for (const { bytes } of recordsIn(range, new QuietSpans())) for (const { key } of decodeChanges(bytes)) yield key;
 }
 
 function* recordsIn(

@@ -251,3 +251,23 @@ it('watches that resume from before the same unrelated writes read those once', 
   expect(visited).toBeGreaterThan(2 * 300);
   expect(visited).toBeLessThan(2 * (300 + 30 * all.length));
 });
+
+it('watches of different keys that resume after the same writes read those about once', () => {
+  const { world, ask } = withKeys(1, { partitionCount: 1 });
+  const { cursor } = answerOf(ask(watch(null)), 'watch');
+  const [writeCount, watchCount] = [500, 100];
+  for (let index = 0; index < writeCount; index++) ask(set(keyAt(index), `${index}`));
+  ask(set(keyAt(63), 'last'));
+  const visits = countVisits(/\/f\//);
+  for (let index = 0; index < watchCount; index++) {
+    // The first keys cover both edges of a block, and the others were never written.
+    const key = keyAt(index < 70 ? index : writeCount + index);
+    const resumed = world.call('n1', watch(cursor, { key, prefix: false }));
+    world.run(1);
+    const expected = index < 70 ? [`${key}=${index}`] : [];
+    expect(resumed.answers.flatMap(lines)).toEqual(index === 63 ? [...expected, `${key}=last`] : expected);
+  }
+  const visited = visits();
+  expect(visited).toBeGreaterThan(writeCount);
+  expect(visited).toBeLessThan(writeCount + 2 * 64 * watchCount);
+});
