@@ -1,5 +1,6 @@
 import {
   describeGaps,
+  listText,
   shellWord as quoted,
   type FailedInstance,
   type Gaps,
@@ -13,8 +14,7 @@ import { visible } from '../output.ts';
 const namesShownMax = 10;
 
 export function namesText(names: readonly string[]): string {
-  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '';
-  return visible(names.slice(0, namesShownMax).join(', ')) + more;
+  return visible(listText(names));
 }
 
 /** A prefix as one word of a shell command. */

@@ -15,7 +15,14 @@ export {
   rolloutStatus,
   type StatusOptions,
 } from './read-status.ts';
-export { RolloutRefusal, shellWord, type AbortReason, type EndReason, type RefusalReason } from './reasons.ts';
+export {
+  listText,
+  RolloutRefusal,
+  shellWord,
+  type AbortReason,
+  type EndReason,
+  type RefusalReason,
+} from './reasons.ts';
 export * from './settings.ts';
 export { startRollout, type StartOptions } from './start.ts';
 export type * from './status.ts';
