@@ -96,11 +96,11 @@ class Controller {
   }
 
   async run({ isShared }: { readonly isShared: boolean }): Promise<RolloutOutcome> {
-    const { feed } = this.#observer;
+    const { feed, withheld } = this.#observer;
     try {
       if (isShared) this.#report('shared', this.#tally);
       await this.#attend();
-      return await conclude(this.#store, this.#start, { proof: this.#proof, followed: feed.records });
+      return await conclude(this.#store, this.#start, { proof: this.#proof, followed: feed.records, withheld });
     } finally {
       feed.close();
     }
