@@ -272,7 +272,8 @@ export class Connector {
     }
     this.#last = url;
     const lateMs = this.#lateness.patienceMs(nowMs);
-    this.#dialDueMs = nowMs + this.#staggerMs() + lateMs;
+    // Only the first dial gets a longer head start, so that a silent region is recognized in the same time whatever its size.
+    this.#dialDueMs = nowMs + this.#staggerMs() + (this.#allDials.length === 0 ? lateMs : 0);
     const link = new Link(url, {
       host: this.#host,
       options: { ...this.#options, ...this.#patientOptions(nowMs), careful: this.#careful, lateness: this.#lateness },

@@ -141,8 +141,10 @@ export class Keepalive {
   /** How much longer a pong may take than on a short, idle connection. */
   #allowanceMs(nowMs: number): number {
     const isOverloaded = this.#heardMs < this.#backlogMs + overloadKeptMs;
-    const patienceMs = Math.max(isOverloaded ? overloadPatienceMs : 0, this.#lateness.patienceMs(nowMs));
-    return roundTrips * this.roundTripMs + patienceMs;
+    const ownMs = roundTrips * this.roundTripMs + (isOverloaded ? overloadPatienceMs : 0);
+    // The round trip of a connection that was opened during an overload already includes the delay.
+    const distanceMs = Math.min(this.roundTripMs, this.#lateness.roundTripMsMin);
+    return Math.max(ownMs, roundTrips * distanceMs + this.#lateness.patienceMs(nowMs));
   }
 
   #check(nowMs: number): Beat {

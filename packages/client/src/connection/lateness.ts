@@ -15,6 +15,11 @@ export class Lateness {
   #patienceMs = 0;
   #untilMs = 0;
 
+  /** The shortest round trip so far. A response is late by the time that it takes beyond this. */
+  get roundTripMsMin(): number {
+    return this.#roundTripMsMin;
+  }
+
   measured(roundTripMs: number, nowMs: number): void {
     this.#roundTripMsMin = Math.min(this.#roundTripMsMin, roundTripMs);
     const lateMs = roundTripMs - this.#roundTripMsMin;

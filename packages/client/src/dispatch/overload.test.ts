@@ -128,6 +128,26 @@ describe('a client of a region that other clients overload', () => {
     expect(cluster.last.node).toBe('a');
   });
 
+  it('fails over at most two seconds later than usual if the region then falls silent', async () => {
+    const failoverMs = async (delayMs) => {
+      const cluster = new FakeCluster({ north: ['a', 'b', 'c', 'd', 'e', 'f', 'g'], south: ['z'] });
+      const db = await cluster.connect({ home: 'north' });
+      cluster.onRequest = () => applied;
+      // The client measures the region's distance before the overload begins.
+      await cluster.host.advance(60_000);
+      for (const node of cluster.nodesOf('north')) cluster.delaysMs.set(node, delayMs);
+      await writeRarely(cluster, db, 2);
+      cluster.blackHole('north');
+      const startMs = cluster.host.nowMs();
+      track(db.get('k'));
+      while (cluster.last.node !== 'z' && cluster.host.nowMs() < startMs + 30_000) await cluster.host.advance(100);
+      return cluster.host.nowMs() - startMs;
+    };
+    const [usualMs, lateMs] = [await failoverMs(0), await failoverMs(900)];
+    expect(usualMs).toBeLessThan(4_000);
+    expect(lateMs - usualMs).toBeLessThanOrEqual(2_000);
+  });
+
   it('stays with a node whose calls become slower step by step', async () => {
     const { cluster, db } = await slowRegion(0);
     for (const tookMs of [1_500, 2_500, 3_500]) {
