@@ -306,43 +306,6 @@ test('a stage that adds no instance gives its gate the start of the stage that h
   expect(Date.now() - (starts[0] ?? 0)).toBeLessThan(60_000);
 });
 
-test('a large stage selects at the pace of its instances, and selects no more after a failure', async () => {
-  const prefix = 'shop/large/';
-  const keys = rolloutKeys(prefix);
-  await run(...applier(prefix)({ t: '1' }));
-  const healthy = { region: db.home, version: 'v', rollout: null, state: 'healthy', reason: null, hasCheck: true };
-  const report = (processes: readonly string[], fields = {}) =>
-    Promise.all(
-      processes.map((process) => {
-        const value = { name: process, process, reads: [{ key: prefix, prefix: true }], ...healthy, ...fields };
-        return db.set(keys.report(process), JSON.stringify(value));
-      }),
-    );
-  const selected = async () => {
-    const { entries } = await db.list(keys.selection(''), { limit: 1_000 });
-    return entries.map(({ key }) => key.slice(keys.selection('').length));
-  };
-  await report(Array.from({ length: 250 }, (_, index) => `p${index}`));
-  const settings = { stages: [{ percent: 100 }], bakeMs: 30, deadlineMs: 60_000, tolerate: { count: 0 } };
-  const planned = await plan(db, new Map([['t', Buffer.from('2')]]), { prefix });
-  const id = await startRollout(db, planned, { settings: { ...settings, hasGate: false, hold: false } });
-  // With so long a wait for each batch, only the instances' reports can release the next one in time.
-  const running = runRollout(db, prefix, { confirmMs: 12_000 });
-  await expect.poll(selected, patience).toHaveLength(100);
-  await report((await selected()).slice(0, 50), { rollout: id, state: 'baking' });
-  await expect.poll(selected, patience).toHaveLength(200);
-  const reached = await selected();
-  const [name] = reached;
-  await report(reached.slice(1), { rollout: null, declines: id });
-  await db.set(
-    keys.failure(id, name),
-    JSON.stringify({ name, process: name, region: db.home, reason: 'bad', afterMs: 1 }),
-  );
-  await report([name], { rollout: null, declines: id });
-  const outcome = { reason: 'instance-failed', selected: 200, unselected: 50, returned: reached.sort(), unknown: [] };
-  expect(await running).toMatchObject(outcome);
-});
-
 test('an apply aborts a rollout that its controller has left, once it has failed or in an emergency', async () => {
   const prefix = 'shop/cancelled/';
   const applying = applier(prefix);

@@ -96,11 +96,11 @@ class Controller {
   }
 
   async run({ isShared }: { readonly isShared: boolean }): Promise<RolloutOutcome> {
-    const { feed, withheld } = this.#observer;
+    const { feed } = this.#observer;
     try {
       if (isShared) this.#report('shared', this.#tally);
       await this.#attend();
-      return await conclude(this.#store, this.#start, { proof: this.#proof, followed: feed.records, withheld });
+      return await conclude(this.#store, this.#start, { proof: this.#proof, followed: feed.records });
     } finally {
       feed.close();
     }

@@ -33,11 +33,9 @@ export class Deadlines {
   }
 
   observe(members: readonly Member[], nowMs: number): void {
-    for (const { process, state, selection } of members) {
+    for (const { process, state } of members) {
       const clock = this.#clocks.get(process) ?? { sinceMs: nowMs, phase: 'first', leftMs: null };
       this.#clocks.set(process, clock);
-      // A large stage selects its members gradually, and none can begin before its turn.
-      if (state === 'pending' && selection === undefined) clock.sinceMs = nowMs;
       if (state === 'healthy' && clock.phase === 'first') clock.phase = 'baked';
       if (state === 'pending' && clock.phase === 'baked') [clock.phase, clock.sinceMs] = ['renewed', nowMs];
       clock.leftMs = state === 'vanished' || state === 'stopped' ? (clock.leftMs ?? nowMs) : null;

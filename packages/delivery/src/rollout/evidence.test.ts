@@ -175,20 +175,6 @@ it('deadlines run for each instance from its selection, and an unhealthy one bak
   expect([200, 205].map((nowMs) => overdueAt(nowMs).includes('first'))).toEqual([false, true]);
 });
 
-it('the deadline of a member does not run while it waits for its selection', () => {
-  const deadlines = new Deadlines({ bakeMs: 10, deadlineMs: 100, noticeMs: 5, callMs: 50 });
-  const scene = new Scene().select('late').report('late');
-  const isOverdueAt = (nowMs: number) => {
-    const { members } = scene.situation;
-    deadlines.observe(members, nowMs);
-    return members.some((member) => deadlines.isOverdue(member, nowMs));
-  };
-  scene.take(keys.selection('late'), null);
-  expect([0, 500].map(isOverdueAt)).toEqual([false, false]);
-  scene.select('late');
-  expect([599, 600].map(isOverdueAt)).toEqual([false, true]);
-});
-
 describe('an instance that has failed over', () => {
   const failedOver = (settings: Partial<StartRecord> = {}) =>
     new Scene(settings)

@@ -1,5 +1,5 @@
 import { randomHex } from '@skerry/base';
-import { noticeLeaseMs, timeOfVersion, type RollCall } from '@skerry/protocol';
+import { timeOfVersion, type RollCall } from '@skerry/protocol';
 import { Deadlines, type Patience } from './deadlines.ts';
 import { Effects } from './effects.ts';
 import { Stop, superseded } from './endings.ts';
@@ -11,10 +11,6 @@ import { findObstacle, obstacleReason } from './obstacles.ts';
 import { choicesOf, chooseAdditions, isCovered, selectionOf } from './selection.ts';
 import { sleep, type RolloutStore } from './store.ts';
 import { readChanged, readSurvey } from './survey.ts';
-
-const selectionsAtOnce = 100;
-/** An instance can stop while it waits for its selection. The controller must read its notice before that expires. */
-const pacingMsMax = (2 * noticeLeaseMs) / 3;
 
 export interface Evidence extends Situation {
   readonly effects: Effects;
@@ -38,8 +34,6 @@ export interface ObserverOptions {
 export class StageObserver {
   readonly feed: RolloutFeed;
   stage: StageRecord = { number: 0, processes: [], total: 0, leftOut: [] };
-  /** The processes that were still waiting for their selections when this controller last stopped writing them. */
-  readonly withheld: Set<string> = new Set();
   readonly #store: RolloutStore;
   readonly #start: StartRecord;
   readonly #options: ObserverOptions;
@@ -160,47 +154,19 @@ export class StageObserver {
     return evidence;
   }
 
-  /** Writes the selections that are missing, at the pace at which the instances take them up. Returns false if there were none. */
+  /** Writes the selections that are missing. Returns false if there were none. */
   async staff(evidence: Situation & { readonly effects: Effects }): Promise<boolean> {
     const [store, { id }] = [this.#store, this.#start];
     const missing = [...this.#missingSelections(evidence)];
     const selected = new Set(evidence.members.map(({ process }) => process));
     const additions = missing.filter(([process]) => !selected.has(process));
     if (additions.length > 0) this.#options.onAdditions(additions.map(([process, { name }]) => name ?? process));
-    this.withheld.clear();
-    for (const [process] of missing) this.withheld.add(process);
-    const pacedUntilMs = this.nowMs + pacingMsMax;
-    let previous: readonly string[] = [];
-    for (const chunk of store.batchesOf(missing, selectionsAtOnce)) {
-      if (previous.length > 0 && (await this.#awaitUptake(previous, pacedUntilMs)) === 'trouble') break;
+    for (const chunk of store.batchesOf(missing)) {
       const then = chunk.map(([process, one]) => ({ set: store.keys.selection(process), value: JSON.stringify(one) }));
       if (!(await store.write({ if: store.stillOpen(id), then }))) throw new Stop(superseded);
-      previous = chunk.map(([process]) => process);
-      for (const process of previous) this.withheld.delete(process);
     }
-    const written = missing.map(([process]) => process).filter((process) => !this.withheld.has(process));
-    if (missing.length > 0) this.#selected = { processes: written, atMs: this.nowMs };
+    if (missing.length > 0) this.#selected = { processes: missing.map(([process]) => process), atMs: this.nowMs };
     return missing.length > 0;
-  }
-
-  /**
-   * Waits until half of these instances have begun the candidate. Each opens two watches and writes a report, and thousands at once can
-   * delay a region's lease renewals until their own reports expire. `trouble` means that the feed shows a reason to end the rollout.
-   */
-  async #awaitUptake(processes: readonly string[], untilMs: number): Promise<'proceed' | 'trouble'> {
-    const [{ records }, start] = [this.feed, this.#start];
-    const isWaiting = (process: string): boolean => {
-      const report = records.reports.get(process);
-      return report !== undefined && report.rollout !== start.id;
-    };
-    for (const dueMs = Math.min(untilMs, this.nowMs + this.#store.confirmMs); this.nowMs < dueMs;) {
-      await this.feed.changed(dueMs - this.nowMs);
-      if (!this.feed.isLoaded) continue;
-      const { kind } = this.#weigh(situationOf(records, start, this.#reachable), undefined, this.nowMs).verdict;
-      if (kind === 'failed' || kind === 'missing' || records.hasEnded(start.id)) return 'trouble';
-      if (2 * processes.filter(isWaiting).length <= processes.length) break;
-    }
-    return 'proceed';
   }
 
   /** Keeps a feed that lags, or a region that is lost, from causing a busy loop of reads. */

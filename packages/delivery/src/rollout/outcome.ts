@@ -36,8 +36,6 @@ interface Ending {
   readonly proof?: Proof | undefined;
   /** Records that a feed keeps up to date. They say when a read of the whole fleet's reports is worth repeating. */
   readonly followed?: RolloutRecords;
-  /** Members of the last stage whose selections the controller has not written. */
-  readonly withheld?: ReadonlySet<string>;
 }
 
 export function requireOpen(records: RolloutRecords): StartRecord {
@@ -55,7 +53,7 @@ export async function conclude(store: RolloutStore, start: StartRecord, ending: 
   if (records.open?.id !== id) {
     try {
       reachable = reachableOf(await store.regions());
-      records = await settle(store, situationOf(records, start, reachable), ending);
+      records = await settle(store, situationOf(records, start, reachable), ending.followed);
       await cleanUp(store);
     } catch (error) {
       // The rollout has ended, and the next one cleans up what is left.
@@ -64,7 +62,7 @@ export async function conclude(store: RolloutStore, start: StartRecord, ending: 
   }
   const summary = summaryOf(records, id);
   if (summary === null) throw new RolloutRefusal('lag', `the records of the rollout ${id} are not in this region`);
-  const situation = withoutWithheld(situationOf(records, start, reachable), ending);
+  const situation = situationOf(records, start, reachable);
   const selected = new Set(situation.members.map(({ process }) => process));
   // An instance that has registered again has received the change too.
   const departed = new Set(situation.members.filter(({ report }) => report === undefined).map(({ name }) => name));
@@ -88,15 +86,18 @@ export async function conclude(store: RolloutStore, start: StartRecord, ending: 
 }
 
 /** Waits until the instances have reported the end, or for a while. Returns the latest records. */
-async function settle(store: RolloutStore, first: Situation, ending: Ending): Promise<RolloutRecords> {
-  const [{ start, reachable }, { followed }] = [first, ending];
+async function settle(
+  store: RolloutStore,
+  first: Situation,
+  followed: RolloutRecords | undefined,
+): Promise<RolloutRecords> {
+  const { start, reachable } = first;
   const isPromoted = first.records.promotion(start.id) !== null;
   // A return includes a reload and a health check. A promotion only changes the reports.
   const checksMax = isPromoted ? 10 : 50;
   const isSettled = (records: RolloutRecords): boolean => {
     if (isPromoted) return records.instances.every(({ rollout }) => rollout !== start.id);
-    const situation = situationOf(withRoster(records, first.records), start, reachable);
-    return fatesOf(withoutWithheld(situation, ending)).every(({ isFinal }) => isFinal);
+    return fatesOf(situationOf(withRoster(records, first.records), start, reachable)).every(({ isFinal }) => isFinal);
   };
   let { records } = first;
   for (let check = 1; check <= checksMax && !isSettled(records); check++) {
@@ -105,16 +106,6 @@ async function settle(store: RolloutStore, first: Situation, ending: Ending): Pr
     if (isWorthReading || (check === checksMax && !isPromoted)) records = withRoster(await store.read(), records);
   }
   return records;
-}
-
-/** Omits the members that never received the change. The records can show that another controller has selected one after all. */
-function withoutWithheld(situation: Situation, { withheld }: Ending): Situation {
-  const { members, start } = situation;
-  const hasReceived = ({ process, selection, report }: Member): boolean =>
-    withheld?.has(process) !== true ||
-    selection !== undefined ||
-    [report?.rollout, report?.declines].includes(start.id);
-  return { ...situation, members: members.filter(hasReceived) };
 }
 
 /** Another process can clean up meanwhile, which deletes the records that name the selected instances. */

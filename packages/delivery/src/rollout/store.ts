@@ -133,8 +133,8 @@ export class RolloutStore {
   }
 
   /** Divides writes into transactions, and leaves room in each for the conditions of {@link stillOpen}. */
-  batchesOf<T>(items: readonly T[], sizeMax: number = Infinity): T[][] {
-    const size = Math.max(1, Math.min(sizeMax, limitsOf(this.db).txnOperationsMax - 4));
+  batchesOf<T>(items: readonly T[]): T[][] {
+    const size = Math.max(1, limitsOf(this.db).txnOperationsMax - 4);
     return Array.from({ length: Math.ceil(items.length / size) }, (_, at) => items.slice(at * size, (at + 1) * size));
   }
 
