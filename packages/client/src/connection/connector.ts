@@ -129,6 +129,11 @@ export class Connector {
     return this.#dials.size > 0;
   }
 
+  /** See {@link Lateness.patienceMs}. */
+  patienceMs(nowMs: number): number {
+    return this.#lateness.patienceMs(nowMs);
+  }
+
   /** Nothing is connected, or what is connected may be dead. */
   isInTrouble(nowMs: number): boolean {
     return this.#current === null || this.#current.isSuspect(nowMs);

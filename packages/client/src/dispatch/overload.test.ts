@@ -157,6 +157,18 @@ describe('a client of a region that other clients overload', () => {
     expect(cluster.dials).toEqual(['a']);
   });
 
+  it('gives a call more time on a node that has responded late, but still leaves if it stays open', async () => {
+    const { cluster, db } = await slowRegion(400);
+    await writeRarely(cluster, db, 1);
+    const dials = cluster.dials.length;
+    cluster.onRequest = () => undefined;
+    track(db.set('k', 'v'));
+    await cluster.host.advance(3_500);
+    expect(cluster.dials).toHaveLength(dials);
+    await cluster.host.advance(200);
+    expect(cluster.dials).toHaveLength(dials + 1);
+  });
+
   it('does not blame the node for a pause of its own process, but leaves it if the call stays open', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();

@@ -38,15 +38,15 @@ export class RouteHealth {
 
   /** When to check a call that was sent at `sentMs`; always in the future. */
   dueMs(sentMs: number, nowMs: number): number {
-    const dueMs = sentMs + this.#stallMs;
+    const dueMs = sentMs + this.#allowedMs(nowMs);
     return dueMs > nowMs ? dueMs : Math.max(this.#switchDueMs, nowMs + this.#stallMsMin);
   }
 
   /** A call that waits behind other calls, or behind megabytes on the link, would wait at any other node too. */
   isStalled({ requestId, request, sentMs, wakeMs, queue, route }: CallEntry, nowMs: number): boolean {
-    if (requestId === null || request.patient || nowMs < sentMs + this.#stallMs) return false;
+    if (requestId === null || request.patient || nowMs < sentMs + this.#allowedMs(nowMs)) return false;
     // Timers run before sockets are read, so the response may be waiting after a pause. The next check decides, even if it is late too.
-    if (nowMs > wakeMs + ownPauseMs && wakeMs <= sentMs + this.#stallMs) return false;
+    if (nowMs > wakeMs + ownPauseMs && wakeMs <= sentMs + this.#allowedMs(nowMs)) return false;
     return queue?.isBusy(nowMs) !== true && route?.link?.isTransferring(nowMs) === false;
   }
 
@@ -97,6 +97,11 @@ export class RouteHealth {
   switchNode(): void {
     this.#parts.connector.moveOn();
     this.#parts.onDial();
+  }
+
+  /** A call passes the queues of two nodes if the connected one forwards it to the leader. */
+  #allowedMs(nowMs: number): number {
+    return this.#stallMs + 2 * this.#parts.connector.patienceMs(nowMs);
   }
 
   #leave(route: Route, nowMs: number): void {
