@@ -317,7 +317,7 @@ describe('a stop', () => {
     for (let count = 0; count < 6; count++) {
       processes.push(cluster.report?.process);
       cluster.loseLease();
-      await pass(2_000);
+      await pass(21_000);
     }
     expect([notices(), cluster.report?.earlier]).toEqual([[], processes.slice(2)]);
   });

@@ -57,6 +57,23 @@ describe('an instance', () => {
     expect(cluster.writes).toHaveLength(count);
   });
 
+  test('registers again at once after a lost lease, but at a random later time if it keeps losing them', async () => {
+    const returnMs = async () => {
+      const startMs = Date.now();
+      cluster.loseLease();
+      do await pass(100);
+      while (cluster.report === null && Date.now() < startMs + 30_000);
+      return Date.now() - startMs;
+    };
+    expect(await returnMs()).toBeLessThanOrEqual(1_100);
+    const repeatedMs = [];
+    for (let count = 0; count < 10; count++) repeatedMs.push(await returnMs());
+    expect(Math.max(...repeatedMs) - Math.min(...repeatedMs)).toBeGreaterThan(10_000);
+    expect(Math.max(...repeatedMs)).toBeLessThanOrEqual(20_600);
+    await pass(60_000);
+    expect(await returnMs()).toBeLessThanOrEqual(1_100);
+  });
+
   test('reports failing checks once, whatever their messages', async () => {
     let count = 0;
     health = () => Promise.reject(new Error(`miss ${++count}`));

@@ -5,6 +5,11 @@ import type { InstanceClient } from './instance-types.ts';
 import { Registration, type Lineage, type Registrant } from './registration.ts';
 import { backoffMs, passed, waitAtMost } from './timing.ts';
 
+/** A second loss within this time suggests that the region cannot keep up with a fleet that registers all at once. */
+const repeatedLossMs = 60_000;
+/** The instances then spread their registrations over this time. */
+const spreadMs = 20_000;
+
 /** Keeps an instance registered, and stores its failures, which outlast registrations and clients. */
 export class Reporter {
   readonly #owner: Registrant;
@@ -30,13 +35,17 @@ export class Reporter {
       this.#stored = this.#stored.then(() => this.#storeFailures(client, over.signal));
     };
     this.#flush();
+    let lostMs = Number.NEGATIVE_INFINITY;
     for (let retries = 0; !signal.aborted; retries++) {
       this.#registration = new Registration(client, this.#owner, this.#lineage);
       const ending = await this.#registration.run(signal);
       if (ending !== 'refused') retries = 0;
       if (ending === 'moved') continue;
+      const isRepeated = ending === 'lost' && runtime.nowMs() - lostMs < repeatedLossMs;
+      if (ending === 'lost') lostMs = runtime.nowMs();
       // A whole fleet loses its leases together.
-      await passed(runtime, backoffMs(retries) * (1 + randomFloat(runtime.random)), signal);
+      const jitterMs = (isRepeated ? spreadMs : backoffMs(retries)) * randomFloat(runtime.random);
+      await passed(runtime, backoffMs(retries) + jitterMs, signal);
     }
     this.#flush = () => {};
     await waitAtMost(runtime, farewellMs, this.#stored);
