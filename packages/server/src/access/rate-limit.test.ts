@@ -25,9 +25,11 @@ test('in no span of time does more pass than what it allows, and one second more
         nowMs += pauseMs;
         for (let i = 0; i < requests; i++) if (meter.takeOrReject(0, nowMs) === null) passedAtMs.push(nowMs);
       }
+      let excessMax = 0;
       for (const [i, fromMs] of passedAtMs.entries())
         for (const [j, toMs] of passedAtMs.entries())
-          if (j >= i) expect(j - i + 1).toBeLessThanOrEqual(requestsPerSecond * (1 + (toMs - fromMs) / 1_000) + 1e-6);
+          if (j >= i) excessMax = Math.max(excessMax, j - i + 1 - requestsPerSecond * (1 + (toMs - fromMs) / 1_000));
+      expect(excessMax).toBeLessThanOrEqual(1e-6);
     }),
   );
 });
