@@ -1,5 +1,6 @@
 import { partitionOf, queueOf } from '@skerry/protocol';
 import { describe, expect, it } from 'vitest';
+import type { Client } from '../client.ts';
 import { applied, errorAnswer, FakeCluster, track } from '../testing/fake-cluster.ts';
 
 const queue = queueOf({ kind: 'get', key: 'k', consistent: true }, partitionOf('k', 4)) as number;
@@ -81,7 +82,7 @@ describe('a client of an overloaded node', () => {
 
 describe('a client of a region that other clients overload', () => {
   /** Makes a write every four seconds, as a lease does. */
-  async function writeRarely(cluster, db, count) {
+  async function writeRarely(cluster: FakeCluster, db: Client, count: number) {
     const writes = [];
     for (let at = 0; at < count; at++) {
       writes.push(track(db.set('k', 'v')));
@@ -90,7 +91,7 @@ describe('a client of a region that other clients overload', () => {
     return writes;
   }
 
-  async function slowRegion(delayMs) {
+  async function slowRegion(delayMs: number) {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => applied;
@@ -129,9 +130,9 @@ describe('a client of a region that other clients overload', () => {
   });
 
   it('fails over at most two seconds later than usual if the region then falls silent', async () => {
-    const failoverMs = async (delayMs) => {
+    const failoverMs = async (delayMs: number) => {
       const cluster = new FakeCluster({ north: ['a', 'b', 'c', 'd', 'e', 'f', 'g'], south: ['z'] });
-      const db = await cluster.connect({ home: 'north' });
+      const db = await cluster.connect();
       cluster.onRequest = () => applied;
       // The client measures the region's distance before the overload begins.
       await cluster.host.advance(60_000);
