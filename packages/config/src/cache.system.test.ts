@@ -1,10 +1,12 @@
 import { createHash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { SkerryError } from '@skerry/client';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
+import { CacheFile } from './cache-file.ts';
 import { bindConfig, type ConfigProblem } from './config.ts';
 import { FakeStore } from './testing/fake-store.ts';
 
@@ -24,6 +26,11 @@ test('a regional configuration starts from its cache, but not from that of anoth
   expect([offline.origin, offline.value]).toEqual(['cache', { port: 2 }]);
   store.home = 'region-2';
   store.silent = true;
+  vi.spyOn(CacheFile.prototype, 'read').mockImplementationOnce(async () => {
+    // On a slow disk, the first read of the cache outlasts the start timeout.
+    await delay(100);
+    return null;
+  });
   const problems: ConfigProblem[] = [];
   const onProblem = (problem: ConfigProblem): number => problems.push(problem);
   await expect(bindConfig(store.client, { ...options, startTimeoutMs: 1, onProblem })).rejects.toThrow(

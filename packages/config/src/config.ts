@@ -231,6 +231,12 @@ export class Config<T> {
     signal?.throwIfAborted();
     const onAbort = (): void => this.#ended.abort();
     signal?.addEventListener('abort', onAbort, { once: true });
+    // This precedes the timeout, so that the client's home region is known when the cached values are checked against it.
+    if (this.#cache !== null) {
+      // A cache that cannot be read is reported only when its values are needed.
+      const cached = await this.#cache.read().catch(() => null);
+      this.#layers.memory = cached && decodeMemory(cached.memory ?? '', cached.entries);
+    }
     const late = new AbortController();
     const first = new Promise<void>((resolve) => {
       this.#following = this.#follow(source, resolve);
@@ -262,11 +268,6 @@ export class Config<T> {
   async #follow(source: ConfigSource, settled: () => void): Promise<void> {
     const { signal } = this.#ended;
     const instance = this.#instance;
-    if (this.#cache !== null) {
-      // A cache that cannot be read is reported only when its values are needed.
-      const cached = await this.#cache.read().catch(() => null);
-      this.#layers.memory = cached && decodeMemory(cached.memory ?? '', cached.entries);
-    }
     const follow = (client: ConfigClient, succeeded: () => void): Promise<void> => {
       const watch = (register?: () => void): Promise<void> =>
         this.#layers.follow(client, {
