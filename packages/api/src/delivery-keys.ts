@@ -5,8 +5,11 @@
 
 export const deliveryPrefix = '\u0000skerry/delivery/';
 
-/** `apply` is what the last apply wrote under the prefix. `rollouts.ts` describes the others. Instances write only reports. */
-export const recordKinds = ['apply', 'rollout', 'report'] as const;
+/**
+ * `apply` is what the last apply wrote under the prefix. `schema-records.ts` describes `schema`, and `rollouts.ts` the others. Instances
+ * write only reports.
+ */
+export const recordKinds = ['apply', 'rollout', 'report', 'schema'] as const;
 export type RecordKind = (typeof recordKinds)[number];
 
 /** The keys of all records of this kind whose prefix starts with `start`. */

@@ -27,6 +27,7 @@ export * from './rollback.ts';
 export * from './validation.ts';
 export { skippingSchemas } from './skip-schemas.ts';
 export * from './delivery-keys.ts';
+export * from './schema-records.ts';
 export * from './rollouts.ts';
 export * from './rollout-values.ts';
 export * from './rollout-effect.ts';

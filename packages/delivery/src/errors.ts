@@ -1,5 +1,6 @@
 /**
  * - `BAD_PREFIX`, `BAD_DIRECTORY`: an argument is wrong.
+ * - `BAD_MANIFEST`: the manifest of a repository has a mistake. Each line of `details` names one.
  * - `BAD_RECORD`: this release cannot read the apply record.
  * - `BUSY`: the prefix kept changing while it was read.
  * - `INVALID`: a file is unreadable, violates a schema or cannot be stored.
@@ -10,6 +11,7 @@
 export type DeliveryErrorCode =
   | 'BAD_PREFIX'
   | 'BAD_DIRECTORY'
+  | 'BAD_MANIFEST'
   | 'BAD_RECORD'
   | 'BUSY'
   | 'INVALID'

@@ -1,4 +1,5 @@
 import type { Violation } from '@skerry/client';
+import type { PrefixSchema } from '@skerry/protocol';
 import type { ApplyRecord, Attribution } from './record.ts';
 
 /** The content of each file, by its path below the directory. The prefix and the path make the key. */
@@ -53,6 +54,15 @@ export interface Problem {
   readonly violation?: Violation;
 }
 
+/** The replacement of the schemas of a prefix. */
+export interface SchemaChange {
+  readonly stored: readonly PrefixSchema[];
+  /** The version of the stored record, or null if there is none. */
+  readonly version: string | null;
+  /** An empty list deletes the record. */
+  readonly wanted: readonly PrefixSchema[];
+}
+
 /** The comparison of a directory with the keys under a prefix and with their apply record. */
 export interface Plan {
   readonly prefix: string;
@@ -66,6 +76,10 @@ export interface Plan {
   readonly unchanged: ReadonlyMap<string, string>;
   /** The number of keys under the prefix that have no file and were never recorded. */
   readonly unmanaged: number;
+  /** Those keys, sorted. */
+  readonly unmanagedKeys?: readonly string[];
+  /** Present if an apply replaces the schemas of the prefix, together with its keys. */
+  readonly schemas?: SchemaChange;
   readonly problems: readonly Problem[];
   /** The last apply, or null if there was none. */
   readonly record: ApplyRecord | null;

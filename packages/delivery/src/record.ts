@@ -12,8 +12,23 @@ export interface Attribution {
   readonly timeMs: number;
 }
 
-/** What the last apply wrote or found equal under one prefix. */
+/** A git commit. */
+export interface Commit {
+  /** The full hash, in hexadecimal. */
+  readonly hash: string;
+  readonly subject: string;
+  /** The committer's time, in milliseconds since the Unix epoch. */
+  readonly timeMs: number;
+  /** The hashes of its parents, which relate two commits even in a shallow clone. */
+  readonly parents: readonly string[];
+  /** True if the applied files may differ from the commit: the checkout had uncommitted changes, or a later apply named no commit. */
+  readonly modified: boolean;
+}
+
+/** What the last apply wrote or found equal under one prefix. An apply that only records a newer commit keeps the attribution. */
 export interface ApplyRecord extends Attribution {
+  /** The last commit of a repository that was applied. Release 0.4 ignores this field. */
+  readonly commit?: Commit | undefined;
   /** The hash of each managed value, by its key without the prefix. */
   readonly hashes: ReadonlyMap<string, string>;
 }
@@ -38,8 +53,8 @@ export function hashOf(value: Uint8Array): string {
   return btoa(String.fromCharCode(...sha256(value).subarray(0, 16))).slice(0, hashLength);
 }
 
-export function encodeRecord({ author, message, timeMs, hashes }: ApplyRecord): Uint8Array {
-  const record = { version: formatVersion, author, message, timeMs, hashes: Object.fromEntries(hashes) };
+export function encodeRecord({ author, message, timeMs, commit, hashes }: ApplyRecord): Uint8Array {
+  const record = { version: formatVersion, author, message, timeMs, commit, hashes: Object.fromEntries(hashes) };
   return utf8Encode(JSON.stringify(record));
 }
 
@@ -56,7 +71,22 @@ export function decodeRecord(value: Uint8Array): ApplyRecord | null {
   if (version !== formatVersion || typeof timeMs !== 'number' || !isObject(hashes)) return null;
   const entries = Object.entries(hashes);
   if (!entries.every((entry): entry is [string, string] => typeof entry[1] === 'string')) return null;
-  return { author: textOrNull(author), message: textOrNull(message), timeMs, hashes: new Map(entries) };
+  const commit = commitIn(parsed['commit']);
+  const by = { author: textOrNull(author), message: textOrNull(message), timeMs };
+  return { ...by, ...(commit && { commit }), hashes: new Map(entries) };
+}
+
+/** Any token that may write the prefix can store a record, and its hashes become arguments of git. */
+function commitIn(value: unknown): Commit | null {
+  if (!isObject(value)) return null;
+  const { hash, subject, timeMs, parents, modified } = value;
+  if (!isCommitHash(hash) || typeof subject !== 'string' || typeof timeMs !== 'number') return null;
+  if (!Array.isArray(parents) || !parents.every(isCommitHash)) return null;
+  return { hash, subject, timeMs, parents, modified: modified === true };
+}
+
+function isCommitHash(value: unknown): value is string {
+  return typeof value === 'string' && /^[0-9a-f]{40,64}$/.test(value);
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

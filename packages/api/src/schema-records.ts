@@ -1,0 +1,85 @@
+import { utf8Decode, utf8Encode } from '@skerry/base';
+import { recordKey } from './delivery-keys.ts';
+import { valueFormats, type ValueFormat } from './validation.ts';
+
+/*
+ * The schemas that a repository gives to one applied prefix. They are one record, which is written in the transaction of the files.
+ * Writing any key of the kind `schema` needs the action `schema` on the prefix, and cluster version 0.5.
+ */
+
+export interface SchemaKeys {
+  /** The {@link SchemaRecord} that is in force. Nodes enforce only this key. It does not exist if the prefix has no schemas. */
+  readonly current: string;
+  /**
+   * The record that the promotion of a rollout will put in force. It is written in one transaction with that rollout's start, and a node
+   * validates the candidate against it.
+   */
+  readonly candidate: string;
+  /** The record that the promotion of a rollout has replaced, which an undo restores. */
+  readonly replaced: string;
+}
+
+/** All three have the kind `schema`, so that a token with only `write` cannot prepare a record that a controller would put in force. */
+export function schemaKeys(prefix: string): SchemaKeys {
+  return {
+    current: recordKey('schema', prefix),
+    candidate: recordKey('schema', prefix, 'candidate'),
+    replaced: recordKey('schema', prefix, 'replaced'),
+  };
+}
+
+/** One schema of a prefix. */
+export interface PrefixSchema {
+  /** It is matched against the rest of a key. The prefix itself is literal text, even if it contains `*`. */
+  readonly pattern: string;
+  /** If null, the key's extension determines the format. */
+  readonly format: ValueFormat | null;
+  /** The JSON Schema as it was written, in JSON or YAML. Null checks only the syntax. */
+  readonly schema: string | null;
+  readonly secret: boolean;
+}
+
+export interface SchemaRecord {
+  /** Sorted by pattern. No two have the same pattern. */
+  readonly schemas: readonly PrefixSchema[];
+  /** The ID of the rollout, in the keys `candidate` and `replaced`. */
+  readonly rollout?: string;
+}
+
+export const schemaRecordLimits = { schemasMax: 100, bytesMax: 512_000 } as const;
+
+/** The name in violations and listings, such as `prod/shop/**app.yaml`. It contains a slash, which the name of an operator's schema cannot. */
+export function prefixSchemaName(prefix: string, { pattern }: Pick<PrefixSchema, 'pattern'>): string {
+  return prefix + pattern;
+}
+
+const formatVersion = 1;
+
+/** Equal records have equal bytes. */
+export function encodeSchemaRecord({ schemas, rollout }: SchemaRecord): Uint8Array {
+  const listed = schemas.map(({ pattern, format, schema, secret }) => ({ pattern, format, schema, secret }));
+  return utf8Encode(JSON.stringify({ version: formatVersion, schemas: listed, rollout }));
+}
+
+/** Returns null if the value is not a record that this release can read. */
+export function decodeSchemaRecord(value: Uint8Array): SchemaRecord | null {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(utf8Decode(value) ?? '');
+  } catch {
+    return null;
+  }
+  const { version, schemas, rollout } = (parsed ?? {}) as Readonly<Record<string, unknown>>;
+  if (version !== formatVersion || !Array.isArray(schemas) || !schemas.every(isPrefixSchema)) return null;
+  return { schemas, ...(typeof rollout === 'string' && { rollout }) };
+}
+
+function isPrefixSchema(value: unknown): value is PrefixSchema {
+  const { pattern, format, schema, secret } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  return (
+    typeof pattern === 'string' &&
+    (format === null || valueFormats.some((one) => one === format)) &&
+    (schema === null || typeof schema === 'string') &&
+    typeof secret === 'boolean'
+  );
+}

@@ -1,0 +1,82 @@
+import type { Plan, Problem } from '../plan-types.ts';
+import type { Commit } from '../record.ts';
+import type { RolloutProgress } from '../rollout/controller.ts';
+import type { Gaps } from '../rollout/gaps.ts';
+import type { RolloutOutcome } from '../rollout/outcome.ts';
+import type { RolloutSummary } from '../rollout/status.ts';
+import type { Target } from './repository-types.ts';
+
+/* The results of planning and applying a repository. Keys, names and messages in them are untrusted text. */
+
+/** The result of the checks that need no cluster. */
+export interface TargetCheck {
+  readonly target: Target;
+  readonly problems: readonly Problem[];
+}
+
+/** How the commit of the checkout relates to the one in an apply record. `unknown` means that one of them is missing. */
+export type CommitOrder = 'same' | 'newer' | 'older' | 'unknown';
+
+export interface TargetPlan {
+  readonly target: Target;
+  /** Its problems include those of the offline checks, and each clash of a file with a directory. */
+  readonly plan: Plan;
+  /** The keys that git does not know, and that `unmanaged` does not match. */
+  readonly unknownKeys: readonly string[];
+  readonly order: CommitOrder;
+  /** Sentences about anything else that deserves attention, such as an open rollout, or a safeguard that would refuse the apply. */
+  readonly warnings: readonly string[];
+}
+
+export interface RepositoryPlan {
+  /** All selected targets, in the order in which they run. */
+  readonly targets: readonly TargetPlan[];
+  /** The commit of the checkout, or null outside of one. */
+  readonly commit: Commit | null;
+  /** The applied prefixes that match an entry, but have no directory. */
+  readonly abandoned: readonly string[];
+  /** Sentences about the whole run, such as that its commit is older than the applied one. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * - `unchanged`: no key or schema changed. The apply record may have received the commit.
+ * - `applied`: the change was written directly. `promoted`, `held`: it was rolled out in stages.
+ * - `skipped`: the target was left as it is, for example because of drift or another rollout.
+ * - `failed`: its rollout could not start or was aborted, or a call failed.
+ * - `not-started`: the run stopped before it, or it waits for a rollout that is held.
+ */
+export type TargetState = 'unchanged' | 'applied' | 'promoted' | 'held' | 'skipped' | 'failed' | 'not-started';
+
+export interface TargetResult {
+  readonly prefix: string;
+  readonly state: TargetState;
+  /**
+   * A machine-readable cause, or null if the state says all. Besides the reasons of rollouts and error codes in lower case, it can be
+   * `no-instances` (applied directly despite stages), `drift`, `open`, `changed`, `older-commit`, `earlier-skipped`, `earlier-held`,
+   * `earlier-failed`, `incomplete` or `interrupted`.
+   */
+  readonly reason: string | null;
+  /** The cause and the remedy, as a clause. It is null if `reason` is, or if `rollout` tells the cause. */
+  readonly message: string | null;
+  /** The number of keys that are known to be written or deleted. */
+  readonly written: number;
+  /** True if the schemas of the prefix were replaced. */
+  readonly schemasChanged: boolean;
+  readonly rollout: RolloutOutcome | null;
+}
+
+/**
+ * Only a target that changes a key or a schema, or waits for a rollout, has `started`. Every target has `ended`.
+ * `waiting`: an open rollout equals the plan, and the heartbeat of its controller has not expired yet.
+ * `aborted-open`: an abandoned rollout was aborted to make way.
+ */
+export type TargetEvent = { readonly prefix: string } & (
+  | { readonly kind: 'started' }
+  | { readonly kind: 'waiting' }
+  | { readonly kind: 'resumed'; readonly id: string }
+  | { readonly kind: 'aborted-open'; readonly summary: RolloutSummary }
+  | { readonly kind: 'gaps'; readonly gaps: Gaps }
+  | { readonly kind: 'progress'; readonly progress: RolloutProgress }
+  | { readonly kind: 'ended'; readonly result: TargetResult }
+);
