@@ -470,6 +470,30 @@ importers:
         specifier: workspace:*
         version: link:../raft
 
+  packages/schemas:
+    dependencies:
+      '@skerry/base':
+        specifier: workspace:*
+        version: link:../base
+      '@skerry/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      ajv:
+        specifier: 'catalog:'
+        version: 8.20.0
+      ajv-draft-04:
+        specifier: 'catalog:'
+        version: 1.0.0(ajv@8.20.0)
+      lossless-json:
+        specifier: 'catalog:'
+        version: 4.3.3
+      smol-toml:
+        specifier: 'catalog:'
+        version: 1.9.1
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+
   packages/server:
     dependencies:
       '@skerry/base':
@@ -496,18 +520,15 @@ importers:
       '@skerry/replica':
         specifier: workspace:*
         version: link:../replica
+      '@skerry/schemas':
+        specifier: workspace:*
+        version: link:../schemas
       '@skerry/sockets':
         specifier: workspace:*
         version: link:../sockets
       '@skerry/storage-lmdb':
         specifier: workspace:*
         version: link:../storage-lmdb
-      ajv:
-        specifier: 'catalog:'
-        version: 8.20.0
-      ajv-draft-04:
-        specifier: 'catalog:'
-        version: 1.0.0(ajv@8.20.0)
       fastify:
         specifier: 'catalog:'
         version: 5.12.8
@@ -523,15 +544,9 @@ importers:
       prom-client:
         specifier: 'catalog:'
         version: 15.1.3
-      smol-toml:
-        specifier: 'catalog:'
-        version: 1.9.1
       ws:
         specifier: 'catalog:'
         version: 8.23.0
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
       zod:
         specifier: 'catalog:'
         version: 4.6.7

@@ -48,6 +48,7 @@ export { isJwt, jwtExpiryMs, unverifiedClaims } from './jwt-text.ts';
 export { Latencies, Latency } from './latency.ts';
 export { LinkedList, type Linked } from './linked-list.ts';
 export { NumberTable } from './number-table.ts';
+export { withoutNested } from './prefixes.ts';
 export { parseQuantity } from './quantity.ts';
 export { readProblem } from './read-problem.ts';
 export {

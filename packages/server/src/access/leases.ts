@@ -1,3 +1,4 @@
+import { withoutNested } from '@skerry/base';
 import { allSteps, leasesPerRequestMax, noKey, recordsUnder, type ProgramStep } from '@skerry/protocol';
 import {
   isForeignLease,
@@ -11,7 +12,7 @@ import {
 } from '@skerry/replica';
 import type { Decision } from './decide.ts';
 import { rightsOver } from './delivery-records.ts';
-import { withoutNested, type Rights } from './rights.ts';
+import type { Rights } from './rights.ts';
 
 type Operation = ClientRequest['operation'];
 

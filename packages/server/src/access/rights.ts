@@ -1,4 +1,4 @@
-import { compareText } from '@skerry/base';
+import { compareText, withoutNested } from '@skerry/base';
 import {
   deliveryPrefix,
   isEmptyInterval,
@@ -118,15 +118,4 @@ function isCovered(key: string, prefixes: readonly string[]): boolean {
     else high = middle;
   }
   return low > 0 && key.startsWith(prefixes[low - 1] as string);
-}
-
-/** Sorts the prefixes, and removes those that another one contains. */
-export function withoutNested(prefixes: readonly string[]): readonly string[] {
-  const kept: string[] = [];
-  // Sorting puts every prefix before the prefixes that it contains.
-  for (const prefix of prefixes.toSorted(compareText)) {
-    const before = kept.at(-1);
-    if (before === undefined || !prefix.startsWith(before)) kept.push(prefix);
-  }
-  return kept;
 }

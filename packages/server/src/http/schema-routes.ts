@@ -17,7 +17,7 @@ import type { NodeAccess } from '../access/node-access.ts';
 import { schemaPrefix } from '../access/records.ts';
 import { type Rights } from '../access/rights.ts';
 import { pollUntil } from '../poll.ts';
-import { patternProblem, prefixesOf } from '../schemas/key-patterns.ts';
+import { patternProblem, prefixesOf } from '@skerry/schemas';
 import { SchemaTable } from '../schemas/schema-table.ts';
 import type { Schema } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';

@@ -1,8 +1,8 @@
 import { compareText } from '@skerry/base';
 import { valueFormats } from '@skerry/protocol';
+import { KeyPatterns } from '@skerry/schemas';
 import { z } from 'zod';
 import { parseJson, schemaPrefix, type RuleChange } from '../access/records.ts';
-import { KeyPatterns } from './key-patterns.ts';
 import type { Schema } from './schema.ts';
 
 export type SchemaRecord = Omit<Schema, 'name'>;

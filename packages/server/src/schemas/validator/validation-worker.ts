@@ -1,8 +1,6 @@
 import { getHeapStatistics } from 'node:v8';
+import { JobRunner, runWithin, type ValidationJob } from '@skerry/schemas';
 import { serveJobs } from '../../workers/reports.ts';
-import { JobRunner } from './job-runner.ts';
-import type { ValidationJob } from './jobs.ts';
-import { runWithin } from './time-limit.ts';
 
 /* The entry point of a validation worker. */
 

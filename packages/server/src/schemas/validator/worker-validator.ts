@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { timerMsMax } from '@skerry/base';
 import { formatOfKey, type Violation } from '@skerry/protocol';
+import type { CompileJob, CompileResult, JobValue, TimeLimits, ValidateJob, ValidateResult } from '@skerry/schemas';
 import type { ClientLimits } from '../../limits.ts';
 import type { WorkerOutcome, WorkerProcess } from '../../workers/worker-process.ts';
 import { WorkerQueue, type TaskOptions, type WorkerQueueOptions } from '../../workers/worker-queue.ts';
 import type { Candidate, Schema, Unavailable, ValidationOptions, Validator } from '../schema.ts';
-import type { CompileJob, CompileResult, JobValue, TimeLimits, ValidateJob, ValidateResult } from './jobs.ts';
 
 export type ValidationLimits = Pick<
   ClientLimits,

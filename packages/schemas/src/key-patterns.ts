@@ -1,5 +1,5 @@
-import { isWellFormed, utf8Length } from '@skerry/base';
-import { systemPrefix, withoutNested } from '../access/rights.ts';
+import { isWellFormed, utf8Length, withoutNested } from '@skerry/base';
+import { systemPrefix } from '@skerry/protocol';
 
 const patternBytesMax = 512;
 const wildcardsMax = 8;
