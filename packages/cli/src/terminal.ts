@@ -13,6 +13,8 @@ export interface Terminal {
   err(text: string): void;
   /** Standard error is a terminal, so progress can be drawn there. */
   readonly errIsTty: boolean;
+  /** The current size of that terminal, if it is known. */
+  readonly errSize?: { readonly columns: number; readonly rows: number } | undefined;
   /** Streams standard input. Reading fails once the user interrupts or `signal` is aborted. */
   input(signal?: AbortSignal): AsyncIterable<Uint8Array>;
   /** Reads all of standard input. */
@@ -73,6 +75,10 @@ export function processTerminal(): Terminal {
       stderr.write(text);
     },
     errIsTty: stderr.isTTY === true,
+    get errSize() {
+      const { columns, rows } = stderr;
+      return columns > 0 && rows > 0 ? { columns, rows } : undefined;
+    },
     input,
     readInput: async () => {
       const chunks: Uint8Array[] = [];

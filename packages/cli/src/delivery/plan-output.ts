@@ -1,127 +1,101 @@
-import type { Action, Attribution, Plan, PlanEntry } from '@skerry/delivery';
-import { differenceJson, patchOf } from '../history/patch.ts';
+import type { Attribution, Plan, PlanEntry } from '@skerry/delivery';
+import { differenceJson } from '../history/patch.ts';
 import { visible } from '../output.ts';
+import { briefMarkdown, markdown, plain, type Markup } from '../report/markup.ts';
+import { fixedPart } from '../report/parts.ts';
+import { commentBytesMax, reportText } from '../report/report.ts';
+import { keyChapters, problemChapter } from './plan-chapters.ts';
+import {
+  attentionPhrases,
+  attributionText,
+  countsOf,
+  diffOf,
+  driftText,
+  hasChanges,
+  hiddenText,
+  isHidden,
+  orphanText,
+  phrasesOf,
+  timeOf,
+  type OutputOptions,
+} from './plan-wording.ts';
 
-export interface OutputOptions {
-  readonly showSecrets?: boolean;
-}
+export { hasChanges, type OutputOptions };
 
-/** The markup of an output format. All text from files, keys and the history passes through `quote` or `block`. */
-interface Markup {
-  readonly heading: (text: string) => string;
-  readonly quote: (text: string) => string;
-  /** Takes complete lines whose control characters are escaped. */
-  readonly block: (lines: string, language: string) => string;
-  readonly paragraph: (text: string) => string;
-}
-
-const plain: Markup = {
-  heading: (text) => `${text}\n`,
-  quote: visible,
-  block: (lines) => lines,
-  paragraph: (text) => `${text}\n`,
-};
-
-const markdown: Markup = {
-  heading: (text) => `#### ${text}\n\n`,
-  quote: (text) => {
-    const ticks = ticksAround(text, 1);
-    const padding = /^[` ]|[` ]$/.test(text) ? ' ' : '';
-    return ticks + padding + visible(text) + padding + ticks;
-  },
-  block: (lines, language) => {
-    const fence = ticksAround(lines, 3);
-    return `${fence}${language}\n${lines}${fence}\n`;
-  },
-  paragraph: (text) => `${text}\n\n`,
-};
-
-/** A run of backticks that is longer than any in the text, so that the text cannot end it. */
-function ticksAround(text: string, lengthMin: number): string {
-  return '`'.repeat((text.match(/`+/g) ?? []).reduce((length, run) => Math.max(length, run.length + 1), lengthMin));
-}
-
+/** The plan of one prefix. In Markdown, it is shortened if it does not fit a comment. */
 export function planText(plan: Plan, format: string, options: OutputOptions): string {
-  const markup = format === 'markdown' ? markdown : plain;
-  const sections = plan.entries.map((entry) => entryText(entry, markup, options));
+  if (format !== 'markdown') return [...sectionTexts(plan, plain, options)].join('\n');
+  const texts: string[] = [];
+  let bytes = 0;
+  for (const text of sectionTexts(plan, markdown, options)) {
+    bytes += Buffer.byteLength(text);
+    if (bytes + texts.length > commentBytesMax) return shortenedText(plan, options);
+    texts.push(text);
+  }
+  return texts.join('\n');
+}
+
+function* sectionTexts(plan: Plan, markup: Markup, options: OutputOptions): Generator<string> {
+  for (const entry of plan.entries) yield entryText(entry, markup, options);
   if (plan.problems.length > 0) {
     const lines = plan.problems.map(({ message }) => `${visible(message)}\n`).join('');
-    sections.push(markup.heading('invalid files') + markup.block(lines, 'text'));
+    yield markup.heading('invalid files') + markup.block(lines, 'text');
   }
-  const last = plan.record === null ? '' : markup.paragraph(`Last applied ${attributionText(plan.record, markup)}`);
-  return [...sections, last + markup.paragraph(`Plan for ${markup.quote(plan.prefix)}: ${summaryText(plan)}`)].join(
-    '\n',
-  );
+  yield lastApplyText(plan, markup) + summaryText(plan, markup);
 }
 
-function entryText(entry: PlanEntry, markup: Markup, { showSecrets }: OutputOptions): string {
-  const { key, action, stored, file, secret } = entry;
+function shortenedText(plan: Plan, options: OutputOptions): string {
+  const markup = briefMarkdown;
+  const { drift, deletes, writes, orphans } = keyChapters([{ plan }], { ...options, markup });
+  const report = {
+    summary: [fixedPart(summaryText(plan, markup) + lastApplyText(plan, markup))],
+    chapters: [problemChapter([plan], markup), drift, deletes, writes, orphans],
+    remedy: 'Run `skerry plan` without `-o markdown` to see everything.',
+  };
+  return reportText(report, 'markdown');
+}
+
+function entryText(entry: PlanEntry, markup: Markup, options: OutputOptions): string {
+  const { key, action } = entry;
   const heading = markup.heading(`${action} ${markup.quote(key)}`);
-  if (action === 'orphan')
-    return heading + markup.paragraph('The file is gone or excluded. --prune deletes the key if the file is gone.');
+  if (action === 'orphan') return heading + markup.paragraph(orphanText);
   const head = heading + (action === 'drift' ? markup.paragraph(driftText(entry, markup)) : '');
-  if (secret && showSecrets !== true)
-    return head + markup.paragraph('The values are hidden. Use --show-secrets to print them.');
-  const from = stored?.value === null ? 'stored as another type' : 'stored';
-  const difference = { key, from: stored?.value ?? null, to: file, version: null };
-  return head + markup.block(patchOf(difference, { from, to: 'file' }), 'diff');
+  return head + (isHidden(entry, options) ? markup.paragraph(hiddenText) : markup.block(diffOf(entry), 'diff'));
 }
 
-function driftText({ stored, changedBy }: PlanEntry, markup: Markup): string {
-  if (stored?.value === null) return 'The key holds another type than a register.';
-  const verb = stored === null ? 'Deleted' : 'Written';
-  return changedBy === null
-    ? `${verb} outside of apply. The history does not have this change.`
-    : `${verb} outside of apply ${attributionText(changedBy, markup)}`;
+function lastApplyText({ record }: Plan, markup: Markup): string {
+  return record === null ? '' : markup.paragraph(`Last applied ${attributionText(record, markup)}`);
 }
 
-function attributionText({ author, message, timeMs }: Attribution, { quote }: Markup): string {
-  const by = author === null ? '' : `by ${quote(author)} `;
-  return `${by}at ${new Date(timeMs).toISOString()}${message === null || message === '' ? '' : `: ${quote(message)}`}`;
-}
-
-function countsOf({ entries, unchanged, unmanaged }: Plan): Record<Action | 'unchanged' | 'unmanaged', number> {
-  const counts = { create: 0, update: 0, delete: 0, drift: 0, orphan: 0, unchanged: unchanged.size, unmanaged };
-  for (const { action } of entries) counts[action]++;
-  return counts;
-}
-
-function summaryText(plan: Plan): string {
-  const counts = countsOf(plan);
-  const parts: readonly (readonly [number, string])[] = [
-    [counts.create, 'to create'],
-    [counts.update, 'to update'],
-    [counts.delete, 'to delete'],
-    [counts.drift, 'drifted'],
-    [new Set(plan.problems.map(({ key }) => key)).size, 'invalid'],
-    [counts.orphan, 'not pruned'],
-    [counts.unchanged, 'unchanged'],
-    [counts.unmanaged, 'not managed'],
+function summaryText(plan: Plan, markup: Markup): string {
+  const phrases = [
+    ...(hasChanges(plan) ? [] : ['no changes']),
+    ...attentionPhrases([plan]),
+    ...phrasesOf({ unchanged: plan.unchanged.size, 'not managed': plan.unmanaged }),
   ];
-  const shown = parts.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
-  return (hasChanges(plan) ? shown : ['no changes', ...shown]).join(', ');
+  return markup.paragraph(`Plan for ${markup.quote(plan.prefix)}: ${phrases.join(', ')}`);
 }
 
-/** True if there is any change or drift. */
-export function hasChanges({ entries }: Plan): boolean {
-  return entries.some(({ action }) => action !== 'orphan');
-}
-
-export function planJson(plan: Plan, { showSecrets }: OutputOptions): object {
+/** `fieldsOf` returns further fields of an entry. */
+export function planJson(plan: Plan, options: OutputOptions, fieldsOf?: (entry: PlanEntry) => object): object {
   const { prefix, region, behind, record, problems } = plan;
-  const entries = plan.entries.map(({ key, action, stored, file, secret, changedBy }) => ({
+  const entries = plan.entries.map((entry) => ({ ...entryJson(entry, options), ...fieldsOf?.(entry) }));
+  const lastApply = record && attributionJson(record);
+  return { prefix, region, ...(behind && { behind }), counts: countsOf([plan]), entries, problems, lastApply };
+}
+
+function entryJson(entry: PlanEntry, options: OutputOptions): object {
+  const { key, action, stored, file, secret, changedBy } = entry;
+  return {
     key,
     action,
     secret,
-    ...((!secret || showSecrets === true) &&
-      differenceJson({ key, from: stored?.value ?? null, to: file, version: null })),
+    ...(!isHidden(entry, options) && differenceJson({ key, from: stored?.value ?? null, to: file, version: null })),
     ...(stored?.value === null && { otherType: true }),
     ...(action === 'drift' && { changedBy: changedBy && attributionJson(changedBy) }),
-  }));
-  const lastApply = record && attributionJson(record);
-  return { prefix, region, ...(behind && { behind }), counts: countsOf(plan), entries, problems, lastApply };
+  };
 }
 
 function attributionJson({ author, message, timeMs }: Attribution): object {
-  return { author, message, time: new Date(timeMs).toISOString() };
+  return { author, message, time: timeOf(timeMs) };
 }

@@ -44,13 +44,17 @@ export function takeoverText({ id, failure, abort }: RolloutSummary): string {
 }
 
 export function outcomeText(outcome: RolloutOutcome): string {
+  return `${outcomeLines(outcome).join('\n')}\n`;
+}
+
+export function outcomeLines(outcome: RolloutOutcome): string[] {
   const { failure, abort, state } = outcome;
   const lines: string[] = [];
   if (failure !== null) lines.push(`  ${failureText(failure)}`);
   else if (abort !== null)
     lines.push(`  reason: ${visible(abort.reason)}${abort.author === null ? '' : ` (${visible(abort.author)})`}`);
   lines.push(...(state === 'aborted' ? aftermathLines(outcome) : proofLines(outcome)), endingText(outcome));
-  return lines.map((line) => `${line}\n`).join('');
+  return lines;
 }
 
 function proofLines({ leftOut, untested, gaps, unchecked, unconfirmed, stopped }: RolloutOutcome): string[] {

@@ -9,9 +9,10 @@ import {
 import type { Session } from '../command.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
-import { countOf, Spinner } from '../files/report.ts';
+import { Spinner } from '../files/report.ts';
 import { shellGate } from './gate.ts';
-import { namesText, outcomeText, shellWord, tallyText } from './outcome-text.ts';
+import { outcomeText, shellWord, tallyText } from './outcome-text.ts';
+import { progressLines } from './progress-text.ts';
 
 export interface RunInput {
   readonly prefix: string;
@@ -47,27 +48,12 @@ export function printProgress({ terminal, output }: Session, line: string): void
 export async function control(session: Session, { prefix, gate, options }: RunInput): Promise<RolloutOutcome> {
   const { terminal } = session;
   const spinner = new Spinner(terminal);
-  const print = (line: string): void => {
-    spinner.end();
-    printProgress(session, line);
-  };
   const onProgress = (progress: RolloutProgress): void => {
-    const { event, stage, stageCount, selected, total, leftOut, added, stopped } = progress;
-    const tally = `  ${tallyText(progress)}`;
-    if (event === 'tally') return spinner.show(tally);
-    if (event === 'added')
-      return print(`  added ${namesText(added)}${stopped === 0 ? '' : ` (${stopped} stopped so far)`}`);
-    if (event === 'passed' && selected === 0)
-      return print('  passed, because the change affects none of its instances');
-    if (event === 'shared')
-      return print(
-        'warning: another controller ran within the last 15 s; if it still does, either one can advance the rollout',
-      );
-    if (event === 'namesakes') return print('instances share a name: waiting up to 17 s in case one was restarted');
-    if (event !== 'stage') return print(event === 'gate' ? '  running the gate' : tally);
-    print(`stage ${stage} of ${stageCount}: ${selected} of ${countOf(Math.max(total, selected), 'instance')}`);
-    if (leftOut.length > 0) print(`  left out as unreachable: ${namesText(leftOut)}`);
-    spinner.show(tally);
+    for (const line of progressLines(progress)) {
+      spinner.end();
+      printProgress(session, line);
+    }
+    if (progress.event === 'stage' || progress.event === 'tally') spinner.show(`  ${tallyText(progress)}`);
   };
   terminal.trapAllSignals();
   try {

@@ -1,0 +1,84 @@
+import type { Action, Attribution, Plan, PlanEntry } from '@skerry/delivery';
+import { patchOf } from '../history/patch.ts';
+import type { Markup } from '../report/markup.ts';
+
+/* The wording that the plans of one prefix and of a repository share. */
+
+export interface OutputOptions {
+  readonly showSecrets?: boolean | undefined;
+}
+
+export const orphanText = 'The file is gone or excluded. --prune deletes the key if the file is gone.';
+export const hiddenText = 'The values are hidden. Use --show-secrets to print them.';
+
+export function isHidden({ secret }: PlanEntry, { showSecrets }: OutputOptions): boolean {
+  return secret && showSecrets !== true;
+}
+
+/** A plan that turns out too long for a comment is printed a second time. */
+const diffs = new WeakMap<PlanEntry, string>();
+
+export function diffOf(entry: PlanEntry): string {
+  const { key, stored, file } = entry;
+  const labels = { from: stored?.value === null ? 'stored as another type' : 'stored', to: 'file' };
+  const diff = diffs.get(entry) ?? patchOf({ key, from: stored?.value ?? null, to: file, version: null }, labels);
+  diffs.set(entry, diff);
+  return diff;
+}
+
+export function driftText({ stored, changedBy }: PlanEntry, markup: Markup): string {
+  if (stored?.value === null) return 'The key holds another type than a register.';
+  const verb = stored === null ? 'Deleted' : 'Written';
+  return changedBy === null
+    ? `${verb} outside of apply. The history does not have this change.`
+    : `${verb} outside of apply ${attributionText(changedBy, markup)}`;
+}
+
+export function attributionText({ author, message, timeMs }: Attribution, { quote }: Markup): string {
+  const by = author === null ? '' : `by ${quote(author)} `;
+  return `${by}at ${timeOf(timeMs) ?? 'an unknown time'}${message === null || message === '' ? '' : `: ${quote(message)}`}`;
+}
+
+/** Returns null if no date has this time. Any token that may write a prefix can store such a time in its record. */
+export function timeOf(timeMs: number): string | null {
+  return new Date(timeMs).toJSON();
+}
+
+export type Counts = Record<Action | 'unchanged' | 'unmanaged', number>;
+
+export function countsOf(plans: readonly Plan[]): Counts {
+  const counts = { create: 0, update: 0, delete: 0, drift: 0, orphan: 0, unchanged: 0, unmanaged: 0 };
+  for (const { entries, unchanged, unmanaged } of plans) {
+    for (const { action } of entries) counts[action]++;
+    counts.unchanged += unchanged.size;
+    counts.unmanaged += unmanaged;
+  }
+  return counts;
+}
+
+export function invalidCount({ problems }: Pick<Plan, 'problems'>): number {
+  return new Set(problems.map(({ key }) => key)).size;
+}
+
+/** Phrases such as `2 to update`, for the keys that need attention. */
+export function attentionPhrases(plans: readonly Plan[]): string[] {
+  const counts = countsOf(plans);
+  return phrasesOf({
+    'to create': counts.create,
+    'to update': counts.update,
+    'to delete': counts.delete,
+    drifted: counts.drift,
+    invalid: plans.reduce((sum, plan) => sum + invalidCount(plan), 0),
+    'not pruned': counts.orphan,
+  });
+}
+
+/** Puts each count before its label, and leaves out those of zero. */
+export function phrasesOf(counts: Readonly<Record<string, number>>): string[] {
+  return Object.entries(counts).flatMap(([label, count]) => (count === 0 ? [] : [`${count} ${label}`]));
+}
+
+/** True if there is any change or drift. */
+export function hasChanges({ entries }: Plan): boolean {
+  return entries.some(({ action }) => action !== 'orphan');
+}

@@ -1,0 +1,35 @@
+import type { RolloutProgress } from '@skerry/delivery';
+import { countOf } from '../files/report.ts';
+import { listLine, namesText, tallyText } from './outcome-text.ts';
+
+export function stagePosition({ stage, stageCount }: RolloutProgress): string {
+  return `stage ${stage} of ${stageCount}`;
+}
+
+/** The lasting lines about a step of a rollout. A new tally has none. */
+export function progressLines(progress: RolloutProgress): string[] {
+  const { event, selected, total, leftOut, added, stopped } = progress;
+  switch (event) {
+    case 'stage':
+      return [
+        `${stagePosition(progress)}: ${selected} of ${countOf(Math.max(total, selected), 'instance')}`,
+        ...listLine('  left out as unreachable', leftOut),
+      ];
+    case 'tally':
+      return [];
+    case 'added':
+      return [`  added ${namesText(added)}${stopped === 0 ? '' : ` (${stopped} stopped so far)`}`];
+    case 'gate':
+      return ['  running the gate'];
+    case 'passed':
+      return [
+        selected === 0 ? '  passed, because the change affects none of its instances' : `  ${tallyText(progress)}`,
+      ];
+    case 'namesakes':
+      return ['instances share a name: waiting up to 17 s in case one was restarted'];
+    case 'shared':
+      return [
+        'warning: another controller ran within the last 15 s; if it still does, either one can advance the rollout',
+      ];
+  }
+}
