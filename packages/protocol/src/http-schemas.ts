@@ -13,6 +13,8 @@ export interface HttpSchemaBody {
 
 export interface HttpSchemaSummary {
   readonly name: string;
+  /** Set if a manifest gave the schema to this prefix. `keys` start with it, and a `*` in it is no wildcard. */
+  readonly prefix?: string;
   readonly keys: readonly string[];
   /** Null: the key's extension decides. */
   readonly format: ValueFormat | null;
@@ -59,7 +61,14 @@ const validation = {
   violations: z.array(z.strictObject(violation)),
 };
 const format = z.enum(valueFormats).nullable();
-const summary = { name: z.string(), keys: z.array(z.string()), format, secret: z.boolean(), syntaxOnly: z.boolean() };
+const summary = {
+  name: z.string(),
+  prefix: z.string().exactOptional(),
+  keys: z.array(z.string()),
+  format,
+  secret: z.boolean(),
+  syntaxOnly: z.boolean(),
+};
 
 export const validationSchema: z.ZodType<Validation> = z.strictObject(validation);
 export const httpViolationSchema: z.ZodType<HttpViolation> = z.strictObject({ key: z.string(), ...violation });

@@ -31,12 +31,22 @@ const schema = { 200: { description: 'The schema.', content: json('SchemaRespons
 
 export const schemaPaths: JsonObject = {
   '/v1/schemas': {
-    get: operation('listSchemas', 'List the schemas that can apply to keys which the caller may read.', [], {
-      200: { description: 'The schemas that this node knows, by name.', content: json('SchemasResponse') },
-    }),
+    get: operation(
+      'listSchemas',
+      'List the schemas that can apply to keys which the caller may read.',
+      [query('prefixes', flag, 'Include the schemas that manifests gave to the prefixes which the caller may read.')],
+      {
+        200: { description: 'The schemas that this node knows, by name.', content: json('SchemasResponse') },
+      },
+    ),
   },
   '/v1/schemas/{name}': {
-    parameters: [path('name', 'The name of the schema: 1 to 64 characters from A-Z a-z 0-9 . _ -')],
+    parameters: [
+      path(
+        'name',
+        'The name of the schema: 1 to 64 characters from A-Z a-z 0-9 . _ -. The name of a schema from a manifest is its prefix and pattern, and such a schema can only be read.',
+      ),
+    ],
     get: operation('getSchema', 'Read a schema.', [], schema),
     put: {
       ...operation(

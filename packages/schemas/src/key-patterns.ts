@@ -36,6 +36,12 @@ class State<T> {
   constructor(wildcard: State<T>['wildcard']) {
     this.wildcard = wildcard;
   }
+
+  /** Adds the transition if it is missing. */
+  after(unit: number): State<T> {
+    if (!this.next.has(unit)) this.next.set(unit, new State(null));
+    return this.next.get(unit) as State<T>;
+  }
 }
 
 /**
@@ -50,16 +56,14 @@ export class KeyPatterns<T> {
   #nextStates: State<T>[] = [];
   #nextCount = 0;
 
-  add(pattern: string, value: T): void {
+  /** The pattern matches the rest of a key after `prefix`, in which `*` is no wildcard. */
+  add(pattern: string, value: T, prefix = ''): void {
     let state = this.#start;
+    for (let at = 0; at < prefix.length; at++) state = state.after(prefix.charCodeAt(at));
     for (const [token] of pattern.matchAll(/\*+|[^*]/g)) {
       if (token === '*') state = state.afterStar ??= new State('*');
       else if (token.startsWith('*')) state = state.afterDoubleStar ??= new State('**');
-      else {
-        const unit = token.charCodeAt(0);
-        if (!state.next.has(unit)) state.next.set(unit, new State(null));
-        state = state.next.get(unit) as State<T>;
-      }
+      else state = state.after(token.charCodeAt(0));
     }
     state.values.push(value);
   }

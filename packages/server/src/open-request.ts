@@ -92,7 +92,7 @@ export class OpenRequest implements Linked<OpenRequest>, Admitted<OpenRequest> {
    * before the response.
    */
   admittedRights: Rights | null = null;
-  /** True for an administrative operation that reached the replica. The audit log records its result. */
+  /** True for an administrative operation that reached the replica, or a change of schemas. The audit log records its result. */
   isAudited = false;
   /**
    * The reads that the node issued itself to authorize or validate this request, such as a lookup of a lease's keys.

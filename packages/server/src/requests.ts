@@ -23,6 +23,7 @@ import { AdmissionQueue, creditMin, Flow, type AdmissionHost } from './admission
 import { ResponsePacer } from './admission/response-pacer.ts';
 import { answerBytes } from './clients/answer-bytes.ts';
 import { OpenRequest, RequestSource, type RequestOwner } from './open-request.ts';
+import { changesSchemas } from './schemas/record-changes.ts';
 import type { SchemaStage } from './schemas/schema-stage.ts';
 
 export type { RequestOwner } from './open-request.ts';
@@ -231,8 +232,19 @@ export class OpenRequests {
       // A request can be canceled in the turn in which the replica responds.
       if (open === undefined) continue;
       if (open.isPaced) this.#pacer.add(open, answer, nowMs);
+      else if (open.isAudited) this.#respondOnceInForce(open, answer);
       else this.#respond(open, answer, nowMs);
     }
+  }
+
+  /** A client that has changed the schemas of a prefix expects its next write to meet the new ones. */
+  #respondOnceInForce(open: OpenRequest, answer: NodeAnswer): void {
+    const respond = (): void => {
+      if (this.#open.has(open.handle)) this.#respond(open, answer, this.#options.nowMs());
+    };
+    const inForce = this.#options.schemas?.untilInForce(open.request.operation, answer) ?? null;
+    if (inForce === null) respond();
+    else void inForce.then(respond);
   }
 
   #admit(open: OpenRequest): void {
@@ -315,6 +327,7 @@ export class OpenRequests {
     const { handle, source, flow } = open;
     const awaitingValidation = (source.awaitingValidation ??= new HeldWrites({ needsQuorum: false }));
     awaitingValidation.hold(handle, request);
+    open.isAudited = changesSchemas(request.operation);
     flow?.queue.park(open, flow, null);
     if (open.rejectAfterMs !== null && request.timeoutMs !== null)
       this.#rejectIfHeld(awaitingValidation, handle, request.timeoutMs);
@@ -380,7 +393,7 @@ export class OpenRequests {
     const { operation } = verdict.request;
     open.responseFilter = verdict.responseFilter;
     if (verdict.responseFilter !== null) open.admittedRights = caller?.rights() ?? null;
-    open.isAudited = caller !== null && isAdministration(operation);
+    open.isAudited ||= caller !== null && isAdministration(operation);
     if (caller !== null && operation.kind === 'changes')
       this.#changes.add(handle, caller, { asked: open.request.operation as typeof operation, allowed: operation });
     if (caller === null || operation.kind !== 'watch') this.#target.request(handle, verdict.request);

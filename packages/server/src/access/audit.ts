@@ -8,6 +8,14 @@ import {
 } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
+import {
+  branchesOf,
+  changesIn,
+  changesSchemas,
+  confirmedChanges,
+  placeOf,
+  type RecordChange,
+} from '../schemas/record-changes.ts';
 import { isAdministration, keysNamedBy } from './decide.ts';
 import { recordReads } from './record-reads.ts';
 
@@ -58,6 +66,7 @@ export class Audit {
       if (refused !== null) this.write(who, kind, { ...details, refused });
       return;
     }
+    if (refused !== null && changesSchemas(operation)) this.#recordSchemas(who, allChanges(operation), { refused });
     // A purge destroys evidence, so it is recorded for every key.
     if (operation.kind === 'purge') return this.write(who, operation.kind, { keys: [operation.key], refused });
     if ('skipSchema' in operation)
@@ -135,14 +144,23 @@ export class Audit {
   }
 
   /**
-   * Records the result of an administrative request. `answer` is null if the caller disconnected before the response.
+   * Records the result of an administrative request, or of one that can change schema records. `answer` is null if the
+   * caller disconnected before the response.
    */
-  recordResult(who: string, { kind, ...details }: Operation, answer: NodeAnswer | null): void {
-    if (answer === null) return this.write(who, kind, { ...details, unknown: 'the caller stopped waiting' });
-    if (answer.kind !== 'error') return this.write(who, kind, details);
-    // A change that timed out without a leader may already be in the log.
-    const isRefused = errorEntry(answer.code).definite && answer.code !== 'NO_LEADER';
-    this.write(who, kind, { ...details, [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` });
+  recordResult(who: string, operation: Operation, answer: NodeAnswer | null): void {
+    const { kind, ...details } = operation;
+    if (isAdministration(operation)) return this.write(who, kind, { ...details, ...failureOf(answer) });
+    const confirmed = answer && confirmedChanges(operation, answer);
+    if (confirmed !== null) return this.#recordSchemas(who, confirmed, {});
+    this.#recordSchemas(who, allChanges(operation), failureOf(answer) ?? { unknown: 'the write timed out' });
+  }
+
+  #recordSchemas(who: string, changes: readonly RecordChange[], outcome: object): void {
+    for (const { key, value } of changes) {
+      const place = placeOf(key);
+      const what = `${value === null ? 'deleted' : 'set'} the schemas of a prefix`;
+      if (place !== null) this.write(who, what, { prefix: place.prefix, record: place.role, ...outcome });
+    }
   }
 
   /**
@@ -163,6 +181,19 @@ export class Audit {
   covers(key: string, isRange: boolean): boolean {
     return this.#prefixes.some((prefix) => key.startsWith(prefix) || (isRange && prefix.startsWith(key)));
   }
+}
+
+function allChanges(operation: Operation): RecordChange[] {
+  return branchesOf(operation).flatMap(changesIn);
+}
+
+/** The details of an audit entry for a request that has no result. */
+function failureOf(answer: NodeAnswer | null): object | null {
+  if (answer === null) return { unknown: 'the caller stopped waiting' };
+  if (answer.kind !== 'error') return null;
+  // A change that timed out without a leader may already be in the log.
+  const isRefused = errorEntry(answer.code).definite && answer.code !== 'NO_LEADER';
+  return { [isRefused ? 'refused' : 'unknown']: `${answer.code}: ${answer.detail}` };
 }
 
 function auditLogger(log: Logger): Logger {

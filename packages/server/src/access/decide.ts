@@ -177,6 +177,10 @@ function pass(request: ClientRequest, responseFilter: ResponseFilter | null = nu
 
 function refuse(action: KeyAction, key: string): Decision {
   const record = parseRecordKey(key);
+  if (record?.kind === 'schema' && action === 'write') {
+    const why = `changing the schemas of ${JSON.stringify(record.prefix)} requires a role that allows "schema" on that prefix`;
+    return { kind: 'refuse', why };
+  }
   if (record !== null) {
     const verb = record.kind === 'report' && action === 'write' ? 'report on' : action;
     const why = `no access rule allows this caller to ${verb} all keys under ${JSON.stringify(record.prefix)}`;

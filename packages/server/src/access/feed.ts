@@ -1,13 +1,13 @@
 import { equalBytes } from '@skerry/base';
 import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { OpenRequests, RequestOwner } from '../requests.ts';
-import type { RulesCache } from './rules-cache.ts';
-import { accessPrefix, type RuleChange } from './records.ts';
+import type { RecordCache } from './rules-cache.ts';
+import type { RuleChange } from './records.ts';
 
 const retryDelayMs = 200;
 
 /**
- * Keeps the access rules and schemas current through an internal watch. The watch shows what this node has applied, so
+ * Keeps the records of one cache, access rules or schemas, current through an internal watch. The watch shows what this node has applied, so
  * the rules also work without a quorum. Until its initial state arrives, the records cached on the node's disk apply.
  */
 export class RulesFeed implements RequestOwner {
@@ -15,7 +15,7 @@ export class RulesFeed implements RequestOwner {
   readonly hasCachedRules: boolean;
   readonly #requests: OpenRequests;
   readonly #apply: (changes: readonly RuleChange[]) => void;
-  readonly #cache: RulesCache;
+  readonly #cache: RecordCache;
   readonly #records: Map<string, Uint8Array>;
   /** The keys that changed since the records were last saved. */
   readonly #unsaved = new Set<string>();
@@ -26,7 +26,7 @@ export class RulesFeed implements RequestOwner {
   #timer: NodeJS.Timeout | undefined;
   #onLoaded: (() => void)[] = [];
 
-  constructor(requests: OpenRequests, cache: RulesCache, apply: (changes: readonly RuleChange[]) => void) {
+  constructor(requests: OpenRequests, cache: RecordCache, apply: (changes: readonly RuleChange[]) => void) {
     this.#requests = requests;
     this.#apply = apply;
     this.#cache = cache;
@@ -55,12 +55,13 @@ export class RulesFeed implements RequestOwner {
       this.#timer = setTimeout(() => this.#startWatch(), retryDelayMs);
       return;
     }
-    this.#apply(this.#updateRecords([...answer.events, ...this.#missingFrom(answer)]));
+    const events = answer.events.filter(({ key }) => this.#cache.includes(key));
+    this.#apply(this.#updateRecords([...events, ...this.#missingFrom(answer)]));
     if (answer.reset === 'last') {
       this.#isLoaded = true;
       for (const resolve of this.#onLoaded.splice(0)) resolve();
     }
-    this.#requests.onRulesChanged();
+    if (this.#cache.holdsRights) this.#requests.onRulesChanged();
     if (this.#isLoaded && (this.#unsaved.size > 0 || answer.reset === 'last')) {
       this.#cache.save(this.#records, this.#unsaved);
       this.#unsaved.clear();
@@ -93,7 +94,7 @@ export class RulesFeed implements RequestOwner {
   #startWatch(): void {
     this.stop();
     this.#receivedKeys = new Set();
-    const operation = { kind: 'watch', key: accessPrefix, prefix: true, cursor: '' } as const;
+    const operation = { kind: 'watch', key: this.#cache.prefix, prefix: true, cursor: '' } as const;
     this.#handle = this.#requests.open(this, { operation, timeoutMs: null }, null);
   }
 }

@@ -1,4 +1,5 @@
 import { withGrantRecord, type Answer, type ClientRequest, type Release } from '@skerry/replica';
+import { changesSchemas } from '../schemas/record-changes.ts';
 import type { Audit } from './audit.ts';
 import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
@@ -40,15 +41,9 @@ export interface Sender {
   readonly isNative: boolean;
 }
 
-export function needsFinalization(what: string): string {
-  return `${what} need cluster version 0.4 or later; upgrade every node, then run skerry upgrade finalize`;
+export function needsFinalization(what: string, release: Release = 4): string {
+  return `${what} need cluster version 0.${release} or later; upgrade every node, then run skerry upgrade finalize`;
 }
-
-const recordsUnavailable: Answer = {
-  kind: 'error',
-  code: 'UPGRADE_FIRST',
-  detail: needsFinalization('plan, apply and rollouts'),
-};
 
 /** A new cluster needs no upgrade, so the client retries. */
 const versionUnsettled: Answer = {
@@ -84,12 +79,23 @@ export function checkAccess(
   // Only the native protocol may use delivery records, the system keys of `skerry apply` and rollouts.
   if (usesRecords && !isNative)
     return auditDecision({ kind: 'refuse', why: 'this API has no access to system keys' }, audited);
+  // No role can allow "schema" before version 0.5, so a refusal for that right would suggest the wrong remedy.
+  if (usesRecords && isBefore(5, access) && changesSchemas(request.operation))
+    return refuseVersion('the schemas of a manifest', 5, access);
   if (decision.kind !== 'pass') return auditDecision(decision, audited);
-  if (usesRecords && access.clusterVersion !== undefined && access.clusterVersion() < 4)
-    return { answer: access.mayReachVersion?.(4) === true ? versionUnsettled : recordsUnavailable };
+  if (usesRecords && isBefore(4, access)) return refuseVersion('plan, apply and rollouts', 4, access);
   const queries = leaseQueries(request, rights);
   const verdict = queries === null ? auditDecision(decision, audited) : checkLeases(decision, queries, audited);
   return usesRecords ? withRecordCheck(recordCheck(request), verdict) : verdict;
+}
+
+function isBefore(release: Release, { clusterVersion }: RequestAccess): boolean {
+  return clusterVersion !== undefined && clusterVersion() < release;
+}
+
+function refuseVersion(what: string, release: Release, { mayReachVersion }: RequestAccess): AccessResult {
+  if (mayReachVersion?.(release) === true) return { answer: versionUnsettled };
+  return { answer: { kind: 'error', code: 'UPGRADE_FIRST', detail: needsFinalization(what, release) } };
 }
 
 /** Decides and audits whether the caller may store a rollout whose candidate violates the schemas of `keys`. */

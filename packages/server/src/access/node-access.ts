@@ -15,7 +15,7 @@ import { Issuers } from './jwt/issuers.ts';
 import { JwtCallers } from './jwt/jwt-callers.ts';
 import { SigningKeyCache } from './jwt/signing-key-cache.ts';
 import type { BindingRecord, IssuerRecord } from './jwt/records.ts';
-import { RulesCache } from './rules-cache.ts';
+import { PrefixSchemasCache, RulesCache } from './rules-cache.ts';
 import { isSchemaKey, type RoleRecord, type RuleChange, type TokenRecord } from './records.ts';
 import type { RequestAccess } from './guard.ts';
 import { AccessTable, type Caller } from './table.ts';
@@ -43,7 +43,7 @@ export class NodeAccess implements RequestAccess {
   readonly #cluster: string;
   #log: Logger;
   #keyCache: SigningKeyCache | null = null;
-  #feed: RulesFeed | null = null;
+  #feeds: readonly RulesFeed[] | null = null;
   #hasLoadedRules = false;
 
   readonly nowMs = (): number => Date.now();
@@ -92,12 +92,15 @@ export class NodeAccess implements RequestAccess {
    */
   async load(requests: OpenRequests, storage: Storage): Promise<void> {
     this.#keyCache ??= new SigningKeyCache(storage);
-    this.#feed ??= new RulesFeed(requests, new RulesCache(storage), (changes) => this.#apply(changes));
+    this.#feeds ??= [
+      new RulesFeed(requests, new RulesCache(storage), (changes) => this.#apply(changes)),
+      new RulesFeed(requests, new PrefixSchemasCache(storage), (changes) => this.schemas.table.apply(changes)),
+    ];
     const waiting = new AbortController();
-    const cacheFallback = this.#feed.hasCachedRules
+    const cacheFallback = this.#feeds.every(({ hasCachedRules }) => hasCachedRules)
       ? [pause(cachedRulesAfterMs, null, { signal: waiting.signal, ref: false })]
       : [];
-    await Promise.race([this.#feed.load(), ...cacheFallback]);
+    await Promise.race([Promise.all(this.#feeds.map((feed) => feed.load())), ...cacheFallback]);
     waiting.abort();
     this.#hasLoadedRules = true;
   }
@@ -117,7 +120,7 @@ export class NodeAccess implements RequestAccess {
   }
 
   stop(): void {
-    this.#feed?.stop();
+    for (const feed of this.#feeds ?? []) feed.stop();
     this.table.issuers.stop();
     this.schemas.validator.stop();
   }

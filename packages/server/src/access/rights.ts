@@ -12,13 +12,16 @@ import {
 
 /**
  * The actions that a rule can allow. `operate` is administration (members, regions, leadership, access rules), and its
- * prefix must be ''. `report` allows writing the delivery reports about a prefix, and nothing else.
+ * prefix must be ''. `report` allows writing the delivery reports about a prefix, and nothing else. `schema` allows changing the
+ * schema records about a prefix; `operate` includes it, and `write` does not.
  */
-export const accessActions = ['read', 'write', 'watch', 'report', 'operate'] as const;
+export const accessActions = ['read', 'write', 'watch', 'report', 'schema', 'operate'] as const;
 export type AccessAction = (typeof accessActions)[number];
 
 /** The actions that a key is checked for. */
-export type KeyAction = Exclude<AccessAction, 'report'>;
+export type KeyAction = Exclude<AccessAction, 'report' | 'schema'>;
+
+const schemaRecords = recordsUnder('schema', '');
 
 export interface AccessRule {
   /** The key prefix that the rule applies to. '' matches all keys. */
@@ -31,6 +34,8 @@ export { isSystemKey, systemPrefix };
 /** The union of a caller's rules. Rules only allow; there are no deny rules. */
 export class Rights {
   readonly #prefixes: Readonly<Record<KeyAction, readonly string[]>>;
+  /** The prefixes whose schema records the caller may change. */
+  readonly #schemaPrefixes: readonly string[];
   readonly rules: readonly AccessRule[];
   readonly #includesRecords: boolean;
   #withRecords: Rights | null = null;
@@ -38,7 +43,7 @@ export class Rights {
   constructor(rules: readonly AccessRule[], { includesRecords = false }: { readonly includesRecords?: boolean } = {}) {
     this.rules = rules;
     this.#includesRecords = includesRecords;
-    const prefixesFor = (action: KeyAction): readonly string[] =>
+    const prefixesFor = (action: AccessAction): readonly string[] =>
       withoutNested(rules.filter(({ allow }) => allow.includes(action)).map(({ prefix }) => prefix));
     this.#prefixes = {
       read: prefixesFor('read'),
@@ -46,6 +51,7 @@ export class Rights {
       watch: prefixesFor('watch'),
       operate: prefixesFor('operate'),
     };
+    this.#schemaPrefixes = this.mayOperate ? [''] : prefixesFor('schema');
   }
 
   get mayOperate(): boolean {
@@ -75,7 +81,10 @@ export class Rights {
   }
 
   may(action: KeyAction, key: string): boolean {
-    return !this.hides(key) && isCovered(key, this.#prefixes[action]);
+    if (this.hides(key)) return false;
+    if (this.#includesRecords && action === 'write' && key.startsWith(schemaRecords))
+      return isCovered(key.slice(schemaRecords.length), this.#schemaPrefixes);
+    return isCovered(key, this.#prefixes[action]);
   }
 
   /** True if the rules allow the action on every key of the interval. Intervals never include system keys. */

@@ -58,7 +58,9 @@ function addRoleRoutes(app: FastifyInstance, admin: AccessAdmin): void {
     admin.authorize(request);
     const name = nameIn(request.url, rolesPath);
     const record = readJson(request.headers['content-type'], request.body, roleSchema);
-    // A node of 0.3 would ignore the whole role.
+    // A node that does not know an action would ignore the whole role.
+    if (record.rules.some(({ allow }) => allow.includes('schema')) && access.clusterVersion() < 5)
+      throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "schema"', 5));
     if (record.rules.some(({ allow }) => allow.includes('report')) && access.clusterVersion() < 4)
       throw new HttpError('UPGRADE_FIRST', needsFinalization('roles that allow "report"'));
     const prefixes = record.rules.map(({ prefix }) => prefix);

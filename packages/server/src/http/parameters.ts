@@ -89,6 +89,7 @@ export interface Parameters {
   readonly atomic?: boolean | undefined;
   readonly skipSchema?: boolean | undefined;
   readonly allowExisting?: boolean | undefined;
+  readonly prefixes?: boolean | undefined;
   readonly schema?: string | undefined;
   readonly mode?: string | undefined;
   readonly partitions?: readonly number[] | undefined;
@@ -123,6 +124,7 @@ const kinds: { readonly [Name in keyof Parameters]-?: z.ZodType } = {
   atomic: flag,
   skipSchema: flag,
   allowExisting: flag,
+  prefixes: flag,
   schema: text,
   mode: text,
   partitions: numbers,

@@ -1,4 +1,4 @@
-import { assertPresent, utf8Encode } from '@skerry/base';
+import { assertPresent, utf8Encode, withoutNested } from '@skerry/base';
 import {
   httpSchemaBodySchema,
   violationText,
@@ -18,7 +18,7 @@ import { schemaPrefix } from '../access/records.ts';
 import { type Rights } from '../access/rights.ts';
 import { pollUntil } from '../poll.ts';
 import { patternProblem, prefixesOf } from '@skerry/schemas';
-import { SchemaTable } from '../schemas/schema-table.ts';
+import { inForceMsMax, SchemaTable } from '../schemas/schema-table.ts';
 import type { Schema } from '../schemas/schema.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
@@ -43,11 +43,6 @@ const schemasMax = 2_000;
 const patternsMax = 32;
 /** The approximate number of violating stored values that an error lists. */
 const listedMax = 20;
-/**
- * How long a request waits for its schema change to take effect on this node. A node that hosts no replica of the
- * record learns of it through a watch.
- */
-const inForceMsMax = 1_000;
 
 /** Manages schemas, and validates values without writing them. */
 export class SchemaRoutes {
@@ -64,38 +59,41 @@ export class SchemaRoutes {
     auditRoutes(app, options.access.audit, schemasPath);
     const value = { bodyLimit: options.valueBytesMax, config: { limit: 'limits.valueBytesMax' } };
     app.get('/v1/schemas', async (request) => this.#list(request));
-    app.get(`${schemasPath}*`, async (request) => responseOf(this.#named(request)));
+    app.get(`${schemasPath}*`, async (request) => this.#show(request));
     app.put(`${schemasPath}*`, { bodyLimit: options.httpJsonBytesMax }, (_request, reply) => this.#set(reply));
     app.delete(`${schemasPath}*`, (_request, reply) => this.#delete(reply));
     app.get('/v1/violations', (_request, reply) => this.#violations(reply));
     app.post(`${validatePath}*`, value, (_request, reply) => this.#validate(reply));
   }
 
+  /** A program written for 0.4 can copy each listed schema by its name, so the schemas of prefixes are listed only on request. */
   #list(request: FastifyRequest): HttpSchemasResponse {
-    readParameters(request.url, []);
+    const { prefixes = false } = readParameters(request.url, ['prefixes']);
+    return { schemas: this.#visible(request, prefixes).map(summaryOf) };
+  }
+
+  #visible(request: FastifyRequest, includesPrefixes: boolean): Schema[] {
     const rights = rightsOf(request.raw);
-    return {
-      schemas: this.#table
-        .all()
-        .flatMap((one) => visiblePart(one, rights) ?? [])
-        .map(summaryOf),
-    };
+    const all = [...this.#table.all(), ...(includesPrefixes ? this.#table.ofPrefixes() : [])];
+    return all.flatMap((one) => visiblePart(one, rights) ?? []);
   }
 
-  #named(request: FastifyRequest): Schema {
+  #show(request: FastifyRequest): HttpSchemaResponse {
     readParameters(request.url, []);
-    return this.#find(request, nameIn(request.url, schemasPath));
+    const name = pathRest(request.url, schemasPath);
+    return responseOf(this.#find(request, isOfPrefix(name) ? name : nameIn(request.url, schemasPath))[0]);
   }
 
-  #find(request: FastifyRequest, name: string): Schema {
-    const stored = this.#table.get(name);
-    const schema = stored === undefined ? null : visiblePart(stored, rightsOf(request.raw));
-    if (schema === null) throw new HttpError('NOT_FOUND', `schema ${name} does not exist`);
-    return schema;
+  /** The records of nested prefixes can give two schemas the same name. The shorter prefix comes first. */
+  #find(request: FastifyRequest, name: string): [Schema, ...Schema[]] {
+    const [first, ...others] = this.#visible(request, isOfPrefix(name)).filter((one) => one.name === name);
+    if (first === undefined) throw new HttpError('NOT_FOUND', `schema ${name} does not exist`);
+    return [first, ...others];
   }
 
   async #set(reply: FastifyReply): Promise<HttpSchemaResponse> {
     const { request } = reply;
+    refuseSchemaOfPrefix(request);
     requireOperate(request.raw);
     if (this.#options.access.clusterVersion() < 4) throw new HttpError('UPGRADE_FIRST', needsFinalization('schemas'));
     const { allowExisting = false } = readParameters(request.url, ['allowExisting']);
@@ -121,16 +119,17 @@ export class SchemaRoutes {
       throw new HttpError('VALUE_TOO_LARGE', detail);
     }
     if (record.schema === null) return;
-    const compiled = await schemas.validator.compile(record.schema, validationOptionsOf(reply));
+    const compiled = await schemas.compile(record.schema, validationOptionsOf(reply));
     if (compiled.kind === 'error') throw problemOf(compiled);
     if (compiled.problem !== null) throw new HttpError('BAD_REQUEST', `the schema cannot be used: ${compiled.problem}`);
   }
 
   /** Checks all stored values, and names only the keys that `rights` can read. */
   async #requireNoViolation(reply: FastifyReply, schema: Schema, rights: Rights): Promise<void> {
+    const table = new SchemaTable([schema]);
     const query = {
       ...this.#options,
-      only: new SchemaTable([schema]),
+      only: (key: string) => table.matching(key),
       prefixes: prefixesOf(schema.keys),
       consistent: true,
     };
@@ -152,8 +151,10 @@ export class SchemaRoutes {
 
   async #delete(reply: FastifyReply): Promise<HttpSchemaResponse> {
     const { request } = reply;
+    refuseSchemaOfPrefix(request);
     requireOperate(request.raw);
-    const schema = this.#named(request);
+    readParameters(request.url, []);
+    const [schema] = this.#find(request, nameIn(request.url, schemasPath));
     setCaller(request.raw, null);
     await writeSystemRecord(this.#options.dispatcher, reply, { key: schemaPrefix + schema.name, record: null });
     await pollUntil(() => this.#table.get(schema.name) === undefined, inForceMsMax);
@@ -167,11 +168,13 @@ export class SchemaRoutes {
       after = '',
       consistent = true,
     } = readParameters(request.url, ['schema', 'after', 'consistent']);
-    const named = name === undefined ? null : this.#table.get(this.#find(request, name).name);
-    const only = named == null ? undefined : new SchemaTable([named]);
     const rights = rightsOf(request.raw);
-    const patterns = (only ?? this.#table).all().flatMap(({ keys }) => keys);
-    const prefixes = prefixesOf(patterns).flatMap((prefix) => rights.allowedPrefixes('read', prefix));
+    const selected = name === undefined ? this.#visible(request, true) : this.#find(request, name);
+    const only = (key: string): Schema[] =>
+      this.#table.matching(key).filter((one) => (name ?? one.name) === one.name && visiblePart(one, rights) !== null);
+    const prefixes = withoutNested(selected.flatMap(prefixesOfSchema)).flatMap((prefix) =>
+      rights.allowedPrefixes('read', prefix),
+    );
     return checkStoredPage(reply, { ...this.#options, only, prefixes, after, consistent });
   }
 
@@ -183,6 +186,17 @@ export class SchemaRoutes {
     const result = assertPresent(expectAnswer(answer, 'validation').results[0], 'each value has a result');
     return { valid: result.violations.length === 0, ...result };
   }
+}
+
+function refuseSchemaOfPrefix({ url }: FastifyRequest): void {
+  const name = pathRest(url, schemasPath);
+  if (!isOfPrefix(name)) return;
+  const detail = `${JSON.stringify(name)} is not a valid name: a name with "/" belongs to a schema of a manifest. To change or delete that schema, edit the manifest and run skerry apply`;
+  throw new HttpError('BAD_REQUEST', detail);
+}
+
+function isOfPrefix(name: string): boolean {
+  return name.includes('/');
 }
 
 function schemaIn({ url, headers, body }: FastifyRequest): Schema {
@@ -208,6 +222,8 @@ function textOf(schema: object | string | boolean | null): string | null {
 
 /** A pattern is part of key names, so a caller sees only those that can match keys which it may read. */
 function visiblePart(schema: Schema, rights: Rights): Schema | null {
+  // The schemas of a prefix are a delivery record, which needs the right to read the whole prefix.
+  if (schema.prefix !== undefined) return rights.may('read', schema.prefix) ? schema : null;
   if (rights.mayOperate) return schema;
   const keys = schema.keys.filter((key) =>
     prefixesOf([key]).some((prefix) => rights.allowedPrefixes('read', prefix).length > 0),
@@ -215,8 +231,13 @@ function visiblePart(schema: Schema, rights: Rights): Schema | null {
   return keys.length === 0 ? null : { ...schema, keys };
 }
 
-function summaryOf({ name, keys, format, secret, schema }: Schema): HttpSchemaSummary {
-  return { name, keys, format, secret, syntaxOnly: schema === null };
+/** The prefixes that contain every key of the schema. */
+function prefixesOfSchema({ prefix = '', keys }: Schema): string[] {
+  return prefixesOf(keys.map((key) => key.slice(prefix.length))).map((rest) => prefix + rest);
+}
+
+function summaryOf({ name, prefix, keys, format, secret, schema }: Schema): HttpSchemaSummary {
+  return { name, ...(prefix !== undefined && { prefix }), keys, format, secret, syntaxOnly: schema === null };
 }
 
 function responseOf(schema: Schema): HttpSchemaResponse {

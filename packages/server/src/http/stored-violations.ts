@@ -3,9 +3,8 @@ import type { HttpViolationsResponse } from '@skerry/protocol';
 import type { ListEntry } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
 import { senderOf } from '../access/callers.ts';
-import type { SchemaTable } from '../schemas/schema-table.ts';
 import type { ValidationOptions } from '../schemas/schema.ts';
-import type { Schemas } from '../schemas/schemas.ts';
+import type { CheckOptions, Schemas } from '../schemas/schemas.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, problemOf, requireInTime } from './bodies.ts';
 import { readTimeoutMsDefault } from './parameters.ts';
@@ -13,8 +12,7 @@ import { readTimeoutMsDefault } from './parameters.ts';
 export interface StoredQuery {
   readonly dispatcher: HttpDispatcher;
   readonly schemas: Schemas;
-  /** Replaces the schemas that the node knows. */
-  readonly only: SchemaTable | undefined;
+  readonly only: CheckOptions['only'];
   /** Sorted, with none containing another. The caller may read every key under them. */
   readonly prefixes: readonly string[];
   readonly after: string;

@@ -2,14 +2,20 @@ import type { RegionId } from '@skerry/base';
 import {
   allSteps,
   candidateLimits,
+  prefixSchemaName,
   ticketText,
   validateEntriesMax,
   violationText,
+  type TxnOperation,
   type ValidateOperation,
   type Violation,
 } from '@skerry/protocol';
-import type { Answer, ClientRequest } from '@skerry/replica';
+import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
+import { pollUntil } from '../poll.ts';
 import { candidateValues, prefixOfStart } from './candidate-values.ts';
+import { PrefixSchemas } from './prefix-schemas.ts';
+import { branchesOf, changesSchemas, confirmedChanges, parseChanges, type ParsedChange } from './record-changes.ts';
+import { inForceMsMax, type Replacements } from './schema-table.ts';
 import type { ValidationOptions } from './schema.ts';
 import type { KeyedValue, Schemas } from './schemas.ts';
 
@@ -32,6 +38,12 @@ interface Found {
   readonly violation: Violation;
 }
 
+/** The values that a request can write, and those that instances could run because of it. */
+interface Values {
+  readonly written: readonly KeyedValue[];
+  readonly candidates: readonly KeyedValue[];
+}
+
 /** An error lists this many violations, and counts the rest. */
 const listedMax = 3;
 /** A key in a candidate can be as long as its record. Errors and the audit log show this much of it. */
@@ -50,8 +62,8 @@ export class SchemaStage {
   /** True if the operation must pass {@link check}. */
   appliesTo(operation: Operation): boolean {
     const { table } = this.#schemas;
-    if (table.size === 0) return operation.kind === 'validate';
-    if (operation.kind === 'validate') return true;
+    if (operation.kind === 'validate' || changesSchemas(operation)) return true;
+    if (table.isEmpty) return false;
     return valuesOf(operation).some(({ key }) => table.matching(key).length > 0 || prefixOfStart(key) !== null);
   }
 
@@ -59,10 +71,50 @@ export class SchemaStage {
   async check(request: ClientRequest, context: StageContext): Promise<Answer | null> {
     const { operation } = request;
     if (operation.kind === 'validate') return this.#validate(operation, context);
-    const refusal = await this.#refusalOf(valuesOf(operation), context);
+    const values = changesSchemas(operation)
+      ? await this.#checkRecords(operation, context)
+      : withCandidates(valuesOf(operation));
+    const refusal = 'kind' in values ? values : await this.#refusalOf(values, context);
     if (refusal?.code !== 'SCHEMA_VIOLATION' || request.id?.retry !== true) return refusal;
     const ticket = ticketText({ region: this.#region, partition: context.partition, ...request.id });
     return refusalOfRetry(request, { ...refusal, ticket }, context);
+  }
+
+  /** Resolves when this node enforces the schema records that the operation has changed. Null if it does already. */
+  untilInForce(operation: Operation, answer: NodeAnswer): Promise<void> | null {
+    const changes = confirmedChanges(operation, answer) ?? [];
+    const isInForce = (): boolean => changes.every((change) => this.#schemas.table.reflects(change));
+    return isInForce() ? null : pollUntil(isInForce, inForceMsMax);
+  }
+
+  /** Checks the schema records that an operation writes, even if it skips schemas. Each branch's values get the records of that branch. */
+  async #checkRecords(operation: Operation, context: StageContext): Promise<Values | ErrorAnswer> {
+    const branches: Values[] = [];
+    for (const steps of branchesOf(operation)) {
+      const changes = parseChanges(steps);
+      if (!Array.isArray(changes)) return changes;
+      const refusal = await this.#compile(changes, context);
+      if (refusal !== null) return refusal;
+      if (!('skipSchema' in operation)) branches.push(valuesOfBranch(steps, changes));
+    }
+    return {
+      written: branches.flatMap(({ written }) => written),
+      candidates: branches.flatMap(({ candidates }) => candidates),
+    };
+  }
+
+  async #compile(changes: readonly ParsedChange[], context: StageContext): Promise<ErrorAnswer | null> {
+    for (const { prefix, record } of changes) {
+      for (const one of record?.schemas ?? []) {
+        if (one.schema === null) continue;
+        const compiled = await this.#schemas.compile(one.schema, context);
+        if (compiled.kind === 'error') return compiled;
+        if (compiled.problem === null) continue;
+        const detail = `the schema ${JSON.stringify(prefixSchemaName(prefix, one))} cannot be used: ${compiled.problem}`;
+        return { kind: 'error', code: 'BAD_REQUEST', detail };
+      }
+    }
+    return null;
   }
 
   async #validate({ entries }: ValidateOperation, context: StageContext): Promise<Answer> {
@@ -74,8 +126,8 @@ export class SchemaStage {
     return Array.isArray(results) ? { kind: 'validation', results } : results;
   }
 
-  async #refusalOf(written: readonly KeyedValue[], context: StageContext): Promise<ErrorAnswer | null> {
-    const found = await this.#violationsOf([...written, ...written.flatMap(candidateValues)], context);
+  async #refusalOf({ written, candidates }: Values, context: StageContext): Promise<ErrorAnswer | null> {
+    const found = await this.#violationsOf([...written, ...candidates], context);
     if (!Array.isArray(found)) return found;
     if (found.length === 0) return null;
     const direct = found.filter(({ at }) => at < written.length);
@@ -101,8 +153,32 @@ export class SchemaStage {
   }
 
   #schemasOf(values: readonly KeyedValue[]): ReadonlySet<object> {
-    return new Set(values.flatMap(({ key }) => this.#schemas.table.matching(key)));
+    return new Set(values.flatMap(({ key, replacements }) => this.#schemas.table.matching(key, replacements)));
   }
+}
+
+function withCandidates(written: readonly KeyedValue[]): Values {
+  return { written, candidates: written.flatMap(candidateValues) };
+}
+
+/** The values of a branch meet the records that it puts in force. The candidate of a start meets the record that its promotion will. */
+function valuesOfBranch(steps: readonly TxnOperation[], changes: readonly ParsedChange[]): Values {
+  const entryOf = ({ prefix, record }: ParsedChange): [string, PrefixSchemas | null] => [
+    prefix,
+    record && new PrefixSchemas(prefix, record),
+  ];
+  const replacements: Replacements = new Map(changes.filter(({ role }) => role === 'current').map(entryOf));
+  const written = steps.flatMap((step) =>
+    step.kind === 'set' ? { key: step.key, value: step.value, replacements } : [],
+  );
+  const candidates = written.flatMap((write) => {
+    const prefix = prefixOfStart(write.key);
+    if (prefix === null) return [];
+    const own = changes.filter((one) => one.prefix === prefix && one.role === 'candidate' && one.record !== null);
+    const afterPromotion = new Map([...replacements, ...own.map(entryOf)]);
+    return candidateValues(write).map((value) => ({ ...value, replacements: afterPromotion }));
+  });
+  return { written, candidates };
 }
 
 function detailOf(found: readonly Found[]): string {

@@ -3,7 +3,9 @@ import type { ValueFormat, Violation } from '@skerry/protocol';
 /** A schema as a node holds it. A change replaces the object, so its identity can be the key of a cache. */
 export interface Schema {
   readonly name: string;
-  /** The patterns of the keys that it applies to. */
+  /** Set if the schema belongs to the record of this prefix, and absent if an operator set it. */
+  readonly prefix?: string;
+  /** The patterns of the keys that it applies to. They start with `prefix`, which is literal text. */
   readonly keys: readonly string[];
   /** If null, the key's extension determines the format. */
   readonly format: ValueFormat | null;
