@@ -18,6 +18,8 @@ import { cacheDirectory } from './process.mjs';
 export const systemPrograms = [
   { name: 'cc', tests: 'stalled disks', source: 'Debian', package: 'gcc' },
   { name: 'curl', tests: 'HTTP clients', source: 'Debian', package: 'curl' },
+  { name: 'git', tests: 'configuration repositories', source: 'Debian', package: 'git' },
+  { name: 'jq', tests: "the example's token script", source: 'Debian', package: 'jq', isReleaseOnly: true },
   { name: 'python3', tests: 'the Python example', source: 'Debian', package: 'python3-venv' },
   { name: 'go', tests: 'the Go example', source: 'Debian', package: 'golang-go', isReleaseOnly: true },
   { name: 'javac', tests: 'the Java example', source: 'Debian', package: 'default-jdk-headless', isReleaseOnly: true },
@@ -56,6 +58,8 @@ export const systemPrograms = [
   { name: 'nginx', tests: 'rollouts through agents', source: 'Debian', package: 'nginx', isService: true },
   { name: 'helm', tests: 'the Helm chart', source: 'conda-forge', package: 'kubernetes-helm' },
   { name: 'docker-compose', tests: 'the Compose files', source: 'conda-forge', package: 'docker-compose' },
+  { name: 'actionlint', tests: "the example's workflow", source: 'conda-forge', package: 'actionlint' },
+  { name: 'shellcheck', tests: "the example's workflow", source: 'conda-forge', package: 'shellcheck' },
 ];
 
 /** @param {'system' | 'release'} tier */

@@ -1,6 +1,5 @@
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runCli } from '../../../packages/cli/src/program.ts';
@@ -11,7 +10,11 @@ import { createTestDirectory, removeTestDirectory } from '../../lib/directories.
 import type { CommandResult } from './dev-process.ts';
 import { skerry } from './in-process.ts';
 
-const example = fileURLToPath(new URL('../../../examples/config-repo/', import.meta.url));
+const files = {
+  'prod/app.yaml': 'timeoutMs: 2000\nretries: 3\nlogLevel: info\n',
+  'prod/flags.json': '{ "newCheckout": false }\n',
+  'staging/app.yaml': 'timeoutMs: 5000\nretries: 1\nlogLevel: debug\n',
+};
 const root = createTestDirectory('plan-apply');
 const tokens = { pipeline: '', reader: '', partial: '', operator: bootstrapToken };
 let region: HttpRegion;
@@ -24,7 +27,7 @@ beforeAll(async () => {
   tokens.reader = await region.secure.token('reader', [{ prefix: 'shop/', allow: ['read'] }]);
   tokens.partial = await region.secure.token('partial', [{ prefix: 'shop/prod/', allow: ['read', 'write'] }]);
   db = await connect({ endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken });
-  const schema = readFileSync(join(example, 'schemas/app.json'), 'utf8');
+  const schema = JSON.stringify({ type: 'object', properties: { timeoutMs: { type: 'integer' } } });
   await setSchema('app', { keys: ['shop/*/app.yaml', 'invalid/*/app.yaml'], schema });
   await setSchema('passwords', { keys: ['secret/**'], format: 'text', secret: true });
 });
@@ -39,7 +42,7 @@ async function setSchema(name: string, body: object): Promise<void> {
   if (status >= 300) throw new Error(text);
 }
 
-/** A copy of the example's configuration, and the commands on it. */
+/** A directory of three files, and the commands on it. */
 class Checkout {
   readonly directory: string;
   readonly prefix: string;
@@ -47,10 +50,11 @@ class Checkout {
   constructor(prefix: string, name = prefix) {
     this.prefix = prefix;
     this.directory = join(root, name);
-    cpSync(join(example, 'config'), this.directory, { recursive: true });
+    for (const [path, content] of Object.entries(files)) this.write(path, content);
   }
 
   write(path: string, content: string | Uint8Array): void {
+    mkdirSync(dirname(join(this.directory, path)), { recursive: true });
     writeFileSync(join(this.directory, path), content);
   }
 
@@ -77,7 +81,7 @@ async function valueOf(key: string): Promise<string | null> {
   return (await db.get(key)).value;
 }
 
-test('the example goes through a pipeline: plan with a read-only token, apply, and a second apply that wakes no watcher', async () => {
+test('a directory goes through a pipeline: plan with a read-only token, apply, and a second apply that wakes no watcher', async () => {
   const shop = new Checkout('shop/');
   expect(await shop.run('plan --check', 'reader')).toMatchObject(ended(2, 'out', 'Plan for shop/: 3 to create'));
   expect(await shop.run('apply', 'reader')).toMatchObject(ended(1, 'err', 'needs "write" on all of "shop/"'));
@@ -192,7 +196,6 @@ test('of two concurrent applies that change different keys, one is written whole
 
 test('a large change needs --no-atomic, shows progress, and is completed by a second run', async () => {
   const checkout = new Checkout('large/');
-  mkdirSync(join(checkout.directory, 'z'));
   for (let i = 100; i < 620; i++) checkout.write(`z/${i}`, 'x');
   expect(await checkout.run('apply')).toMatchObject(ended(2, 'err', 'Use --no-atomic to write them in 3 transactions'));
   const interrupted = await checkout.applyAround(() => db.set('large/z/619', 'x'), '--no-atomic');

@@ -76,11 +76,12 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
 
   test('so does the program of "Configuration from git", on the example repository', async () => {
     const [, text = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repository, 'docs', 'git.md'), 'utf8')) ?? [];
-    cpSync(join(repository, 'examples', 'config-repo', 'config'), join(project.folder, 'config'), { recursive: true });
+    const files = join(repository, 'examples', 'config-repo', 'services', 'checkout', 'prod');
+    cpSync(files, join(project.folder, 'config'), { recursive: true });
     project.write('apply.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
     await project.run(project.bin('skerry'), 'upgrade', 'finalize');
-    expect(await project.run(process.execPath, 'apply.mjs')).toContain('create shop/prod/app.yaml\n');
-    expect(await project.run(project.bin('skerry'), 'plan', 'config', '--prefix', 'shop/')).toContain('3 unchanged');
+    expect(await project.run(process.execPath, 'apply.mjs')).toContain('create shop/default/app.yaml\n');
+    expect(await project.run(project.bin('skerry'), 'plan', 'config', '--prefix', 'shop/')).toContain('2 unchanged');
   });
 
   test(

@@ -1,0 +1,3 @@
+# Settings for outgoing HTTP calls.
+connectTimeoutMs: 500
+retries: 2

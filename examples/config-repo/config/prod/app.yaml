@@ -1,3 +1,0 @@
-timeoutMs: 2000
-retries: 3
-logLevel: info

@@ -1,3 +1,0 @@
-timeoutMs: 5000
-retries: 1
-logLevel: debug

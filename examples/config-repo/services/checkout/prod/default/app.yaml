@@ -1,0 +1,2 @@
+paymentsUrl: https://payments.example.com
+timeoutMs: 2000

@@ -1,0 +1,2 @@
+paymentsUrl: https://sandbox.payments.example.com
+timeoutMs: 5000

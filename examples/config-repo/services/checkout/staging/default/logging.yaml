@@ -1,0 +1,2 @@
+level: debug
+format: text

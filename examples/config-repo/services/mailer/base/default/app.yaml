@@ -1,0 +1,2 @@
+sender: orders@example.com
+messagesPerMinute: 600

@@ -1,0 +1,2 @@
+pageSize: 20
+timeoutMs: 800

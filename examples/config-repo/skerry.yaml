@@ -1,0 +1,18 @@
+# Delete a key when its file is deleted.
+prune: true
+
+# Patterns are relative to each target. The first segment of a path is its layer: default, or a region.
+schemas:
+  '*/app.yaml': 'services/{service}/schema.json'
+  '*/http.yaml': schemas/http.json
+  '*/logging.yaml': schemas/logging.json
+
+rollout: { stages: [1, 25%, 100%], bake: 2m }
+
+# Entries run in order, so a change that fails in staging never reaches production.
+targets:
+  - prefix: staging/{service}/
+    from: [common/, 'services/{service}/base/', 'services/{service}/staging/']
+    rollout: { stages: [100%], bake: 30s }
+  - prefix: prod/{service}/
+    from: [common/, 'services/{service}/base/', 'services/{service}/prod/']
