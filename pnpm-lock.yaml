@@ -241,9 +241,6 @@ importers:
       diff:
         specifier: 'catalog:'
         version: 9.0.0
-      ignore:
-        specifier: 'catalog:'
-        version: 7.0.18
       lossless-json:
         specifier: 'catalog:'
         version: 4.3.3
@@ -375,6 +372,12 @@ importers:
       '@skerry/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@skerry/schemas':
+        specifier: workspace:*
+        version: link:../schemas
+      ignore:
+        specifier: 'catalog:'
+        version: 7.0.18
 
   packages/etcd:
     dependencies:

@@ -2,7 +2,9 @@ export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './a
 export { changeSetOf, transactionOf, type ChangeSet, type Decisions } from './change-set.ts';
 export { compare, type Snapshot } from './compare.ts';
 export { DeliveryError, type DeliveryErrorCode } from './errors.ts';
+export { excluding } from './exclude.ts';
 export { findApplied, type Applied } from './find-applied.ts';
+export { readRepository } from './manifest/read-repository.ts';
 export { plan, type PlanOptions } from './plan.ts';
 export type * from './plan-types.ts';
 export { readDirectory, type DirectoryOptions } from './read-directory.ts';

@@ -1,7 +1,12 @@
+import type * as crypto from 'node:crypto';
 import type * as fs from 'node:fs';
 import type * as path from 'node:path';
 
 // Node's modules are looked up on use instead of imported, so that the package also loads in a browser.
+
+export function nodeCrypto(): typeof crypto {
+  return process.getBuiltinModule('node:crypto');
+}
 
 export function nodeFs(): typeof fs {
   return process.getBuiltinModule('node:fs');

@@ -5,6 +5,8 @@ import type { Files } from './plan-types.ts';
 import { recordEntryBytes } from './record.ts';
 import { walkFolder } from './walk.ts';
 
+export const valueBytesMaxDefault = 524_288;
+
 /** Options for {@link readDirectory}. */
 export interface DirectoryOptions {
   /** Returns true for a path to leave out. The path of a directory ends with a slash. */
@@ -24,7 +26,13 @@ export interface DirectoryOptions {
  * throws `INVALID` instead of skipping any.
  */
 export function readDirectory(directory: string, options: DirectoryOptions = {}): Files {
-  const { isExcluded = () => false, bytes = false, valueBytesMax = 512 * 1_024, onProgress, onExecutable } = options;
+  const {
+    isExcluded = () => false,
+    bytes = false,
+    valueBytesMax = valueBytesMaxDefault,
+    onProgress,
+    onExecutable,
+  } = options;
   const files = new Map<string, Uint8Array>();
   const problems: string[] = [];
   let recordBytes = 0;
@@ -34,10 +42,11 @@ export function readDirectory(directory: string, options: DirectoryOptions = {})
     const { name, path, key } = found.file;
     recordBytes += recordEntryBytes(key);
     if (recordBytes > valueBytesMax) throw tooManyFiles(valueBytesMax);
-    const content = readContent(path, valueBytesMax, () => onExecutable?.(key));
+    const content = readContent(path, valueBytesMax);
+    if (typeof content !== 'string' && content.isExecutable) onExecutable?.(key);
     if (typeof content === 'string') problems.push(`${name}: ${content}`);
-    else if (!bytes && utf8Decode(content) === null) problems.push(`${name}: ${encodingProblem(content)}`);
-    else files.set(key, content);
+    else if (!bytes && !content.isText) problems.push(`${name}: ${encodingProblem(content.bytes, 'use --bytes')}`);
+    else files.set(key, content.bytes);
     onProgress?.(files.size);
   }
   if (problems.length > 0)
@@ -49,18 +58,27 @@ export function readDirectory(directory: string, options: DirectoryOptions = {})
   return files;
 }
 
+export interface Content {
+  readonly bytes: Uint8Array;
+  /** True if the bytes are UTF-8. */
+  readonly isText: boolean;
+  readonly isExecutable: boolean;
+}
+
 /** Returns the content, or the reason why there is none. */
-function readContent(path: string, bytesMax: number, onExecutable: () => void): Uint8Array | string {
+export function readContent(path: string, bytesMax: number): Content | string {
   try {
     const { size, mode } = nodeFs().statSync(path);
-    if ((mode & 0o100) !== 0) onExecutable();
-    return size > bytesMax ? `too large (${size} bytes, limit ${bytesMax})` : nodeFs().readFileSync(path);
+    if (size > bytesMax) return `too large (${size} bytes, limit ${bytesMax})`;
+    const bytes = nodeFs().readFileSync(path);
+    return { bytes, isText: utf8Decode(bytes) !== null, isExecutable: (mode & 0o100) !== 0 };
   } catch (error) {
     return readProblem(error);
   }
 }
 
-function encodingProblem([first, second]: Uint8Array): string {
+/** `allowBytes` says how to allow such a file. */
+export function encodingProblem([first, second]: Uint8Array, allowBytes: string): string {
   const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
-  return `${isUtf16 ? 'saved as UTF-16' : 'not UTF-8'} (save it as UTF-8, or use --bytes to store it as it is)`;
+  return `${isUtf16 ? 'saved as UTF-16' : 'not UTF-8'} (save it as UTF-8, or ${allowBytes} to store it as it is)`;
 }

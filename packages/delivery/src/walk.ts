@@ -42,6 +42,8 @@ export interface WalkOptions {
   readonly isExcluded: (path: string) => boolean;
   /** True to include version control directories, such as `.git`. */
   readonly withHistory: boolean;
+  /** The real path of a repository around the directory. Links may then lead anywhere inside it. */
+  readonly repository?: string;
 }
 
 const keyBytesMax = 1_024;
@@ -51,19 +53,23 @@ const historyReason = 'version control data (use --with-history to include it)';
 /** Kubernetes mounts a ConfigMap as links, `mode -> ..data/mode`, `..data -> ..2026_12_22`, to change all of it at once. */
 const mountLink = '..data';
 
+export function isHistoryName(name: string): boolean {
+  return historyNames.has(name);
+}
+
 /**
  * Finds the files below `folder`, in order of their names. Links are followed as long as they stay within it. Throws if `folder`
  * itself cannot be read.
  */
 export function* walkFolder(folder: string, options: WalkOptions): Generator<Found> {
   requireFolder(folder);
-  const root = nodeFs().realpathSync(folder);
-  yield* visit({ folder, root, options }, { name: '', path: root, above: [root], linked: false });
+  const path = nodeFs().realpathSync(folder);
+  yield* visit({ folder, root: options.repository ?? path, options }, { name: '', path, above: [path], linked: false });
 }
 
 interface Walk {
   readonly folder: string;
-  /** Its real path. */
+  /** The real path that links must not leave. */
   readonly root: string;
   readonly options: WalkOptions;
 }
@@ -115,13 +121,7 @@ function* visitEntry(
   }
   const { path, kind } = target;
   // Also what a link leads to there.
-  if (
-    !options.withHistory &&
-    nodePath()
-      .relative(walk.root, path)
-      .split(nodePath().sep)
-      .some((part) => historyNames.has(part))
-  ) {
+  if (!options.withHistory && nodePath().relative(walk.root, path).split(nodePath().sep).some(isHistoryName)) {
     yield { leftOut: { name: shown, reason: historyReason } };
     return;
   }
@@ -159,14 +159,17 @@ function whyNotInto({ above, linked }: Place, path: string): string | null {
  * to a file in the walked directory is harmless, because it represents none of that directory's data.
  */
 function targetOf(
-  { root }: Walk,
+  { root, options }: Walk,
   link: string,
 ): { readonly path: string; readonly kind: Stats } | Omit<Skipped, 'name'> {
   try {
     const path = nodeFs().realpathSync(link);
     const way = nodePath().relative(root, path);
     if (way === '..' || way.startsWith(`..${nodePath().sep}`))
-      return { reason: 'a symbolic link that points outside the directory', harmless: true };
+      return {
+        reason: `a symbolic link that points outside the ${options.repository === undefined ? 'directory' : 'repository'}`,
+        harmless: true,
+      };
     return { path, kind: nodeFs().statSync(path) };
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;

@@ -32,9 +32,10 @@ export class JobRunner {
     this.#schemas = new SchemaCache(options.cachedCharactersMax);
   }
 
-  compile({ text, limitMs }: CompileJob): CompileResult {
+  compile({ text, limitMs, schemaId }: CompileJob): CompileResult {
     const compilation = this.#options.runWithin(limitMs, () => compileSchema(text, { isNew: true }));
     if (compilation === timedOut) return { kind: 'timedOut' };
+    if (schemaId !== undefined) this.#schemas.set(schemaId, text, compilation);
     return { kind: 'done', problem: compilation.kind === 'refused' ? compilation.problem : null };
   }
 

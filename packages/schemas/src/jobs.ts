@@ -36,6 +36,8 @@ export interface CompileJob {
   readonly kind: 'compile';
   readonly text: string;
   readonly limitMs: number;
+  /** If set, the result is kept for the checks with this ID. */
+  readonly schemaId?: string;
 }
 
 export type ValidationJob = ValidateJob | CompileJob;

@@ -1,5 +1,6 @@
 import { createReadStream, statSync, type Stats } from 'node:fs';
 import { readProblem } from '@skerry/base';
+import { excluding } from '@skerry/delivery';
 import { Command, Option } from 'commander';
 import {
   callOptions,
@@ -15,7 +16,7 @@ import {
 } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { EntryEncoding } from '../files/entry-encoding.ts';
-import { excludeOption, excluding } from '../files/exclude.ts';
+import { excludeOption } from '../files/exclude.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
 import { importFile } from '../files/import-file.ts';
 import { TransferReport } from '../files/report.ts';

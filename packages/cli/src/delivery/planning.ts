@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { DeliveryError, plan, readDirectory, type Plan } from '@skerry/delivery';
+import { DeliveryError, excluding, plan, readDirectory, type Plan } from '@skerry/delivery';
 import { prefixProblem } from '@skerry/protocol';
 import { InvalidArgumentError, type Command } from 'commander';
 import {
@@ -11,7 +11,7 @@ import {
   type Session,
 } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
-import { excludeOption, excluding } from '../files/exclude.ts';
+import { excludeOption } from '../files/exclude.ts';
 import { countOf, executableWarning, Spinner } from '../files/report.ts';
 import { keyFromArgument } from '../key-text.ts';
 import { visible } from '../output.ts';

@@ -1,17 +1,15 @@
-import { isUtf8 } from 'node:buffer';
+import { utf8Decode, withoutMark } from '@skerry/base';
 import type { ValueFormat } from '@skerry/protocol';
 import { ParseError, type ParsedDocument } from './document.ts';
 import { parseJson } from './json.ts';
 import { parseToml } from './toml.ts';
 import { parseYaml } from './yaml.ts';
 
-/** The decoder removes a byte-order mark. */
-const decoder = new TextDecoder();
 const newline = 0x0a;
 
 /** Returns at least one document, or throws {@link ParseError}. */
 export function parseValue(bytes: Uint8Array, format: ValueFormat): ParsedDocument[] {
-  const text = decode(bytes, format);
+  const text = decodeValue(bytes, format);
   switch (format) {
     case 'json':
       return [parseJson(text)];
@@ -33,7 +31,8 @@ export function parseSchema(written: string): ParsedDocument {
   return document;
 }
 
-function decode(bytes: Uint8Array, format: ValueFormat): string {
+/** Returns the text without a byte-order mark, or throws {@link ParseError}. */
+export function decodeValue(bytes: Uint8Array, format: ValueFormat): string {
   const [first = 1, second = 1, third, fourth] = bytes;
   const hasMark = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
   // Without a mark, ASCII in UTF-16 is valid UTF-8 in which every other byte is zero. Only `text` may contain zeros.
@@ -42,14 +41,15 @@ function decode(bytes: Uint8Array, format: ValueFormat): string {
     const isUtf32 = third === 0 && fourth === 0;
     throw new ParseError(`is encoded as ${isUtf32 ? 'UTF-32' : 'UTF-16'}; save it as UTF-8`);
   }
-  if (!isUtf8(bytes)) throw new ParseError('is not valid UTF-8; save it as UTF-8', { line: firstInvalidLine(bytes) });
-  return decoder.decode(bytes);
+  const text = utf8Decode(bytes);
+  if (text === null) throw new ParseError('is not valid UTF-8; save it as UTF-8', { line: firstInvalidLine(bytes) });
+  return withoutMark(text);
 }
 
 function firstInvalidLine(bytes: Uint8Array): number {
   for (let line = 1, start = 0; ; line++) {
     const end = bytes.indexOf(newline, start);
-    if (end === -1 || !isUtf8(bytes.subarray(start, end))) return line;
+    if (end === -1 || utf8Decode(bytes.subarray(start, end)) === null) return line;
     start = end + 1;
   }
 }

@@ -12,16 +12,23 @@ const typedTags: ReadonlySet<unknown> = new Set(['int', 'float', 'bool', 'null']
 
 type ParsedPair = Pair<ParsedNode | null, ParsedNode | null>;
 
+export interface YamlOptions {
+  /** For files whose values are names: a number stays the text that was written, and an application's tag is an error. */
+  readonly asWritten?: boolean;
+  /** Receives each duplicate key, which is then skipped. By default, the first one is thrown. */
+  readonly onDuplicate?: (error: ParseError) => void;
+}
+
 /**
  * Skips empty documents, such as the one after a trailing `---`. A file with only empty documents yields a single null.
  */
-export function parseYaml(written: string): ParsedDocument[] {
+export function parseYaml(written: string, options: YamlOptions = {}): ParsedDocument[] {
   // A carriage return by itself ends a line in YAML, but not for the library.
   const text = written.replaceAll(/\r(?!\n)/g, '\n');
   // The library accepts control characters, but the specification and most other parsers do not.
   const control = text.search(/[^\P{Cc}\t\n\r\x7f-\x9f]/u);
   if (control !== -1) throw new ParseError('has a control character', { line: lineAt(text, control) });
-  const converter = new Converter(text);
+  const converter = new Converter(text, options);
   const documents: ParsedDocument[] = [];
   // The library's duplicate-key check takes quadratic time, so the converter checks instead.
   const composer = new Composer({ uniqueKeys: false, resolveKnownTags: false });
@@ -62,14 +69,16 @@ interface Converted {
  */
 class Converter {
   readonly #text: string;
+  readonly #options: YamlOptions;
   /** For each collection, where its members are in the text. */
   readonly #offsets = new Map<unknown, Map<string | number, number>>();
   /** The current document's anchors. `converted` is null while the anchor's node is being converted. */
   readonly #anchors = new Map<string, { converted: Converted | null }>();
   #aliasedValues = 0;
 
-  constructor(text: string) {
+  constructor(text: string, options: YamlOptions) {
     this.#text = text;
+    this.#options = options;
   }
 
   document(root: ParsedNode): ParsedDocument {
@@ -90,6 +99,8 @@ class Converter {
   #convert(node: ParsedNode | null): Converted {
     if (node === null) return { value: null, size: 1, height: 0 };
     if (isAlias(node)) return this.#alias(node);
+    if (this.#options.asWritten === true && node.tag?.startsWith('!') === true)
+      throw new ParseError('has an unknown tag', { line: this.#line(node), detail: quoted(node.tag) });
     const anchor: { converted: Converted | null } = { converted: null };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, anchor);
     if (isScalar(node)) anchor.converted = { value: this.#scalar(node), size: 1, height: 0 };
@@ -113,6 +124,7 @@ class Converter {
   /** A scalar of an application's tag, a timestamp or binary data is the string that was written. */
   #scalar(node: Scalar.Parsed): unknown {
     const { value, tag, source } = node;
+    if (typeof value === 'number' && this.#options.asWritten === true) return source;
     if (value === null || typeof value === 'number' || typeof value === 'boolean') return value;
     if (!typedTags.has(tag)) return source;
     if (tag === `${standardTag}float` && /^[-+]?\d+$/.test(source)) return Number(source);
@@ -143,7 +155,14 @@ class Converter {
     for (const { key, value: node } of pairs) {
       const name = this.#key(key);
       const isMerge = name === '<<' && isScalar(key) && key.type === 'PLAIN' && key.tag !== `${standardTag}str`;
-      if (isMerge ? merged !== null : name in value) throw duplicateKey(name, this.#line(key));
+      if (isMerge ? merged !== null : name in value) {
+        const error = duplicateKey(name, this.#line(key));
+        if (this.#options.onDuplicate === undefined) throw error;
+        this.#options.onDuplicate(error);
+        // The skipped value may define anchors.
+        this.#convert(node);
+        continue;
+      }
       const converted = this.#convert(node);
       size += converted.size;
       height = Math.max(height, converted.height + (isMerge ? 0 : 1));

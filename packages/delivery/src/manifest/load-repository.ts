@@ -1,0 +1,78 @@
+import { alternatives, printable, quoted } from '@skerry/schemas';
+import { DeliveryError } from '../errors.ts';
+import { nodePath } from '../node-modules.ts';
+import { valueBytesMaxDefault } from '../read-directory.ts';
+import type { Repository, RepositoryOptions, Target } from '../repository/repository-types.ts';
+import { expand, type Outline } from './expand.ts';
+import { readManifestFile } from './manifest-file.ts';
+import { Mistakes } from './mistakes.ts';
+import { nearest } from './nearest.ts';
+import { manifestType } from './options.ts';
+import { Exclusions, matchesAny, selectorOf } from './patterns.ts';
+import { requireStages, rolloutOf } from './rollout-choices.ts';
+import { FileReader } from './target-files.ts';
+import { SchemaReader } from './target-schemas.ts';
+import { matcherOf } from './templates.ts';
+import { parseDocument } from './yaml-document.ts';
+
+/** Implements `readRepository`. Each step continues after a mistake with the parts of the manifest that are intact. */
+export async function loadRepository(file: string, options: RepositoryOptions): Promise<Repository> {
+  const { only = [], valueBytesMax = valueBytesMaxDefault, onProgress } = options;
+  const source = readManifestFile(file);
+  const mistakes = new Mistakes(file);
+  const document = parseDocument(source.bytes, mistakes);
+  const manifest = document && manifestType.read(document);
+  if (!manifest) throw mistakes.toError();
+  requireStages(manifest);
+  const { outlines, generators } = expand(manifest, source.checkout);
+  const selectors = only.map(selectorOf);
+  const isSelected = (prefix: string): boolean => only.length === 0 || selectors.some((selects) => selects(prefix));
+  const exclusions = new Exclusions(options.exclude ?? [], mistakes);
+  const fileReader = new FileReader(source, { valueBytesMax, onProgress });
+  const schemaReader = new SchemaReader(source.checkout, valueBytesMax);
+  const known = new Set(generators.flatMap(({ names }) => names));
+  const targets: Target[] = [];
+  for (const outline of outlines) {
+    const { prefix, entry, variables, position } = outline;
+    const flags = isSelected(prefix) ? (options.rollout ?? {}) : {};
+    const rollout = rolloutOf(entry, { manifest, flags, mistakes });
+    if (!isSelected(prefix)) continue;
+    const { exclude = [], schemas = [], unchecked = [], unmanaged = [], bytes, prune } = { ...manifest, ...entry };
+    const isExcluded = await exclusions.of(exclude, variables);
+    const files = fileReader.read(outline, { isExcluded, bytes: options.bytes ?? bytes ?? false });
+    targets.push({
+      prefix,
+      entry: position,
+      variables,
+      prune: options.prune ?? prune ?? false,
+      rollout,
+      isUnmanaged: matchesAny(unmanaged, variables),
+      ...files,
+      ...schemaReader.read(outline, { schemas, unchecked, known, paths: [...files.sources.keys()] }),
+    });
+  }
+  if (!mistakes.isEmpty) throw mistakes.toError();
+  requireSelection(only, outlines);
+  const prefixes = new Set(outlines.map(({ prefix }) => prefix));
+  const generated = generators.map(matcherOf);
+  return {
+    file: nodePath().resolve(file),
+    targets,
+    unselected: outlines.length - targets.length,
+    hasTarget: (prefix) => prefixes.has(prefix),
+    isAbandoned: (prefix) => !prefixes.has(prefix) && isSelected(prefix) && generated.some((each) => each.test(prefix)),
+  };
+}
+
+/** Each pattern must select a target, or a typo would let a pipeline succeed without applying anything. */
+function requireSelection(only: readonly string[], outlines: readonly Outline[]): void {
+  const prefixes = outlines.map(({ prefix }) => prefix);
+  const details = only
+    .filter((pattern) => !prefixes.some(selectorOf(pattern)))
+    .map((pattern) => {
+      const suggestion = nearest(pattern.replace(/\/?$/, '/'), prefixes);
+      const remedy = suggestion === null ? `choose from ${alternatives(prefixes)}` : `did you mean ${suggestion}?`;
+      return printable(`--only ${quoted(pattern)} matches no prefix; ${remedy}`, 1_000);
+    });
+  if (details.length > 0) throw new DeliveryError('BAD_MANIFEST', '--only names a target that does not exist', details);
+}

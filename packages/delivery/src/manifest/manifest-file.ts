@@ -1,0 +1,39 @@
+import { readProblem } from '@skerry/base';
+import { printable } from '@skerry/schemas';
+import { DeliveryError } from '../errors.ts';
+import { nodeFs, nodePath } from '../node-modules.ts';
+import { Checkout } from './checkout.ts';
+
+const manifestBytesMax = 1_024 * 1_024;
+
+export interface ManifestFile {
+  readonly bytes: Uint8Array;
+  readonly realPath: string;
+  readonly checkout: Checkout;
+}
+
+/** Reads the manifest, which must itself be inside its repository, because error messages quote it. */
+export function readManifestFile(file: string): ManifestFile {
+  const absolute = nodePath().resolve(file);
+  let problem: string;
+  try {
+    if (nodeFs().statSync(absolute).isDirectory())
+      problem = `is a directory; name the manifest, as in --file ${nodePath().join(file, 'skerry.yaml')}`;
+    else {
+      const checkout = new Checkout(nodeFs().realpathSync(nodePath().dirname(absolute)));
+      const found = checkout.resolve(nodePath().basename(absolute));
+      if (found.kind !== 'file') problem = found.kind === 'refused' ? found.reason : missing(file);
+      else if (nodeFs().statSync(found.path).size > manifestBytesMax) problem = `exceeds ${manifestBytesMax} bytes`;
+      else return { bytes: nodeFs().readFileSync(found.path), realPath: found.path, checkout };
+    }
+  } catch (error) {
+    problem = (error as NodeJS.ErrnoException).code === 'ENOENT' ? missing(file) : `is ${readProblem(error)}`;
+  }
+  throw new DeliveryError('BAD_MANIFEST', 'cannot read the manifest', [printable(`${file} ${problem}`, 2_000)]);
+}
+
+function missing(file: string): string {
+  const other = file.replace(/\.ya?ml$/, (extension) => (extension === '.yml' ? '.yaml' : '.yml'));
+  if (nodeFs().existsSync(other)) return `does not exist, but ${other} does; rename it, or pass --file ${other}`;
+  return 'does not exist. Name another manifest, such as skerry.yml, with --file, or give one directory: DIRECTORY --prefix PREFIX';
+}

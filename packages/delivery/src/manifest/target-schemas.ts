@@ -1,0 +1,151 @@
+import { compareText, readProblem, readText } from '@skerry/base';
+import { encodeSchemaRecord, formatOfKey, prefixSchemaName, schemaRecordLimits } from '@skerry/protocol';
+import { patternProblem, quoted } from '@skerry/schemas';
+import { nodeFs, nodePath } from '../node-modules.ts';
+import type { Target, TargetSchema } from '../repository/repository-types.ts';
+import type { Checkout } from './checkout.ts';
+import type { Outline } from './expand.ts';
+import { LocalValidator, type CompiledText, type LocalCheck } from './local-validator.ts';
+import type { SchemaRule } from './manifest-types.ts';
+import { matchesAny, pathMatcher } from './patterns.ts';
+import { isBound, substitute, type Template } from './templates.ts';
+
+/** The record of a candidate also holds the ID of its rollout. */
+const longRolloutId = 'x'.repeat(64);
+
+interface Loaded {
+  readonly schema: TargetSchema;
+  readonly compiled: CompiledText | null;
+}
+
+interface Rules {
+  readonly schemas: readonly SchemaRule[];
+  readonly unchecked: readonly Template[];
+  /** The paths of the target's files. */
+  readonly paths: readonly string[];
+  /** The variables that any entry binds. Others have been reported as unknown. */
+  readonly known: ReadonlySet<string>;
+}
+
+/** Reads the schemas of targets. Each file is read once. */
+export class SchemaReader {
+  readonly #checkout: Checkout;
+  readonly #recordBytesMax: number;
+  readonly #validator = new LocalValidator();
+  /** By real path. A string says why the file cannot be read. */
+  readonly #files = new Map<string, CompiledText | string>();
+  /** The size of each distinct record. */
+  readonly #recordBytes = new Map<string, number>();
+
+  constructor(checkout: Checkout, valueBytesMax: number) {
+    this.#checkout = checkout;
+    this.#recordBytesMax = Math.min(schemaRecordLimits.bytesMax, valueBytesMax);
+  }
+
+  read(outline: Outline, rules: Rules): Pick<Target, 'schemas' | 'isSecret' | 'check'> {
+    const { prefix, variables } = outline;
+    const loaded = this.#loadAll(outline, rules);
+    const match = pathMatcher(loaded.map((each) => [each.schema.pattern, each]));
+    const isUnchecked = matchesAny(rules.unchecked, variables);
+    const isSecret = (path: string): boolean => match(path).some(({ schema }) => schema.secret);
+    const check: Target['check'] = (path, value, options) => {
+      const checks: LocalCheck[] = match(path)
+        .toSorted((a, b) => compareText(a.schema.pattern, b.schema.pattern))
+        .map(({ schema, compiled }) => ({
+          name: prefixSchemaName(prefix, schema),
+          format: schema.format ?? formatOfKey(path),
+          schema: compiled,
+        }));
+      if (/\.(?:json|ya?ml|toml)$/i.test(path) && !isUnchecked(path))
+        checks.push({ name: '', format: formatOfKey(path), schema: null });
+      return this.#validator.check(value, checks, options?.secret === true || isSecret(path));
+    };
+    return { schemas: loaded.map(({ schema }) => schema), isSecret, check };
+  }
+
+  #loadAll(outline: Outline, rules: Rules): Loaded[] {
+    const byPattern = new Map<string, Loaded>();
+    for (const rule of rules.schemas) {
+      const loaded = appliesTo(outline, rule, rules) ? this.#load(outline, rule) : undefined;
+      if (loaded === undefined) continue;
+      const { pattern } = loaded.schema;
+      if (byPattern.has(pattern))
+        rule.pattern.place.refuse(
+          `${outline.prefix} has two schemas with the pattern ${quoted(pattern)}; keep only one`,
+        );
+      byPattern.set(pattern, loaded);
+    }
+    const all = [...byPattern.values()].toSorted((a, b) => compareText(a.schema.pattern, b.schema.pattern));
+    const problem = this.#sizeProblem(all);
+    if (problem !== null) rules.schemas[0]?.pattern.place.refuse(problem);
+    return all;
+  }
+
+  #load({ prefix, variables }: Outline, rule: SchemaRule): Loaded | undefined {
+    const pattern = substitute(rule.pattern, variables);
+    const starred = rule.pattern.names.find((name) => variables[name]?.includes('*'));
+    // The nodes match the stored pattern, and their patterns have no escape.
+    const problem =
+      starred === undefined
+        ? patternProblem(pattern)
+        : `would take the "*" in {${starred}} for a wildcard; rename the directory`;
+    if (problem !== null)
+      return rule.pattern.place.refuse(`for ${prefix}, the pattern ${quoted(rule.pattern.text)} ${problem}`);
+    const fields = { pattern, format: rule.format ?? null, secret: rule.secret ?? false };
+    if (rule.file === undefined) return { schema: { ...fields, schema: null, file: null }, compiled: null };
+    const file = nodePath().posix.normalize(substitute(rule.file, variables));
+    const compiled = this.#compile(file);
+    if (typeof compiled === 'string') return rule.file.place.refuse(`the schema ${file} ${compiled}`);
+    return { schema: { ...fields, schema: compiled.text, file }, compiled };
+  }
+
+  /** Returns the schema, or the rest of a sentence that says why it cannot be used. */
+  #compile(file: string): CompiledText | string {
+    const found = this.#checkout.resolve(file);
+    if (found.kind === 'refused') return found.reason;
+    if (found.kind === 'directory') return 'is a directory';
+    if (found.kind === 'missing') return 'does not exist; add it, or give its target an entry with other "schemas"';
+    const compiled = this.#files.get(found.path) ?? this.#readFile(found.path);
+    this.#files.set(found.path, compiled);
+    return typeof compiled === 'string' || compiled.problem === null ? compiled : `cannot be used: ${compiled.problem}`;
+  }
+
+  #readFile(path: string): CompiledText | string {
+    let text: string;
+    try {
+      if (nodeFs().statSync(path).size > this.#recordBytesMax) return `exceeds ${this.#recordBytesMax} bytes`;
+      text = readText(nodeFs().readFileSync(path));
+    } catch (error) {
+      return `cannot be read: ${readProblem(error)}`;
+    }
+    return text.trim() === ''
+      ? 'is empty; to check only the syntax, write {} instead of its path'
+      : this.#validator.compile(text);
+  }
+
+  #sizeProblem(all: readonly Loaded[]): string | null {
+    const { schemasMax } = schemaRecordLimits;
+    if (all.length > schemasMax) return `a target can have ${schemasMax} schemas, not ${all.length}`;
+    const key = JSON.stringify(all.map(({ schema, compiled }) => ({ ...schema, schema: compiled?.id, file: null })));
+    const bytes =
+      this.#recordBytes.get(key) ??
+      encodeSchemaRecord({ schemas: all.map(({ schema }) => schema), rollout: longRolloutId }).length;
+    this.#recordBytes.set(key, bytes);
+    if (bytes <= this.#recordBytesMax) return null;
+    const files = [...new Set(all.flatMap(({ schema }) => schema.file ?? []))].join(', ');
+    return `the schemas of a target can take ${this.#recordBytesMax} bytes together, but these take ${bytes}: ${files}`;
+  }
+}
+
+/** A default that needs a variable which the target lacks is dropped, unless one of the target's files would go unchecked. */
+function appliesTo({ prefix, entry, variables }: Outline, { pattern, file }: SchemaRule, rules: Rules): boolean {
+  if (!isBound(pattern, variables)) return false;
+  if (file === undefined || isBound(file, variables)) return true;
+  const name = file.names.find((each) => !Object.hasOwn(variables, each) && rules.known.has(each));
+  const path = rules.paths.find(matchesAny([pattern], variables));
+  if (name !== undefined && path !== undefined)
+    entry.place.refuse(
+      `${prefix} has no variable {${name}}, which the default schema for its file ${path} needs (line ${file.place.line}); give this entry its own "schemas", or schemas: {} for none`,
+    );
+  return false;
+}
