@@ -114,7 +114,8 @@ function candidateErasure({ keys, id }: Rollout, records: Records, coverage: Cov
   const endsStart = started.some(isPurged);
   if (endsStart) {
     // An instance would take a change without its value for a delete, so the start is archived, as the cleanup does it.
-    writes.push({ kind: 'delete', key: keys.start(id) }, { kind: 'delete', key: keys.controller(`record/${id}`) });
+    const applyRecords = [`record/${id}`, `record/${id}/with-schemas`].map((name) => keys.controller(name));
+    writes.push(...[keys.start(id), ...applyRecords].map((name) => ({ kind: 'delete', key: name }) as const));
     const reason = `the candidate's value of ${key} was purged`;
     const abort: RolloutAbort & { readonly code: string } = { code: 'purged', reason, author, timeMs: Date.now() };
     if (records.abort === null && records.promotion === null) writes.push(setJson(keys.abort(id), abort));

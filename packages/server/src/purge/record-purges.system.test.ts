@@ -155,6 +155,7 @@ it('a purge aborts and archives an open rollout of another value, and keeps the 
     { name: 'b', to: 'hidden', secret: true },
   ] as const;
   await store({ prefix, id: 'r1', changes });
+  await admin.ask(setOf(rolloutKeys(prefix).controller('record/r1/with-schemas'), 'hashes of the values'));
   await purge('open/unrelated');
   expect(await recordsOf(prefix)).toHaveProperty(['events/r1/start']);
   await purge('open/pw');
