@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@skerry/client';
-import { deliveryPrefix, recordKey } from '@skerry/protocol';
+import { deliveryPrefix, encodeSchemaRecord, recordKey, schemaKeys } from '@skerry/protocol';
 import { expect, onTestFinished, test } from 'vitest';
 import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testing/secure-region.ts';
 import { skerry } from '../cli/in-process.ts';
@@ -9,6 +9,7 @@ import { fixturePath } from './folders.ts';
 
 const directory = fixturePath('format-9-schemas');
 const backup = join(directory, 'backup.jsonl');
+const manifestBackup = join(directory, 'manifest-backup.jsonl');
 const record = recordKey('apply', 'shop/');
 const recordValue = Uint8Array.of(0xff, 0, 1);
 
@@ -22,14 +23,16 @@ async function start(settings: Record<string, unknown> = {}) {
   });
   const run = (line: string, { token = bootstrapToken, input = '' } = {}) =>
     skerry(clientUrl, line.split(' '), { env: { SKERRY_ACCESS_TOKEN: token }, input });
-  const restore = (flags: string, token = bootstrapToken) =>
-    run(`backup restore - ${flags}`, { token, input: readFileSync(backup, 'utf8') });
+  const restore = (flags: string, token = bootstrapToken, file = backup) =>
+    run(`backup restore - ${flags}`, { token, input: readFileSync(file, 'utf8') });
   return { secure, db, run, restore };
 }
 
 /** The lines that a restore uses, without their versions. */
 function contentsOf(text: string): string[] {
-  const lines = text.split('\n').filter((line) => /^\{"(key"|skerry":"(schema|applyRecord)")/.test(line));
+  const lines = text
+    .split('\n')
+    .filter((line) => /^\{"(key"|skerry":"(schema|applyRecord|schemaRecord|role|schemaRole)")/.test(line));
   return lines.map((line) => line.replace(/,"version":"[^"]*"/, '')).toSorted();
 }
 
@@ -108,3 +111,75 @@ test('a restore without finalization or the right to operate writes the keys, ex
   expect(await restore(merge)).toMatchObject({ code: 0, out: expect.stringContaining('restored 1 schema\n') });
   expect(await restore(merge, token)).toMatchObject({ code: 0, err: '' });
 });
+
+test.runIf(process.env['SKERRY_RECORD_MANIFEST_SCHEMAS'] !== undefined)(
+  'records the fixture with the schemas of a manifest (skipped without SKERRY_RECORD_MANIFEST_SCHEMAS)',
+  async () => {
+    const { db, run } = await start();
+    await run('upgrade finalize');
+    await db.set('shop/invalid', '"text"');
+    const value = encodeSchemaRecord({
+      schemas: [{ pattern: '*', format: null, schema: 'type: integer', secret: true }],
+    });
+    for (const key of Object.values(schemaKeys('shop/')) as string[]) await db.set(key, value);
+    await run('access role set deploy --allow read,write,schema:shop/');
+    await run('access role set schemas --allow schema:shop/');
+    expect(await run(`backup save ${manifestBackup} --with-access`)).toMatchObject({ code: 0 });
+  },
+);
+
+test("a backup restores a manifest's schemas after the values, and the commands for schemas show them", async () => {
+  const { db, run, restore } = await start();
+  expect(await restore('--as new --with-access', bootstrapToken, manifestBackup)).toEqual({
+    code: 0,
+    out: 'restored 1 key\nrestored 2 roles, 0 tokens\nrestored 1 schema record\n',
+    err: '',
+  });
+  await expect(db.set('shop/a', '"text"')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+  await db.set(schemaKeys('shop/').candidate, encodeSchemaRecord({ schemas: [] }));
+  const { out } = await run('backup save - --with-access');
+  expect(contentsOf(out)).toEqual(contentsOf(readFileSync(manifestBackup, 'utf8')));
+  expect(out.match(/schemaRecord/g)).toHaveLength(1);
+
+  expect((await run('schema ls')).out).toMatch(/^shop\/\* +shop\/\* +by extension +JSON Schema +yes$/m);
+  expect((await run('schema show shop/*')).out).toContain('type: integer');
+  for (const line of ['schema check', 'schema check shop/*'])
+    expect(await run(line)).toMatchObject({ code: 2, out: expect.stringContaining('shop/invalid') });
+  for (const line of ['schema rm shop/*', 'schema set shop/* --keys a'])
+    expect(await run(line)).toMatchObject({ code: 1, err: expect.stringContaining('edit the manifest') });
+  expect((await run('kv history shop/invalid')).out).toContain('(secret; use --show-secrets)');
+});
+
+test(
+  'schema records and the action "schema" need cluster version 0.5, and a restore reports that',
+  { tags: 'slow' },
+  async () => {
+    const { secure, db, run, restore } = await start({ clusterVersion: '0.4' });
+    const finalize = /cluster version 0\.5.+skerry upgrade finalize/;
+    const token = await secure.token('shop', [{ prefix: 'shop/', allow: ['read', 'write'] }]);
+    const merge = '--mode merge --prefix shop/';
+    expect(await restore(merge, token, manifestBackup)).toMatchObject({
+      code: 4,
+      err: expect.stringMatching(finalize),
+    });
+    expect((await db.list(recordKey('schema', 'shop/'))).entries).toEqual([]);
+    expect(await run('access role set a --allow schema:')).toMatchObject({
+      code: 2,
+      err: expect.stringMatching(finalize),
+    });
+    expect(await restore(`${merge} --with-access`, bootstrapToken, manifestBackup)).toMatchObject({
+      code: 4,
+      err: expect.stringContaining('"schema" of role deploy was not restored'),
+    });
+    expect((await run('access ls')).out).toMatch(/deploy +shop\/ +read write +-/);
+    await run('upgrade finalize');
+    expect(await restore(merge, token, manifestBackup)).toMatchObject({
+      code: 4,
+      err: expect.stringMatching(/schema record of "shop\/" was not restored: FORBIDDEN.*"schema"/),
+    });
+    expect(await restore(merge, bootstrapToken, manifestBackup)).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('restored 1 schema record'),
+    });
+  },
+);

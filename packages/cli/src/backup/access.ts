@@ -1,7 +1,8 @@
 import { callAccess, type AccessRules, type Binding } from '../access/access-api.ts';
 import type { CliContext } from '../command.ts';
-import type { Api } from '../http-api.ts';
+import { ApiError, type Api } from '../http-api.ts';
 import { visible } from '../output.ts';
+import { needsUpgrade, onceFinalized } from './finalization.ts';
 import type { BackupAccess } from './read.ts';
 
 /** A record can refer only to the kinds before its own. */
@@ -36,9 +37,32 @@ export async function missingAccess(
   });
 }
 
-export async function restoreAccess(saved: readonly BackupAccess[], api: Api, context: CliContext): Promise<void> {
-  for (const { kind, id, record } of saved)
-    await callAccess(api, context, { method: 'PUT', path: `${kind}s/${encodeURIComponent(id)}`, body: record });
+/** Returns the number of roles that lost the action "schema", because the cluster is older than 0.5. */
+export async function restoreAccess(
+  saved: readonly BackupAccess[],
+  { api, isNew }: { readonly api: Api; readonly isNew: boolean },
+  context: CliContext,
+): Promise<number> {
+  const finalized = onceFinalized(isNew, context.terminal.interrupted);
+  let reduced = 0;
+  for (const { kind, id, record, withoutSchema } of saved) {
+    const put = (body: object): Promise<unknown> =>
+      callAccess(api, context, { method: 'PUT', path: `${kind}s/${encodeURIComponent(id)}`, body });
+    try {
+      await finalized(() => put(record));
+    } catch (error) {
+      // A node of 0.4 takes the action for a mistake.
+      const isOlder = needsUpgrade(error) || (error instanceof ApiError && error.problem.code === 'BAD_REQUEST');
+      if (withoutSchema === undefined || !isOlder) throw error;
+      if (withoutSchema !== null) await put(withoutSchema);
+      reduced++;
+      context.terminal.err(
+        `Warning: the action "schema" of role ${visible(id)} was not restored, because it needs cluster version 0.5. ` +
+          'Run skerry upgrade finalize, then set the role again\n',
+      );
+    }
+  }
+  return reduced;
 }
 
 /** Counts the records by the plural of their kind. Issuers and bindings appear only if there are any. */

@@ -1,5 +1,5 @@
-import { setTimeout as delay } from 'node:timers/promises';
-import { recordKey } from '@skerry/protocol';
+import { equalBytes } from '@skerry/base';
+import { recordKey, schemaKeys } from '@skerry/protocol';
 import type { Session } from '../command.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
@@ -7,16 +7,20 @@ import { countOf, Spinner } from '../files/report.ts';
 import { ApiError } from '../http-api.ts';
 import { visible } from '../output.ts';
 import type { SchemaApi } from '../schemas/schema-api.ts';
-import type { BackupApplyRecord, BackupSchema } from './read.ts';
+import { needsUpgrade, onceFinalized } from './finalization.ts';
+import type { BackupRecord, BackupSchema } from './read.ts';
 
 export interface SavedDelivery {
-  readonly applyRecords: readonly BackupApplyRecord[];
+  readonly applyRecords: readonly BackupRecord[];
+  readonly schemaRecords: readonly BackupRecord[];
   readonly schemas: readonly BackupSchema[];
 }
 
 export interface RestoredDelivery {
   readonly applyRecords: number;
   readonly schemas: number;
+  /** The prefixes whose schemas, from a manifest, were restored. Absent if the backup has none. */
+  readonly schemaRecords?: number;
   /** The records and schemas that the cluster lacks and did not accept. */
   readonly failed: number;
 }
@@ -27,14 +31,14 @@ interface Target extends Session {
   readonly isNew: boolean;
 }
 
-/** A new region finalizes by itself, about a second after it is ready. */
-const finalizeMsMax = 5_000;
-const finalizePollMs = 100;
+/** How a node of 0.4 refuses a record of a kind that it does not know. */
+const unknownKind = /must name its kind|system keys can be changed only/;
 
 /** Selects the records and schemas that concern only keys with this prefix. */
-export function deliveryUnder({ applyRecords, schemas }: SavedDelivery, prefix: string): SavedDelivery {
+export function deliveryUnder({ applyRecords, schemaRecords, schemas }: SavedDelivery, prefix: string): SavedDelivery {
   return {
     applyRecords: applyRecords.filter((record) => record.prefix.startsWith(prefix)),
+    schemaRecords: schemaRecords.filter((record) => record.prefix.startsWith(prefix)),
     schemas: schemas.filter(({ record }) => record.keys.every((pattern) => pattern.startsWith(prefix))),
   };
 }
@@ -46,44 +50,51 @@ export function deliveryUnder({ applyRecords, schemas }: SavedDelivery, prefix: 
 export async function restoreDelivery(saved: SavedDelivery, target: Target): Promise<RestoredDelivery> {
   const { terminal } = target;
   const restored = { applyRecords: 0, schemas: 0, failed: 0 };
-  const untilMs = performance.now() + (target.isNew ? finalizeMsMax : 0);
+  let schemaRecords = 0;
+  const finalized = onceFinalized(target.isNew, terminal.interrupted);
   const spinner = new Spinner(terminal);
   const attempt = async (what: string, write: () => Promise<boolean>): Promise<number> => {
     spinner.show(`Restoring ${what}`);
     try {
-      return Number(await write());
+      return Number(await finalized(write));
     } catch (error) {
       if (terminal.interrupted.aborted || !(error instanceof ApiError || isTypedError(error))) throw error;
-      if (needsUpgrade(error) && performance.now() < untilMs) {
-        await delay(finalizePollMs, undefined, { signal: terminal.interrupted });
-        return await attempt(what, write);
-      }
       restored.failed++;
       spinner.end();
-      terminal.err(`${visible(`Warning: ${what} was not restored: ${error.message}`)}\n`);
+      const why = unknownKind.test(error.message)
+        ? 'the node is too old; upgrade every node, then run skerry upgrade finalize'
+        : error.message;
+      terminal.err(`${visible(`Warning: ${what} was not restored: ${why}`)}\n`);
       return 0;
     }
   };
   try {
     for (const one of saved.applyRecords)
       restored.applyRecords += await attempt(`the apply record of ${JSON.stringify(one.prefix)}`, () =>
-        addApplyRecord(one, target),
+        addRecord(one, target),
       );
     for (const one of saved.schemas)
       restored.schemas += await attempt(`the schema ${one.name}`, () => addSchema(one, target));
+    for (const one of saved.schemaRecords)
+      schemaRecords += await attempt(`the schema record of ${JSON.stringify(one.prefix)}`, () =>
+        addRecord(one, target),
+      );
   } finally {
     spinner.end();
   }
   if (restored.failed > 0)
     terminal.err('The keys are restored. Fix the causes above, then restore again with --mode merge\n');
-  return restored;
+  return { ...restored, ...(saved.schemaRecords.length > 0 && { schemaRecords }) };
 }
 
 /** Returns false if the prefix already has a record. */
-async function addApplyRecord({ prefix, value }: BackupApplyRecord, { db, call }: Target): Promise<boolean> {
-  const key = recordKey('apply', prefix);
+async function addRecord({ kind, prefix, value }: BackupRecord, { db, call, terminal }: Target): Promise<boolean> {
+  const key = kind === 'applyRecord' ? recordKey('apply', prefix) : schemaKeys(prefix).current;
   // Reading first needs no right to write, and gets a clear error from a node of an earlier release.
-  if ((await db.get(key, call)).value !== null) return false;
+  const { value: present } = await db.get(key, call);
+  if (present !== null && kind === 'schemaRecord' && !equalBytes(present, value))
+    terminal.err(`Warning: the schemas of ${visible(JSON.stringify(prefix))} differ from the backup, and were kept\n`);
+  if (present !== null) return false;
   const { valid, timeout } = await db.createTogether([{ key, value }], call);
   if (timeout)
     throw new CliError('timeout: the restore is incomplete. To resume, restore with --mode merge', exitCode.timeout);
@@ -106,10 +117,6 @@ function contentOf({ keys, format, schema, secret }: BackupSchema['record']): st
   return JSON.stringify([keys, format, schema, secret]);
 }
 
-function needsUpgrade(error: unknown): boolean {
-  return (error instanceof ApiError ? error.problem.code : isTypedError(error) && error.code) === 'UPGRADE_FIRST';
-}
-
 /** False if the cluster has no schema that the token can see, as in an earlier release. */
 export async function hasSchemas(schemaApi: SchemaApi): Promise<boolean> {
   try {
@@ -123,9 +130,14 @@ export async function hasSchemas(schemaApi: SchemaApi): Promise<boolean> {
 }
 
 /** Formats the nonzero counts, such as `2 schemas`. */
-export function deliveryTexts({ schemas, applyRecords }: Omit<RestoredDelivery, 'failed'>): string[] {
+export function deliveryTexts({
+  schemas,
+  schemaRecords = 0,
+  applyRecords,
+}: Omit<RestoredDelivery, 'failed'>): string[] {
   return [
     ...(schemas === 0 ? [] : [countOf(schemas, 'schema')]),
+    ...(schemaRecords === 0 ? [] : [countOf(schemaRecords, 'schema record')]),
     ...(applyRecords === 0 ? [] : [countOf(applyRecords, 'apply record')]),
   ];
 }

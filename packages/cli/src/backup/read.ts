@@ -39,6 +39,8 @@ export interface BackupAccess {
   readonly kind: 'role' | 'token' | 'issuer' | 'binding';
   readonly id: string;
   readonly record: object;
+  /** Set for a role that allows "schema": the role without that action, or null if it has no other. */
+  readonly withoutSchema?: object | null;
 }
 
 export interface BackupSchema {
@@ -47,9 +49,9 @@ export interface BackupSchema {
   readonly record: Pick<HttpSchemaResponse, 'keys' | 'format' | 'schema' | 'secret'>;
 }
 
-/** The record of `skerry apply` for a prefix. */
-export interface BackupApplyRecord {
-  readonly kind: 'applyRecord';
+/** A record of `skerry apply` for a prefix: its hashes of the files, or the schemas of its manifest. */
+export interface BackupRecord<Kind = 'applyRecord' | 'schemaRecord'> {
+  readonly kind: Kind;
   readonly prefix: string;
   readonly value: Uint8Array;
 }
@@ -63,7 +65,8 @@ export interface BackupInput {
 export type BackupItem =
   | BackupAccess
   | BackupSchema
-  | BackupApplyRecord
+  | BackupRecord<'applyRecord'>
+  | BackupRecord<'schemaRecord'>
   | { readonly kind: 'head'; readonly head: BackupHeader }
   | { readonly kind: 'key'; readonly key: BackupKey }
   | { readonly kind: 'lockRegion'; readonly rule: LockAssignment }
@@ -144,6 +147,8 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
     case 'lockRegion':
       return { kind, rule: { prefix: String(fields['prefix']), region: fields['region'] as RegionId } };
     case 'role':
+    case 'schemaRole':
+      return roleOf(fields);
     case 'token':
     case 'issuer':
     case 'binding':
@@ -151,10 +156,17 @@ function itemOf(fields: Record<string, unknown>): BackupItem | null {
     case 'schema':
       return { kind, name: String(fields['name']), record: fields['record'] as BackupSchema['record'] };
     case 'applyRecord':
+    case 'schemaRecord':
       return { kind, prefix: String(fields['prefix']), value: Buffer.from(String(fields['valueBase64']), 'base64') };
     default:
       return null;
   }
+}
+
+function roleOf({ id, record = null, withSchema }: Record<string, unknown>): BackupAccess {
+  const role = { kind: 'role', id: String(id) } as const;
+  if (withSchema === undefined) return { ...role, record: record as object };
+  return { ...role, record: withSchema as object, withoutSchema: record as object | null };
 }
 
 /** Tracks the part headers read so far. Together they must cover every partition. */

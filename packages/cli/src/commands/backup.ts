@@ -6,7 +6,7 @@ import { restoreLockRegions } from '../backup/lock-regions.ts';
 import {
   readBackup,
   type BackupAccess,
-  type BackupApplyRecord,
+  type BackupRecord,
   type BackupHeader,
   type BackupInput,
   type BackupSchema,
@@ -141,7 +141,8 @@ async function scanBackup(
     access: [] as BackupAccess[],
     lockRules: [] as LockAssignment[],
     schemas: [] as BackupSchema[],
-    applyRecords: [] as BackupApplyRecord[],
+    applyRecords: [] as BackupRecord[],
+    schemaRecords: [] as BackupRecord[],
   };
   try {
     for await (const item of readBackup(input)) {
@@ -150,6 +151,7 @@ async function scanBackup(
       else if (item.kind === 'lockRegion') counts.lockRules.push(item.rule);
       else if (item.kind === 'schema') counts.schemas.push(item);
       else if (item.kind === 'applyRecord') counts.applyRecords.push(item);
+      else if (item.kind === 'schemaRecord') counts.schemaRecords.push(item);
       else if (item.kind !== 'key') counts.access.push(item);
       else {
         onKey(item.key.key, item.key.version);
@@ -286,13 +288,13 @@ async function restoreFrom(
   const restored = await restore(input, session, { mode, prefix, isNew, keys, ...writes });
   const rules = lockRules.filter((rule) => rule.prefix.startsWith(prefix));
   const lockRegions = await restoreLockRegions(rules, session, call);
-  await restoreAccess(missing, api, context);
+  const reducedRoles = await restoreAccess(missing, { api, isNew }, context);
   const wanted = deliveryUnder(saved, prefix);
   const { failed, ...delivery } = await restoreDelivery(wanted, { ...session, schemaApi, call, isNew });
   const others = {
     ...(rules.length > 0 && { lockRegions }),
     ...(withAccess && accessCounts(missing)),
-    ...(wanted.schemas.length + wanted.applyRecords.length > 0 && delivery),
+    ...(wanted.schemas.length + wanted.applyRecords.length + wanted.schemaRecords.length > 0 && delivery),
   };
   if (output === 'json') terminal.out(formatJson({ ...restored, ...others }));
   else {
@@ -303,7 +305,7 @@ async function restoreFrom(
   }
   if (!withAccess && access.length > 0)
     terminal.err(`The backup also has ${accessText(access)}. To restore them, use --with-access\n`);
-  return failed === 0 ? exitCode.valid : exitCode.incomplete;
+  return failed + reducedRoles === 0 ? exitCode.valid : exitCode.incomplete;
 }
 
 function modeOf({ mode, as }: RestoreFlags): RestoreMode {
@@ -369,21 +371,26 @@ function printSummary(
   { head, counts, text }: { readonly head: BackupHeader; readonly counts: Counts; readonly text: string },
 ): ExitCode {
   const { cluster, region, node, prefix, timeMs } = head;
-  const { keys, conflicts, access, lockRules, schemas, applyRecords } = counts;
+  const { keys, conflicts, access, lockRules, schemas, applyRecords, schemaRecords } = counts;
   const others = {
     ...(lockRules.length > 0 && { lockRegions: lockRules.length }),
     ...(head.access && accessCounts(access)),
     ...(schemas.length + applyRecords.length > 0 && { schemas: schemas.length, applyRecords: applyRecords.length }),
+    ...(schemaRecords.length > 0 && { schemaRecords: schemaRecords.length }),
   };
   const json = { cluster, region, node, prefix, timeMs, keys, conflicts, ...others };
   terminal.out(output === 'json' ? formatJson(json) : `${text}\n`);
   return exitCode.valid;
 }
 
-function countsText({ keys, conflicts, access, lockRules, schemas, applyRecords }: Counts): string {
+function countsText({ keys, conflicts, access, lockRules, schemas, applyRecords, schemaRecords }: Counts): string {
   const parts = [
     countOf(keys, 'key'),
-    ...deliveryTexts({ schemas: schemas.length, applyRecords: applyRecords.length }),
+    ...deliveryTexts({
+      schemas: schemas.length,
+      schemaRecords: schemaRecords.length,
+      applyRecords: applyRecords.length,
+    }),
     ...(lockRules.length === 0 ? [] : [countOf(lockRules.length, 'lock-region rule')]),
     ...(access.length === 0 ? [] : [accessText(access)]),
   ];

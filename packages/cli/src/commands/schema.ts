@@ -37,6 +37,7 @@ export function schemaCommand(context: CliContext): Command {
     'after',
     `
 Nodes refuse a write that violates a schema of its key, through every API. See docs/schemas.md.
+A schema whose name contains "/" comes from a manifest: ls, show and check include it, and only skerry apply changes it.
 
 Examples:
   skerry schema set app schemas/app.json --keys 'shop/*/app.yaml'

@@ -23,8 +23,16 @@ export class SchemaApi {
     this.#terminal = terminal;
   }
 
+  /** The operators' schemas, followed by those that manifests gave to prefixes. */
   async list(): Promise<readonly HttpSchemaSummary[]> {
-    return (await this.#call<HttpSchemasResponse>({ path: '/v1/schemas' })).schemas;
+    const response = await this.#call<HttpSchemasResponse>({ path: '/v1/schemas?prefixes=true' }).catch(
+      (error: unknown) => {
+        // A node of 0.4 refuses the parameter.
+        if (!(error instanceof ApiError) || error.problem.code !== 'BAD_REQUEST') throw error;
+        return this.#call<HttpSchemasResponse>({ path: '/v1/schemas' });
+      },
+    );
+    return response.schemas;
   }
 
   get(name: string): Promise<HttpSchemaResponse> {
@@ -66,9 +74,9 @@ function pathOf(name: string): string {
   return `/v1/schemas/${checkedName(name)}`;
 }
 
-/** A URL would resolve a name such as `..` to another route. */
+/** A URL would resolve a name such as `..` to another route. The name of a schema from a manifest contains a slash. */
 function checkedName(name: string): string {
-  if (isName(name)) return name;
+  if (isName(name) || name.includes('/')) return encodeURIComponent(name);
   throw new CliError(
     `invalid schema name ${JSON.stringify(name)}: use 1 to 64 characters from A-Z a-z 0-9 . _ -, ` +
       'and start and end with a letter or digit',

@@ -1,15 +1,16 @@
 import { utf8Decode, utf8Encode } from '@skerry/base';
+import { schemaKeys } from '@skerry/protocol';
 import type { WatchPage } from '@skerry/replica';
 import { expect, it } from 'vitest';
 import { OpenRequests } from '../requests.ts';
 import { RulesFeed } from './feed.ts';
-import { RulesCache } from './rules-cache.ts';
+import { PrefixSchemasCache, RulesCache } from './rules-cache.ts';
 import { roleKey, schemaPrefix } from './records.ts';
 
 /** Starts a node's feed on this disk. `known` contains the rules that the feed has applied. */
-function start(disk: Map<string, Uint8Array>) {
+function start(disk: Map<string, Uint8Array>, Cache: typeof RulesCache | typeof PrefixSchemasCache = RulesCache) {
   const written: string[] = [];
-  const kept = new RulesCache({
+  const kept = new Cache({
     get: (key) => disk.get(key),
     scan: ({ from, to }) =>
       [...disk].filter(([key]) => from <= key && key < to).map(([key, value]) => ({ key, value })),
@@ -54,4 +55,16 @@ it('a change of one schema writes no other record to the disk', () => {
   node.written.length = 0;
   node.receive({ [role]: 'role', [a]: 'a', [b]: 'changed' }, 'last');
   expect(node.written).toEqual(['server/schema/b']);
+});
+
+it('a node keeps only the schema records in force, one storage key each, apart from the rules that 0.4 reads', () => {
+  const [disk, shop, bank] = [new Map<string, Uint8Array>(), schemaKeys('shop/'), schemaKeys('bank/')];
+  start(disk).receive({ [role]: 'role' }, 'last');
+  const node = start(disk, PrefixSchemasCache);
+  node.receive({ [shop.current]: 'shop', [shop.candidate]: 'next', [bank.current]: 'bank' }, 'last');
+  node.written.length = 0;
+  node.receive({ [bank.current]: 'changed' });
+  expect(node.written).toEqual(['server/prefix-schemas/bank/']);
+  expect(start(disk, PrefixSchemasCache).known()).toEqual({ [shop.current]: 'shop', [bank.current]: 'changed' });
+  expect(start(disk).known()).toEqual({ [role]: 'role' });
 });

@@ -7,9 +7,10 @@ import {
   type StorageReader,
   type StoredPartition,
 } from '@skerry/replica';
-import { accessPrefix, readRecord, schemaPrefix } from '../access/records.ts';
+import { accessPrefix, readRecord, schemaPrefix, type RoleRecord } from '../access/records.ts';
 import { isSystemKey } from '../access/rights.ts';
 import { conflictBody, entryBody } from '../http/bodies.ts';
+import { prefixOfCurrent } from '../schemas/prefix-schemas.ts';
 import { readSchema } from '../schemas/schema-table.ts';
 
 /**
@@ -104,7 +105,10 @@ function* systemLines(
   // Include access records only on request, because restoring them revives tokens that were revoked since.
   for (const entry of access === true ? storedEntries(view, partition, accessPrefix) : []) {
     const found = readRecord(entry.key, entry.value);
-    if (found !== null && found.record !== null) yield { skerry: found.kind, id: found.name, record: found.record };
+    if (found === null || found.record === null) continue;
+    yield found.kind === 'role'
+      ? roleLine(found.name, found.record)
+      : { skerry: found.kind, id: found.name, record: found.record };
   }
   for (const { key, value } of storedEntries(view, partition, recordsUnder('apply', prefix))) {
     const about = parseRecordKey(key);
@@ -117,4 +121,23 @@ function* systemLines(
     const { name, ...record } = schema;
     yield { skerry: 'schema', name, record };
   }
+  // The other schema records belong to rollouts, which a backup omits.
+  for (const { key, value } of storedEntries(view, partition, recordsUnder('schema', prefix))) {
+    const about = prefixOfCurrent(key);
+    if (about !== null && value !== null)
+      yield { skerry: 'schemaRecord', prefix: about, valueBase64: Buffer.from(value).toString('base64') };
+  }
+}
+
+/**
+ * A node of 0.4 refuses a role with the action "schema", which would stop its restore before the tokens. So `record` lacks that action,
+ * and `withSchema` is the whole role. A role with no other action has a kind of line that 0.4 skips.
+ */
+function roleLine(id: string, role: RoleRecord): object {
+  if (!role.rules.some(({ allow }) => allow.includes('schema'))) return { skerry: 'role', id, record: role };
+  const rules = role.rules
+    .map((rule) => ({ ...rule, allow: rule.allow.filter((action) => action !== 'schema') }))
+    .filter(({ allow }) => allow.length > 0);
+  if (rules.length === 0) return { skerry: 'schemaRole', id, withSchema: role };
+  return { skerry: 'role', id, record: { ...role, rules }, withSchema: role };
 }

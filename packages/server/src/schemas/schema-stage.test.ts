@@ -1,7 +1,7 @@
 import { clientId, regionId, utf8Decode, utf8Encode } from '@skerry/base';
-import type { RequestMessage } from '@skerry/protocol';
+import { encodeSchemaRecord, schemaKeys, type RequestMessage } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { schemaPrefix } from '../access/records.ts';
 import { Rights } from '../access/rights.ts';
 import { anyone } from '../access/table.ts';
@@ -61,7 +61,7 @@ function setUp(caller = anyone) {
     await settled();
   };
   const sequences = () => passed.map(({ id }) => id?.sequence);
-  return { requests, source, addSchema, jobs, passed, sequences, timers, answers, send, finish, reply };
+  return { table, requests, source, addSchema, jobs, passed, sequences, timers, answers, send, finish, reply };
 }
 
 it('a write of a key without a schema reaches the replica immediately', () => {
@@ -189,4 +189,15 @@ it('a write with a timeout of 30 days waits for its validation, and leaves no ti
   for (const { run } of timers.splice(0)) run();
   await finish();
   expect([answers.size, sequences()]).toEqual([0, [1]]);
+});
+
+it('a change of a schema record gets its response only when the node enforces it', async () => {
+  const { send, reply, answers, table } = setUp();
+  const change = { key: schemaKeys('shop/').current, value: encodeSchemaRecord({ schemas: [] }) };
+  send({ kind: 'txn', compares: [], then: [{ kind: 'set', ...change }], otherwise: [] });
+  await settled();
+  await reply({ kind: 'txn', timeout: false, outcome: 'applied', succeeded: true, results: [] });
+  expect(answers.size).toBe(0);
+  table.apply([change]);
+  await vi.waitFor(() => expect(answers.get(1)).toMatchObject({ succeeded: true }), { timeout: 500, interval: 5 });
 });

@@ -1,0 +1,70 @@
+import { utf8Encode } from '@skerry/base';
+import { encodeSchemaRecord, schemaKeys } from '@skerry/protocol';
+import { KeyPatterns } from '@skerry/schemas';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { schemaPrefix, type RuleChange } from '../access/records.ts';
+import { SchemaTable } from './schema-table.ts';
+import type { Validator } from './schema.ts';
+import { Schemas } from './schemas.ts';
+
+const options = { caller: null, isWanted: () => true };
+const common = { format: null, schema: null, secret: false };
+
+function recordOf(prefix: string, pattern: string): RuleChange {
+  return { key: schemaKeys(prefix).current, value: encodeSchemaRecord({ schemas: [{ pattern, ...common }] }) };
+}
+
+function tableOf(...changes: RuleChange[]): SchemaTable {
+  const table = new SchemaTable();
+  table.apply([{ key: `${schemaPrefix}zz`, value: utf8Encode(JSON.stringify({ keys: ['**.json'], ...common })) }]);
+  table.apply(changes);
+  return table;
+}
+
+const namesOf = (table: SchemaTable, key: string): string[] => table.matching(key).map(({ name }) => name);
+
+it("the operators' schemas come before those of prefixes, whatever their names", () => {
+  const table = tableOf(recordOf('a/b/', '*'), recordOf('a/', '**'));
+  expect(namesOf(table, 'a/b/c.json')).toEqual(['zz', 'a/**', 'a/b/*']);
+});
+
+it('a record never matches the keys of locks, but does match their names under another prefix', () => {
+  const table = tableOf(recordOf('skerry/', '**'), recordOf('a/', '**'));
+  expect([namesOf(table, 'skerry/lock/x'), namesOf(table, 'a/skerry/lock/x')]).toEqual([[], ['a/**']]);
+});
+
+it('among 2,000 records, a change and a match use only the patterns of their own prefix', () => {
+  const table = tableOf(...Array.from({ length: 2_000 }, (_, at) => recordOf(`prod/${at}/`, '**')));
+  table.matching('prod/7/a');
+  const [add, match] = [vi.spyOn(KeyPatterns.prototype, 'add'), vi.spyOn(KeyPatterns.prototype, 'match')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  table.apply([recordOf('prod/7/', 'a')]);
+  expect(namesOf(table, 'prod/7/a')).toEqual(['prod/7/a']);
+  expect([add.mock.calls.length, match.mock.calls.length]).toEqual([1, 2]);
+});
+
+it('a usable text is compiled once for all callers, and a refused one each time', async () => {
+  const texts: string[] = [];
+  const compile: Validator['compile'] = async (text) => {
+    texts.push(text);
+    return { kind: 'done', problem: text === 'bad' ? 'it is bad' : null };
+  };
+  const schemas = new Schemas(new SchemaTable(), { compile } as Validator);
+  for (let round = 0; round < 2; round++)
+    await Promise.all(['good', 'good', 'bad'].map((text) => schemas.compile(text, options)));
+  expect(texts).toEqual(['good', 'bad', 'bad']);
+});
+
+it("a prefix's schema that exceeds a limit does not hide the violation of an operator's", async () => {
+  const validate: Validator['validate'] = async (candidates) => ({
+    kind: 'done',
+    violations: candidates.map(({ schemas }) => {
+      const [schema, rule] = schemas.length > 1 ? ['a/**', 'limit'] : ['zz', 'type'];
+      return [{ schema, rule, path: '', line: null, message: '' }];
+    }),
+  });
+  const schemas = new Schemas(tableOf(recordOf('a/', '**')), { validate } as Validator);
+  expect(await schemas.check([{ key: 'a/b.json', value: utf8Encode('1') }], options)).toMatchObject([
+    { violations: [{ schema: 'zz' }, { schema: 'a/**' }] },
+  ]);
+});
