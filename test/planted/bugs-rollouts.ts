@@ -21,9 +21,9 @@ export const rolloutBugs: readonly PlantedBug[] = [
   }),
   bug('rollout-start-writes-keys', 'The start writes the keys, so every reader sees the candidate.', {
     file: `${controller}/start.ts`,
-    find: '    { set: keys.applyRecord(id), value: record },',
+    find: '    { set: keys.undo(id), value: JSON.stringify(undo) },',
     replace:
-      '    ...changes.flatMap(({ key, value }) => (value ? [{ set: key, value }] : [])),\n    { set: keys.applyRecord(id), value: record },',
+      '    ...changes.flatMap(({ key, value }) => (value ? [{ set: key, value }] : [])),\n    { set: keys.undo(id), value: JSON.stringify(undo) },',
   }),
   bug(
     'rollout-trusts-any-health',

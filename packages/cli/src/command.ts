@@ -228,7 +228,8 @@ async function runRetryingSession<Flags extends ConnectionFlags>(
   }
 }
 
-async function runSession(
+/** Connects, runs `body`, and closes the connection. Connecting gets the full `--timeout`. */
+export async function runSession(
   context: CliContext,
   flags: TimedFlags,
   body: (session: Session, connectMs: number) => Promise<number>,

@@ -33,11 +33,11 @@ const commandTable: Readonly<Record<string, CommandEntry>> = {
   },
   ...Object.fromEntries(cliTypes.map(({ command, about, load }) => [command, { about, load: () => commandOf(load) }])),
   plan: {
-    about: 'compare a directory with the keys under a prefix, and show what apply would change',
+    about: 'compare a repository or a directory with the store, and show what apply would change',
     load: async () => (await import('./commands/plan.ts')).planCommand,
   },
   apply: {
-    about: 'write the changes of a directory to the keys under a prefix, in one transaction',
+    about: 'write the changes of a repository or a directory to the store, directly or in stages',
     load: async () => (await import('./commands/apply.ts')).applyCommand,
   },
   rollout: {

@@ -2,7 +2,8 @@ import type { Txn, TxnAction } from '@skerry/client';
 import { messageBytesMax } from '@skerry/protocol';
 import { DeliveryError, tooManyFiles } from './errors.ts';
 import type { KeyChange, Plan, PlanEntry } from './plan-types.ts';
-import { applyRecordKey, encodeRecord, hashOf, type ApplyRecord, type Attribution } from './record.ts';
+import { applyRecordKey, encodeRecord, hashOf, type ApplyRecord, type Attribution, type Commit } from './record.ts';
+import { schemaWrite } from './schema-change.ts';
 import type { Limits } from './store.ts';
 
 /** The decisions that an apply may need. */
@@ -13,12 +14,16 @@ export interface Decisions {
   readonly allowMassDelete?: boolean | undefined;
   /** Writes files although they violate a schema. This needs the right to operate, and is audited. */
   readonly skipSchema?: boolean | undefined;
+  /** The git commit of the files. It is recorded even if they are unchanged. */
+  readonly commit?: Commit | undefined;
 }
 
 /** The writes of one transaction. It is independent of the plan, so it can be stored and run later. */
 export interface ChangeSet {
   readonly prefix: string;
   readonly changes: readonly KeyChange[];
+  /** The write of the schema record, if the schemas change. */
+  readonly schemas?: KeyChange | undefined;
   /** The record that describes the prefix after these changes. */
   readonly record: ApplyRecord;
   /** The version of the record that it replaces, or null if there is none. */
@@ -46,14 +51,30 @@ export function changeSetOf(plan: Plan, decisions: Decisions, by: Attribution): 
     if (typeof hash === 'string') hashes.set(path, hash);
   }
   const isRecorded = hashes.size === recorded.size && [...hashes].every(([path, hash]) => recorded.get(path) === hash);
-  if (written.length === 0 && isRecorded) return null;
+  if (written.length === 0 && isRecorded && plan.schemas === undefined) {
+    const { commit } = decisions;
+    if (commit === undefined || !isNews(commit, plan.record?.commit)) return null;
+    // The attribution stays that of the last change, by which an undo knows that no apply has followed its promotion.
+    return { prefix, changes: [], record: { ...(plan.record ?? by), commit, hashes }, recordVersion };
+  }
   const changes = written.map(({ key, file, stored }) => ({
     key,
     value: file,
     version: stored?.version ?? null,
     ...(stored?.flags !== undefined && { flags: stored.flags }),
   }));
-  return { prefix, changes, record: { ...by, hashes }, recordVersion };
+  // An apply without a commit keeps the earlier one, so that a late pipeline is still refused.
+  const commit = decisions.commit ?? asModified(plan.record?.commit);
+  const schemas = plan.schemas && { schemas: schemaWrite(prefix, plan.schemas) };
+  return { prefix, changes, ...schemas, record: { ...by, ...(commit && { commit }), hashes }, recordVersion };
+}
+
+function isNews(commit: Commit, recorded: Commit | undefined): boolean {
+  return commit.hash !== recorded?.hash || (recorded.modified && !commit.modified);
+}
+
+function asModified(commit: Commit | undefined): Commit | undefined {
+  return commit && { ...commit, modified: true };
 }
 
 function requireValid({ problems }: Plan, written: readonly PlanEntry[], { skipSchema }: Decisions): void {
@@ -85,9 +106,10 @@ function requireDecisions(plan: Plan, written: readonly PlanEntry[], { drift, al
 }
 
 /** Writes the changes and, last, the record, on the condition that none of them has changed since the plan. */
-export function transactionOf({ prefix, changes, record, recordVersion }: ChangeSet): Txn {
+export function transactionOf({ prefix, changes, schemas, record, recordVersion }: ChangeSet): Txn {
   const all: readonly KeyChange[] = [
     ...changes,
+    ...(schemas === undefined ? [] : [schemas]),
     { key: applyRecordKey(prefix), value: encodeRecord(record), version: recordVersion },
   ];
   return {
@@ -100,10 +122,11 @@ export function transactionOf({ prefix, changes, record, recordVersion }: Change
 
 /**
  * Splits a change set into parts that each fit one transaction. The record of a part describes exactly the parts up to it, so an
- * interrupted run leaves no drift. Each part but the first needs the `recordVersion` that its predecessor produced.
+ * interrupted run leaves no drift. Each part but the first needs the `recordVersion` that its predecessor produced. The first part has
+ * the schemas, because the files of all parts pass those, and perhaps not the old ones.
  */
 export function splitChangeSet(whole: ChangeSet, previous: ApplyRecord | null, limits: Limits): ChangeSet[] {
-  const { prefix, record } = whole;
+  const { prefix, record, schemas } = whole;
   // Deletes go first, so that the record of a part is not larger than necessary.
   const changes = whole.changes.toSorted((a, b) => Number(b.value === null) - Number(a.value === null));
   const hashes = new Map(record.hashes);
@@ -116,9 +139,18 @@ export function splitChangeSet(whole: ChangeSet, previous: ApplyRecord | null, l
   for (const { key } of changes) copyHash(key, previous);
   const recordBytes = Math.max(encodeRecord(record).length, encodeRecord({ ...record, hashes }).length);
   const reservedBytes = 1_024 + messageBytesMax + requestBytes(applyRecordKey(prefix), recordBytes) + 3 * prefix.length;
-  return batchesOf(changes, limits, reservedBytes).map((batch) => {
+  const schemaBytes = schemas === undefined ? 0 : requestBytes(schemas.key, schemas.value?.length ?? 0);
+  const txnOperationsMax = limits.txnOperationsMax - (schemas === undefined ? 0 : 2);
+  const batches = batchesOf(changes, { ...limits, txnOperationsMax }, reservedBytes + schemaBytes);
+  return batches.map((batch, at) => {
     for (const { key } of batch) copyHash(key, record);
-    const part = { ...whole, changes: batch, record: { ...record, hashes: new Map(hashes) } };
+    const commit = at < batches.length - 1 && record.commit && { commit: asModified(record.commit) };
+    const part = {
+      ...whole,
+      changes: batch,
+      ...(at > 0 && schemas && { schemas: undefined }),
+      record: { ...record, ...commit, hashes: new Map(hashes) },
+    };
     if (encodeRecord(part.record).length > limits.valueBytesMax) throw tooManyFiles(limits.valueBytesMax);
     return part;
   });

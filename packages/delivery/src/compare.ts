@@ -5,7 +5,7 @@ import { hashOf } from './record.ts';
 /** The state of a prefix in one region. */
 export interface Snapshot extends Pick<
   Plan,
-  'prefix' | 'region' | 'behind' | 'unmanaged' | 'record' | 'recordVersion'
+  'prefix' | 'region' | 'behind' | 'unmanaged' | 'unmanagedKeys' | 'record' | 'recordVersion'
 > {
   /** The keys that have a file or are recorded, by their path below the prefix. */
   readonly stored: ReadonlyMap<string, StoredValue>;

@@ -6,6 +6,7 @@
  * - `INVALID`: a file is unreadable, violates a schema or cannot be stored.
  * - `TOO_MANY_FILES`: the apply record would exceed the size limit of a value.
  * - `DRIFT`, `MASS_DELETE`, `NOT_ATOMIC`: the apply needs the option `drift`, `allowMassDelete` or `atomic: false`.
+ * - `OLDER_COMMIT`, `NO_COMMIT`: a newer commit was applied, or git cannot tell. The apply needs the option `allowOlder`.
  * - `ROLLOUT`: a rollout is open, or its state does not allow the command.
  */
 export type DeliveryErrorCode =
@@ -19,6 +20,8 @@ export type DeliveryErrorCode =
   | 'DRIFT'
   | 'MASS_DELETE'
   | 'NOT_ATOMIC'
+  | 'OLDER_COMMIT'
+  | 'NO_COMMIT'
   | 'ROLLOUT';
 
 /** A refusal by this package, before anything was written. Errors of the cluster are a `SkerryError`. */

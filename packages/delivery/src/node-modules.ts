@@ -1,4 +1,5 @@
 import type * as crypto from 'node:crypto';
+import type * as childProcess from 'node:child_process';
 import type * as fs from 'node:fs';
 import type * as path from 'node:path';
 
@@ -10,6 +11,14 @@ export function nodeCrypto(): typeof crypto {
 
 export function nodeFs(): typeof fs {
   return process.getBuiltinModule('node:fs');
+}
+
+export function nodeChildProcess(): typeof childProcess {
+  return process.getBuiltinModule('node:child_process');
+}
+
+export function nodeEnvironment(): NodeJS.ProcessEnv {
+  return process.env;
 }
 
 export function nodePath(): typeof path {

@@ -1,10 +1,11 @@
 import { utf8Length } from '@skerry/base';
-import { SkerryError, type CallOptions } from '@skerry/client';
-import { isRecipeKey, validateEntriesMax, violationText } from '@skerry/protocol';
+import { SkerryError, type CallOptions, type Violation } from '@skerry/client';
+import { isRecipeKey, validateEntriesMax, violationText, type PrefixSchema } from '@skerry/protocol';
 import { compare } from './compare.ts';
 import { tooManyFiles } from './errors.ts';
 import type { Files, Plan, PlanEntry, Problem } from './plan-types.ts';
 import { recordEntryBytes, type Attribution } from './record.ts';
+import { readSchemaChange } from './schema-change.ts';
 import { readSnapshot } from './snapshot.ts';
 import { callOptionsOf, limitsOf, type Limits, type Store } from './store.ts';
 
@@ -16,6 +17,11 @@ export interface PlanOptions extends CallOptions {
   readonly prune?: boolean;
   /** True of the paths that were left out of `files`. Their keys are never pruned. */
   readonly isExcluded?: (path: string) => boolean;
+  /**
+   * The schemas that the prefix should have. The caller then checks the files against them, and the node only against the operators'
+   * schemas. By default, the stored ones stay and apply.
+   */
+  readonly schemas?: readonly PrefixSchema[];
   /** Called with the number of keys that the current step has finished. */
   readonly onProgress?: (step: 'read' | 'validate' | 'history', count: number) => void;
 }
@@ -35,14 +41,19 @@ export async function plan(db: Store, files: Files, options: PlanOptions): Promi
     onProgress: (count) => onProgress?.('read', count),
   });
   const compared = compare(files, snapshot, (path) => prune && isExcluded?.(path) !== true);
-  const { problems, secrets } = await validate(db, compared.entries, options);
-  const authors = await attributeDrift(db, compared, options);
+  const { schemas: wanted } = options;
+  // The schemas are read after the apply record, so the condition on that record also covers another apply's schemas.
+  const [{ problems, secrets }, authors, schemas] = await Promise.all([
+    validate(db, compared.entries, options),
+    attributeDrift(db, compared, options),
+    wanted && readSchemaChange(db, prefix, { wanted, call: callOptionsOf(options) }),
+  ]);
   const entries = compared.entries.map((entry) => ({
     ...entry,
     secret: secrets.has(entry.key),
     changedBy: authors.get(entry.key) ?? null,
   }));
-  return { ...compared, entries, problems };
+  return { ...compared, entries, problems, ...(schemas && { schemas }) };
 }
 
 async function validate(
@@ -64,12 +75,14 @@ async function validate(
     }
   }
   const { regions: _, ...call } = callOptionsOf(options);
+  const isKept = ({ schema }: Violation): boolean =>
+    options.schemas === undefined || !schema.startsWith(options.prefix);
   for (let at = 0; at < storable.length; at += validateEntriesMax) {
     const values = storable.slice(at, at + validateEntriesMax).map(({ key, file }) => ({ key, value: file }));
     const results = await db.validate(values, call);
     for (const [i, { key }] of values.entries()) {
       if (results[i]?.secret !== false) secrets.add(key);
-      for (const violation of results[i]?.violations ?? [])
+      for (const violation of results[i]?.violations.filter(isKept) ?? [])
         problems.push({ key, message: violationText(key, violation), violation });
     }
     options.onProgress?.('validate', at + values.length);

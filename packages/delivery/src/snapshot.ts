@@ -65,21 +65,26 @@ async function readKeys(
   db: Store,
   isManaged: (path: string) => boolean,
   { prefix, call, onProgress }: SnapshotOptions,
-): Promise<Pick<Snapshot, 'stored' | 'unmanaged' | 'behind'> & { readonly regions: ReadonlySet<Page['region']> }> {
+): Promise<
+  Pick<Snapshot, 'stored' | 'unmanaged' | 'unmanagedKeys' | 'behind'> & {
+    readonly regions: ReadonlySet<Page['region']>;
+  }
+> {
   const stored = new Map<string, StoredValue>();
   const regions = new Set<Page['region']>();
-  let [unmanaged, behind] = [0, false];
+  const unmanagedKeys: string[] = [];
+  let behind = false;
   for (let after: string | null = ''; after !== null;) {
     const page: Page<Uint8Array> = await db.list(prefix, { ...call, as: 'bytes', after, limit: pageKeysMax });
     for (const { key, value, version, flags } of inTime(page, prefix, call).entries) {
       const path = key.slice(prefix.length);
       if (isManaged(path)) stored.set(path, { value, version, ...(flags !== undefined && { flags }) });
-      else unmanaged++;
+      else unmanagedKeys.push(key);
     }
     regions.add(page.region);
     behind ||= page.behind === true;
     after = page.next;
-    onProgress(stored.size + unmanaged);
+    onProgress(stored.size + unmanagedKeys.length);
   }
-  return { stored, unmanaged, behind, regions };
+  return { stored, unmanaged: unmanagedKeys.length, unmanagedKeys, behind, regions };
 }

@@ -42,8 +42,8 @@ export function inTime<Read extends { readonly timeout: boolean }>(
 /** The rights on a record are those on its whole prefix, so the node's refusal is restated in terms of the prefix. */
 export function explainForbidden(error: unknown, right: 'read' | 'write', prefix: string): never {
   if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN' || !error.definite) throw error;
-  // Skipping schemas needs a right of its own, which the node has named.
-  if (error.detail.includes('"operate"')) throw error;
+  // Skipping or changing schemas needs a right of its own, which the node has named.
+  if (/"(?:operate|schema)"/.test(error.detail)) throw error;
   const detail = `the token needs "${right}" on all of ${JSON.stringify(prefix)}; ${error.detail}`;
   throw new SkerryError({ code: 'FORBIDDEN', detail, region: error.region });
 }

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
+import { forEachLimited } from '@skerry/base';
 import type { Database } from '../database.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 import { applyStored, elementGate, type ApplyOptions } from '../files/apply-record.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
-import { forEachLimited } from '../files/pool.ts';
 import type { ExportedKey } from '../files/records.ts';
 import { countOf, Spinner } from '../files/report.ts';
 import { visible } from '../output.ts';

@@ -1,8 +1,7 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readProblem } from '@skerry/base';
+import { forEachLimited, readProblem } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
-import { forEachLimited } from '../files/pool.ts';
 import { runCli } from '../program.ts';
 import { temporaryFolder } from '../testing/fake-node.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';

@@ -1,38 +1,46 @@
 import { DeliveryError, prepare, checkWay, type Plan } from '@skerry/delivery';
 import { Command } from 'commander';
-import { callOptions, onLongSession, type CliContext, type Session } from '../command.ts';
+import { callOptions, onRun, runSession, type CliContext, type Session } from '../command.ts';
 import { hasChanges, planJson, planText } from '../delivery/plan-output.ts';
 import { clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
 import { exitCode } from '../exit-code.ts';
 import { formatJson, visible } from '../output.ts';
+import { requireDirectory, singlePrefix, withManifest } from '../repository/flags.ts';
+import { planManifest, type RepositoryPlanFlags } from '../repository/plan.ts';
 
 export function planCommand(context: CliContext): Command {
-  const command = withPlanFlags(new Command('plan'))
-    .argument('<directory>', 'each file in it is one key')
-    .option('--check', 'exit with code 2 if there is any change or drift')
+  const command = withPlanFlags(
+    withManifest(new Command('plan'))
+      .option('--offline', "check the manifest, the syntax and the repository's schemas, without a cluster or a token")
+      .option('--check', 'exit with code 2 if there is any change or drift, or a key that the manifest does not know'),
+  )
+    .argument('[directory]', 'with --prefix: each file in it is one key')
     .addHelpText(
       'after',
       `
-A plan writes nothing, and needs only read access to the whole prefix. It exits with code 2 if a file is invalid.
+Without a directory and --prefix, the command plans the repository that skerry.yaml describes.
+A plan writes nothing, and needs only read access to its prefixes. It exits with code 2 if a file is invalid.
 Drift is a key that was changed outside of skerry apply. See docs/git.md.
 
 Examples:
-  skerry plan config/ --prefix shop/
-  skerry plan config/ --prefix shop/ --prune -o markdown
-  skerry plan config/ --prefix shop/ --prune --check`,
+  skerry plan -o markdown
+  skerry plan --offline
+  skerry plan --check --only 'prod/*/'
+  skerry plan config/ --prefix shop/ --prune`,
     );
-  return onLongSession<PlanFlags & { readonly check?: boolean }>(
-    context,
-    command,
-    async (session, flags, [directory = '']) => {
+  return onRun<RepositoryPlanFlags>(context, command, (given, [named]) => {
+    const flags = singlePrefix(given, named);
+    if (flags === null) return planManifest(context, given);
+    const directory = requireDirectory(named, 'plan');
+    return runSession(context, flags, async (session) => {
       const { terminal, output } = session;
       const plan = await planDirectory(session, directory, flags);
       terminal.out(output === 'json' ? formatJson(planJson(plan, flags)) : planText(plan, output, flags));
       if (plan.problems.length > 0) return exitCode.refused;
       await warnIfRefused(session, plan, flags);
       return flags.check === true && hasChanges(plan) ? exitCode.refused : exitCode.valid;
-    },
-  );
+    });
+  });
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { DeliveryError, excluding, plan, readDirectory, type Plan } from '@skerry/delivery';
+import { DeliveryError, excluding, findClashes, plan, readDirectory, type Plan } from '@skerry/delivery';
 import { prefixProblem } from '@skerry/protocol';
 import { InvalidArgumentError, type Command } from 'commander';
 import {
@@ -33,8 +33,9 @@ export function withPlanFlags(command: Command): Command {
   withWaitRegions(withDeadline(withConnection(command)));
   command.options.find(({ long }) => long === '--output')?.choices(['json', 'markdown', 'table']);
   return command
-    .requiredOption('--prefix <prefix>', 'the prefix of the keys; it must end with a slash', parsePrefix)
+    .option('--prefix <prefix>', 'with a directory: the prefix of its keys; it must end with a slash', parsePrefix)
     .option('--prune', 'delete the keys of earlier applies whose files are gone')
+    .option('--no-prune', 'keep those keys, whatever the manifest says')
     .addOption(excludeOption())
     .option('--bytes', 'allow files that are not UTF-8 text')
     .option('--show-secrets', 'print the values that a schema marks as secret');
@@ -81,13 +82,20 @@ export async function planDirectory(session: Session, directory: string, flags: 
     spinner.end();
   }
   if (executables.length > 0) terminal.err(`Warning: ${visible(executableWarning(executables))}\n`);
-  if (result.region !== null && result.region !== client.home)
-    terminal.err(
-      `Warning: ${client.home} is unreachable, so this plan is for ${result.region} (use --no-failover to wait)\n`,
-    );
+  warnOfFailover(session, result.region);
+  for (const { message } of findClashes(result).slice(0, detailsShownMax))
+    terminal.err(`Warning: ${visible(message)}\n`);
   if (result.behind)
     terminal.err('Warning: the region is behind, so this plan may lack recent writes; see skerry status\n');
   return result;
+}
+
+export function warnOfFailover(session: Session, region: string | null): void {
+  const { home } = clientOf(session);
+  if (region !== null && region !== home)
+    session.terminal.err(
+      `Warning: ${home} is unreachable, so this plan is for ${region} (use --no-failover to wait)\n`,
+    );
 }
 
 /** Converts a `DeliveryError` to a `CliError` with the right exit code, and returns any other error unchanged. */

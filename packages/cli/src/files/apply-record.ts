@@ -1,7 +1,7 @@
+import { forEachLimited } from '@skerry/base';
 import type { Database, ReadOptions, WriteOptions } from '../database.ts';
 import { cliType } from '../types/registry.ts';
 import { ByteSemaphore } from './byte-semaphore.ts';
-import { forEachLimited } from './pool.ts';
 import type { ExportedKey } from './records.ts';
 
 /** The options shared by all calls of one import. */

@@ -1,3 +1,4 @@
+import { forEachLimited } from '@skerry/base';
 import type { Database } from '../database.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { Terminal } from '../terminal.ts';
@@ -7,7 +8,6 @@ import type { EntryEncoding } from './entry-encoding.ts';
 import { lockKeySkipReason } from './lock-keys.ts';
 import { keysIn } from './import-source.ts';
 import { LineError } from './lines.ts';
-import { forEachLimited } from './pool.ts';
 import { joinChecker } from './prefix-join.ts';
 import { storedBytes, type ExportedKey } from './records.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';

@@ -1,12 +1,11 @@
 import { readFile, stat } from 'node:fs/promises';
-import { readProblem, utf8Decode } from '@skerry/base';
+import { forEachLimited, readProblem, utf8Decode } from '@skerry/base';
 import { walkFolder, type FoundFile, type WalkOptions } from '@skerry/delivery';
 import type { Database, WriteOptions } from '../database.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import type { Terminal } from '../terminal.ts';
 import { ByteSemaphore } from './byte-semaphore.ts';
 import { lockKeySkipReason } from './lock-keys.ts';
-import { forEachLimited } from './pool.ts';
 import { joinChecker } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { countOf, executableWarning, Spinner, type TransferReport, type Skipped } from './report.ts';

@@ -1,19 +1,20 @@
 import {
-  bakeMsDefault,
-  deadlineMarginMs,
   parseAmount,
   parseStage,
+  rolloutSettingsOf,
   settingsProblem,
   type Amount,
+  type RolloutChoices,
   type RolloutSettings,
   type Stage,
 } from '@skerry/delivery';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { parseDuration } from '../command.ts';
+import { parseDuration, type DeadlineFlags } from '../command.ts';
 import { CliError } from '../exit-code.ts';
 
-export interface StageFlags {
-  readonly stages?: readonly Stage[];
+export interface StageFlags extends Pick<DeadlineFlags, 'waitRegions'> {
+  /** False for `--no-stages`. */
+  readonly stages?: readonly Stage[] | false;
   readonly bake?: number;
   readonly deadline?: number;
   readonly gate?: string;
@@ -54,10 +55,9 @@ export function withStages(command: Command): Command {
       new Option(
         '--stages <stages>',
         'roll out in stages, each a total of instances or a region: 1,10%,region:north,100%',
-      )
-        .argParser(parseStages)
-        .conflicts(['forget', 'atomic', 'waitRegions']),
+      ).argParser(parseStages),
     )
+    .option('--no-stages', 'write the changes directly, whatever the manifest says')
     .option('--bake <duration>', 'how long each instance must stay healthy (default: 60s)', parseWithUnit)
     .option(
       '--deadline <duration>',
@@ -71,7 +71,7 @@ export function withStages(command: Command): Command {
       'how many selected instances may disappear without a clean stop, such as 2 or 10% (rounded down)',
       parseTolerance,
     )
-    .addOption(untestedOption('warn'))
+    .addOption(untestedOption('refuse with a manifest, and otherwise warn'))
     .option('--include-unhealthy', 'test a fix on unhealthy instances first; they must recover within the deadline');
 }
 
@@ -95,34 +95,35 @@ function parseTolerance(text: string): Amount {
   return amount;
 }
 
-/** Null without `--stages`. */
-export function settingsOf(flags: StageFlags): RolloutSettings | null {
-  const {
-    stages,
-    bake: bakeMs = bakeMsDefault,
-    tolerate = { count: 0 },
-    gate,
-    hold = false,
-    untested,
-    includeUnhealthy,
-  } = flags;
-  if (stages === undefined) {
-    for (const [name, flag] of Object.entries(stageOnlyFlags))
-      if (Reflect.get(flags, name) !== undefined) throw new CliError(`${flag} needs --stages`);
-    return null;
-  }
-  const deadlineMs = flags.deadline ?? bakeMs + deadlineMarginMs;
-  const settings = {
-    stages,
+/** The rollout options that the flags give. `--no-stages` gives an empty list. */
+export function choicesOf(flags: StageFlags): RolloutChoices {
+  const { stages, bake: bakeMs, deadline: deadlineMs, tolerate, gate, hold, untested, includeUnhealthy } = flags;
+  if (stages === false) requireNoStageFlags(flags, 'cannot be used with --no-stages');
+  else if (stages !== undefined && flags.waitRegions !== undefined)
+    throw new CliError('--stages cannot be used with --wait-regions');
+  return {
+    stages: stages === false ? [] : stages,
     bakeMs,
     deadlineMs,
     tolerate,
-    hasGate: gate !== undefined,
+    gate,
     hold,
-    ...(untested !== undefined && { untested }),
-    ...(includeUnhealthy === true && { includeUnhealthy }),
+    untested,
+    includeUnhealthy,
   };
-  const problem = settingsProblem(settings);
+}
+
+/** The settings for a single prefix, or null without `--stages`. */
+export function settingsOf(flags: StageFlags & { readonly atomic: boolean }): RolloutSettings | null {
+  const settings = rolloutSettingsOf(choicesOf(flags));
+  if (settings === null) requireNoStageFlags(flags, 'needs --stages');
+  else if (flags.atomic === false) throw new CliError('--stages cannot be used with --no-atomic');
+  const problem = settings && settingsProblem(settings);
   if (problem !== null) throw new CliError(problem);
   return settings;
+}
+
+function requireNoStageFlags(flags: StageFlags, problem: string): void {
+  for (const [name, flag] of Object.entries(stageOnlyFlags))
+    if (Reflect.get(flags, name) !== undefined) throw new CliError(`${flag} ${problem}`);
 }

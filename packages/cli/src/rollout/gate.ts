@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, type SpawnOptions } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,8 +8,15 @@ import type { Terminal } from '../terminal.ts';
 /** Linux starts no process that has a variable of more than 128 KiB. */
 const variableBytesMax = 100_000;
 
+interface GateContext {
+  readonly prefix: string;
+  readonly terminal: Terminal;
+  /** The working directory of the command. The default is that of this process. */
+  readonly directory?: string | undefined;
+}
+
 /** Runs the command in a shell. Its output goes to standard error, which keeps `-o json` parseable. */
-export function shellGate(command: string, prefix: string, terminal: Terminal): Gate {
+export function shellGate(command: string, { prefix, terminal, directory: cwd }: GateContext): Gate {
   return async ({ id, stage, instances, stageStartMs, signal }) => {
     // An instance refuses a name with control characters, but its token can store any report.
     const names = instances.map((name) => name.replaceAll(/\p{Cc}/gu, '\uFFFD')).join('\n');
@@ -26,17 +33,21 @@ export function shellGate(command: string, prefix: string, terminal: Terminal): 
         SKERRY_ROLLOUT_INSTANCES: Buffer.byteLength(names) <= variableBytesMax ? names : undefined,
         SKERRY_ROLLOUT_INSTANCES_FILE: file,
       };
-      return signal.aborted ? 'it was stopped' : await runShell(command, env, signal);
+      return signal.aborted ? 'it was stopped' : await runShell(command, { env, cwd }, signal);
     } finally {
       await rm(directory, { recursive: true, force: true });
     }
   };
 }
 
-function runShell(command: string, env: NodeJS.ProcessEnv, signal: AbortSignal): Promise<string | null> {
+function runShell(
+  command: string,
+  place: Pick<SpawnOptions, 'env' | 'cwd'>,
+  signal: AbortSignal,
+): Promise<string | null> {
   return new Promise((resolve) => {
     // Its own process group lets an abort end the programs that the shell has started.
-    const child = spawn(command, { shell: true, detached: true, stdio: ['ignore', 2, 2], env });
+    const child = spawn(command, { shell: true, detached: true, stdio: ['ignore', 2, 2], ...place });
     const kill = (): void => {
       try {
         if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');

@@ -57,7 +57,7 @@ export async function control(session: Session, { prefix, gate, options }: RunIn
   };
   terminal.trapAllSignals();
   try {
-    const gating = gate === undefined ? {} : { gate: shellGate(gate, prefix, terminal) };
+    const gating = gate === undefined ? {} : { gate: shellGate(gate, { prefix, terminal }) };
     return await runRollout(clientOf(session), prefix, { ...options, ...gating, onProgress });
   } catch (error) {
     if (!isTypedError(error)) throw error;

@@ -72,7 +72,7 @@ function adviceText({ prefix, open, summaries }: RolloutStatus): string {
   return `Its controller has stopped. Continue with skerry rollout resume ${word}${gate}, or end it with skerry rollout abort ${word}\n`;
 }
 
-function stagesText({ settings, stages, tally, leftOut, untested, gaps }: OpenRollout): string {
+function stagesText({ settings, stages, tally, leftOut, untested, gaps, changesSchemas }: OpenRollout): string {
   const progress = `: ${tallyText(tally)}`;
   const table = formatTable(stages, [
     { heading: 'STAGE', cell: ({ stage }) => stage },
@@ -84,6 +84,7 @@ function stagesText({ settings, stages, tally, leftOut, untested, gaps }: OpenRo
     ...listLine('Left out as unreachable', leftOut),
     ...listLine('Changed keys that no instance runs', untested),
     ...gapLines(gaps),
+    ...(changesSchemas ? ['The promotion also replaces the schemas of the prefix'] : []),
   ];
   const times = `Bake time: ${settings.bakeMs / 1_000} s; deadline of a stage: ${settings.deadlineMs / 1_000} s\n`;
   return table + times + notes.map((line) => `${line}\n`).join('');

@@ -23,14 +23,15 @@ export async function undo(session: Session, { prefix, id, flags, options }: Und
   if (output !== 'json') terminal.out(planText(plan));
   else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan));
   const { changes, unreachable, hasLaterApply } = plan;
+  const schemas = plan.changesSchemas ? ' and the schemas' : '';
   if (hasLaterApply) terminal.err('Warning: another apply came after this rollout, and its changes stay\n');
   if (unreachable.length > 0)
     terminal.err(`Warning: this region may lack later changes from an unreachable one: ${namesText(unreachable)}\n`);
   if (flags.yes !== true)
-    await confirm(terminal, `Restore ${countOf(changes.length, 'key')} under ${visible(prefix)}?`);
+    await confirm(terminal, `Restore ${countOf(changes.length, 'key')}${schemas} under ${visible(prefix)}?`);
   // The ID keeps a promotion that happens during the question from being undone unseen.
   const result = await undoRollout(db, prefix, { ...options, id: plan.id, message: flags.message });
-  const text = `undone: restored ${countOf(result.keys.length, 'key')}. The next plan shows that as drift\n`;
+  const text = `undone: restored ${countOf(result.keys.length, 'key')}${schemas}. The next plan shows that as drift\n`;
   const json = { ...result, reason: 'undone', changes: changesJson(changes), unreachable };
   terminal.out(output === 'json' ? formatJson(json) : text);
   return exitCode.valid;

@@ -1,9 +1,12 @@
+import type { CallOptions } from '@skerry/client';
+import type { ApplyOptions } from '../apply.ts';
 import type { Plan, Problem } from '../plan-types.ts';
 import type { Commit } from '../record.ts';
-import type { RolloutProgress } from '../rollout/controller.ts';
+import type { Gate, RolloutProgress } from '../rollout/controller.ts';
 import type { Gaps } from '../rollout/gaps.ts';
 import type { RolloutOutcome } from '../rollout/outcome.ts';
 import type { RolloutSummary } from '../rollout/status.ts';
+import type { RolloutOptions } from '../rollout/store.ts';
 import type { Target } from './repository-types.ts';
 
 /* The results of planning and applying a repository. Keys, names and messages in them are untrusted text. */
@@ -33,10 +36,33 @@ export interface RepositoryPlan {
   readonly targets: readonly TargetPlan[];
   /** The commit of the checkout, or null outside of one. */
   readonly commit: Commit | null;
+  /** Relates that commit to others, when an apply has to plan a target again. */
+  readonly checkout?: { readonly orderOf: (applied: Commit) => Promise<CommitOrder> } | null;
+  /** Why git could not read the commit of the checkout. An apply then needs `allowOlder`. */
+  readonly commitProblem?: string;
   /** The applied prefixes that match an entry, but have no directory. */
   readonly abandoned: readonly string[];
   /** Sentences about the whole run, such as that its commit is older than the applied one. */
   readonly warnings: readonly string[];
+}
+
+/** Options for `applyRepository`. A deadline applies to each request. */
+export interface RepositoryApplyOptions
+  extends CallOptions, RolloutOptions, Pick<ApplyOptions, 'drift' | 'allowMassDelete' | 'atomic' | 'abortOpen'> {
+  /** Explains the change. In a git checkout, the default is the commit's hash and subject. */
+  readonly message?: string | undefined;
+  /** How many targets of one entry may change at a time. The default is 8. */
+  readonly parallel?: number | undefined;
+  /** Applies the files although a newer commit was applied. */
+  readonly allowOlder?: boolean | undefined;
+  /**
+   * A target that has changed since the plan is planned again. If somebody has confirmed the plan, set this, and the target is skipped if
+   * its new plan has anything that the first one did not show.
+   */
+  readonly isReviewed?: boolean | undefined;
+  /** Turns the command of a gate into a function. Without it, a rollout with a gate is refused. */
+  readonly gateOf?: (command: string, target: Target) => Gate;
+  readonly onEvent?: (event: TargetEvent) => void;
 }
 
 /**
@@ -53,12 +79,14 @@ export interface TargetResult {
   readonly state: TargetState;
   /**
    * A machine-readable cause, or null if the state says all. Besides the reasons of rollouts and error codes in lower case, it can be
-   * `no-instances` (applied directly despite stages), `drift`, `open`, `changed`, `older-commit`, `earlier-skipped`, `earlier-held`,
+   * `no-instances` (applied directly despite stages), `drift`, `open`, `changed`, `unreviewed`, `older-commit`, `earlier-skipped`, `earlier-held`,
    * `earlier-failed`, `incomplete` or `interrupted`.
    */
   readonly reason: string | null;
   /** The cause and the remedy, as a clause. It is null if `reason` is, or if `rollout` tells the cause. */
   readonly message: string | null;
+  /** True if a call to the cluster failed, as opposed to a refusal or an abort. */
+  readonly isError?: boolean;
   /** The number of keys that are known to be written or deleted. */
   readonly written: number;
   /** True if the schemas of the prefix were replaced. */

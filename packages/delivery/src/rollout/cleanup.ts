@@ -29,6 +29,20 @@ export async function cleanUp(store: RolloutStore): Promise<void> {
   await remove(store, after, obsoleteKeys(before, after));
 }
 
+/** Deletes the values that ended rollouts keep for display and for an undo, when their prefix is removed. Their summaries stay. */
+export async function dropValues(store: RolloutStore): Promise<void> {
+  if ((await store.get(store.keys.current)) === null) return;
+  await cleanUp(store);
+  const records = await store.read({ withReports: false });
+  const kinds = ['archive/', 'replaced/', 'undo/'].map((name) => store.keys.controller(name));
+  const hasEnded = (key: string): boolean => records.hasEnded(records.rolloutOf(key) ?? '');
+  await remove(
+    store,
+    records,
+    [...records.stored.keys()].filter((key) => kinds.some((under) => key.startsWith(under)) && hasEnded(key)),
+  );
+}
+
 /** Replaces a start by the archive of its changes. The condition keeps a value that is purged meanwhile out of the archive. */
 async function archive(store: RolloutStore, records: RolloutRecords, id: string): Promise<void> {
   const [start, key] = [records.start(id), store.keys.start(id)];

@@ -12,6 +12,9 @@ import type { Stored } from './records.ts';
 /** Indexes into the changes of a candidate. */
 export type Indexes = readonly number[];
 
+/** The part of a start that decides its effects. */
+export type Changes = Pick<StartRecord, 'id' | 'changes'>;
+
 const layersByReport = new WeakMap<InstanceReport, string>();
 
 /** Equal for instances that read the same layers. A fleet has few different ones, so all work on keys is done once for each. */
@@ -26,7 +29,7 @@ function distinctReads(reports: readonly InstanceReport[]): Map<string, Instance
 }
 
 /** The keys of other layers that can hide a changed key from these instances, or take its place. */
-export function layerKeys({ changes }: StartRecord, reports: readonly InstanceReport[]): string[] {
+export function layerKeys({ changes }: Changes, reports: readonly InstanceReport[]): string[] {
   const keys = new Set<string>();
   for (const reads of distinctReads(reports).values())
     for (const { key } of changes) for (const other of namesakeKeys(reads, key).flat()) keys.add(other);
@@ -36,7 +39,7 @@ export function layerKeys({ changes }: StartRecord, reports: readonly InstanceRe
 
 /** Predicts the changes that each instance would run after its layers (I25). */
 export class Effects {
-  readonly #start: StartRecord;
+  readonly #start: Changes;
   readonly #changes: readonly DecodedChange[];
   readonly #values: ReadonlyMap<string, Stored>;
   readonly #known: ReadonlySet<string>;
@@ -45,7 +48,7 @@ export class Effects {
   readonly #isReader = new Map<string, boolean>();
 
   /** `values` has the changed keys, and the {@link layerKeys} of `reports`. */
-  constructor(start: StartRecord, reports: readonly InstanceReport[], values: ReadonlyMap<string, Stored>) {
+  constructor(start: Changes, reports: readonly InstanceReport[], values: ReadonlyMap<string, Stored>) {
     this.#start = start;
     this.#changes = start.changes.map((change) => ({ key: change.key, bytes: decodeValue(change) }));
     this.#values = values;

@@ -4,6 +4,7 @@ import { decodeValue, type AbortRecord, type PromotionRecord, type StartRecord }
 import { findObstacle, holdsValue, type Obstacle } from './obstacles.ts';
 import { RolloutRefusal, type AbortReason } from './reasons.ts';
 import type { RolloutRecords } from './records.ts';
+import { promotionSteps } from './schemas.ts';
 import type { RolloutStore } from './store.ts';
 
 /* The two writes that end a rollout. Within one region they exclude each other. */
@@ -45,12 +46,14 @@ export async function writePromotion(
   const obstacle = findObstacle(records, start, stored);
   if (obstacle !== null) return obstacle;
   const key = applyRecordKey(store.prefix);
-  const bytes = records.value(store.keys.applyRecord(id));
+  const bytes = records.value(start.schemas ? store.keys.applyRecordWithSchemas(id) : store.keys.applyRecord(id));
   const record = bytes && decodeRecord(bytes);
   const version = (await store.get(key))?.version ?? null;
   if (record === null) return { kind: 'lag', key };
   if (version !== recordVersion)
     return { kind: stored.region === start.region || (version ?? '') > (recordVersion ?? '') ? 'hotfix' : 'lag', key };
+  const schemas = await promotionSteps(store, start);
+  if ('kind' in schemas) return schemas;
   const all = changes.map((change) => {
     const [current, value] = [stored.values.get(change.key), decodeValue(change)];
     return { ...change, value, version: current?.version ?? null, isStored: holdsValue(current, value) };
@@ -63,7 +66,10 @@ export async function writePromotion(
     value: JSON.stringify({ ...store.attribution(), forced: false, ...remarks }),
   };
   const isWritten = await store.write(
-    { if: [...store.stillOpen(id), ...kept, ...(txn.if ?? [])], then: [promotion, ...(txn.then ?? [])] },
+    {
+      if: [...store.stillOpen(id), ...kept, ...schemas.if, ...(txn.if ?? [])],
+      then: [promotion, ...schemas.then, ...(txn.then ?? [])],
+    },
     { skipSchema: store.options.skipSchema === true, ...(message !== null && { message }) },
   );
   return isWritten ? 'promoted' : 'changed';

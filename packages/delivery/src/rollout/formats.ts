@@ -26,6 +26,8 @@ export interface ControllerKeys extends RolloutKeys {
   stage(id: string, number: number): string;
   /** The apply record that the promotion writes. */
   applyRecord(id: string): string;
+  /** Takes the place of `applyRecord` if the rollout changes schemas, so that a controller of 0.4 cannot promote the files alone. */
+  applyRecordWithSchemas(id: string): string;
   /** Exists once the promotion was undone. */
   undone(id: string): string;
   /** Rewritten to find the regions that confirm a new write. It differs from `legacyProbe`, which reveals a controller of 0.4. */
@@ -39,6 +41,7 @@ export function controllerKeys(prefix: string): ControllerKeys {
     summary: (id) => keys.controller(`summary/${id}`),
     stage: (id, number) => keys.controller(`stage/${id}/${number}`),
     applyRecord: (id) => keys.controller(`record/${id}`),
+    applyRecordWithSchemas: (id) => keys.controller(`record/${id}/with-schemas`),
     undone: (id) => keys.controller(`undone/${id}`),
     probe: keys.controller('ping'),
   };
@@ -57,6 +60,8 @@ export interface StartRecord extends RolloutStart, RolloutSettings {
   readonly region: string | null;
   /** The version of the apply record that the promotion replaces. */
   readonly recordVersion: string | null;
+  /** Present if the promotion replaces the schemas of the prefix. It has the version of their record. */
+  readonly schemas?: { readonly replaces: string | null };
   readonly message: string | null;
 }
 
@@ -191,6 +196,7 @@ export const readStart: (value: Uint8Array | null) => StartRecord | null = reade
     untested: optional((value) => value === 'warn' || value === 'refuse'),
     region: textOrNull,
     recordVersion: textOrNull,
+    schemas: optional(fields({ replaces: textOrNull })),
     message: textOrNull,
   }),
   readRolloutStart,

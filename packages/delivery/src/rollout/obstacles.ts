@@ -1,4 +1,5 @@
 import { equalBytes } from '@skerry/base';
+import { parseRecordKey } from '@skerry/protocol';
 import { decodeValue, type Change, type StartRecord } from './formats.ts';
 import type { RolloutRecords, Stored, StoredKeys } from './records.ts';
 
@@ -31,7 +32,8 @@ export function findObstacle(records: RolloutRecords, start: StartRecord, keys: 
 }
 
 export function obstacleReason({ kind, key }: Obstacle): string {
-  const what = key.startsWith('\0') ? 'the apply record' : key;
+  const record = parseRecordKey(key);
+  const what = record === null ? key : `the ${record.kind} record`;
   return kind === 'hotfix'
     ? `${what} was changed during the rollout, and the promotion would erase that change`
     : `this region does not have the version of ${what} that the rollout replaces`;

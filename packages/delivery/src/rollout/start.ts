@@ -1,8 +1,8 @@
 import { randomHex, utf8Length } from '@skerry/base';
 import type { TxnAction } from '@skerry/client';
-import { candidateLimits, messageBytesMax } from '@skerry/protocol';
+import { candidateLimits, messageBytesMax, schemaKeys } from '@skerry/protocol';
 import { changeSetOf, type Decisions } from '../change-set.ts';
-import type { KeyChange, Plan, StoredValue } from '../plan-types.ts';
+import type { KeyChange, Plan, SchemaChange, StoredValue } from '../plan-types.ts';
 import { applyRecordKey, encodeRecord, hashOf, type Attribution } from '../record.ts';
 import { makeWay, type TakeoverOptions } from './abandoned.ts';
 import { encodeValue, type StartRecord, type SummaryRecord, type UndoEntry } from './formats.ts';
@@ -10,6 +10,7 @@ import { findGaps, hasGaps, reachableChanges, untestedFault, type Gaps } from '.
 import { situationOf } from './members.ts';
 import { conclude } from './outcome.ts';
 import { listText, RolloutRefusal } from './reasons.ts';
+import { candidateWrite, undoEntry } from './schemas.ts';
 import { chooseStage, findUnreachableStage } from './selection.ts';
 import { settingsProblem, stageText, type RolloutSettings } from './settings.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
@@ -26,6 +27,7 @@ export interface StartOptions extends RolloutOptions, Decisions, TakeoverOptions
 /** What a promotion writes. */
 interface Candidate {
   readonly changes: readonly (KeyChange & { readonly stored: StoredValue | null; readonly secret: boolean })[];
+  readonly schemas: SchemaChange | undefined;
   /** The new apply record, and the version of the one that it replaces. */
   readonly record: Uint8Array;
   readonly recordVersion: string | null;
@@ -43,7 +45,7 @@ export async function startRollout(db: RolloutClient, plan: Plan, options: Start
   const { settings } = options;
   const store = new RolloutStore(db, prefix, options);
   const candidate = candidateOf(store, plan, options);
-  const { changes, recordVersion } = candidate;
+  const { changes, schemas, recordVersion } = candidate;
   const start = startOf(candidate, { ...settings, id: randomHex(db.runtime.random, 8), region: plan.region });
   const problem = settingsProblem(settings) ?? sizeProblem(candidate, start);
   if (problem !== null) throw new RolloutRefusal('invalid', problem);
@@ -56,12 +58,20 @@ export async function startRollout(db: RolloutClient, plan: Plan, options: Start
   if (recordVersion === null) await store.write({ else: [{ set: record, value: candidate.record }] });
   const conditions = [unchanged, { key: record, version: recordVersion }];
   for (const { key, version } of changes) conditions.push({ key, version });
+  if (schemas !== undefined) conditions.push({ key: schemaKeys(prefix).current, version: schemas.version });
   if (!(await store.write({ if: conditions, then: writesOf(store, candidate, start) })))
     throw new RolloutRefusal(
       'changed',
       `${prefix} changed after it was planned, or another rollout started; run the command again`,
     );
   return start.id;
+}
+
+/** Why a plan is too large for a rollout, or its settings are wrong; null if neither is the case. */
+export function startProblem(store: RolloutStore, plan: Plan, options: StartOptions): string | null {
+  const candidate = candidateOf(store, plan, options);
+  const start = startOf(candidate, { ...options.settings, id: '0'.repeat(16), region: plan.region });
+  return settingsProblem(options.settings) ?? sizeProblem(candidate, start);
 }
 
 function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Candidate {
@@ -75,11 +85,12 @@ function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Ca
     const { stored = null, secret = true } = entries.get(change.key) ?? {};
     return { ...change, stored, secret };
   });
-  return { changes, record: encodeRecord(changeSet.record), recordVersion: changeSet.recordVersion, message, by };
+  const { record, recordVersion } = changeSet;
+  return { changes, schemas: plan.schemas, record: encodeRecord(record), recordVersion, message, by };
 }
 
 function startOf(
-  { changes, recordVersion, message }: Candidate,
+  { changes, schemas, recordVersion, message }: Candidate,
   rest: RolloutSettings & Pick<StartRecord, 'id' | 'region'>,
 ): StartRecord {
   const encoded = changes.map(({ key, value, version, flags, secret }) => ({
@@ -89,7 +100,8 @@ function startOf(
     ...(flags !== undefined && { flags }),
     ...(secret && { secret }),
   }));
-  return { ...rest, changes: encoded, recordVersion, message, hasHeartbeat: true };
+  const replacesSchemas = schemas && { schemas: { replaces: schemas.version } };
+  return { ...rest, changes: encoded, ...replacesSchemas, recordVersion, message, hasHeartbeat: true };
 }
 
 function sizeProblem({ changes, message }: Candidate, start: StartRecord): string | null {
@@ -133,8 +145,8 @@ async function checkStages(store: RolloutStore, start: StartRecord, { onGaps }: 
   if (fault !== null) throw new RolloutRefusal(fault.code, fault.reason);
 }
 
-function writesOf(store: RolloutStore, { changes, record, by }: Candidate, start: StartRecord): TxnAction[] {
-  const { keys } = store;
+function writesOf(store: RolloutStore, { changes, schemas, record, by }: Candidate, start: StartRecord): TxnAction[] {
+  const { keys, prefix } = store;
   const { id, stages } = start;
   const summary: SummaryRecord = { ...by, stages: stages.map(stageText), keyCount: changes.length };
   const undo = changes.map(({ key, value, stored }): UndoEntry => ({
@@ -143,10 +155,12 @@ function writesOf(store: RolloutStore, { changes, record, by }: Candidate, start
     existed: stored !== null,
     ...(stored?.flags !== undefined && { flags: stored.flags }),
   }));
+  if (schemas !== undefined) undo.push(undoEntry(prefix, schemas));
   return [
     { set: keys.start(id), value: JSON.stringify(start) },
     { set: keys.summary(id), value: JSON.stringify(summary) },
-    { set: keys.applyRecord(id), value: record },
+    { set: schemas ? keys.applyRecordWithSchemas(id) : keys.applyRecord(id), value: record },
+    ...(schemas ? [candidateWrite(prefix, id, schemas)] : []),
     { set: keys.undo(id), value: JSON.stringify(undo) },
     ...changes.flatMap(({ stored }, index) =>
       stored?.value ? [{ set: keys.replaced(id, index), value: stored.value }] : [],

@@ -78,6 +78,8 @@ export interface OpenRollout {
   readonly stages: readonly StageStatus[];
   readonly tally: Tally;
   readonly changes: readonly ChangeStatus[];
+  /** The promotion also replaces the schemas of the prefix, which needs the action `schema`. */
+  readonly changesSchemas: boolean;
   /** The regions that the latest stage left out because they were unreachable. */
   readonly leftOut: readonly string[];
   /** The changed keys that no instance runs at present. */
@@ -217,6 +219,7 @@ function openOf(records: RolloutRecords, start: StartRecord, input: StatusInput)
     }),
     tally: tallyOf(situation.members),
     changes: changesOf(records, id, input.showSecrets) ?? [],
+    changesSchemas: start.schemas !== undefined,
     leftOut: last?.leftOut ?? [],
     untested: survey === undefined ? [] : keysOutside(situation, runningChanges(situation, survey.effects)),
     gaps: survey === undefined ? noGaps : findGaps(situation, survey, reachableChanges(situation, survey.effects)),

@@ -6,8 +6,7 @@ import {
   recordsUnder,
   supersededProcesses,
 } from '@skerry/protocol';
-import { Effects, layerKeys } from './effects.ts';
-import type { StartRecord } from './formats.ts';
+import { Effects, layerKeys, type Changes } from './effects.ts';
 import type { Outsider, Survey } from './gaps.ts';
 import type { RolloutRecords, StoredKeys } from './records.ts';
 import type { RolloutStore } from './store.ts';
@@ -16,13 +15,13 @@ import type { RolloutStore } from './store.ts';
 
 export interface SurveyInput {
   readonly records: RolloutRecords;
-  readonly start: StartRecord;
+  readonly start: Changes;
   /** The stored values of the changed keys. */
   readonly stored: StoredKeys;
   readonly outsiders: readonly Outsider[];
 }
 
-export function readChanged(store: RolloutStore, { changes }: StartRecord): Promise<StoredKeys> {
+export function readChanged(store: RolloutStore, { changes }: Changes): Promise<StoredKeys> {
   return store.readKeys(changes.map(({ key }) => key));
 }
 
@@ -36,7 +35,7 @@ export async function readSurvey(
 }
 
 /** A binding can read any key, whatever prefix it registers under, so this lists all other reports that the token may see. */
-export async function readOutsiders(store: RolloutStore, { changes }: StartRecord): Promise<Outsider[]> {
+export async function readOutsiders(store: RolloutStore, { changes }: Changes): Promise<Outsider[]> {
   const own = recordKey('report', store.prefix);
   const found: Outsider[] = [];
   const isReader = new Map<string, boolean>();

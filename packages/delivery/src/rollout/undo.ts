@@ -1,10 +1,11 @@
 import type { TxnAction, TxnCompare } from '@skerry/client';
-import { timeOfVersion } from '@skerry/protocol';
+import { schemaKeys, timeOfVersion } from '@skerry/protocol';
 import { applyRecordKey, decodeRecord, encodeRecord, hashOf, type ApplyRecord } from '../record.ts';
 import { callOptionsOf } from '../store.ts';
 import { readUndo, type UndoEntry } from './formats.ts';
 import { RolloutRefusal, shellWord } from './reasons.ts';
 import type { RolloutRecords, Stored } from './records.ts';
+import { undoSteps, type SchemaSteps } from './schemas.ts';
 import { changesOf, summaryOf, type ChangeStatus, type RolloutSummary } from './status.ts';
 import { RolloutStore, type RolloutClient, type RolloutOptions } from './store.ts';
 
@@ -26,6 +27,8 @@ export interface UndoPlan {
   readonly unreachable: readonly string[];
   /** Another apply has followed the promotion. The undo leaves its changes in place. */
   readonly hasLaterApply: boolean;
+  /** The undo also restores the schemas of the prefix, which needs the action `schema`. */
+  readonly changesSchemas: boolean;
 }
 
 export interface UndoResult {
@@ -44,6 +47,7 @@ interface Undo {
   readonly records: RolloutRecords;
   readonly summary: RolloutSummary;
   readonly restorations: readonly Restoration[];
+  readonly schemas: SchemaSteps | null;
   readonly applied: (ApplyRecord & { readonly version: string }) | null;
   readonly hasLaterApply: boolean;
 }
@@ -60,7 +64,7 @@ export async function planUndo(
   options: UndoOptions & { readonly showSecrets?: boolean } = {},
 ): Promise<UndoPlan> {
   const store = new RolloutStore(db, prefix, options);
-  const [{ records, summary, restorations, hasLaterApply }, regions] = await Promise.all([
+  const [{ records, summary, restorations, schemas, hasLaterApply }, regions] = await Promise.all([
     readUndoOf(store, options.id),
     store.regions(),
   ]);
@@ -85,18 +89,18 @@ export async function planUndo(
     };
   });
   const unreachable = (regions ?? []).filter(({ state }) => state === 'down').map(({ region }) => region);
-  return { prefix, id: summary.id, summary, changes, unreachable, hasLaterApply };
+  return { prefix, id: summary.id, summary, changes, unreachable, hasLaterApply, changesSchemas: schemas !== null };
 }
 
 /** Restores what a promotion replaced. The restored keys count as drift, so that the next pipeline run does not erase them. */
 export async function undoRollout(db: RolloutClient, prefix: string, options: UndoOptions = {}): Promise<UndoResult> {
   const store = new RolloutStore(db, prefix, options);
   const undo = await readUndoOf(store, options.id);
-  const { restorations, records } = undo;
+  const { restorations, schemas, records } = undo;
   const { id } = undo.summary;
   const undone = store.keys.undone(id);
-  const conditions: TxnCompare[] = [{ key: undone, version: null }];
-  const writes: TxnAction[] = [{ set: undone, value: JSON.stringify(store.attribution()) }];
+  const conditions: TxnCompare[] = [{ key: undone, version: null }, ...(schemas?.if ?? [])];
+  const writes: TxnAction[] = [{ set: undone, value: JSON.stringify(store.attribution()) }, ...(schemas?.then ?? [])];
   for (const { key, stored, value, flags } of restorations) {
     conditions.push({ key, version: stored?.version ?? null });
     writes.push(value === null ? { delete: key } : { set: key, value, ...(flags !== undefined && { flags }) });
@@ -130,7 +134,7 @@ async function readUndoOf(store: RolloutStore, named: string | undefined): Promi
   const hasLaterApply = applied !== null && applied.version > promotedVersion && !isRecordOf(applied, summary);
   if (hasLaterApply && named === undefined)
     throw new RolloutRefusal('later-apply', laterApplyText(prefix, summary.id, { applied, promotedVersion }));
-  return { records, summary, applied, hasLaterApply, restorations: await readRestorations(store, records, summary.id) };
+  return { records, summary, applied, hasLaterApply, ...(await readRestorations(store, records, summary.id)) };
 }
 
 function requirePromoted(records: RolloutRecords, named: string | undefined): RolloutSummary {
@@ -170,8 +174,15 @@ function laterApplyText(
   );
 }
 
-async function readRestorations(store: RolloutStore, records: RolloutRecords, id: string): Promise<Restoration[]> {
-  const entries = readUndo(records.value(store.keys.undo(id)));
+async function readRestorations(
+  store: RolloutStore,
+  records: RolloutRecords,
+  id: string,
+): Promise<Pick<Undo, 'restorations' | 'schemas'>> {
+  const listed = readUndo(records.value(store.keys.undo(id)));
+  const last = listed?.at(-1);
+  const schemaEntry = last?.key === schemaKeys(store.prefix).current ? last : null;
+  const entries = listed && (schemaEntry === null ? listed : listed.slice(0, -1));
   const notKept = (what: string): RolloutRefusal =>
     new RolloutRefusal(
       'not-kept',
@@ -179,7 +190,7 @@ async function readRestorations(store: RolloutStore, records: RolloutRecords, id
     );
   if (entries === null || entries.some(({ key }) => !key.startsWith(store.prefix))) throw notKept('a value');
   const { values } = await store.readKeys(entries.map(({ key }) => key));
-  return entries.map((entry, index) => {
+  const restorations = entries.map((entry, index): Restoration => {
     const [stored, value] = [values.get(entry.key), records.value(store.keys.replaced(id, index))];
     if (entry.existed && value === null) throw notKept(`the value of ${entry.key}`);
     if ((stored === undefined ? null : stored.value === null ? '' : hashOf(stored.value)) === entry.hash)
@@ -189,6 +200,7 @@ async function readRestorations(store: RolloutStore, records: RolloutRecords, id
       `${entry.key} has changed since the promotion, so nothing was undone; see skerry kv history`,
     );
   });
+  return { restorations, schemas: schemaEntry && (await undoSteps(store, id, schemaEntry)) };
 }
 
 /** The keys that were secret during the rollout, or are now. */

@@ -4,7 +4,8 @@ export interface PoolOptions<Item> {
   /** The maximum number of bytes in flight, as measured by `bytesOf`. One item is always allowed. */
   readonly bytesMax?: number;
   readonly bytesOf?: (item: Item) => number;
-  readonly signal: AbortSignal;
+  /** An `AbortSignal`. */
+  readonly signal?: { readonly aborted: boolean; throwIfAborted(): void } | undefined;
 }
 
 /**
@@ -23,7 +24,7 @@ export async function forEachLimited<Item>(
     for await (const item of items) {
       const own = bytesOf(item);
       while (running.size >= limit || (running.size > 0 && bytes + own > bytesMax)) await Promise.race(running);
-      if (failures.length > 0 || signal.aborted) break;
+      if (failures.length > 0 || signal?.aborted === true) break;
       bytes += own;
       const task = work(item).then(
         () => {
@@ -43,5 +44,5 @@ export async function forEachLimited<Item>(
   }
   await Promise.all(running);
   if (failures.length > 0) throw failures[0];
-  signal.throwIfAborted();
+  signal?.throwIfAborted();
 }

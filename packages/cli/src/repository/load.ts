@@ -1,0 +1,50 @@
+import {
+  planRepository,
+  readRepository,
+  type Repository,
+  type RepositoryOptions,
+  type RepositoryPlan,
+} from '@skerry/delivery';
+import { callOptions, type Session } from '../command.ts';
+import { clientOf, warnOfFailover } from '../delivery/planning.ts';
+import { countOf, executableWarning, Spinner } from '../files/report.ts';
+import { visible } from '../output.ts';
+import type { Terminal } from '../terminal.ts';
+import type { SourceFlags } from './flags.ts';
+
+/** The files are read before the command connects, so that a mistake shows at once. The plan then applies the cluster's own limit. */
+const fileBytesMax = 16 * 1_024 * 1_024;
+
+/** Reads the manifest and the files of its selected targets, with progress on a terminal. */
+export async function loadRepository(
+  terminal: Terminal,
+  { file = 'skerry.yaml', only, prune, exclude, bytes }: SourceFlags,
+  overrides: Pick<RepositoryOptions, 'rollout' | 'valueBytesMax'> = {},
+): Promise<Repository> {
+  const spinner = new Spinner(terminal);
+  const onProgress = (count: number): void => spinner.show(`Reading: ${countOf(count, 'file')}`);
+  const options = { only, prune, exclude, bytes, valueBytesMax: fileBytesMax, ...overrides, onProgress };
+  const repository = await readRepository(file, options).finally(() => spinner.end());
+  const executables = new Set(
+    repository.targets.flatMap(({ executables: paths, sources }) => paths.map((path) => sources.get(path) ?? path)),
+  );
+  if (executables.size > 0) terminal.err(`Warning: ${visible(executableWarning([...executables]))}\n`);
+  return repository;
+}
+
+/** Plans all selected targets, with progress on a terminal. */
+export async function planTargets(
+  session: Session,
+  repository: Repository,
+  { flags, predict }: { readonly flags: SourceFlags; readonly predict: boolean },
+): Promise<RepositoryPlan> {
+  const { terminal } = session;
+  const spinner = new Spinner(terminal);
+  const plan = await planRepository(clientOf(session), repository, {
+    ...callOptions(flags, terminal),
+    predict,
+    onProgress: (count) => spinner.show(`Planning: ${count} of ${countOf(repository.targets.length, 'target')}`),
+  }).finally(() => spinner.end());
+  for (const region of new Set(plan.targets.map((one) => one.plan.region))) warnOfFailover(session, region);
+  return plan;
+}

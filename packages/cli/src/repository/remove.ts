@@ -1,0 +1,57 @@
+import { planRemoval, prepare, removePrefix, type ApplyResult } from '@skerry/delivery';
+import { callOptions, runSession, type CliContext } from '../command.ts';
+import { confirm } from '../delivery/confirm.ts';
+import { planJson } from '../delivery/plan-output.ts';
+import { asCliError, clientOf, throwAsCliError } from '../delivery/planning.ts';
+import { tokenName } from '../delivery/token-name.ts';
+import { printFailure, printPlan } from '../delivery/write-directory.ts';
+import { exitCode } from '../exit-code.ts';
+import { countOf } from '../files/report.ts';
+import { formatJson, visible } from '../output.ts';
+import { namesText, takeoverText } from '../rollout/outcome-text.ts';
+import { printProgress, reasonOf } from '../rollout/run.ts';
+import type { RepositoryApplyFlags } from './apply.ts';
+import { loadRepository } from './load.ts';
+
+/** Deletes what the repository once applied to a prefix. */
+export async function removeTarget(context: CliContext, prefix: string, flags: RepositoryApplyFlags): Promise<number> {
+  const repository = await loadRepository(context.terminal, flags).catch(throwAsCliError);
+  return runSession(context, flags, async (session) => {
+    const { terminal, output } = session;
+    const db = clientOf(session);
+    const { drift, atomic, abortOpen, allowOlder, message = `remove ${prefix}` } = flags;
+    const options = { ...callOptions(flags, terminal), drift, atomic, abortOpen, message, allowMassDelete: true };
+    const [removal, author] = await Promise.all([
+      planRemoval(db, repository, { ...options, prefix, allowOlder }).catch(throwAsCliError),
+      tokenName(session, context),
+    ]);
+    const { plan, instances } = removal;
+    printPlan(session, plan, flags);
+    if (instances.length > 0)
+      terminal.err(`Warning: these instances still use ${visible(prefix)}: ${namesText(instances)}\n`);
+    let [result, reason]: [ApplyResult | null, string | null] = [null, null];
+    const schemas = plan.schemas === undefined ? '' : ', the schemas';
+    try {
+      const keys = prepare(db, plan, options).reduce((sum, { changes }) => sum + changes.length, 0);
+      if (flags.yes !== true)
+        await confirm(terminal, `Delete ${countOf(keys, 'key')}${schemas} and the apply record of ${visible(prefix)}?`);
+      result = await removePrefix(db, removal, {
+        ...options,
+        author,
+        onAborted: (summary) => printProgress(session, takeoverText(summary)),
+      });
+    } catch (error) {
+      reason = reasonOf(error, session);
+      throw asCliError(error);
+    } finally {
+      if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result, reason }));
+    }
+    const failure = printFailure(session, result);
+    const stay = plan.unmanaged === 0 ? '' : `. It leaves ${countOf(plan.unmanaged, 'key')} that no apply wrote`;
+    if (failure === null && output !== 'json')
+      terminal.out(
+        `Removed ${visible(prefix)}: deleted ${countOf(result.written, 'key')}${schemas} and the apply record${stay}\n`,
+      );
+    return failure ?? exitCode.valid;
+  });
+}

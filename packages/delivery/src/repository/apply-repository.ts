@@ -1,0 +1,86 @@
+import { forEachLimited } from '@skerry/base';
+import { resultOf, TargetApplier, type Run } from './apply-target.ts';
+import { commitText } from './checkout.ts';
+import { haveSameVariables } from './decisions.ts';
+import { concurrentReads, type RepositoryClient } from './plan-repository.ts';
+import { preflight, prepareRepository, type PreparedTargets } from './preflight.ts';
+import type { Target } from './repository-types.ts';
+import type { RepositoryApplyOptions, RepositoryPlan, TargetPlan, TargetResult } from './run-types.ts';
+
+export const parallelDefault = 8;
+
+/**
+ * Applies the targets of a plan, entry by entry, and resolves to one result for each, in the plan's order. It rejects before any write if
+ * a file is invalid, a safeguard refuses, a right is missing, or a newer commit was applied.
+ */
+export async function applyRepository(
+  db: RepositoryClient,
+  plan: RepositoryPlan,
+  options: RepositoryApplyOptions = {},
+): Promise<TargetResult[]> {
+  const commit = plan.commit ?? undefined;
+  const message =
+    options.message ?? (commit && commitText(commit) + (commit.modified ? ' (with uncommitted changes)' : ''));
+  const run: Run = { db, plan, options: { ...options, commit, message } };
+  const prepared = prepareRepository(db, plan, run.options);
+  await preflight(db, prepared, run.options);
+  return runEntries(prepared, options, (planned) => new TargetApplier(run, planned).run());
+}
+
+/** Decides which target runs when, and which ones do not run. */
+export async function runEntries(
+  prepared: PreparedTargets,
+  { parallel = parallelDefault, signal, onEvent }: Pick<RepositoryApplyOptions, 'parallel' | 'signal' | 'onEvent'>,
+  applyTarget: (planned: TargetPlan) => Promise<TargetResult>,
+): Promise<TargetResult[]> {
+  const results = new Map<TargetPlan, TargetResult>();
+  /** The targets that were skipped or held, which later ones with the same variables must not overtake. */
+  const unfinished: { readonly target: Target; readonly result: TargetResult }[] = [];
+  let failed: TargetResult | null = null;
+  const reasonNotToRun = (target: Target): TargetResult | null => {
+    const { prefix } = target;
+    if (signal?.aborted === true)
+      return resultOf(prefix, 'not-started', { reason: 'interrupted', message: 'the command was interrupted' });
+    if (failed !== null)
+      return resultOf(prefix, 'not-started', { reason: 'earlier-failed', message: `${failed.prefix} failed` });
+    const earlier = unfinished.find(
+      (one) => one.target.entry < target.entry && haveSameVariables(one.target, target),
+    )?.result;
+    if (earlier === undefined) return null;
+    return earlier.state === 'held'
+      ? resultOf(prefix, 'not-started', { reason: 'earlier-held', message: `the rollout of ${earlier.prefix} is held` })
+      : resultOf(prefix, 'skipped', { reason: 'earlier-skipped', message: `${earlier.prefix} was skipped` });
+  };
+  const runOne = async (planned: TargetPlan): Promise<void> => {
+    const { target } = planned;
+    const refusal = reasonNotToRun(target);
+    const result = refusal ?? (await applyTarget(planned));
+    if (result.state === 'failed') failed ??= result;
+    if (refusal === null && (result.state === 'skipped' || result.state === 'held'))
+      unfinished.push({ target, result });
+    results.set(planned, result);
+    onEvent?.({ prefix: target.prefix, kind: 'ended', result });
+  };
+  const isChange = (planned: TargetPlan): boolean =>
+    prepared.get(planned)?.some(({ changes, schemas }) => changes.length > 0 || schemas !== undefined) === true;
+  for (const targets of entriesOf([...prepared.keys()])) {
+    // Recording a commit changes nothing that an application reads, so `parallel` does not limit it.
+    await forEachLimited(
+      targets.filter((one) => !isChange(one)),
+      { limit: concurrentReads.limit },
+      runOne,
+    );
+    await forEachLimited(targets.filter(isChange), { limit: parallel }, runOne);
+  }
+  return [...prepared.keys()].flatMap((planned) => results.get(planned) ?? []);
+}
+
+function entriesOf(targets: readonly TargetPlan[]): TargetPlan[][] {
+  const entries: TargetPlan[][] = [];
+  for (const planned of targets) {
+    const last = entries.at(-1);
+    if (last?.[0]?.target.entry === planned.target.entry) last.push(planned);
+    else entries.push([planned]);
+  }
+  return entries;
+}

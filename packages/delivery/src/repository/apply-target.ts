@@ -1,0 +1,232 @@
+import { SkerryError } from '@skerry/client';
+import { apply, type ApplyOptions, type ApplyResult } from '../apply.ts';
+import type { ChangeSet } from '../change-set.ts';
+import { DeliveryError } from '../errors.ts';
+import { runRollout } from '../rollout/controller.ts';
+import { affectsInstances } from '../rollout/reach.ts';
+import { RolloutRefusal, shellWord } from '../rollout/reasons.ts';
+import { awaitUnattended, findOwnRollout, type OwnRollout } from '../rollout/resume.ts';
+import type { RolloutSettings } from '../rollout/settings.ts';
+import { startRollout } from '../rollout/start.ts';
+import { RolloutStore } from '../rollout/store.ts';
+import { olderCommitText, optionsFor, prepareTarget, settingsOf } from './decisions.ts';
+import type { RepositoryClient } from './plan-repository.ts';
+import { planTarget } from './plan-target.ts';
+import type {
+  RepositoryApplyOptions,
+  RepositoryPlan,
+  TargetEvent,
+  TargetPlan,
+  TargetResult,
+  TargetState,
+} from './run-types.ts';
+
+/** What all targets of one apply share. */
+export interface Run {
+  readonly db: RepositoryClient;
+  readonly plan: RepositoryPlan;
+  readonly options: RepositoryApplyOptions & ApplyOptions;
+}
+
+type Event = TargetEvent extends infer One ? (One extends TargetEvent ? Omit<One, 'prefix'> : never) : never;
+
+/** Another pipeline can change a target between the plan and its turn, but not again and again. */
+const attemptsMax = 3;
+
+export function resultOf(prefix: string, state: TargetState, rest: Partial<TargetResult> = {}): TargetResult {
+  return { prefix, state, reason: null, message: null, written: 0, schemasChanged: false, rollout: null, ...rest };
+}
+
+/** Applies one target, directly or in stages. A refusal or a failed call becomes its result. */
+export class TargetApplier {
+  readonly #run: Run;
+  readonly #prefix: string;
+  readonly #store: RolloutStore;
+  #planned: TargetPlan;
+  #options: Run['options'];
+  #hasStarted = false;
+  #hasRollout = false;
+  /** The keys that are known to be written, if a later transaction fails. */
+  #written = 0;
+
+  constructor(run: Run, planned: TargetPlan) {
+    this.#run = run;
+    this.#prefix = planned.target.prefix;
+    this.#planned = planned;
+    this.#options = { ...run.options, onAborted: (summary) => this.#report({ kind: 'aborted-open', summary }) };
+    this.#store = new RolloutStore(run.db, this.#prefix, run.options);
+  }
+
+  async run(): Promise<TargetResult> {
+    for (let attempt = 1; ; attempt++) {
+      const result = await this.#attempt(attempt > 1).catch((error: unknown) => this.#resultOfError(error));
+      const isStale = result.state === 'skipped' && result.reason === 'changed';
+      if (!isStale || attempt === attemptsMax) return result;
+    }
+  }
+
+  async #attempt(isStale: boolean): Promise<TargetResult> {
+    const refusal = isStale ? await this.#replan() : null;
+    if (refusal !== null) return refusal;
+    const { target, plan } = this.#planned;
+    const parts = prepareTarget(this.#run.db, this.#planned, this.#options);
+    const changes = parts.flatMap((part) => part.changes);
+    if (changes.length > 0 || plan.schemas !== undefined) this.#start();
+    const [settings, [first]] = [settingsOf(target), parts];
+    if (settings === null || first === undefined || changes.length === 0) return this.#applyDirectly();
+    const own = this.#options.abortOpen === true ? null : await this.#ownRollout({ ...first, changes });
+    if (own !== null) return this.#continue(own);
+    if (await affectsInstances(this.#store, plan, changes)) return this.#rollOut(settings);
+    const result = await this.#applyDirectly();
+    const message = 'the change affects no registered instance, so it needed no stages';
+    return result.state === 'applied' ? { ...result, reason: 'no-instances', message } : result;
+  }
+
+  /** Plans the target again. Returns a result if the new plan must not be applied. */
+  async #replan(): Promise<TargetResult | null> {
+    const { db, plan } = this.#run;
+    const before = this.#planned;
+    this.#planned = await planTarget(db, before.target, { ...this.#options, checkout: plan.checkout ?? null });
+    const late = this.#options.allowOlder === true ? null : olderCommitText({ ...plan, targets: [this.#planned] });
+    if (late !== null) return resultOf(this.#prefix, 'skipped', { reason: 'older-commit', message: late });
+    const seen = new Map(before.plan.entries.map((entry) => [entry.key, entry.stored?.version]));
+    const unseen = this.#planned.plan.entries.filter(
+      ({ key, stored }) => !seen.has(key) || seen.get(key) !== stored?.version,
+    );
+    // The decision about drift was made for the hotfixes that the first plan showed.
+    if (unseen.some(({ action }) => action === 'drift')) this.#options = { ...this.#options, drift: undefined };
+    else if (unseen.length > 0 && this.#options.isReviewed === true) {
+      const message = 'it changed after the plan was confirmed; run the command again';
+      return resultOf(this.#prefix, 'skipped', { reason: 'unreviewed', message });
+    }
+    return null;
+  }
+
+  async #ownRollout(changeSet: ChangeSet): Promise<OwnRollout | null> {
+    const planned = { plan: this.#planned.plan, changeSet };
+    const own = await findOwnRollout(this.#store, planned);
+    if (own?.state !== 'attended') return own;
+    this.#report({ kind: 'waiting' });
+    return awaitUnattended(this.#store, planned);
+  }
+
+  async #continue({ id, state }: OwnRollout): Promise<TargetResult> {
+    const word = shellWord(this.#prefix);
+    if (state === 'held') {
+      const message = `a rollout of this change is held; finish it with skerry rollout promote ${word}`;
+      return resultOf(this.#prefix, 'held', { reason: 'held', message });
+    }
+    if (state === 'attended') {
+      const message = `another process is rolling out this change; see skerry rollout status ${word}`;
+      return resultOf(this.#prefix, 'skipped', { reason: 'open', message });
+    }
+    this.#report({ kind: 'resumed', id });
+    const result = await this.#control(id);
+    if (result.state === 'promoted') await this.#recordCommit();
+    return result;
+  }
+
+  /** A resumed rollout has recorded the commit of the run that started it. If this fails, the next run records the commit. */
+  async #recordCommit(): Promise<void> {
+    try {
+      if ((await this.#replan()) !== null) return;
+      const { plan } = this.#planned;
+      if (plan.schemas === undefined && plan.entries.every(({ action }) => action === 'orphan'))
+        await this.#applyDirectly();
+    } catch (error) {
+      if (!(error instanceof DeliveryError || error instanceof SkerryError)) throw error;
+    }
+  }
+
+  async #rollOut(settings: RolloutSettings): Promise<TargetResult> {
+    const id = await startRollout(this.#run.db, this.#planned.plan, {
+      ...optionsFor(this.#planned, this.#options),
+      settings,
+      // A refusal names the gaps itself.
+      onGaps: (gaps) => settings.untested === 'refuse' || this.#report({ kind: 'gaps', gaps }),
+    });
+    return this.#control(id);
+  }
+
+  async #control(id: string): Promise<TargetResult> {
+    const { target, plan } = this.#planned;
+    const { gate: command } = target.rollout;
+    const gate = command === undefined ? undefined : this.#options.gateOf?.(command, target);
+    this.#hasRollout = true;
+    const rollout = await runRollout(this.#run.db, this.#prefix, {
+      ...this.#options,
+      id,
+      ...(gate && { gate }),
+      onProgress: (progress) => this.#report({ kind: 'progress', progress }),
+    });
+    const { state, reason, keyCount } = rollout;
+    if (state === 'promoted')
+      return resultOf(this.#prefix, state, { rollout, written: keyCount, schemasChanged: plan.schemas !== undefined });
+    return resultOf(this.#prefix, state === 'held' ? state : 'failed', { rollout, reason });
+  }
+
+  async #applyDirectly(): Promise<TargetResult> {
+    const { plan } = this.#planned;
+    const result = await apply(this.#run.db, plan, {
+      ...optionsFor(this.#planned, this.#options),
+      onProgress: (written) => (this.#written = written),
+    });
+    const { valid, outcome, written } = result;
+    const schemasChanged = plan.schemas !== undefined && (outcome === 'applied' || written > 0);
+    if (valid)
+      return resultOf(this.#prefix, written > 0 || schemasChanged ? 'applied' : 'unchanged', {
+        written,
+        schemasChanged,
+      });
+    const isRefused = outcome === 'refused' && written === 0;
+    return resultOf(this.#prefix, isRefused ? 'skipped' : 'failed', { ...failureOf(result), written, schemasChanged });
+  }
+
+  #resultOfError(error: unknown): TargetResult {
+    if (!(error instanceof DeliveryError || error instanceof SkerryError)) throw error;
+    const isInterrupted = error.code === 'ABORTED';
+    const code = isInterrupted ? 'interrupted' : error.code.toLowerCase().replaceAll('_', '-');
+    const reason = error instanceof RolloutRefusal ? error.reason : code;
+    const details = error instanceof DeliveryError ? error.details : [];
+    const cause = [isInterrupted ? 'the command was interrupted' : error.message, ...details.slice(0, 3)].join('; ');
+    if (this.#written > 0) return resultOf(this.#prefix, 'failed', { ...incomplete(cause), written: this.#written });
+    const isError = error instanceof SkerryError;
+    if (this.#hasRollout) {
+      const remedy = `Unless it has ended, the rollout stays in its stage. Run the command again to resume it, or end it with skerry rollout abort ${shellWord(this.#prefix)}`;
+      return resultOf(this.#prefix, 'failed', { reason, message: `${cause}. ${remedy}`, isError });
+    }
+    if (reason === 'drift') {
+      const message = `${cause}, with --only ${shellWord(this.#prefix)}`;
+      return resultOf(this.#prefix, 'skipped', { reason, message });
+    }
+    const state = reason === 'open' || reason === 'changed' ? 'skipped' : 'failed';
+    return resultOf(this.#prefix, state, { reason, message: cause, isError });
+  }
+
+  #start(): void {
+    if (!this.#hasStarted) this.#report({ kind: 'started' });
+    this.#hasStarted = true;
+  }
+
+  #report(event: Event): void {
+    this.#options.onEvent?.({ ...event, prefix: this.#prefix });
+  }
+}
+
+type Failure = Pick<TargetResult, 'reason' | 'message'>;
+
+function incomplete(cause: string): Failure {
+  return { reason: 'incomplete', message: `${cause}. Only some keys were written; run the command again to finish` };
+}
+
+function failureOf({ outcome, written, total, replicatedTo }: ApplyResult): Failure {
+  const causes = {
+    refused: 'another apply or a write changed the prefix after the plan was made',
+    undecided: 'the write timed out, and may have been applied',
+    notApplied: 'the write timed out, and was not applied',
+    applied: `the change is only known to be in ${replicatedTo?.join(', ')}, and continues to replicate`,
+  };
+  const cause = causes[outcome === 'unchanged' ? 'applied' : outcome];
+  if (written > 0 && written < total) return incomplete(cause);
+  return { reason: outcome === 'refused' ? 'changed' : 'timeout', message: `${cause}; run the command again` };
+}

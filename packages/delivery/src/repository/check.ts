@@ -1,0 +1,26 @@
+import { violationText } from '@skerry/protocol';
+import type { Problem } from '../plan-types.ts';
+import type { Repository, Target } from './repository-types.ts';
+import type { TargetCheck } from './run-types.ts';
+
+/** Checks the syntax of all files, and the repository's schemas. It needs no cluster, and so does not know the operators' schemas. */
+export function checkRepository({ targets }: Repository): TargetCheck[] {
+  return targets.map((target) => ({ target, problems: [...target.problems, ...checkFiles(target)] }));
+}
+
+/** No message quotes a file whose key is among `secrets`. */
+export function checkFiles(target: Target, secrets: ReadonlySet<string> = new Set()): Problem[] {
+  return [...target.files].flatMap(([path, value]) => {
+    const key = target.prefix + path;
+    const source = target.sources.get(path) ?? key;
+    return target.check(path, value, { secret: secrets.has(key) }).map((violation) => {
+      // The text names no target, so that the mistake of a shared file can be shown once.
+      const schema = target.schemas.find(({ pattern }) => violation.schema === target.prefix + pattern);
+      const name = schema?.file ?? schema?.pattern ?? violation.schema;
+      const line = violation.line === null ? '' : `, line ${violation.line}`;
+      const message =
+        name === '' ? `${source}${line}: ${violation.message}` : violationText(source, { ...violation, schema: name });
+      return { key, message, violation };
+    });
+  });
+}

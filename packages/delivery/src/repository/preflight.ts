@@ -1,0 +1,109 @@
+import { forEachLimited } from '@skerry/base';
+import { SkerryError, type TxnAction } from '@skerry/client';
+import type { ChangeSet } from '../change-set.ts';
+import { DeliveryError } from '../errors.ts';
+import { applyRecordKey, encodeRecord } from '../record.ts';
+import { affectsInstances } from '../rollout/reach.ts';
+import { startProblem } from '../rollout/start.ts';
+import { RolloutStore } from '../rollout/store.ts';
+import { explainForbidden, type Store } from '../store.ts';
+import { olderCommitText, optionsFor, prepareTarget, settingsOf } from './decisions.ts';
+import { concurrentReads, type RepositoryClient } from './plan-repository.ts';
+import type { RepositoryApplyOptions, RepositoryPlan, TargetPlan } from './run-types.ts';
+
+/* Finds every reason to refuse a run before its first write, so that it does not stop between two environments. */
+
+/** The transactions that would apply each target directly. A target that will be skipped for its drift has none. */
+export type PreparedTargets = ReadonlyMap<TargetPlan, readonly ChangeSet[]>;
+
+/** Throws the {@link DeliveryError} with which `applyRepository` would refuse the whole plan, as far as that needs no request. */
+export function prepareRepository(
+  db: Pick<Store, 'limits'>,
+  plan: RepositoryPlan,
+  options: RepositoryApplyOptions = {},
+): PreparedTargets {
+  const late = options.allowOlder === true ? null : (plan.commitProblem ?? olderCommitText(plan));
+  if (late !== null) throw new DeliveryError(plan.commitProblem === undefined ? 'OLDER_COMMIT' : 'NO_COMMIT', late);
+  const prepared = new Map<TargetPlan, readonly ChangeSet[]>();
+  const refusals: { readonly prefix: string; readonly error: DeliveryError }[] = [];
+  for (const planned of plan.targets) {
+    try {
+      prepared.set(planned, prepareTarget(db, planned, { ...options, commit: plan.commit ?? undefined }));
+    } catch (error) {
+      if (!(error instanceof DeliveryError)) throw error;
+      if (error.code === 'DRIFT') prepared.set(planned, []);
+      else refusals.push({ prefix: planned.target.prefix, error });
+    }
+  }
+  const [first] = refusals;
+  if (first === undefined) return prepared;
+  const details = refusals.flatMap(({ prefix, error }) =>
+    error.details.length > 0 ? error.details : `${prefix}: ${error.message}`,
+  );
+  const count = refusals.length === 1 ? first.prefix : `${refusals.length} targets`;
+  throw new DeliveryError(first.error.code, `${count} cannot be applied`, [...new Set(details)]);
+}
+
+/** Rejects if the token lacks a right, if the cluster is too old for the schemas, or if a rollout is needed that cannot start. */
+export async function preflight(
+  db: RepositoryClient,
+  prepared: PreparedTargets,
+  options: RepositoryApplyOptions,
+): Promise<void> {
+  const writing = [...prepared].filter(([, parts]) => parts.length > 0);
+  const bytesOf = ([, [first]]: (typeof writing)[number]): number => first?.schemas?.value?.length ?? 0;
+  await forEachLimited(writing, { ...concurrentReads, bytesOf, signal: options.signal }, async ([planned, parts]) => {
+    const store = new RolloutStore(db, planned.target.prefix, options);
+    await requireWritable(store, parts);
+    const changes = parts.flatMap((part) => part.changes);
+    const obstacle = changes.length === 0 ? null : await findStartObstacle(store, planned, options);
+    // A change that affects no instance is applied directly, and needs no rollout.
+    if (obstacle !== null && (await affectsInstances(store, planned.plan, changes))) throw obstacle;
+  });
+}
+
+/** The node authorizes and checks both branches of a transaction, and this one never runs its writes. */
+async function requireWritable(store: RolloutStore, [first]: readonly ChangeSet[]): Promise<void> {
+  if (first === undefined) return;
+  const { prefix, record, schemas } = first;
+  const writes: TxnAction[] = [{ set: applyRecordKey(prefix), value: encodeRecord({ ...record, hashes: new Map() }) }];
+  await store.write({ else: writes }).catch((error: unknown) => explainForbidden(error, 'write', prefix));
+  if (schemas === undefined) return;
+  const write = schemas.value === null ? { delete: schemas.key } : { set: schemas.key, value: schemas.value };
+  await store.write({ else: [write] }).catch((error: unknown) => {
+    if (!(error instanceof SkerryError) || error.detail.includes('"schema"') || !isUnknownKind(error)) throw error;
+    const detail = `the schemas of ${prefix} need cluster version 0.5 or later; upgrade every node, then run skerry upgrade finalize`;
+    throw new SkerryError({ code: 'UPGRADE_FIRST', detail });
+  });
+}
+
+/** A node of 0.4 refuses a schema record as forbidden, or as a key that names no kind of record. */
+function isUnknownKind({ code, detail }: SkerryError): boolean {
+  return code === 'FORBIDDEN' || (code === 'BAD_REQUEST' && detail.includes('must name its kind'));
+}
+
+async function findStartObstacle(
+  store: RolloutStore,
+  planned: TargetPlan,
+  options: RepositoryApplyOptions,
+): Promise<Error | null> {
+  const { target, plan } = planned;
+  const settings = settingsOf(target);
+  if (settings === null) return null;
+  const problem =
+    (options.regions ?? 1) === 1
+      ? settings.hasGate && options.gateOf === undefined
+        ? 'its rollout has a gate, so the option gateOf is needed'
+        : startProblem(store, plan, { ...optionsFor(planned, options), settings })
+      : 'a rollout cannot wait for regions; leave out --wait-regions, or pass --no-stages';
+  if (problem !== null) return new DeliveryError('ROLLOUT', `${target.prefix} cannot be applied: ${problem}`);
+  try {
+    const watch = { cursor: '', ...(options.signal && { signal: options.signal }) };
+    for await (const _ of store.db.watch(store.keys.probe, watch)) break;
+    return null;
+  } catch (error) {
+    if (!(error instanceof SkerryError) || error.code !== 'FORBIDDEN') throw error;
+    const detail = `a rollout needs "watch" on all of ${JSON.stringify(target.prefix)}; ${error.detail}`;
+    return new SkerryError({ code: 'FORBIDDEN', detail });
+  }
+}
