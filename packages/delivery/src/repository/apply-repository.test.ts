@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest';
+import type { ChangeSet } from '../change-set.ts';
+import { runEntries } from './apply-repository.ts';
+import { resultOf } from './apply-target.ts';
+import type { TargetPlan, TargetState } from './run-types.ts';
+
+type Variables = Record<string, string>;
+type Entry = Record<string, Variables>;
+
+const change = [{ changes: [{}] }] as unknown as ChangeSet[];
+
+function services(environment: string, names: string): Entry {
+  return Object.fromEntries(names.split(' ').map((service) => [`${environment}/${service}/`, { service }]));
+}
+
+/** Runs entries whose targets end in the given states, by default `promoted`. Each takes one turn of the event loop. */
+async function run(entries: readonly Entry[], states: Record<string, TargetState>, parallel = 8) {
+  const prepared = new Map(
+    entries.flatMap((targets, entry) =>
+      Object.entries(targets).map(([prefix, variables]) => {
+        const planned = { target: { prefix, entry, variables } } as unknown as TargetPlan;
+        return [planned, states[prefix] === 'unchanged' ? [] : change] as const;
+      }),
+    ),
+  );
+  const running = new Set<string>();
+  const together: string[] = [];
+  const results = await runEntries(prepared, { parallel }, async ({ target: { prefix } }) => {
+    together.push([...running.add(prefix)].join(' '));
+    await new Promise((resolve) => setImmediate(resolve));
+    running.delete(prefix);
+    return resultOf(prefix, states[prefix] ?? 'promoted');
+  });
+  return { together, ends: Object.fromEntries(results.map(({ prefix, state, reason }) => [prefix, reason ?? state])) };
+}
+
+test('entries run in order, with at most `parallel` changes of one entry at a time', async () => {
+  const { together } = await run([services('s', 'a b c'), services('p', 'a')], {}, 2);
+  expect(together).toEqual(['s/a/', 's/a/ s/b/', 's/b/ s/c/', 'p/a/']);
+});
+
+test('`parallel` does not limit the targets that only record the commit', async () => {
+  const { together } = await run([services('s', 'a b c')], { 's/b/': 'unchanged', 's/c/': 'unchanged' }, 1);
+  expect(together).toEqual(['s/b/', 's/b/ s/c/', 's/a/']);
+});
+
+test('after a failure, running targets finish and no other starts', async () => {
+  const { ends } = await run([services('s', 'a b c'), services('p', 'b')], { 's/a/': 'failed' }, 2);
+  expect(ends).toEqual({ 's/a/': 'failed', 's/b/': 'promoted', 's/c/': 'earlier-failed', 'p/b/': 'earlier-failed' });
+});
+
+test('a skipped or held target stops only the later targets of the same service', async () => {
+  const regional = { 'eu/a/': { service: 'a', region: 'eu' }, 'eu/c/': { service: 'c', region: 'eu' } };
+  const entries = [services('s', 'a b c'), services('p', 'a b c'), regional, { 'global/': {} }];
+  expect((await run(entries, { 's/a/': 'skipped', 's/b/': 'held' })).ends).toMatchObject({
+    'p/a/': 'earlier-skipped',
+    'p/b/': 'earlier-held',
+    'p/c/': 'promoted',
+    'eu/a/': 'earlier-skipped',
+    'eu/c/': 'promoted',
+    'global/': 'promoted',
+  });
+});
+
+test('a skipped target without variables stops the later ones without variables', async () => {
+  const { ends } = await run([{ 'staging/': {} }, services('p', 'a'), { 'prod/': {} }], { 'staging/': 'skipped' });
+  expect(ends).toEqual({ 'staging/': 'skipped', 'p/a/': 'promoted', 'prod/': 'earlier-skipped' });
+});

@@ -1,0 +1,250 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { connect, type Client } from '@skerry/client';
+import { bindConfig } from '@skerry/config';
+import { applyRepository, planRepository, readRepository, rolloutStatus } from '@skerry/delivery';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
+import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from './dev-process.ts';
+import { skerry } from './in-process.ts';
+
+/* The corners of planning and applying a manifest. `repository.system.test.ts` takes the example through its pipeline. */
+
+type Texts = Readonly<Record<string, string | null>>;
+
+const root = createTestDirectory('manifest-runs');
+let region: HttpRegion;
+let db: Client;
+
+beforeAll(async () => {
+  region = await HttpRegion.start(['a'], { partitions: 2 });
+  await region.untilFinalized();
+  db = await connect({ endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken });
+});
+afterAll(async () => {
+  await db.close();
+  await region.stop();
+  removeTestDirectory(root);
+});
+
+/** A git repository whose services have the prefixes NAME/staging/SERVICE/ and NAME/prod/SERVICE/. */
+class Repository {
+  readonly directory: string;
+  readonly file: string;
+
+  constructor(name: string, options = '') {
+    this.directory = join(root, name);
+    this.file = join(this.directory, 'skerry.yaml');
+    const entries = ['staging', 'prod'].map(
+      (one) => `  - { prefix: '${name}/${one}/{service}/', from: ['s/{service}/'] }`,
+    );
+    this.write({ 'skerry.yaml': [options, 'targets:', ...entries].join('\n') });
+    this.git(['init', '-q']);
+  }
+
+  write(texts: Texts): void {
+    for (const [name, text] of Object.entries(texts)) {
+      const path = join(this.directory, name);
+      if (text === null) rmSync(path, { recursive: true });
+      else {
+        mkdirSync(dirname(path), { recursive: true });
+        writeFileSync(path, text);
+      }
+    }
+  }
+
+  git(words: readonly string[], env: Texts = {}): string {
+    const identity = ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgsign=false'];
+    const options = { cwd: this.directory, encoding: 'utf8', env: { ...process.env, ...(env as object) } } as const;
+    return execFileSync('git', [...identity, ...words], options).trim();
+  }
+
+  commit(texts: Texts, year = 2026): string {
+    this.write(texts);
+    this.git(['add', '-A']);
+    this.git(['commit', '-q', '--allow-empty', '-m', 'change'], { GIT_COMMITTER_DATE: `${year}-01-01T00:00:00Z` });
+    return this.git(['rev-parse', 'HEAD']);
+  }
+
+  run(line: string, token = bootstrapToken): Promise<CommandResult> {
+    return cli([...line.split(' '), '--file', this.file], token);
+  }
+
+  async plan() {
+    return planRepository(db, await readRepository(this.file));
+  }
+}
+
+function cli(words: readonly string[], token = bootstrapToken): Promise<CommandResult> {
+  return skerry(region.secure.server.clientUrl, words, { env: { SKERRY_ACCESS_TOKEN: token } });
+}
+
+function ended(code: number, stream: 'out' | 'err', text: string): object {
+  return { code, [stream]: expect.stringContaining(text) };
+}
+
+async function valuesUnder(prefix: string): Promise<Texts> {
+  return Object.fromEntries((await db.list(prefix)).entries.map(({ key, value }) => [key.slice(prefix.length), value]));
+}
+
+function endsOf({ out }: CommandResult): string[] {
+  const { results } = JSON.parse(out) as { results: { state: string; reason: string | null }[] };
+  return results.map(({ state, reason }) => (reason === null ? state : `${state}: ${reason}`));
+}
+
+async function startInstance(prefix: string): Promise<void> {
+  const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
+  const options = { endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken };
+  const config = await bindConfig(() => connect(options), { prefix, schema, rollout: { prefix, instance: 'web-1' } });
+  onTestFinished(() => config.close());
+  const states = async () =>
+    (await rolloutStatus(db, prefix)).regions.flatMap(({ groups }) => groups.map(({ state }) => state));
+  await expect.poll(states, { timeout: 10_000 }).toEqual(['healthy']);
+}
+
+test('a manifest refuses to make a key both a file and a directory, and --prefix warns', async () => {
+  const repository = new Repository('clash');
+  repository.commit({ 's/web/sites': 'all' });
+  await repository.run('apply');
+  repository.commit({ 's/web/sites': null, 's/web/sites/one': 'one' });
+  const clash = 'clash/prod/web/sites would be both a file and the directory of clash/prod/web/sites/one';
+  expect(await repository.run('plan')).toMatchObject(ended(2, 'out', clash));
+  expect(await repository.run('apply')).toMatchObject(ended(2, 'err', clash));
+  const single = ['plan', join(repository.directory, 's/web'), '--prefix', 'clash/prod/web/'];
+  expect(await cli(single)).toMatchObject(ended(0, 'err', `Warning: ${clash}`));
+  expect((await repository.run('apply --prune')).code).toBe(0);
+  expect(await valuesUnder('clash/prod/')).toEqual({ 'web/sites/one': 'one' });
+});
+
+test('a stricter schema is checked against unchanged files, and against drift that is kept', async () => {
+  const repository = new Repository('strict', "schemas: { '*.json': schema.json }");
+  repository.commit({ 'schema.json': '{}', 's/web/a.json': '5' });
+  await repository.run('apply');
+  repository.commit({ 'schema.json': '{ "maximum": 3 }' });
+  expect(await repository.run('plan')).toMatchObject(ended(2, 'out', 's/web/a.json, line 1'));
+  repository.commit({ 'schema.json': '{ "maximum": 7 }' });
+  await db.set('strict/prod/web/a.json', '9');
+  expect(await repository.run('apply --drift keep')).toMatchObject(ended(2, 'err', 'does not pass the new schema'));
+  expect(await repository.run('apply --drift overwrite')).toMatchObject(ended(2, 'err', 'needs --only'));
+  expect((await repository.run('apply --drift overwrite --only strict/prod/web/')).code).toBe(0);
+  await expect(db.set('strict/prod/web/a.json', '9')).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
+});
+
+test("an operator's schema still applies, and its secrecy covers the manifest's checks", async () => {
+  await region.call('PUT /v1/schemas/op', {
+    body: { keys: ['op/**.json'], schema: '{ "type": "object" }', secret: true },
+  });
+  const repository = new Repository('op', "schemas: { '*.json': schema.json }");
+  repository.commit({
+    'schema.json': '{ "additionalProperties": false }',
+    's/web/a.json': '[]',
+    's/web/b.json': '{ "hunter2": 1 }',
+  });
+  expect(await repository.run('plan --offline')).toMatchObject(ended(2, 'out', 'hunter2'));
+  const planned = await repository.run('plan');
+  expect(planned).toMatchObject(ended(2, 'out', '(schema "op")'));
+  expect(planned.out).toContain('s/web/b.json');
+  expect(planned.out).not.toContain('hunter2');
+});
+
+test('a right that only the last target lacks refuses the run before any write', async () => {
+  const repository = new Repository('rights', 'rollout: { stages: [1], bake: 100ms }');
+  const tokenFor = (name: string, allow: ('read' | 'write')[]) =>
+    region.secure.token(name, [
+      { prefix: 'rights/staging/', allow: ['read', 'write', 'watch'] },
+      { prefix: 'rights/prod/', allow },
+    ]);
+  const [noWrite, noWatch] = [await tokenFor('no-write', ['read']), await tokenFor('no-watch', ['read', 'write'])];
+  repository.commit({ 's/web/a': '1' });
+  expect(await repository.run('apply', noWrite)).toMatchObject(ended(1, 'err', '"write" on all of "rights/prod/web/"'));
+  expect(await valuesUnder('rights/')).toEqual({});
+  expect(endsOf(await repository.run('apply -o json', noWatch))).toEqual([
+    'applied: no-instances',
+    'applied: no-instances',
+  ]);
+  await startInstance('rights/prod/web/');
+  repository.commit({ 's/web/a': '2' });
+  expect(await repository.run('apply', noWatch)).toMatchObject(ended(1, 'err', '"watch" on all of "rights/prod/web/"'));
+  expect(await valuesUnder('rights/')).toEqual({ 'prod/web/a': '1', 'staging/web/a': '1' });
+});
+
+test('of two pipelines that run at the same time, the newer commit wins in either order', async () => {
+  const repository = new Repository('race');
+  const plansOf = async (older: string, newer: string) => {
+    repository.commit({ 's/web/a': older });
+    const first = await repository.plan();
+    repository.commit({ 's/web/a': newer });
+    return [first, await repository.plan()] as const;
+  };
+  const [one, two] = await plansOf('1', '2');
+  await applyRepository(db, one);
+  expect(await applyRepository(db, two)).toMatchObject([{ state: 'applied' }, { state: 'applied' }]);
+  const [three, four] = await plansOf('3', '4');
+  await applyRepository(db, four);
+  expect(await applyRepository(db, three)).toMatchObject([{ reason: 'older-commit' }, { reason: 'earlier-skipped' }]);
+  expect(await valuesUnder('race/')).toEqual({ 'prod/web/a': '4', 'staging/web/a': '4' });
+});
+
+test('a hotfix between the plan and the turn of its target is not overwritten, whatever was decided about drift', async () => {
+  const repository = new Repository('late-fix');
+  repository.commit({ 's/web/a': '1' });
+  await repository.run('apply');
+  repository.commit({ 's/web/a': '2' });
+  const plan = await repository.plan();
+  await db.set('late-fix/prod/web/a', 'hotfix');
+  expect(await applyRepository(db, plan, { drift: 'overwrite' })).toMatchObject([
+    { state: 'applied' },
+    { reason: 'drift' },
+  ]);
+  expect(await valuesUnder('late-fix/prod/')).toEqual({ 'web/a': 'hotfix' });
+});
+
+test('ancestry orders commits against their times, and times order the commits of two branches', async () => {
+  const repository = new Repository('order');
+  const base = repository.commit({ 's/web/a': '1' }, 2025);
+  repository.commit({}, 2024);
+  const head = repository.commit({ 's/db/a': '1' }, 2023);
+  const orderAt = async (commit: string) => {
+    repository.git(['checkout', '-q', commit]);
+    return (await repository.plan()).targets.at(-1)?.order;
+  };
+  await repository.run('apply');
+  expect([await orderAt(head), await orderAt(base)]).toEqual(['same', 'older']);
+  expect(await repository.run('apply --remove order/prod/db/')).toMatchObject(ended(2, 'err', 'newer commit'));
+  const [early, late] = [repository.commit({}, 2022), repository.commit({}, 2024)];
+  expect([await orderAt(early), await orderAt(late), await orderAt(base)]).toEqual(['older', 'newer', 'older']);
+  expect((await repository.run('apply --allow-older')).code).toBe(0);
+  expect(await orderAt(head)).toBe('newer');
+});
+
+test('only uncommitted changes of applied files mark the commit as modified, and a broken checkout refuses', async () => {
+  const repository = new Repository('dirty');
+  repository.commit({ 's/web/a': '1' });
+  repository.write({ 'plan.md': 'a comment' });
+  expect((await repository.plan()).commit?.modified).toBe(false);
+  repository.write({ 's/web/new/b': '1' });
+  expect((await repository.plan()).commit?.modified).toBe(true);
+  repository.write({ '.git/config': '[broken' });
+  expect(await repository.run('apply')).toMatchObject(ended(2, 'err', 'the commit of this checkout cannot be read'));
+  expect((await repository.run('apply --allow-older')).code).toBe(0);
+});
+
+test('a held rollout keeps the later target of its service waiting, until it is promoted', async () => {
+  const repository = new Repository('held', "rollout: { stages: [1], bake: 100ms, hold: true, gate: 'touch gated' }");
+  repository.commit({ 's/web/a': '1' });
+  await repository.run('apply');
+  await startInstance('held/staging/web/');
+  repository.commit({ 's/web/a': '2' });
+  for (const run of [await repository.run('apply -o json'), await repository.run('apply -o json')])
+    expect([run.code, ...endsOf(run)]).toEqual([0, 'held: held', 'not-started: earlier-held']);
+  expect(existsSync(join(repository.directory, 'gated'))).toBe(true);
+  repository.write({ 's/web/a': '3' });
+  const blocked = await repository.run('apply -o json');
+  expect([blocked.code, ...endsOf(blocked)]).toEqual([2, 'skipped: open', 'skipped: earlier-skipped']);
+  repository.write({ 's/web/a': '2' });
+  await cli(['rollout', 'promote', 'held/staging/web/']);
+  expect(endsOf(await repository.run('apply -o json'))).toEqual(['unchanged', 'applied: no-instances']);
+});
