@@ -97,8 +97,8 @@ function endsOf({ out }: CommandResult): string[] {
 
 async function startInstance(prefix: string): Promise<void> {
   const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
-  const options = { endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken };
-  const config = await bindConfig(() => connect(options), { prefix, schema, rollout: { prefix, instance: 'web-1' } });
+
+  const config = await bindConfig(db, { prefix, schema, rollout: { prefix, instance: 'web-1' } });
   onTestFinished(() => config.close());
   const states = async () =>
     (await rolloutStatus(db, prefix)).regions.flatMap(({ groups }) => groups.map(({ state }) => state));
