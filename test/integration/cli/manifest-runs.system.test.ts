@@ -110,10 +110,10 @@ test('a manifest refuses to make a key both a file and a directory, and --prefix
   repository.commit({ 's/web/sites': 'all' });
   await repository.run('apply');
   repository.commit({ 's/web/sites': null, 's/web/sites/one': 'one' });
-  const clash = 'clash/prod/web/sites would be both a file and the directory of clash/prod/web/sites/one';
+  const clash = 'clash/staging/web/sites would be both a file and the directory of clash/staging/web/sites/one';
   expect(await repository.run('plan')).toMatchObject(ended(2, 'out', clash));
   expect(await repository.run('apply')).toMatchObject(ended(2, 'err', clash));
-  const single = ['plan', join(repository.directory, 's/web'), '--prefix', 'clash/prod/web/'];
+  const single = ['plan', join(repository.directory, 's/web'), '--prefix', 'clash/staging/web/'];
   expect(await cli(single)).toMatchObject(ended(0, 'err', `Warning: ${clash}`));
   expect((await repository.run('apply --prune')).code).toBe(0);
   expect(await valuesUnder('clash/prod/')).toEqual({ 'web/sites/one': 'one' });
