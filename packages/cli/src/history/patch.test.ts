@@ -30,6 +30,11 @@ test('values with too many differences are shown whole', () => {
   ]);
 });
 
+test('a long value with one changed line has one short hunk', () => {
+  const same = 'a\n'.repeat(3_000);
+  expect(linesOf(`${same}x\n`, `${same}y\n`).slice(2)).toEqual(['@@ -2998,4 +2998,4 @@', ' a', ' a', ' a', '-x', '+y']);
+});
+
 test('JSON has binary values as base64', () => {
   expect(differenceJson({ key: 'k', from: Buffer.of(0xff), to: null, version: null })).toEqual({
     key: 'k',

@@ -37,13 +37,27 @@ function hunksOf(from: Uint8Array | null, to: Uint8Array | null): string[] {
   const [left = '', right = ''] = [before, after].map((text) =>
     isNewlineChanged || text === '' || text.endsWith('\n') ? text : `${text}\n`,
   );
-  const patch = structuredPatch('', '', left, right, '', '', { context: 3, maxEditLength: editsMax });
+  const patch =
+    editsMin(left, right) > editsMax
+      ? undefined
+      : structuredPatch('', '', left, right, '', '', { context: 3, maxEditLength: editsMax });
   if (patch === undefined) return [...marked('-', before), ...marked('+', after)];
   return patch.hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }) =>
     lines.length <= 2 && oldLines <= 1 && newLines <= 1
       ? lines
       : [`@@ -${oldLines === 0 ? 0 : oldStart},${oldLines} +${newLines === 0 ? 0 : newStart},${newLines} @@`, ...lines],
   );
+}
+
+/** A lower bound on the edits, in linear time: the lines that one text has more often than the other. */
+function editsMin(left: string, right: string): number {
+  const surplus = new Map<string, number>();
+  for (const [text, step] of [
+    [left, 1],
+    [right, -1],
+  ] as const)
+    for (const line of text.match(/[^\n]+\n?|\n/g) ?? []) surplus.set(line, (surplus.get(line) ?? 0) + step);
+  return [...surplus.values()].reduce((sum, count) => sum + Math.abs(count), 0);
 }
 
 function marked(sign: string, text: string): string[] {
