@@ -20,7 +20,8 @@ export class LiveLines {
     const shown = live.length <= room ? live : [...live.slice(0, room - 1), `and ${live.length - room + 1} more`];
     const lines = shown.map((line) => cutToWidth(line, columns - 1));
     if (lasting.length === 0 && lines.join('\n') === this.#drawn.join('\n')) return;
-    const erase = this.#drawn.length === 0 ? '' : `\r\u001b[${this.#drawn.length}A\u001b[J`;
+    // Erase row by row, because tmux copies the screen to its history when all of it is erased with one command.
+    const erase = '\r\u001b[A\u001b[K'.repeat(this.#drawn.length);
     this.#drawn = lines;
     this.#terminal.err(erase + [...lasting, ...lines].map((line) => `${line}\n`).join(''));
   }
