@@ -256,6 +256,10 @@ importers:
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
+    devDependencies:
+      markdown-it:
+        specifier: 'catalog:'
+        version: 15.0.3
 
   packages/client:
     dependencies:
