@@ -64,7 +64,7 @@ export async function watchFor(page: Page, pattern: string): Promise<() => Promi
 const pictureHeightMax = 1_700;
 
 /** Saves a screenshot for the manual, if `npm run screenshots` asked for them. */
-export async function takeScreenshot(page: Page, name: string): Promise<void> {
+export async function takeScreenshot(page: Page, name: string, heightMax = pictureHeightMax): Promise<void> {
   if (pictures === null) return;
   mkdirSync(pictures, { recursive: true });
   const [width] = widths;
@@ -76,7 +76,7 @@ export async function takeScreenshot(page: Page, name: string): Promise<void> {
     format: 'webp',
     quality: 70,
     captureBeyondViewport: true,
-    clip: { x: 0, y: 0, width, height: Math.min(whole, pictureHeightMax), scale: 1 },
+    clip: { x: 0, y: 0, width, height: Math.min(whole, heightMax), scale: 1 },
   });
   writeFileSync(join(pictures, `${name}-${width}.webp`), data, 'base64');
   await session.detach();

@@ -81,6 +81,8 @@ describe.skipIf(chromiumPath === null)(
       }
       await banner.getByRole('link', { name: 'shop/' }).click();
       await page.getByText('web-0: bad timeout').waitFor();
+      await page.getByRole('link', { name: 'All prefixes' }).click();
+      await page.getByRole('row', { name: 'shop/ none 1 unhealthy not applied' }).waitFor();
       await other.delete(rolloutKeys('shop/').report('p0'));
       await view('Map');
       await page.getByRole('heading', { name: 'Cluster is healthy' }).waitFor();

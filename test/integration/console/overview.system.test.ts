@@ -1,9 +1,9 @@
 import { connect, type Client } from '@skerry/client';
-import { followOverview, readOverview, type PrefixOverview, type RolloutClient } from '@skerry/delivery';
-import { rolloutKeys } from '@skerry/protocol';
+import { followOverview, readOverview, type Overview, type PrefixOverview, type RolloutClient } from '@skerry/delivery';
+import { recordKey, rolloutKeys } from '@skerry/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ErrorNode } from '../errors/node.ts';
-import { createToken, putReports } from './records.ts';
+import { commitOf, createToken, forEachPrefix, putApplied, putEnded, putReports, putRole } from './records.ts';
 
 const bootstrapToken = 'a-token-that-is-long-enough-for-everybody';
 const patiently = { timeout: 15_000, interval: 10 };
@@ -37,7 +37,7 @@ function follow(db: RolloutClient): (prefix: string) => PrefixOverview | undefin
   let failure: Error | null = null;
   const following = (async (): Promise<void> => {
     const options = { tickMs: 10, blocking: false, timeoutMs: 3_000, signal: stop.signal };
-    for await (latest of followOverview(db, options));
+    for await (const { prefixes } of followOverview(db, options)) latest = prefixes;
   })().catch((error: Error) => void (failure = error));
   onTestFinished(() => {
     stop.abort();
@@ -48,6 +48,35 @@ function follow(db: RolloutClient): (prefix: string) => PrefixOverview | undefin
     return latest.find((overview) => overview.prefix === prefix);
   };
 }
+
+/** Counts the calls of a client. `prefixReads` are the gets and listings that concern a single prefix. */
+function counted(client: Client): { readonly db: RolloutClient; readonly cost: Readonly<Record<Cost, number>> } {
+  const cost = { watches: 0, listings: 0, scans: 0, prefixReads: 0, valueBytes: 0 };
+  const db = {
+    runtime: client.runtime,
+    regions: client.regions.bind(client),
+    watch(...args: Parameters<Client['watch']>) {
+      cost.watches++;
+      return client.watch(...args);
+    },
+    async get(...args: Parameters<Client['get']>) {
+      const response = await client.get(...args);
+      cost.prefixReads++;
+      cost.valueBytes += response.value?.length ?? 0;
+      return response;
+    },
+    async list(...args: Parameters<Client['list']>) {
+      const page = await client.list(...args);
+      cost[args[0].includes('\0', 1) ? 'prefixReads' : 'listings']++;
+      for (const { value } of page.entries) cost.valueBytes += value?.length ?? 0;
+      if (args[0].endsWith('/rollout/') && args[1]?.after === '') cost.scans++;
+      return page;
+    },
+  };
+  return { db: db as unknown as RolloutClient, cost };
+}
+
+type Cost = 'watches' | 'listings' | 'scans' | 'prefixReads' | 'valueBytes';
 
 /** Stores an open rollout with the ID `a1`, whose controller has come and gone. */
 async function abandonRollout(prefix: string): Promise<void> {
@@ -67,16 +96,28 @@ test('superseded reports do not count, and the instances of an unreachable regio
     { region: 'lost', ...unhealthy },
     { region: 'lost', ...unhealthy },
     { region: 'lost', via: 'region-1', earlier: ['p5'] },
+    { state: 'baking' },
   ]);
   await root.set(rolloutKeys('count/').report('broken'), '{');
-  expect(await readOverview(root)).toEqual([{ prefix: 'count/', instances: 6, unhealthy: 2, unknown: 2, open: null }]);
+  const counts = { instances: 7, baking: 1, unhealthy: 2, unknown: 2 };
+  expect((await readOverview(root)).prefixes).toEqual([
+    { prefix: 'count/', applied: null, ...counts, rollout: { state: 'none' } },
+  ]);
 });
 
 test('an open rollout is followed while it is unattended, attended, held, failed and aborted', async () => {
   const keys = rolloutKeys('open/');
   const overviewOf = follow(root);
-  const open = (): unknown => overviewOf('open/')?.open;
-  const running = { id: 'a1', held: false, unattended: false, failure: null };
+  const open = (): unknown => overviewOf('open/')?.rollout;
+  const running = {
+    state: 'open',
+    id: 'a1',
+    held: false,
+    unattended: false,
+    failure: null,
+    stage: null,
+    summary: null,
+  };
   await abandonRollout('open/');
   await expect.poll(open, patiently).toEqual({ ...running, unattended: true });
   await root.set(keys.heartbeat('a1', 'c1'), '');
@@ -87,14 +128,36 @@ test('an open rollout is followed while it is unattended, attended, held, failed
   await root.set(keys.failure('a1', 'web-0'), JSON.stringify(failure));
   await expect.poll(open, patiently).toEqual({ ...running, held: true, failure });
   await root.set(keys.abort('a1'), JSON.stringify({ reason: 'failed', author: null, timeMs: 1 }));
-  await expect.poll(open, patiently).toBeNull();
+  await expect.poll(open, patiently).toBeUndefined();
+});
+
+test('an abort is unresolved until the next apply, and a removed prefix has no row', async () => {
+  const [prefix, commit] = ['ended/', commitOf('a', 'Add the app')];
+  const overviewOf = follow(root);
+  const rollout = (): unknown => overviewOf(prefix)?.rollout;
+  await putApplied(root, prefix, commit);
+  await expect.poll(() => overviewOf(prefix), patiently).toMatchObject({ applied: { commit }, instances: 0 });
+  await putEnded(root, prefix, { id: 'z1' });
+  await expect.poll(rollout, patiently).toMatchObject({ state: 'promoted', id: 'z1' });
+  await root.set(rolloutKeys(prefix).controller('undone/z1'), '{}');
+  await expect.poll(rollout, patiently).toMatchObject({ state: 'undone', isUnresolved: false });
+  await putEnded(root, prefix, { id: 'a2', abortReason: 'the gate failed' });
+  const aborted = { state: 'aborted', id: 'a2', isUnresolved: true, reason: 'the gate failed' };
+  await expect.poll(rollout, patiently).toMatchObject(aborted);
+  expect((await readOverview(root)).prefixes.find((row) => row.prefix === prefix)?.rollout).toMatchObject(aborted);
+  await putApplied(root, prefix, commitOf('b', 'Revert'));
+  await expect.poll(rollout, patiently).toMatchObject({ state: 'aborted', isUnresolved: false });
+  await root.set(recordKey('apply', prefix), '{"version":2}');
+  await expect.poll(() => overviewOf(prefix)?.applied, patiently).toBe('unreadable');
+  await root.delete(recordKey('apply', prefix));
+  await expect.poll(() => overviewOf(prefix), patiently).toBeUndefined();
 });
 
 test('a rollout that a controller of 0.4 runs is not unattended', async () => {
   await abandonRollout('legacy/');
   await root.set(rolloutKeys('legacy/').legacyProbe, 'nonce');
-  const overview = (await readOverview(root)).find(({ prefix }) => prefix === 'legacy/');
-  expect(overview?.open).toMatchObject({ id: 'a1', unattended: false });
+  const overview = (await readOverview(root)).prefixes.find(({ prefix }) => prefix === 'legacy/');
+  expect(overview?.rollout).toMatchObject({ id: 'a1', unattended: false });
 });
 
 test('a token sees changes under the prefixes that it may read, with or without the right to watch', async () => {
@@ -110,8 +173,58 @@ test('a token sees changes under the prefixes that it may read, with or without 
   await expect.poll(counts, patiently).toEqual([0, 0, undefined, undefined]);
   for (const prefix of prefixes) await putReports(root, prefix, [unhealthy]);
   await expect.poll(counts, patiently).toEqual([1, 1, undefined, undefined]);
-  expect(await readOverview(await clientWith('operator', { '': ['operate'] }))).toEqual([]);
+  const commit = commitOf('c', 'Tune');
+  for (const prefix of prefixes) await putApplied(root, prefix, commit);
+  const applied = (): unknown => prefixes.map((prefix) => overviewOf(prefix)?.applied);
+  await expect.poll(applied, patiently).toMatchObject([{ commit }, { commit }, undefined, undefined]);
+  const rules = { 'rights/watch/': ['read', 'watch'], 'rights/both/': ['read'] };
+  await putRole({ clientUrl: node.server.clientUrl, accessToken: bootstrapToken }, 'mixed', rules);
+  await expect.poll(counts, patiently).toEqual([1, undefined, 1, undefined]);
+  expect((await readOverview(await clientWith('operator', { '': ['operate'] }))).prefixes).toEqual([]);
 });
+
+/** Loads and follows `count` prefixes, each with 20 files, 10 instances and a promoted rollout. */
+async function expectBoundedCost(count: number): Promise<void> {
+  const under = `many-${count}/`;
+  const prefixes = Array.from({ length: count }, (_, index) => `${under}${index}/`);
+  const reports = Array.from({ length: 10 }, () => ({}));
+  const [first, second] = [commitOf('a', 'First'), commitOf('b', 'Second')];
+  await forEachPrefix(prefixes, (prefix) =>
+    Promise.all([
+      putApplied(root, prefix, first),
+      putReports(root, prefix, reports),
+      putEnded(root, prefix, { id: 'a1' }),
+    ]),
+  );
+  const { db, cost } = counted(await clientWith(`many-${count}`, { [under]: ['read', 'watch'] }));
+  const stream = followOverview(db, { tickMs: 10 });
+  onTestFinished(async () => void (await stream.return()));
+  const next = async (): Promise<Overview> => (await stream.next()).value ?? expect.unreachable();
+  let overview = await next();
+  expect(overview.prefixes.filter(({ instances }) => instances === 10)).toHaveLength(count);
+  expect(cost.listings).toBeLessThanOrEqual(8);
+  const states = (): string[] => [...new Set(overview.prefixes.map(({ rollout }) => rollout.state))];
+  // Rollouts that the first listings have not reached are unknown, not absent.
+  expect([overview.isComplete, states()]).toEqual(count > 500 ? [false, ['unknown']] : [true, ['promoted']]);
+  while (!overview.isComplete) overview = await next();
+  expect(states()).toEqual(['promoted']);
+
+  await forEachPrefix(prefixes, (prefix) => putApplied(root, prefix, second));
+  const isOnSecond = ({ applied }: PrefixOverview): boolean =>
+    applied !== 'unreadable' && applied?.commit?.hash === second.hash;
+  while (!overview.prefixes.every(isOnSecond)) overview = await next();
+  expect(cost).toMatchObject({ watches: 2, prefixReads: 0, valueBytes: 0 });
+
+  const reader = counted(await clientWith(`reader-${count}`, { [under]: ['read'] }));
+  expect(await readOverview(reader.db)).toEqual(overview);
+  // Without the right to watch, the apply records and reports are listed with their values too, 1,000 in each page.
+  expect(reader.cost.prefixReads).toBe(0);
+  expect(reader.cost.listings).toBeLessThanOrEqual(5 + count / 20);
+}
+
+test('40 prefixes load and follow an apply with two watches, and none is read by itself', () => expectBoundedCost(40));
+
+test.for([200, 2_000])('%i prefixes load with the same limit on requests', { tags: 'slow' }, expectBoundedCost);
 
 test('following 2,000 instances and an open rollout reads no report again, and never the candidate', async () => {
   await putReports(
@@ -120,36 +233,15 @@ test('following 2,000 instances and an open rollout reads no report again, and n
     Array.from({ length: 2_000 }, () => ({})),
   );
   await abandonRollout('large/');
-  const db = await clientWith('large', { 'large/': ['read', 'watch'] });
-  const read = { valueBytes: 0, sweeps: 0 };
-  const counting = {
-    runtime: db.runtime,
-    regions: db.regions.bind(db),
-    watch: db.watch.bind(db),
-    async get(...args: Parameters<Client['get']>) {
-      const response = await db.get(...args);
-      read.valueBytes += response.value?.length ?? 0;
-      return response;
-    },
-    async list(...args: Parameters<Client['list']>) {
-      const page = await db.list(...args);
-      for (const { value } of page.entries) read.valueBytes += value?.length ?? 0;
-      if (args[0].endsWith('/rollout/') && args[1]?.after === '') read.sweeps++;
-      return page;
-    },
-    async *entries(...args: Parameters<Client['entries']>) {
-      for await (const entry of db.entries(...args)) {
-        read.valueBytes += entry.value?.length ?? 0;
-        yield entry;
-      }
-    },
-  };
-  const overviewOf = follow(counting as unknown as RolloutClient);
+  const { db, cost } = counted(await clientWith('large', { 'large/': ['read', 'watch'] }));
+  const overviewOf = follow(db);
   await expect.poll(() => overviewOf('large/')?.instances, patiently).toBe(2_000);
   await putReports(root, 'large/', [unhealthy]);
-  await expect.poll(() => overviewOf('large/'), patiently).toMatchObject({ unhealthy: 1, open: { unattended: true } });
-  await expect.poll(() => read.sweeps, patiently).toBeGreaterThan(1);
-  expect(read.valueBytes).toBeLessThan(10_000);
+  await expect
+    .poll(() => overviewOf('large/'), patiently)
+    .toMatchObject({ unhealthy: 1, rollout: { unattended: true } });
+  await expect.poll(() => cost.scans, patiently).toBeGreaterThan(1);
+  expect(cost.valueBytes).toBeLessThan(10_000);
 });
 
 test('a cluster below 0.4 has no prefixes', { tags: 'slow' }, async () => {
@@ -157,7 +249,7 @@ test('a cluster below 0.4 has no prefixes', { tags: 'slow' }, async () => {
   onTestFinished(() => old.stop());
   const db = await connect({ endpoints: [old.server.clientUrl] });
   onTestFinished(() => db.close());
-  expect(await readOverview(db)).toEqual([]);
+  expect(await readOverview(db)).toEqual({ isSupported: false, isComplete: true, prefixes: [] });
 });
 
 test('the stream fails when the region stops responding', { tags: 'slow' }, async () => {
@@ -166,7 +258,7 @@ test('the stream fails when the region stops responding', { tags: 'slow' }, asyn
   onTestFinished(() => db.close());
   await putReports(db, 'shop/', [{}]);
   const stream = followOverview(db, { tickMs: 10, blocking: false, timeoutMs: 1_000 });
-  expect((await stream.next()).value).toMatchObject([{ instances: 1 }]);
+  expect((await stream.next()).value).toMatchObject({ prefixes: [{ instances: 1 }] });
   await dying.stop();
   await expect(stream.next()).rejects.toMatchObject({ code: 'TIMEOUT' });
 });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type Client } from '@skerry/client';
 import { apply, runRollout, startRollout, type Gate } from '@skerry/delivery';
-import { encodeIndexes, rolloutKeys } from '@skerry/protocol';
+import { encodeIndexes, recordsUnder, rolloutKeys } from '@skerry/protocol';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
@@ -10,7 +10,7 @@ import { DevProcess } from '../cli/dev-process.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
 import { forceRollout, planOf, settings, settingsOf, startFleet } from './fleet.ts';
 import { setSchema } from './keys.ts';
-import { createToken, putReports } from './records.ts';
+import { commitOf, createToken, forEachPrefix, putApplied, putEnded, putReports } from './records.ts';
 
 const accessToken = 'a-token-that-is-long-enough-for-everybody';
 const patiently = { timeout: 20_000 };
@@ -101,6 +101,81 @@ describe.skipIf(chromiumPath === null)(
       await signInWith('operator', { '': ['operate'] });
       await page.getByText('The health of instances and rollouts is unknown: your token may not read').waitFor();
       expect(await page.getByText('Cluster is healthy').count()).toBe(0);
+    });
+
+    test('the overview of 200 prefixes puts problems first, follows an apply, and keeps its filter', async () => {
+      const teams = 'ads auth billing cart catalog mail orders payments search shop'.split(' ');
+      const parts = 'admin api cache cron edge export gateway sync web worker'.split(' ');
+      const services = teams.flatMap((team) => parts.map((part) => `${team}-${part}/`));
+      const prefixes = ['prod/', 'staging/'].flatMap((stage) => services.map((service) => stage + service));
+      const ten = Array.from({ length: 10 }, () => ({ hasCheck: true }));
+      const [first, second] = [commitOf('5e1f0c7a', 'Add the export jobs'), commitOf('b82d49e3', 'Raise the timeouts')];
+      onTestFinished(async () => {
+        for (const kind of ['apply', 'report', 'rollout'] as const) {
+          const keys: string[] = [];
+          for await (const { key } of db.entries(recordsUnder(kind, ''), { keysOnly: true })) keys.push(key);
+          while (keys.length > 0) await db.txn({ then: keys.splice(0, 250).map((key) => ({ delete: key })) });
+        }
+      });
+      await open('rollouts');
+      await forEachPrefix(prefixes, (prefix) =>
+        Promise.all([putApplied(db, prefix, first), putReports(db, prefix, ten)]),
+      );
+      const totals = (): Promise<string[]> => page.getByLabel('Totals').locator('strong').allTextContents();
+      const names = (): Promise<string[]> => page.getByRole('rowheader').allTextContents();
+      const row = (name: string): Locator => page.getByRole('row', { name });
+      await page.getByText('2,000 instances').waitFor();
+      await expect.poll(totals, patiently).toEqual(['200', '0', '0', '0']);
+      await inspect(page, 'overview-healthy');
+
+      const [aborted, running, late] = ['prod/search-api/', 'prod/shop-web/', 'prod/orders-sync/'];
+      const applied = prefixes.filter((prefix) => ![aborted, running, late].includes(prefix));
+      await forEachPrefix(applied, (prefix) => putApplied(db, prefix, second));
+      await forEachPrefix(applied.slice(0, 6), (prefix) => putEnded(db, prefix, { id: 'a1' }));
+      await putEnded(db, aborted, { id: 'a1', abortReason: 'web-3: health check returned 502' });
+      const sick = { state: 'unhealthy', reason: 'timeoutMs must be positive' } as const;
+      await putReports(db, 'staging/mail-worker/', [sick, sick]);
+      const id = await startRollout(db, await planOf(db, running, { app: settingsOf('green') }), {
+        settings: { ...settings, stages: [{ count: 1 }, { percent: 100 }] },
+        message: 'b82d49e Raise the timeouts',
+      });
+      const job = new AbortController();
+      const controller = runRollout(db, running, { signal: job.signal }).catch(() => {});
+      onTestFinished(async () => void (job.abort(), await controller));
+      await row(`${running} running in stage 1 of 2`).waitFor();
+      await putReports(db, running, [{ hasCheck: true, rollout: id, state: 'baking' }]);
+      await row('1 baking, 9 healthy').waitFor();
+      await row('health check returned 502').waitFor({ timeout: 30_000 });
+      await expect.poll(totals, patiently).toEqual(['200', '2', '1', '3']);
+      expect((await names()).slice(0, 5)).toEqual(['staging/mail-worker/', aborted, running, late, 'prod/ads-admin/']);
+      await page.getByText('197 prefixes are on b82d49e Raise the timeouts').waitFor();
+      await takeScreenshot(page, 'rollouts', 860);
+
+      await putApplied(db, late, { ...commitOf('c', `\u202e${markup.repeat(9)}`), modified: true }, markup);
+      await putApplied(db, `prod/${markup}/`, second);
+      await row('modified').getByText('U+202E').waitFor();
+      await page.getByRole('link', { name: markup }).waitFor();
+      await inspect(page, 'overview');
+      await page.getByRole('button', { name: 'With problems' }).press('Enter');
+      for (const key of ['Tab', 'Tab', 'Tab']) await page.keyboard.press(key);
+      await page.keyboard.type('prod/ s');
+      await expect.poll(names, patiently).toEqual([aborted]);
+      await page.reload();
+      await expect.poll(names, patiently).toEqual([aborted]);
+      await page.getByRole('link', { name: aborted }).click();
+      await page.getByText('It is on commit 5e1f0c7, Add the export jobs.').waitFor();
+      await page.goBack();
+      expect(await page.getByLabel('Filter').inputValue()).toBe('prod/ s');
+
+      await open('keys', `${aborted}file-0.yaml`);
+      await db.set(`${aborted}file-0.yaml`, 'a: 1');
+      await page.reload();
+      await page.getByRole('button', { name: /^Edit/ }).click();
+      await page.getByText(/managed by skerry apply.*It is on commit 5e1f0c7/).waitFor();
+      await open('rollouts');
+      await signInWith('mail', { 'staging/mail-': ['read'] });
+      await expect.poll(totals, patiently).toEqual(['10', '1', '0', '0']);
+      await page.getByText('Prefixes you may read').waitFor();
     });
 
     test('a rollout whose controller was cancelled is unattended, and the page has the commands to finish it', async () => {

@@ -12,7 +12,7 @@ const againMs = { first: 1_000, max: 15_000 } as const;
 /** A browser can delay a connection for much longer, and the page must not look calm meanwhile. */
 const checkingMsMax = 8_000;
 
-/** Follows the instances and open rollouts of all prefixes in the guide's region, while the page is visible and signed in. */
+/** Follows the applies, instances and rollouts of all prefixes in the guide's region, while the page is visible and signed in. */
 export function followFleet(nodes: Nodes, databases: Databases): Store<Fleet> {
   const fleet = new Store<Fleet>({ state: 'checking' });
   let following: { readonly region: string; readonly stop: AbortController } | null = null;
@@ -27,8 +27,8 @@ export function followFleet(nodes: Nodes, databases: Databases): Store<Fleet> {
       const startMs = performance.now();
       try {
         const [db, caller] = await Promise.all([databases.ofRegion(region), readCaller(nodes)]);
-        for await (const prefixes of followOverview(db, { ...patience, signal }))
-          if (!signal.aborted) fleet.set({ state: 'known', prefixes, scope: scopeOf(caller) });
+        for await (const overview of followOverview(db, { ...patience, signal }))
+          if (!signal.aborted) fleet.set({ state: 'known', ...overview, scope: scopeOf(caller) });
       } catch (error) {
         if (!signal.aborted)
           fleet.set({ state: 'unknown', why: error instanceof Error ? error.message : String(error) });

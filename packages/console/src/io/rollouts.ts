@@ -5,7 +5,6 @@ import {
   planUndo,
   promoteRollout,
   rolloutChanges,
-  rolloutPrefixes,
   rolloutStatus,
   undoRollout,
   type ChangeStatus,
@@ -24,11 +23,6 @@ export interface RolloutSource {
   readonly database: () => Promise<Client>;
 }
 
-export interface PrefixList {
-  readonly statuses: readonly RolloutStatus[];
-  readonly total: number;
-}
-
 export type RolloutCommand =
   | { readonly kind: 'promote'; readonly hasSeenGaps: boolean }
   | { readonly kind: 'abort'; readonly reason: string };
@@ -42,25 +36,6 @@ export const patience = { blocking: false, timeoutMs: 5_000 } as const;
 
 export function needsFinalization(error: unknown): boolean {
   return error instanceof SkerryError && error.code === 'UPGRADE_FIRST';
-}
-
-/** Reads the status of `count` prefixes, the urgent ones first. Null below cluster version 0.4. */
-export async function readPrefixes(
-  { database }: RolloutSource,
-  count: number,
-  urgent: ReadonlySet<string>,
-): Promise<PrefixList | null> {
-  const db = await database();
-  try {
-    const prefixes = (await rolloutPrefixes(db, patience)).toSorted(
-      (a, b) => Number(urgent.has(b)) - Number(urgent.has(a)),
-    );
-    const statuses = await Promise.all(prefixes.slice(0, count).map((prefix) => rolloutStatus(db, prefix, patience)));
-    return { statuses, total: prefixes.length };
-  } catch (error) {
-    if (needsFinalization(error)) return null;
-    throw error;
-  }
 }
 
 /** Yields the status as it changes. For a token without `watch` it yields once, because that token's watch would be empty. */

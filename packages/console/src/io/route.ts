@@ -1,14 +1,16 @@
+import { pageUrl } from './page-url.ts';
 import { Store } from './store.ts';
 
-/** The address after `#`: the name of a view, and that view's argument. */
+/** The address after `#`: the name of a view, and either that view's argument or a query. */
 export interface Route {
   readonly view: string;
   readonly rest: string;
+  readonly query: string;
 }
 
 function read(): Route {
-  const [, view = '', rest = ''] = /^#\/([^/]*)\/?(.*)$/s.exec(location.hash) ?? [];
-  return { view, rest: decode(rest) };
+  const [, view = '', query = '', rest = ''] = /^#\/([^/?]*)(?:\?(.*)|\/?(.*))$/s.exec(location.hash) ?? [];
+  return { view, rest: decode(rest), query };
 }
 
 function decode(text: string): string {
@@ -28,4 +30,10 @@ export function linkTo(view: string, rest = ''): string {
 
 export function goTo(view: string, rest = ''): void {
   location.hash = linkTo(view, rest);
+}
+
+/** Replaces the address, so that typing a filter does not fill the browser's history. */
+export function setQuery(query: string): void {
+  history.replaceState(null, '', pageUrl(linkTo(route.value.view) + (query === '' ? '' : `?${query}`)));
+  route.set(read());
 }

@@ -1,33 +1,32 @@
 import type { PrefixOverview } from '@skerry/delivery';
 import { expect, test } from 'vitest';
+import { calm, failure, running } from '../testing/overviews.ts';
 import { concernsOf, type Fleet, type Scope, scopeOf, verdictOf } from './fleet.ts';
 
-const calm: PrefixOverview = { prefix: 'a/', instances: 9, unhealthy: 0, unknown: 0, open: null };
-const running = { id: 'a1', held: false, unattended: false, failure: null };
-const failure = { name: 'web-1', process: 'p1', region: 'north', reason: 'bad timeout', afterMs: 5 };
-
-function fleetOf(prefixes: readonly Partial<PrefixOverview>[], scope: Scope = 'all'): Fleet {
-  return { state: 'known', scope, prefixes: prefixes.map((fields) => ({ ...calm, ...fields })) };
+function fleetOf(prefixes: readonly Partial<PrefixOverview>[], scope: Scope = 'all', isComplete = true): Fleet {
+  const rows = prefixes.map((fields) => ({ ...calm, ...fields }));
+  return { state: 'known', scope, isSupported: true, isComplete, prefixes: rows };
 }
 
 test('the cluster is called healthy only if all instances are visible and none has a problem', () => {
-  expect(verdictOf(fleetOf([{ open: running }])).heading).toBe('Cluster is healthy');
+  expect(verdictOf(fleetOf([{ rollout: running }])).heading).toBe('Cluster is healthy');
   const others: Fleet[] = [
     { state: 'checking' },
     { state: 'unknown', why: 'timeout' },
     fleetOf([{}], 'some'),
+    fleetOf([{}], 'all', false),
     fleetOf([], 'none'),
     fleetOf([{ unhealthy: 1 }]),
     fleetOf([{ unknown: 1 }]),
-    fleetOf([{ open: { ...running, unattended: true } }]),
-    fleetOf([{ open: { ...running, held: true, failure } }]),
+    fleetOf([{ rollout: { ...running, unattended: true } }]),
+    fleetOf([{ rollout: { ...running, held: true, failure } }]),
   ];
   for (const fleet of others) expect(verdictOf(fleet).heading).not.toMatch(/cluster is healthy/i);
 });
 
 test('problems are added up by kind, and a failed rollout is not also counted as unattended', () => {
   const fleet = fleetOf([
-    { unhealthy: 1, open: { ...running, unattended: true, failure } },
+    { unhealthy: 1, rollout: { ...running, unattended: true, failure } },
     { prefix: 'b/', unhealthy: 2 },
   ]);
   expect(concernsOf(fleet).map(({ title, prefixes }) => [title, ...prefixes.map(({ prefix }) => prefix)])).toEqual([

@@ -1,4 +1,4 @@
-import type { PrefixOverview } from '@skerry/delivery';
+import type { Overview, PrefixOverview } from '@skerry/delivery';
 import { countText } from './text.ts';
 
 /** The response of `/v1/access/self`. */
@@ -11,11 +11,11 @@ export interface Caller {
 /** The prefixes that the token may read. It is `some` if the rights are unknown. */
 export type Scope = 'all' | 'some' | 'none';
 
-/** What the console knows about the instances and open rollouts of all prefixes. */
+/** What the console knows about the applies, instances and rollouts of all prefixes. */
 export type Fleet =
   | { readonly state: 'checking' }
   | { readonly state: 'unknown'; readonly why: string }
-  | { readonly state: 'known'; readonly prefixes: readonly PrefixOverview[]; readonly scope: Scope };
+  | ({ readonly state: 'known'; readonly scope: Scope } & Overview);
 
 export function scopeOf(caller: Caller | null): Scope {
   if (caller === null) return 'some';
@@ -46,12 +46,12 @@ const concernKinds: readonly ConcernKind[] = [
   {
     tone: 'wrong',
     names: ['failed rollout that is still open', 'failed rollouts that are still open'],
-    countIn: ({ open }) => Number(open?.failure != null),
+    countIn: ({ rollout }) => Number(rollout.state === 'open' && rollout.failure !== null),
   },
   {
     tone: 'wrong',
     names: ['unattended rollout'],
-    countIn: ({ open }) => Number(open?.unattended === true && open.failure === null),
+    countIn: ({ rollout }) => Number(rollout.state === 'open' && rollout.unattended && rollout.failure === null),
   },
   {
     tone: 'soon',
@@ -80,9 +80,10 @@ export function blindnessOf(fleet: Fleet): string | null {
 
 /** The heading and the remark about instances for a cluster without incidents. Only a complete view without problems is "healthy". */
 export function verdictOf(fleet: Fleet): { readonly heading: string; readonly remark: string } {
-  if (fleet.state === 'checking') return { heading: 'Checking the instances…', remark: '' };
   const [worst] = concernsOf(fleet);
   if (worst !== undefined) return { heading: `Nodes are healthy, but the cluster has ${worst.title}`, remark: '' };
+  if (fleet.state === 'checking' || (fleet.state === 'known' && !fleet.isComplete))
+    return { heading: 'Checking the instances…', remark: '' };
   if (fleet.state === 'unknown' || fleet.scope === 'none')
     return { heading: 'Nodes are healthy, and the health of instances is unknown', remark: '' };
   const total = fleet.prefixes.reduce((sum, { instances }) => sum + instances, 0);

@@ -44,3 +44,8 @@ export function listText(names: readonly string[]): string {
 export function orUnknown(value: number | null, format: (value: number) => string): string {
   return value === null ? 'unknown' : format(value);
 }
+
+/** A commit's hash, as git abbreviates it. */
+export function shortHash(hash: string): string {
+  return hash.slice(0, 7);
+}

@@ -1,6 +1,7 @@
 import { Fragment, type JSX } from 'preact';
 import { linkTo } from '../io/route.ts';
 import { blindnessOf, type Concern, concernsOf, type Fleet } from '../model/fleet.ts';
+import { queryOf } from '../model/prefixes.ts';
 import { countText, numberText } from '../model/text.ts';
 import { Preview } from './shown.tsx';
 
@@ -41,7 +42,10 @@ function ConcernLine({ title, tone, count: total, prefixes }: Concern): JSX.Elem
       {more > 0 && (
         <>
           {' '}
-          and <a href={linkTo('rollouts')}>{countText(more, 'more prefix', 'more prefixes')}</a>
+          and{' '}
+          <a href={`${linkTo('rollouts')}?${queryOf({ group: 'problems', text: '' })}`}>
+            {countText(more, 'more prefix', 'more prefixes')}
+          </a>
         </>
       )}
     </p>

@@ -1,47 +1,64 @@
-import { compareText, utf8Encode } from '@skerry/base';
-import { SkerryError, type Entry, type WatchBatch } from '@skerry/client';
+import { compareText } from '@skerry/base';
+import { SkerryError } from '@skerry/client';
+import { timeOfVersion, type InstanceFailure } from '@skerry/protocol';
+import { applyRecordKey } from '../record.ts';
+import { lastRolloutIn, readLastRollout, type LastRollout, type OpenState } from './overview-rollout.ts';
 import {
-  isUnattended,
-  parseRecordKey,
-  readCurrentRollout,
-  readInstanceFailure,
-  readInstanceReport,
-  recordKey,
-  recordsUnder,
-  rolloutKeys,
-  servingRegion,
-  supersededProcesses,
-  type InstanceFailure,
-  type InstanceReport,
-  type RolloutStart,
-} from '@skerry/protocol';
-import { rolloutPrefixes } from './read-status.ts';
+  AppliedState,
+  decodeLastApply,
+  Mirror,
+  Reports,
+  scanKeys,
+  type InstanceCounts,
+  type LastApply,
+  type ScanPage,
+  type Source,
+} from './overview-sources.ts';
 import { sleep, type RolloutCallOptions, type RolloutClient } from './store.ts';
 
 /*
- * The health of all prefixes, at a cost that suits a page which stays open all day.
+ * The state of all prefixes, at a cost that suits a page which stays open all day.
  *
- * One watch delivers the reports. The records of rollouts cannot be watched, because they contain candidates and earlier values. A few small
- * ones are read instead: when the reports show activity, while a rollout is open, and in an occasional sweep of all prefixes.
+ * Two watches deliver the apply records and the reports. The records of rollouts cannot be watched, because they contain candidates and
+ * earlier values. A periodic scan lists their keys instead, and a prefix is read by itself only while something happens to it. Both have a
+ * budget for each tick, so more prefixes make a scan longer, but do not raise the rate of requests.
+ *
+ * A transaction could read many prefixes in one request. However, it would lock their keys, and could thereby delay an abort.
  */
 
-export interface PrefixOverview {
-  readonly prefix: string;
-  /** The registered instances, including the unhealthy and unknown ones. Superseded reports do not count. */
-  readonly instances: number;
-  /** Includes the instances that have not yet recovered on a candidate. */
-  readonly unhealthy: number;
-  /** The instances that are known only through an unreachable region, whatever they reported last. */
-  readonly unknown: number;
-  readonly open: OpenOverview | null;
+export type { InstanceCounts, LastApply };
+
+export interface Overview {
+  /** False below cluster version 0.4, which has no prefixes. */
+  readonly isSupported: boolean;
+  /** While it is false, prefixes may be missing, and the state of their rollouts may be `unknown`. */
+  readonly isComplete: boolean;
+  /** The prefixes that have an apply record, an instance or an open rollout, and that the token may read, in order. */
+  readonly prefixes: readonly PrefixOverview[];
 }
 
-export interface OpenOverview {
-  readonly id: string;
-  readonly held: boolean;
-  readonly unattended: boolean;
+export interface PrefixOverview extends InstanceCounts {
+  readonly prefix: string;
+  /** Null if there is no apply record, and `unreadable` if this release cannot decode it. */
+  readonly applied: LastApply | 'unreadable' | null;
+  /** The last rollout. It is `unknown` until it has been read. */
+  readonly rollout: OpenOverview | EndedOverview | { readonly state: 'none' } | { readonly state: 'unknown' };
+}
+
+export interface OpenOverview extends OpenState {
   /** A failure that an instance has stored. The rollout can then only be aborted. */
   readonly failure: InstanceFailure | null;
+}
+
+export interface EndedOverview {
+  readonly state: 'promoted' | 'aborted' | 'undone';
+  readonly id: string;
+  /** When it reached this state, in milliseconds since the Unix epoch. */
+  readonly timeMs: number;
+  /** It was aborted, and the apply record has not been written since, not even to record a newer commit. */
+  readonly isUnresolved: boolean;
+  /** Why it was aborted. It is read only while the abort is unresolved, and is null until then. */
+  readonly reason: string | null;
 }
 
 export interface OverviewOptions extends RolloutCallOptions {
@@ -51,35 +68,29 @@ export interface OverviewOptions extends RolloutCallOptions {
   readonly wallClock?: () => number;
 }
 
-/** The intervals, in ticks. Those of open rollouts and of listings grow with their number, which bounds the rate of requests. */
-const every = {
-  regions: 4,
-  sweep: 60,
-  open: 4,
-  perOpen: 0.5,
-  listing: 10,
-  perListedPrefix: 0.2,
-  perListedReport: 0.02,
-};
+/** The intervals, in ticks. Those of open rollouts, scans and listings grow with their cost. */
+const every = { regions: 4, open: 4, perOpen: 0.5, scan: 20, perScannedPage: 5, listing: 10, perListedRecord: 0.02 };
+/** The most pages that one tick scans, and the most prefixes that it reads by themselves. */
+const perTick = { pages: 8, prefixes: 16 };
 
 /**
- * Yields the prefixes that have instances or rollouts and that the token may read, in order, at first and then after each change. A cluster
- * below version 0.4 has none. The prefixes that the token may not watch are listed periodically, so their changes appear later.
+ * Yields the overview at first and then after each change. The prefixes that the token may not watch are listed periodically, so their
+ * changes appear later.
  *
  * It rejects when it cannot read current records, after which the last result is unknown, and with `ABORTED` when the signal aborts.
  */
 export async function* followOverview(
   db: RolloutClient,
   options: OverviewOptions = {},
-): AsyncGenerator<readonly PrefixOverview[], void, undefined> {
+): AsyncGenerator<Overview, void, undefined> {
   const { tickMs = 500, signal } = options;
   const follower = new Follower(db, options);
   let last: string | null = null;
   try {
     for (;;) {
-      const prefixes = await follower.tick();
-      const text = JSON.stringify(prefixes);
-      if (text !== last) yield prefixes;
+      const overview = await follower.tick();
+      const text = JSON.stringify(overview);
+      if (text !== last) yield overview;
       last = text;
       await sleep(db, tickMs, signal);
     }
@@ -88,87 +99,77 @@ export async function* followOverview(
   }
 }
 
-/** Reads the first result of {@link followOverview}. */
-export async function readOverview(
-  db: RolloutClient,
-  options: OverviewOptions = {},
-): Promise<readonly PrefixOverview[]> {
+/** Reads the first complete result of {@link followOverview}, without pauses. */
+export async function readOverview(db: RolloutClient, options: OverviewOptions = {}): Promise<Overview> {
   const follower = new Follower(db, options);
-  return follower.tick().finally(() => follower.close());
-}
-
-/** The report records of one prefix. */
-class Reports {
-  /** By the name of the record, as are the signs. */
-  readonly instances = new Map<string, InstanceReport>();
-  /** The heartbeats and failures. */
-  readonly #signs = new Set<string>();
-
-  /** A null value deletes the record. */
-  take(name: string, value: Uint8Array | null): void {
-    if (name.startsWith('instance/')) {
-      const report = readInstanceReport(value);
-      if (report !== null && name === `instance/${report.process}`) this.instances.set(name, report);
-      else this.instances.delete(name);
-    } else if (value === null) this.#signs.delete(name);
-    else if (/^(heartbeat|failure)\//.test(name)) this.#signs.add(name);
-  }
-
-  /** Changes when a controller comes or goes, an instance fails, or a candidate gains its first instance or loses its last. */
-  get activity(): string {
-    const ids = new Set([...this.instances.values()].flatMap(({ rollout }) => rollout ?? []));
-    return [...this.#signs, ...ids].sort().join();
-  }
-
-  count(reachable: ReadonlySet<string>): Pick<PrefixOverview, 'instances' | 'unhealthy' | 'unknown'> {
-    const superseded = supersededProcesses(this.instances.values());
-    const counts = { instances: 0, unhealthy: 0, unknown: 0 };
-    for (const report of this.instances.values()) {
-      if (superseded.has(report.process)) continue;
-      counts.instances++;
-      if (!reachable.has(servingRegion(report))) counts.unknown++;
-      else if (report.state === 'unhealthy' || report.recovering === true) counts.unhealthy++;
+  try {
+    for (;;) {
+      const overview = await follower.tick();
+      if (overview.isComplete && !follower.isBusy) return overview;
     }
-    return counts;
+  } finally {
+    follower.close();
   }
 }
 
-/** What the last read of a prefix's current rollout found. */
-interface Current {
-  readonly open: OpenOverview | null;
-  /** A rollout that was aborted or promoted, and therefore needs no further reads. */
-  readonly endedId: string | null;
-  /** The {@link Reports.activity} before the read. */
-  readonly activity: string;
-  /** False if the token may watch the prefix, but not read it. */
-  readonly isReadable: boolean;
+/** Reads the last apply of one prefix locally, so it needs no quorum. Null if there is no record that this release can read. */
+export async function readLastApply(db: Pick<RolloutClient, 'get'>, prefix: string): Promise<LastApply | null> {
+  const { value } = await db.get(applyRecordKey(prefix), { consistent: false, as: 'bytes' });
+  return value && decodeLastApply(value);
 }
+
+/** A prefix that a scan has listed, or that was read by itself. */
+interface Known {
+  /** False if the token may watch the prefix, but not read it. */
+  isReadable: boolean;
+  /** Null until it has been read. */
+  last: LastRollout | null;
+  /** The {@link Reports.activity} before the prefix was last read by itself. */
+  activity: string;
+  /** The number of the last scan during which the prefix was listed or read. */
+  scan: number;
+}
+
+const noReports = new Reports();
 
 class Follower {
-  readonly #db: RolloutClient;
-  readonly #call: RolloutCallOptions;
+  readonly #source: Source;
   readonly #wallClock: () => number;
   readonly #stop = new AbortController();
-  /** The prefixes that the last sweep found. Null below cluster version 0.4. */
-  #swept: readonly string[] | null = null;
-  #watched = new Map<string, Reports>();
-  /** The prefixes that have reports which the watch omits, because the token lacks that right. */
-  #listed = new Map<string, Reports>();
-  #current = new Map<string, Current>();
+  readonly #mirrors: { readonly apply: Mirror<AppliedState>; readonly report: Mirror<Reports> };
+  readonly #known = new Map<string, Known>();
+  /** The prefixes that wait to be read by themselves, the longest waiting first. */
+  readonly #queue = new Set<string>();
+  /** The scan that is under way. */
+  #scan: { readonly pages: AsyncGenerator<ScanPage, void, undefined>; pageCount: number } | null = null;
+  #scanNumber = 0;
+  #scanEndTick = 0;
+  /** A scan has ended since the token's rights last may have changed. */
+  #hasScanned = false;
+  #isSupported = true;
   #reachable: ReadonlySet<string> = new Set();
-  /** Resolves when the watch has delivered its first state, or has failed. */
-  #loaded: Promise<void> | null = null;
+  /** Resolves when both watches have delivered their first state, or one has failed. */
+  #loaded: Promise<unknown> | null = null;
   #failure: Error | null = null;
   #tick = 0;
-  /** The tick at which each kind of read is due. */
-  readonly #due = { regions: 0, sweep: 0, open: 0, listing: 0 };
+  /** The tick at which each kind of read is due. A listing is needed only for prefixes that the token may not watch. */
+  readonly #due = { regions: 0, scan: 0, open: 0, listing: Infinity };
 
   constructor(db: RolloutClient, { blocking = true, timeoutMs, signal, wallClock = Date.now }: OverviewOptions) {
-    this.#db = db;
+    const source = { db, call: { blocking, ...(timeoutMs !== undefined && { timeoutMs }), signal: this.#stop.signal } };
+    this.#source = source;
     this.#wallClock = wallClock;
-    this.#call = { blocking, ...(timeoutMs !== undefined && { timeoutMs }), signal: this.#stop.signal };
+    this.#mirrors = {
+      apply: new Mirror(source, 'apply', () => new AppliedState()),
+      report: new Mirror(source, 'report', () => new Reports()),
+    };
     if (signal?.aborted === true) this.close();
     signal?.addEventListener('abort', () => this.close(), { once: true, signal: this.#stop.signal });
+  }
+
+  /** Some prefixes wait to be read by themselves. */
+  get isBusy(): boolean {
+    return this.#queue.size > 0;
   }
 
   close(): void {
@@ -176,170 +177,183 @@ class Follower {
   }
 
   /** Makes the reads that are due. */
-  async tick(): Promise<PrefixOverview[]> {
+  async tick(): Promise<Overview> {
     this.#tick++;
-    const isSweep = this.#isDue('sweep', every.sweep);
-    if (isSweep) this.#swept = await rolloutPrefixes(this.#db, this.#call).catch(nullOn('UPGRADE_FIRST'));
-    if (this.#swept === null) return [];
-    await (this.#loaded ??= this.#watch());
-    // This call also notices a lost connection, during which the watch is silent.
+    // One scan is cheaper than reading many new prefixes by themselves.
+    if (this.#unlisted().filter((prefix) => !this.#queue.has(prefix)).length > perTick.prefixes) this.#due.scan = 0;
+    await this.#continueScan();
+    if (!this.#isSupported) return { isSupported: false, isComplete: true, prefixes: [] };
+    // This call also notices a lost connection, during which the watches are silent.
     if (this.#isDue('regions', every.regions)) {
-      const regions = await this.#db.regions(this.#call);
+      const regions = await this.#source.db.regions(this.#source.call);
       const reachable = regions.filter(({ state }) => state === 'self' || state === 'up');
       this.#reachable = new Set(reachable.map(({ region }) => region));
     }
-    await this.#listReports(isSweep ? this.#swept : [...this.#listed.keys()]);
-    const swept = new Set(this.#swept);
-    await this.#readRollouts(new Set([...swept, ...this.#watched.keys()]), isSweep);
+    if (this.#tick >= this.#due.listing) await this.#listUnwatched();
+    this.#enqueueChanged();
+    await Promise.all([...this.#queue].slice(0, perTick.prefixes).map((prefix) => this.#read(prefix)));
     if (this.#failure !== null) throw this.#failure;
-    return [...this.#current]
-      .filter(([, { isReadable }]) => isReadable)
-      .map(([prefix, { open }]) => ({ prefix, ...this.#reportsOf(prefix).count(this.#reachable), open }))
-      .filter(({ prefix, instances, open }) => instances > 0 || open !== null || swept.has(prefix))
-      .sort((a, b) => compareText(a.prefix, b.prefix));
+    return this.#overview();
   }
 
-  #isDue(read: 'regions' | 'sweep' | 'open' | 'listing', interval: number): boolean {
+  #isDue(read: 'regions' | 'open', interval: number): boolean {
     if (this.#tick < this.#due[read]) return false;
     this.#due[read] = this.#tick + interval;
     return true;
   }
 
-  #reportsOf(prefix: string): Reports {
-    return this.#watched.get(prefix) ?? this.#listed.get(prefix) ?? new Reports();
-  }
-
-  #watch(): Promise<void> {
+  #watch(mirror: Mirror<AppliedState> | Mirror<Reports>): Promise<void> {
     return new Promise((resolve) => {
-      // The previous state stays in use until a new one is complete.
-      let target = this.#watched;
-      const onBatch = ({ events, reset, resetBegins, behind }: WatchBatch<Uint8Array>): void => {
-        if (behind === true) throw outdated();
-        if (resetBegins === true) target = new Map();
-        for (const { key, value } of events) {
-          const record = parseRecordKey(key);
-          if (record === null) continue;
-          const reports = target.get(record.prefix) ?? new Reports();
-          target.set(record.prefix, reports);
-          reports.take(record.name, value);
-        }
-        if (reset !== 'last') return;
+      let isFirst = true;
+      const onState = (): void => {
         // A later state can follow a change of the token's rights.
-        if (this.#current.size > 0) this.#due.sweep = 0;
-        this.#watched = target;
+        if (!isFirst) [this.#scan, this.#due.scan, this.#hasScanned] = [null, 0, false];
+        isFirst = false;
         resolve();
       };
-      const follow = async (): Promise<void> => {
-        const options = { prefix: true, cursor: '', as: 'bytes', signal: this.#stop.signal } as const;
-        for await (const batch of this.#db.watch(recordsUnder('report', ''), options)) onBatch(batch);
-        throw new SkerryError({ code: 'ABORTED' });
-      };
-      follow().catch((error: Error) => {
-        this.#failure = error;
+      mirror.watch(onState).catch((error: Error) => {
+        this.#failure ??= error;
         resolve();
       });
     });
   }
 
-  /** Lists the reports of those prefixes that the watch has never mentioned. */
-  async #listReports(prefixes: readonly string[]): Promise<void> {
-    const unwatched = prefixes.filter((prefix) => !this.#watched.has(prefix));
-    const isDue = this.#tick >= this.#due.listing;
-    const listed = new Map<string, Reports>();
-    const list = async (prefix: string): Promise<void> => {
-      const known = this.#listed.get(prefix);
-      if (known !== undefined && !isDue) return void listed.set(prefix, known);
-      const [under, reports] = [recordKey('report', prefix), new Reports()];
-      for await (const entry of this.#db.entries(under, { ...this.#call, as: 'bytes', limit: 1_000 })) {
-        if (entry.behind === true) throw outdated();
-        listed.set(prefix, reports);
-        reports.take(entry.key.slice(under.length), entry.value);
+  async #continueScan(): Promise<void> {
+    if (this.#scan === null && this.#tick >= this.#due.scan) {
+      this.#scan = { pages: scanKeys(this.#source), pageCount: 0 };
+      this.#scanNumber++;
+    }
+    const scan = this.#scan;
+    for (let count = 0; scan !== null && scan === this.#scan && count < perTick.pages; count++) {
+      const page = (await scan.pages.next().catch(nullOn('UPGRADE_FIRST')))?.value;
+      this.#isSupported = page !== undefined;
+      if (page !== undefined) {
+        await (this.#loaded ??= Promise.all(Object.values(this.#mirrors).map((mirror) => this.#watch(mirror))));
+        if (scan !== this.#scan) return;
+        this.#takePage(page);
+        scan.pageCount++;
+        if (!page.isLast) continue;
+        this.#endScan();
       }
-    };
-    await Promise.all(unwatched.map(list));
-    this.#listed = listed;
-    let cost = 0;
-    for (const { instances } of listed.values()) cost += every.perListedPrefix + instances.size * every.perListedReport;
-    if (isDue) this.#due.listing = this.#tick + Math.max(every.listing, cost);
+      this.#scan = null;
+      this.#due.scan = this.#tick + Math.max(every.scan, scan.pageCount * every.perScannedPage);
+    }
   }
 
-  async #readRollouts(prefixes: ReadonlySet<string>, isSweep: boolean): Promise<void> {
-    const openCount = [...this.#current.values()].filter(({ open }) => open !== null).length;
+  #takePage({ kind, prefixes }: ScanPage): void {
+    for (const [prefix, versions] of prefixes) {
+      const known = this.#note(prefix);
+      if (kind === 'apply' || kind === 'report') {
+        if (this.#mirrors[kind].get(prefix) === undefined) this.#due.listing = 0;
+        continue;
+      }
+      const last = lastRolloutIn(versions);
+      // A scan takes time, so it never replaces a state that may be more recent.
+      known.last ??= last;
+      if (last === null || !isSameEnding(known.last, last)) this.#queue.add(prefix);
+    }
+  }
+
+  #endScan(): void {
+    this.#hasScanned = true;
+    this.#scanEndTick = this.#tick;
+    for (const [prefix, known] of this.#known) {
+      if (known.isReadable && known.scan < this.#scanNumber) this.#known.delete(prefix);
+      else if (!this.#queue.has(prefix)) known.last ??= { state: 'none' };
+    }
+  }
+
+  /** Notes that the token may read the prefix. */
+  #note(prefix: string): Known {
+    const known = this.#known.get(prefix) ?? { isReadable: true, last: null, activity: '', scan: 0 };
+    this.#known.set(prefix, Object.assign(known, { isReadable: true, scan: this.#scanNumber }));
+    return known;
+  }
+
+  async #listUnwatched(): Promise<void> {
+    const { apply, report } = this.#mirrors;
+    const [applyCount, reportCount] = await Promise.all([apply.list(), report.list()]);
+    const interval = Math.max(every.listing, (applyCount + reportCount) * every.perListedRecord);
+    this.#due.listing = apply.hasUnwatched || report.hasUnwatched ? this.#tick + interval : Infinity;
+  }
+
+  /** The prefixes that have appeared since the last scan, and of which it is unknown whether the token may read them. */
+  #unlisted(): string[] {
+    const { apply, report } = this.#mirrors;
+    const prefixes = new Set([...apply.prefixes, ...report.prefixes].filter((prefix) => !this.#known.has(prefix)));
+    return [...prefixes].filter((prefix) => {
+      const { applied, instances } = this.#rowOf(prefix, null);
+      return applied !== null || instances > 0 || this.#reportsOf(prefix).activity !== '';
+    });
+  }
+
+  #enqueueChanged(): void {
+    const openCount = [...this.#known.values()].filter(({ last }) => last?.state === 'open').length;
     const isOpenDue = this.#isDue('open', Math.max(every.open, openCount * every.perOpen));
-    const read = async (prefix: string): Promise<[string, Current]> => {
-      const [known, { activity }] = [this.#current.get(prefix), this.#reportsOf(prefix)];
+    for (const [prefix, { isReadable, last, activity }] of this.#known) {
+      if (!isReadable) continue;
+      const reports = this.#reportsOf(prefix);
       // A heartbeat can arrive from another region before the start of its rollout.
-      const isInUse = known?.open != null || activity.includes('heartbeat/');
-      if (known?.activity === activity && !isSweep && !(isOpenDue && isInUse)) return [prefix, known];
-      const found = await this.#readCurrent(prefix, known?.endedId ?? null).catch(nullOn('FORBIDDEN'));
-      return [prefix, { open: null, endedId: null, ...found, activity, isReadable: found !== null }];
-    };
-    this.#current = new Map(await Promise.all([...prefixes].map(read)));
+      const isInUse = last?.state === 'open' || reports.hasHeartbeat();
+      const lacksReason =
+        last?.state === 'aborted' && last.reason === undefined && !this.#hasApplyAfter(prefix, last.version);
+      if (reports.activity !== activity || (isOpenDue && isInUse) || lacksReason) this.#queue.add(prefix);
+    }
+    // The next scan finds many new prefixes at once. Those that even a scan has just missed may be forbidden.
+    const unlisted = this.#unlisted();
+    if (unlisted.length <= perTick.prefixes || this.#scanEndTick === this.#tick)
+      for (const prefix of unlisted) this.#queue.add(prefix);
   }
 
-  async #readCurrent(prefix: string, endedId: string | null): Promise<Partial<Pick<Current, 'open' | 'endedId'>>> {
-    const keys = rolloutKeys(prefix);
-    const id = readCurrentRollout((await this.#get(keys.current))?.value ?? null)?.id;
-    if (id === undefined) return {};
-    if (id === endedId || (await this.#hasEnded(prefix, id))) return { endedId: id };
-    // A controller writes its heartbeat before its attendance, and the end before it drops the heartbeat. Reads in this order therefore
-    // never mistake a controller that is starting or finishing for a dead one.
-    const attendance = await this.#get(keys.attendance(id));
-    const heartbeat = await this.#first(keys.heartbeat(id, ''));
-    const [hasEnded, start, held, probe, failure] = await Promise.all([
-      this.#hasEnded(prefix, id),
-      this.#first(keys.start(id), { keysOnly: true }),
-      this.#get(keys.held(id)),
-      this.#get(keys.legacyProbe),
-      this.#first(keys.failure(id, '')),
-    ]);
-    if (hasEnded) return { endedId: id };
-    if (start === undefined) return {};
-    const records = new Map([
-      [keys.start(id), { value: startWithoutCandidate(id), version: start.version }],
-      [keys.attendance(id), attendance],
-      [keys.held(id), held],
-      [keys.legacyProbe, probe],
-    ]);
-    const unattended = isUnattended(id, {
-      keys,
-      get: (key) => records.get(key),
-      hasHeartbeat: heartbeat !== undefined,
+  async #read(prefix: string): Promise<void> {
+    this.#queue.delete(prefix);
+    const { activity } = this.#reportsOf(prefix);
+    const last = await readLastRollout(this.#source, prefix, {
+      known: this.#known.get(prefix)?.last ?? null,
+      hasHeartbeat: (id) => this.#reportsOf(prefix).hasHeartbeat(id),
       isReachable: (region) => this.#reachable.has(region),
       nowMs: this.#wallClock(),
-    });
-    return { open: { id, held: held !== undefined, unattended, failure: readInstanceFailure(failure?.value ?? null) } };
+    }).catch(nullOn('FORBIDDEN'));
+    Object.assign(this.#note(prefix), { last, activity, isReadable: last !== null });
   }
 
-  async #hasEnded(prefix: string, id: string): Promise<boolean> {
-    const keys = rolloutKeys(prefix);
-    const endings = await Promise.all([this.#get(keys.abort(id)), this.#get(keys.promotion(id))]);
-    return endings.some((ending) => ending !== undefined);
+  #overview(): Overview {
+    const rows = [...this.#known].flatMap(([prefix, { isReadable, last }]) =>
+      isReadable ? [this.#rowOf(prefix, last)] : [],
+    );
+    const isComplete =
+      this.#hasScanned && this.#unlisted().length === 0 && rows.every(({ rollout }) => rollout.state !== 'unknown');
+    const prefixes = rows
+      .filter(({ applied, instances, rollout }) => applied !== null || instances > 0 || rollout.state === 'open')
+      .sort((a, b) => compareText(a.prefix, b.prefix));
+    return { isSupported: true, isComplete, prefixes };
   }
 
-  async #get(key: string): Promise<Pick<Entry<Uint8Array>, 'value' | 'version'> | undefined> {
-    const { value, version, timeout } = await this.#db.get(key, { ...this.#call, as: 'bytes' });
-    if (timeout) throw outdated();
-    return version === null ? undefined : { value, version };
+  #rowOf(prefix: string, last: LastRollout | null): PrefixOverview {
+    const applied = this.#mirrors.apply.get(prefix)?.applied ?? null;
+    return { prefix, applied, ...this.#reportsOf(prefix).count(this.#reachable), rollout: this.#shown(prefix, last) };
   }
 
-  async #first(under: string, { keysOnly = false } = {}): Promise<Entry<Uint8Array> | undefined> {
-    const { entries, timeout } = await this.#db.list(under, { ...this.#call, as: 'bytes', limit: 1, keysOnly });
-    if (timeout) throw outdated();
-    return entries[0];
+  #shown(prefix: string, last: LastRollout | null): PrefixOverview['rollout'] {
+    if (last === null) return { state: 'unknown' };
+    if (last.state === 'none') return last;
+    if (last.state === 'open') return { ...last, failure: this.#reportsOf(prefix).failureIn(last.id) };
+    const { state, id, version, reason = null } = last;
+    const isUnresolved = state === 'aborted' && !this.#hasApplyAfter(prefix, version);
+    return { state, id, timeMs: timeOfVersion(version), isUnresolved, reason };
+  }
+
+  #hasApplyAfter(prefix: string, version: string): boolean {
+    return (this.#mirrors.apply.get(prefix)?.version ?? '') > version;
+  }
+
+  #reportsOf(prefix: string): Reports {
+    return this.#mirrors.report.get(prefix) ?? noReports;
   }
 }
 
-/**
- * Stands in for a start, which holds up to 512 KiB of values. A start of 0.4 promises no heartbeat, but `isUnattended` also recognizes a
- * controller of 0.4 by the probe that it writes before each stage.
- */
-function startWithoutCandidate(id: string): Uint8Array | null {
-  return utf8Encode(JSON.stringify({ id, changes: [], bakeMs: 0, hasHeartbeat: true } satisfies RolloutStart));
-}
-
-function outdated(): SkerryError {
-  return new SkerryError({ code: 'TIMEOUT', detail: 'while reading the current reports of instances', definite: true });
+function isSameEnding(a: LastRollout | null, b: LastRollout): boolean {
+  return a?.state === b.state && ('id' in a && a.id) === ('id' in b && b.id);
 }
 
 function nullOn(code: SkerryError['code']): (error: unknown) => null {

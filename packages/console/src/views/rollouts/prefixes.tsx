@@ -1,75 +1,145 @@
-import type { RolloutStatus } from '@skerry/delivery';
+import type { Overview } from '@skerry/delivery';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
-import { readPrefixes, type RolloutSource } from '../../io/rollouts.ts';
-import { linkTo } from '../../io/route.ts';
-import { concernsOf, type Fleet } from '../../model/fleet.ts';
-import { instanceCount, kindOf } from '../../model/rollouts.ts';
-import { numberText, timeText } from '../../model/text.ts';
-import { useAsked } from '../../parts/asked.ts';
-import { Preview, Shown } from '../../parts/shown.tsx';
-import { State } from '../../parts/state.tsx';
-import { type Column, Table } from '../../parts/table.tsx';
+import { useMemo, useState } from 'preact/hooks';
+import { route, setQuery } from '../../io/route.ts';
+import { useStore } from '../../io/store.ts';
+import { blindnessOf, type Fleet } from '../../model/fleet.ts';
+import {
+  filterIn,
+  filterRows,
+  type Group,
+  type PrefixFilter,
+  type PrefixTable,
+  queryOf,
+  tableOf,
+} from '../../model/prefixes.ts';
+import { countText, numberText } from '../../model/text.ts';
+import { CommitHash } from '../../parts/last-apply.tsx';
+import { Preview } from '../../parts/shown.tsx';
 import { HowToStart, NotFinalized } from './notices.tsx';
-import { RolloutBadge } from './summary.tsx';
+import { PrefixRows } from './prefix-table.tsx';
 
-const everyMs = 5_000;
-/** The number of prefixes shown at first, and added by "Show more prefixes". Each costs a read of its reports. */
-const pagePrefixes = 20;
+/** The number of rows shown at first, and added by "Show more prefixes". The totals and the filter cover all rows. */
+const pageRows = 250;
 
-const columns: readonly Column<RolloutStatus>[] = [
-  {
-    heading: 'Prefix',
-    cell: ({ prefix }) => (
-      <a href={linkTo('rollouts', prefix)}>
-        <Shown text={prefix} />
-      </a>
-    ),
-  },
-  { heading: 'Instances', cell: (status) => <InstanceTotal status={status} /> },
-  {
-    heading: 'Last rollout',
-    cell: ({ summaries: [last], open }) => (last ? <RolloutBadge summary={last} open={open} /> : 'none'),
-  },
-  { heading: 'Started', cell: ({ summaries: [last] }) => (last ? timeText(last.timeMs) : '–') },
-  { heading: 'Message', cell: ({ summaries: [last] }) => <Preview text={last?.message ?? '–'} /> },
-];
+/** The overview of all prefixes. It makes no request, because every view follows the fleet. */
+export function Prefixes({ fleet }: { readonly fleet: Fleet }): JSX.Element {
+  const blindness = blindnessOf(fleet);
+  if (fleet.state === 'known' && !fleet.isSupported) return <NotFinalized />;
+  if (blindness !== null)
+    return (
+      <p class="between" role="alert">
+        The state of the prefixes is unknown: <Preview text={blindness} lengthMax={200} />.
+      </p>
+    );
+  if (fleet.state !== 'known' || (fleet.prefixes.length === 0 && !fleet.isComplete))
+    return <p class="hint">Reading the prefixes…</p>;
+  if (fleet.prefixes.length === 0)
+    return <HowToStart title="No prefix that you may read has an apply record, instances or an open rollout" />;
+  return <KnownPrefixes overview={fleet} isPartial={fleet.scope !== 'all'} />;
+}
 
-export function Prefixes({ source, fleet }: { readonly source: RolloutSource; readonly fleet: Fleet }): JSX.Element {
-  const [count, setCount] = useState(pagePrefixes);
-  const urgent = new Set(concernsOf(fleet).flatMap(({ prefixes }) => prefixes.map(({ prefix }) => prefix)));
-  const asked = useAsked(() => readPrefixes(source, count, urgent), [], {
-    everyMs,
-    again: `${count} ${urgent.size > 0}`,
-  });
-  if (asked.state === 'waiting') return <p class="hint">Reading the rollouts…</p>;
-  if (asked.state === 'failed') return <p role="alert">The rollouts cannot be read: {asked.why}.</p>;
-  if (asked.value === null) return <NotFinalized />;
-  const { statuses, total } = asked.value;
-  if (total === 0) return <HowToStart title="No prefix that you may read has instances or rollouts" />;
+interface KnownProps {
+  readonly overview: Overview;
+  /** The token may not read every prefix. */
+  readonly isPartial: boolean;
+}
+
+function KnownPrefixes({ overview: { prefixes, isComplete }, isPartial }: KnownProps): JSX.Element {
+  const { query } = useStore(route);
+  const filter = filterIn(query);
+  const [count, setCount] = useState(pageRows);
+  const table = useMemo(() => tableOf(prefixes), [prefixes]);
+  const rows = useMemo(() => filterRows(table.rows, filter), [table, query]);
+  // The page is drawn again with each poll of the nodes, which changes no row.
+  const shown = useMemo(() => <PrefixRows rows={rows.slice(0, count)} />, [rows, count]);
+  const { common } = table;
   return (
-    <section class="card" aria-labelledby="all-prefixes">
-      <h2 id="all-prefixes">Prefixes</h2>
-      <Table caption="Prefixes" columns={columns} rows={statuses} keyOf={({ prefix }) => prefix} />
-      {total > count && (
-        <button type="button" onClick={() => setCount(count + pagePrefixes)}>
-          Show more prefixes ({numberText(total - count)} left)
-        </button>
-      )}
-    </section>
+    <div class="overview">
+      <Totals {...{ table, filter, isComplete, isPartial }} />
+      <section class="card" aria-label="Prefixes">
+        <p class="buttons">
+          <label>
+            Filter{' '}
+            <input
+              type="search"
+              value={filter.text}
+              placeholder="prefix or commit"
+              autocomplete="off"
+              spellcheck={false}
+              onInput={({ currentTarget }) => setQuery(queryOf({ ...filter, text: currentTarget.value }))}
+            />
+          </label>
+          <span class="hint" role="status">
+            {rows.length < prefixes.length &&
+              `${numberText(rows.length)} of ${countText(prefixes.length, 'prefix', 'prefixes')}. `}
+            {!isComplete && 'Still reading, so prefixes and problems may be missing.'}
+          </span>
+          {common !== null && (
+            <span class="common">
+              {countText(common.count, 'prefix is', 'prefixes are')} on <CommitHash hash={common.commit.hash} />{' '}
+              <Preview text={common.commit.subject} lengthMax={72} />
+            </span>
+          )}
+        </p>
+        {rows.length === 0 ? <p>No prefix matches.</p> : shown}
+        {rows.length > count && (
+          <button type="button" onClick={() => setCount(count + pageRows)}>
+            Show more prefixes ({numberText(rows.length - count)} left)
+          </button>
+        )}
+      </section>
+    </div>
   );
 }
 
-function InstanceTotal({ status }: { readonly status: RolloutStatus }): JSX.Element {
-  const groups = status.regions.flatMap((region) => region.groups);
-  const [unhealthy = 0, unknown = 0] = ['unhealthy', 'unknown'].map((kind) =>
-    instanceCount(groups.filter((group) => kindOf(group, null) === kind)),
-  );
+interface TotalsProps {
+  readonly table: PrefixTable;
+  readonly filter: PrefixFilter;
+  readonly isComplete: boolean;
+  readonly isPartial: boolean;
+}
+
+/** Each total of prefixes is also a button that shows only those prefixes. */
+function Totals({ table: { rows }, filter, isComplete, isPartial }: TotalsProps): JSX.Element {
+  const totalText = (total: number): string => {
+    if (isComplete) return numberText(total);
+    return total === 0 ? 'unknown' : `${numberText(total)}+`;
+  };
+  const tile = (group: Group, label: string, tone = ''): JSX.Element => {
+    const total = filterRows(rows, { group, text: '' }).length;
+    return (
+      <li>
+        <button
+          type="button"
+          class={`card tile ${total === 0 ? 'quiet' : tone}`}
+          aria-pressed={group === filter.group}
+          onClick={() => setQuery(queryOf({ ...filter, group }))}
+        >
+          <span>{label}</span> <strong>{totalText(total)}</strong>
+        </button>
+      </li>
+    );
+  };
+  const sum = (kind: 'instances' | 'unhealthy' | 'unknown'): number => rows.reduce((all, row) => all + row[kind], 0);
   return (
-    <>
-      {numberText(instanceCount(groups))}{' '}
-      {unhealthy > 0 && <State tone="wrong">{numberText(unhealthy)} unhealthy</State>}{' '}
-      {unknown > 0 && <State tone="soon">{numberText(unknown)} unknown</State>}
-    </>
+    <ul class="tiles" aria-label="Totals">
+      {tile('all', isPartial ? 'Prefixes you may read' : 'All prefixes')}
+      {tile('problems', 'With problems', 'wrong')}
+      {tile('open', 'Open rollouts', 'soon')}
+      {tile('other-commit', 'On another commit', 'soon')}
+      <li class="tile">
+        <span>{totalText(sum('instances'))} instances</span>
+        {(['unhealthy', 'unknown'] as const).map(
+          (kind) =>
+            sum(kind) > 0 && (
+              <span key={kind} class={kind}>
+                {' '}
+                {totalText(sum(kind))} {kind}
+              </span>
+            ),
+        )}
+      </li>
+    </ul>
   );
 }

@@ -1,9 +1,9 @@
 import type { Client } from '@skerry/client';
-import { findApplied } from '@skerry/delivery';
+import { findApplied, readLastApply, type Applied, type LastApply } from '@skerry/delivery';
 import type { JSX } from 'preact';
-import { timeText } from '../../../model/text.ts';
 import { useAsked } from '../../../parts/asked.ts';
 import { useDebounced } from '../../../parts/debounced.ts';
+import { AppliedBy, OnCommit } from '../../../parts/last-apply.tsx';
 import { Shown } from '../../../parts/shown.tsx';
 
 interface ManagedProps {
@@ -14,29 +14,24 @@ interface ManagedProps {
 /** Warns if `skerry apply` manages the key. */
 export function ManagedWarning({ name, database }: ManagedProps): JSX.Element | null {
   const key = useDebounced(name);
-  const asked = useAsked(async () => (key === '' ? null : findApplied(await database(), key)), [key]);
+  const asked = useAsked(async () => (key === '' ? null : findLastApply(await database(), key)), [key]);
   if (asked.state === 'failed')
     return <p class="hint">It is unknown whether skerry apply manages this key: {asked.why}.</p>;
   if (asked.state === 'waiting' || asked.value === null) return null;
-  const { prefix, author, message, timeMs } = asked.value;
+  const { prefix, commit } = asked.value;
   return (
     <p class="between" role="status">
       <strong>This key is managed by skerry apply.</strong> The prefix{' '}
       <code>
         <Shown text={prefix} />
       </code>{' '}
-      was last applied at {timeText(timeMs)}
-      {author && <Shown text={` by ${author}`} />}
-      {message && (
-        <>
-          {' '}
-          with the message{' '}
-          <q>
-            <Shown text={message} />
-          </q>
-        </>
-      )}
-      . This change will count as drift and stop the next apply, unless you also change the file.
+      was last changed by an apply <AppliedBy {...asked.value} />. {commit && <OnCommit {...commit} />} This change will
+      count as drift and stop the next apply, unless you also change the file.
     </p>
   );
+}
+
+async function findLastApply(db: Client, key: string): Promise<(Applied & LastApply) | null> {
+  const applied = await findApplied(db, key);
+  return applied && { ...applied, ...(await readLastApply(db, applied.prefix)) };
 }
