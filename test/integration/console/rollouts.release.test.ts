@@ -148,7 +148,7 @@ describe.skipIf(chromiumPath === null)(
       await row('health check returned 502').waitFor({ timeout: 30_000 });
       await expect.poll(totals, patiently).toEqual(['200', '2', '1', '3']);
       expect((await names()).slice(0, 5)).toEqual(['staging/mail-worker/', aborted, running, late, 'prod/ads-admin/']);
-      await page.getByText('197 prefixes are on b82d49e Raise the timeouts').waitFor();
+      await page.getByText('Most common commit, on 197 prefixes: b82d49e Raise the timeouts').waitFor();
       await takeScreenshot(page, 'rollouts', 860);
 
       await putApplied(db, late, { ...commitOf('c', `\u202e${markup.repeat(9)}`), modified: true }, markup);

@@ -13,7 +13,15 @@ const clientApiTimeoutMs = 30_000;
 const batchMs = 100;
 
 /** A node rejected a request. The message is the node's own. */
-export class RefusedError extends Error {}
+export class RefusedError extends Error {
+  /** The HTTP status. */
+  readonly status: number;
+
+  constructor(message: string, status: number) {
+    super(message);
+    this.status = status;
+  }
+}
 
 interface EventPage {
   readonly run: string;
@@ -138,6 +146,7 @@ async function resultOf<T>(response: Response): Promise<T> {
   if (!response.ok)
     throw new RefusedError(
       result.detail ?? result.title ?? `${new URL(response.url).host} returned HTTP ${response.status}`,
+      response.status,
     );
   return result;
 }

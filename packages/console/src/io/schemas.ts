@@ -1,8 +1,10 @@
 import type { Violation } from '@skerry/client';
-import type { Nodes } from './nodes.ts';
+import { type Nodes, RefusedError } from './nodes.ts';
 
 export interface SchemaSummary {
   readonly name: string;
+  /** Set if a manifest gave the schema to this prefix. */
+  readonly prefix?: string;
   readonly keys: readonly string[];
   /** Null means that the key's extension decides. */
   readonly format: string | null;
@@ -25,7 +27,14 @@ export interface ViolationPage {
 }
 
 export async function listSchemas(nodes: Nodes): Promise<readonly SchemaSummary[]> {
-  return (await nodes.readClientApi<{ readonly schemas: readonly SchemaSummary[] }>('v1/schemas')).schemas;
+  const list = (query: string): Promise<{ readonly schemas: readonly SchemaSummary[] }> =>
+    nodes.readClientApi(`v1/schemas${query}`);
+  const { schemas } = await list('?prefixes=true').catch((error: unknown) => {
+    // A node of 0.4 refuses the parameter.
+    if (error instanceof RefusedError && error.status === 400) return list('');
+    throw error;
+  });
+  return schemas;
 }
 
 export function readSchema(nodes: Nodes, name: string): Promise<Schema> {

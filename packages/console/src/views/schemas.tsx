@@ -19,7 +19,15 @@ const everyMs = 5_000;
 const pageSchemas = 50;
 
 const columns: readonly Column<SchemaSummary>[] = [
-  { heading: 'Schema', cell: ({ name }) => <a href={linkTo('schemas', name)}>{name}</a> },
+  {
+    heading: 'Schema',
+    cell: ({ name }) => (
+      <a href={linkTo('schemas', name)}>
+        <Shown text={name} />
+      </a>
+    ),
+  },
+  { heading: 'Set by', cell: ({ prefix }) => (prefix === undefined ? 'an operator' : 'a manifest') },
   {
     heading: 'Keys',
     cell: ({ keys }) => (
@@ -44,8 +52,9 @@ export function SchemasView({ cluster, nodes, rest }: ViewProps): JSX.Element {
     <>
       <h1>Schemas</h1>
       <p>
-        Nodes refuse a write that violates a schema of its key. This page covers the keys that you may read. To change a
-        schema, run: <code>skerry schema set</code>
+        Nodes refuse a write that violates a schema of its key. This page covers the keys that you may read. To change
+        an operator's schema, run <code>skerry schema set</code>. To change a manifest's schema, edit the repository and
+        run <code>skerry apply</code>.
       </p>
       {rest === '' ? (
         <AllSchemas key={region} nodes={nodes} region={region} />
@@ -72,7 +81,12 @@ function AllSchemas({ nodes, region }: SchemasProps): JSX.Element {
     <>
       <section class="card schemas" aria-labelledby="all-schemas">
         <h2 id="all-schemas">All schemas</h2>
-        <Table caption="Schemas" columns={columns} rows={schemas.slice(0, count)} keyOf={({ name }) => name} />
+        <Table
+          caption="Schemas"
+          columns={columns}
+          rows={schemas.slice(0, count)}
+          keyOf={({ name, prefix = '' }) => `${prefix}\0${name}`}
+        />
         {schemas.length > count && (
           <button type="button" onClick={() => setCount(count + pageSchemas)}>
             Show more schemas ({numberText(schemas.length - count)} left)

@@ -13,9 +13,10 @@ import {
   queryOf,
   tableOf,
 } from '../../model/prefixes.ts';
-import { countText, numberText } from '../../model/text.ts';
+import { countText, numberText, shortHash } from '../../model/text.ts';
 import { CommitHash } from '../../parts/last-apply.tsx';
 import { Preview } from '../../parts/shown.tsx';
+import type { Tone } from '../../parts/state.tsx';
 import { HowToStart, NotFinalized } from './notices.tsx';
 import { PrefixRows } from './prefix-table.tsx';
 
@@ -77,8 +78,8 @@ function KnownPrefixes({ overview: { prefixes, isComplete }, isPartial }: KnownP
           </span>
           {common !== null && (
             <span class="common">
-              {countText(common.count, 'prefix is', 'prefixes are')} on <CommitHash hash={common.commit.hash} />{' '}
-              <Preview text={common.commit.subject} lengthMax={72} />
+              <span class="hint">Most common commit, on {countText(common.count, 'prefix', 'prefixes')}:</span>{' '}
+              <CommitHash hash={common.commit.hash} /> <Preview text={common.commit.subject} lengthMax={72} />
             </span>
           )}
         </p>
@@ -93,6 +94,13 @@ function KnownPrefixes({ overview: { prefixes, isComplete }, isPartial }: KnownP
   );
 }
 
+interface Tile {
+  readonly group: Group;
+  readonly label: string;
+  readonly tone?: Tone;
+  readonly details: readonly string[];
+}
+
 interface TotalsProps {
   readonly table: PrefixTable;
   readonly filter: PrefixFilter;
@@ -100,46 +108,56 @@ interface TotalsProps {
   readonly isPartial: boolean;
 }
 
-/** Each total of prefixes is also a button that shows only those prefixes. */
-function Totals({ table: { rows }, filter, isComplete, isPartial }: TotalsProps): JSX.Element {
+/** Each total is also a button that shows only its prefixes. */
+function Totals({ table: { rows, common }, filter, isComplete, isPartial }: TotalsProps): JSX.Element {
   const totalText = (total: number): string => {
     if (isComplete) return numberText(total);
     return total === 0 ? 'unknown' : `${numberText(total)}+`;
   };
-  const tile = (group: Group, label: string, tone = ''): JSX.Element => {
-    const total = filterRows(rows, { group, text: '' }).length;
-    return (
-      <li>
-        <button
-          type="button"
-          class={`card tile ${total === 0 ? 'quiet' : tone}`}
-          aria-pressed={group === filter.group}
-          onClick={() => setQuery(queryOf({ ...filter, group }))}
-        >
-          <span>{label}</span> <strong>{totalText(total)}</strong>
-        </button>
-      </li>
-    );
+  const instancesText = (kind: 'instances' | 'unhealthy' | 'unknown', ...names: [string, string?]): string[] => {
+    const total = rows.reduce((sum, row) => sum + row[kind], 0);
+    return total === 0 ? [] : [`${isComplete ? '' : 'at least '}${countText(total, ...names)}`];
   };
-  const sum = (kind: 'instances' | 'unhealthy' | 'unknown'): number => rows.reduce((all, row) => all + row[kind], 0);
+  const tiles: readonly Tile[] = [
+    {
+      group: 'all',
+      label: isPartial ? 'Prefixes you may read' : 'All prefixes',
+      details: instancesText('instances', 'instance'),
+    },
+    {
+      group: 'problems',
+      label: 'With problems',
+      tone: 'wrong',
+      details: [
+        ...instancesText('unhealthy', 'unhealthy instance'),
+        ...instancesText('unknown', 'instance of unknown health', 'instances of unknown health'),
+      ],
+    },
+    { group: 'open', label: 'Open rollouts', tone: 'soon', details: [] },
+    {
+      group: 'other-commit',
+      label: 'On other commits',
+      tone: 'soon',
+      details: [common === null ? 'no commit is recorded' : `than ${shortHash(common.commit.hash)}`],
+    },
+  ];
   return (
     <ul class="tiles" aria-label="Totals">
-      {tile('all', isPartial ? 'Prefixes you may read' : 'All prefixes')}
-      {tile('problems', 'With problems', 'wrong')}
-      {tile('open', 'Open rollouts', 'soon')}
-      {tile('other-commit', 'On another commit', 'soon')}
-      <li class="tile">
-        <span>{totalText(sum('instances'))} instances</span>
-        {(['unhealthy', 'unknown'] as const).map(
-          (kind) =>
-            sum(kind) > 0 && (
-              <span key={kind} class={kind}>
-                {' '}
-                {totalText(sum(kind))} {kind}
-              </span>
-            ),
-        )}
-      </li>
+      {tiles.map(({ group, label, tone = '', details }) => {
+        const total = filterRows(rows, { group, text: '' }).length;
+        return (
+          <li key={group}>
+            <button
+              type="button"
+              class={`card tile ${total === 0 ? 'quiet' : tone}`}
+              aria-pressed={group === filter.group}
+              onClick={() => setQuery(queryOf({ ...filter, group }))}
+            >
+              <span>{label}</span> <strong>{totalText(total)}</strong> <span class="hint">{details.join(', ')}</span>
+            </button>
+          </li>
+        );
+      })}
     </ul>
   );
 }

@@ -54,7 +54,9 @@ export function Violations({ nodes, region, schema }: ViolationsProps): JSX.Elem
               <Shown text={key} />
             </a>
             <Shown text={`${line === null ? '' : `, line ${line}`}: ${message}`} />{' '}
-            <span class="hint">(schema "{name}")</span>
+            <span class="hint">
+              <Shown text={`(schema "${name}")`} />
+            </span>
           </li>
         ))}
       </ul>

@@ -38,7 +38,7 @@ export function Findings({ check, onLine }: FindingsProps): JSX.Element {
       )}
       {violations.length === 0 && schemas.length > 0 && (
         <p class="hint">
-          The value matches the {schemas.length === 1 ? 'schema' : 'schemas'} {listText(schemas)}.
+          The value matches the {schemas.length === 1 ? 'schema' : 'schemas'} <Shown text={listText(schemas)} />.
         </p>
       )}
       {failure !== null && <p class="hint">Schemas cannot be checked until you save: {failure}.</p>}
