@@ -28,7 +28,7 @@ export class SchemaApi {
     const response = await this.#call<HttpSchemasResponse>({ path: '/v1/schemas?prefixes=true' }).catch(
       (error: unknown) => {
         // A node of 0.4 refuses the parameter.
-        if (!(error instanceof ApiError) || error.problem.code !== 'BAD_REQUEST') throw error;
+        if (!(error instanceof ApiError) || error.problem.code !== 'UNKNOWN_FIELD') throw error;
         return this.#call<HttpSchemasResponse>({ path: '/v1/schemas' });
       },
     );
