@@ -1,3 +1,4 @@
+import { manifestJsonSchema } from '../../packages/delivery/src/manifest/options.ts';
 import { benchmarkPages, headlineFigures, performanceSections } from './benchmarks.ts';
 import { describeErrors } from './errors.ts';
 import { writeHotCodecs } from './hot-codecs.ts';
@@ -12,6 +13,7 @@ export function pagesOf(files: Files): Page[] {
     { path: 'docs/errors.md', render: describeErrors },
     { path: 'docs/metrics.md', render: describeMetrics },
     { path: 'docs/settings.md', render: describeSettings },
+    { path: 'manifest.schema.json', render: () => `${JSON.stringify(manifestJsonSchema(), null, 2)}\n` },
     { path: 'packages/protocol/src/hot-codecs.ts', render: writeHotCodecs },
     sectionOf('packages/protocol/README.md', describeLayouts),
     sectionOf('README.md', () => headlineFigures(files)),

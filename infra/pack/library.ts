@@ -89,11 +89,13 @@ export interface Library {
   readonly peers: readonly string[];
   /** Those of others that are installed only by who uses a part of it. */
   readonly optional: readonly string[];
+  /** Files at the repository's root that the package contains and exports too. */
+  readonly files?: readonly string[];
 }
 
 /** A package for programs, with a manifest that npm understands. */
 export async function bundleLibrary(repository: string, library: Library): Promise<void> {
-  const { name, forBrowsers, peers, optional } = library;
+  const { name, forBrowsers, peers, optional, files = [] } = library;
   const folder = join(repository, 'dist', name);
   mkdirSync(folder, { recursive: true });
   const taken = await bundleCode(repository, folder, { names: [name], apart: peers, forBrowsers });
@@ -121,6 +123,7 @@ export async function bundleLibrary(repository: string, library: Library): Promi
     sideEffects: false,
     exports: {
       '.': { types, ...(forBrowsers ? { browser: `./browser/${name}.js` } : {}), default: `./${name}.js` },
+      ...Object.fromEntries(files.map((file) => [`./${file}`, `./${file}`])),
       './package.json': './package.json',
     },
     types,
@@ -129,7 +132,7 @@ export async function bundleLibrary(repository: string, library: Library): Promi
     peerDependenciesMeta: Object.fromEntries(optional.map((each) => [each, { optional: true }])),
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
-  for (const file of ['LICENSE', join('packages', name, 'README.md')]) {
+  for (const file of ['LICENSE', join('packages', name, 'README.md'), ...files]) {
     copyFileSync(join(repository, file), join(folder, file.split('/').at(-1) as string));
   }
 }

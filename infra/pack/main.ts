@@ -26,7 +26,13 @@ const client = '@skerry/client';
 await bundleLibrary(repository, { name: 'client', forBrowsers: true, peers: [], optional: ['@automerge/automerge'] });
 await bundleLibrary(repository, { name: 'recipes', forBrowsers: false, peers: [client], optional: [] });
 await bundleLibrary(repository, { name: 'config', forBrowsers: false, peers: [client], optional: [] });
-await bundleLibrary(repository, { name: 'delivery', forBrowsers: true, peers: [client], optional: [] });
+await bundleLibrary(repository, {
+  name: 'delivery',
+  forBrowsers: true,
+  peers: [client],
+  optional: [],
+  files: ['manifest.schema.json'],
+});
 
 // The build compares its time with those of the sources.
 writeFileSync(join(dist, 'bundled'), '');

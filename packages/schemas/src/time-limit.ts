@@ -15,6 +15,7 @@ function createSandbox(): NonNullable<typeof sandbox> {
 
 /** The timeout of a script also interrupts a regular expression, so the worker keeps running and keeps its compiled schemas. */
 export const runWithin: RunWithin = <Result>(limitMs: number, work: () => Result) => {
+  if (limitMs === Infinity) return work();
   const { script, context } = (sandbox ??= createSandbox());
   context['work'] = work;
   try {

@@ -84,6 +84,26 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     expect(await project.run(project.bin('skerry'), 'plan', 'config', '--prefix', 'shop/')).toContain('2 unchanged');
   });
 
+  test.each(['@skerry/delivery', 'skerry/delivery'])(
+    '%s reads a manifest, and its package has the JSON Schema',
+    async (name) => {
+      project.write('broken.json', '{');
+      project.write(
+        'own.yaml',
+        "targets: [{ prefix: a, from: ., exclude: ['*', '!/broken.json'], schemas: { '*': {} } }]",
+      );
+      project.write(
+        'manifest.mjs',
+        `import { readRepository } from '${name}';
+const [{ files, check }] = (await readRepository('own.yaml')).targets;
+for (const [path, value] of files) console.log(path, check(path, value)[0].rule);`,
+      );
+      expect(await project.run(process.execPath, 'manifest.mjs')).toBe('broken.json syntax\n');
+      const folder = join(project.folder, 'node_modules', name.replace(/^skerry.*/, 'skerry'));
+      expect(readFileSync(join(folder, 'manifest.schema.json'), 'utf8')).toContain('"targets"');
+    },
+  );
+
   test(
     'the rollout example promotes its good change and stops its bad one, as the README shows',
     { tags: 'slow' },

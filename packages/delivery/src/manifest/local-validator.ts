@@ -5,6 +5,9 @@ import { nodeCrypto } from '../node-modules.ts';
 /** A node's defaults, with more time for the check itself, because the machine of a pipeline may be slower. */
 const defaultLimits: TimeLimits = { compileMs: 10_000, parseMs: 10_000, workMs: 2_000 };
 
+/** A time limit starts a thread, which takes longer than parsing a value of this size. */
+const smallValueBytesMax = 4_096;
+
 const timedOutWork = { compileMs: 'compiling the schema', parseMs: 'parsing the value', workMs: 'checking a value' };
 
 /** The text of a JSON Schema, compiled. */
@@ -71,7 +74,7 @@ export class LocalValidator {
       kind: 'validate',
       values: [{ bytes, checks: numbered, secret }],
       texts: new Map(checks.flatMap(({ schema }) => (schema === null ? [] : [[schema.id, schema.text]]))),
-      limits: this.#limits,
+      limits: bytes.length > smallValueBytesMax ? this.#limits : { ...this.#limits, parseMs: Infinity },
     });
     if (interruption?.kind !== 'timedOut') return violations.flat();
     const schema = checks[Number(interruption.schema)]?.schema;

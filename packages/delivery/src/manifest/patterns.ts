@@ -56,20 +56,15 @@ export class Exclusions {
     return isExcluded;
   }
 
-  /** The patterns become regular expressions, which can be invalid, or backtrack for hours if they have many wildcards. */
+  /** The patterns become regular expressions, which can backtrack for hours if they have many wildcards. */
   async #compile(patterns: readonly string[], first: Template | undefined): Promise<IsExcluded> {
     const isExcluded = await excluding(patterns);
-    const mayBacktrack = patterns.some((pattern) => (pattern.match(/\*+/g)?.length ?? 0) > 2);
+    if (patterns.every((pattern) => (pattern.match(/\*+/g)?.length ?? 0) <= 2)) return isExcluded;
     return (path) => {
-      let problem = `take more than ${excludeMsMax} ms to match ${path}; use fewer wildcards`;
-      try {
-        const result = mayBacktrack ? runWithin(excludeMsMax, () => isExcluded(path)) : isExcluded(path);
-        if (typeof result === 'boolean') return result;
-      } catch (error) {
-        if (!(error instanceof SyntaxError)) throw error;
-        problem = 'are not valid; look for an unmatched bracket or a stray backslash';
-      }
-      this.#mistakes.add(first?.place.line ?? null, `the patterns of "exclude" ${problem}`);
+      const result = runWithin(excludeMsMax, () => isExcluded(path));
+      if (typeof result === 'boolean') return result;
+      const message = `the patterns of "exclude" take more than ${excludeMsMax} ms to match ${path}; use fewer wildcards`;
+      this.#mistakes.add(first?.place.line ?? null, message);
       throw this.#mistakes.toError();
     };
   }

@@ -38,6 +38,7 @@ const flags =
 export function section<Values extends Section>(table: Options<Values>, rules: SectionRules): OptionType<Values> {
   const options = Object.entries<Option<unknown>>(table);
   const byName = new Map(options);
+  const suggested = [...byName.keys()].filter((name) => name !== '$schema');
   const required = options.filter(([, option]) => option.required).map(([name]) => name);
   const schema: JsonSchema = {
     type: 'object',
@@ -55,7 +56,7 @@ export function section<Values extends Section>(table: Options<Values>, rules: S
     for (const name of Object.keys(place.value)) {
       if (rules.ignored?.test(name) === true) continue;
       const option = byName.get(name);
-      meant.add(option === undefined ? refuseUnknown(place.child(name), Object.keys(table), rules) : name);
+      meant.add(option === undefined ? refuseUnknown(place.child(name), suggested, rules) : name);
       const value = option?.type.read(place.child(name));
       if (value !== undefined) values[name] = value;
     }
@@ -72,13 +73,11 @@ function refuseUnknown(place: Place, names: readonly string[], { homeOf }: Secti
   const flag = flags.find((each) => [spellingOf(name), `no${spellingOf(name)}`].includes(spellingOf(each)));
   const suggestion = home === null ? nearest(name, names) : null;
   if (home !== null) place.refuse(`${quoted(name)} is not an option here; it belongs ${home}`);
-  else if (/^\s/.test(name))
-    place.refuse('this line is indented with a non-breaking or wide space; use ordinary spaces');
+  else if (/[^\S ]/.test(name)) place.refuse(`${quoted(name)} has a non-breaking or wide space; use ordinary spaces`);
   else if (/^\w+:\S/.test(name)) place.refuse(`${quoted(name)} needs a space after its colon`);
   else if (suggestion !== null && flag === undefined)
     place.refuse(`unknown option ${quoted(name)}; did you mean "${suggestion}"?`);
-  else if (flag === undefined)
-    place.refuse(`unknown option ${quoted(name)}; use ${alternatives(names.filter((each) => each !== '$schema'))}`);
+  else if (flag === undefined) place.refuse(`unknown option ${quoted(name)}; use ${alternatives(names)}`);
   else place.refuse(`${quoted(name)} is not an option of the manifest; pass --${flag} on the command line`);
   return suggestion;
 }

@@ -11,7 +11,8 @@ const tokenPattern = /'[^']*'|"(?:[^"\\]|\\.)*"|#.*|(?:\{[\w-]+\}|[^\s,[\]{}])+/
 const lineCauses: readonly (readonly [RegExp, string])[] = [
   [/^<{7}(?: |$)/, 'this line starts an unresolved merge conflict'],
   [/^ *\t\s*[^\s#]/, 'this line is indented with a tab, which YAML does not allow; use spaces'],
-  [/^[ -]*[\u00a0\u2007\u202f\u3000]/, 'this line is indented with a non-breaking or wide space; use ordinary spaces'],
+  [/^```/, 'this line is a code fence of Markdown; remove it'],
+  [/^[^#'"]*[\u00a0\u2007\u202f\u3000]/, 'this line has a non-breaking or wide space; use ordinary spaces'],
 ];
 
 interface Parsed {
@@ -99,6 +100,6 @@ function whyQuoted(word: string, anchors: ReadonlySet<string>): string | null {
     return `YAML reads ${word} as an alias, and no anchor has that name`;
   }
   if (/^![^!]/.test(word)) return `YAML reads ${word} as a tag`;
-  if (/^[@%`]/.test(word)) return `YAML does not allow ${word[0]} at the start of a value`;
+  if (/^[@%]/.test(word)) return `YAML does not allow ${word[0]} at the start of a value`;
   return word.includes('{') ? `YAML reads the braces in ${word} as a mapping` : null;
 }

@@ -61,6 +61,7 @@ export async function mistakesOf(reading: Promise<Repository>): Promise<readonly
     return [];
   } catch (error) {
     if (!(error instanceof DeliveryError) || error.code !== 'BAD_MANIFEST') throw error;
+    if (error.details.length === 0) throw error;
     return error.details.map((line) => line.replaceAll(parent, '').replaceAll(/\/skerry-repository-\w+\//g, ''));
   }
 }
