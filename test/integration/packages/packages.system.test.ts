@@ -76,12 +76,14 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
 
   test('so does the program of "Configuration from git", on the example repository', async () => {
     const [, text = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repository, 'docs', 'git.md'), 'utf8')) ?? [];
-    const files = join(repository, 'examples', 'config-repo', 'services', 'checkout', 'prod');
-    cpSync(files, join(project.folder, 'config'), { recursive: true });
+    cpSync(join(repository, 'examples', 'config-repo'), join(project.folder, 'config-repo'), { recursive: true });
     project.write('apply.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
     await project.run(project.bin('skerry'), 'upgrade', 'finalize');
-    expect(await project.run(process.execPath, 'apply.mjs')).toContain('create shop/default/app.yaml\n');
-    expect(await project.run(project.bin('skerry'), 'plan', 'config', '--prefix', 'shop/')).toContain('2 unchanged');
+    expect(await project.run(process.execPath, 'apply.mjs')).toMatch(
+      /^create prod\/checkout\/region-2\/app.yaml$.*^prod\/search\/ applied$/ms,
+    );
+    const check = ['plan', '--check', '--file', 'config-repo/skerry.yaml'];
+    expect(await project.run(project.bin('skerry'), ...check)).toContain('no changes');
   });
 
   test.each(['@skerry/delivery', 'skerry/delivery'])(
