@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { Terminal } from '../terminal.ts';
 
 /** A terminal that records its output. */
@@ -20,6 +21,8 @@ export interface TestTerminalOptions {
 
 export function testTerminal(options: TestTerminalOptions = {}): TestTerminal {
   const abort = new AbortController();
+  // As on a real terminal, every open call listens to this signal.
+  setMaxListeners(0, abort.signal);
   const out: Uint8Array[] = [];
   let err = '';
   let outClosed = false;

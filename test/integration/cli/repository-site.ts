@@ -1,0 +1,172 @@
+import { join } from 'node:path';
+import { connect, type Client } from '@skerry/client';
+import { bindConfig, type Config } from '@skerry/config';
+import { rolloutStatus } from '@skerry/delivery';
+import { deliveryPrefix, recordsUnder } from '@skerry/protocol';
+import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
+import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
+import { until } from '../../faults/lib/until.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import type { CommandResult } from './dev-process.ts';
+import { skerry } from './in-process.ts';
+import { Checkout } from './repository-checkout.ts';
+
+type Files = Readonly<Record<string, string>>;
+
+export const environments = ['staging/', 'prod/'] as const;
+
+/** The actions that each command needs on the prefixes of the targets. */
+export const rights = {
+  plan: 'read',
+  direct: 'read,write',
+  staged: 'read,write,watch',
+  schemas: 'read,write,watch,schema',
+} as const;
+
+const schema = {
+  '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value: value as Files }) },
+} as const;
+
+/** An instance of a service. It is unhealthy while one of its timeouts is 1 ms, which the schemas allow. */
+export class Instance {
+  /** While this is pending, no health check finishes, so no stage that has selected the instance can pass. */
+  checksWaitFor: Promise<void> = Promise.resolve();
+  readonly #versions: Files[] = [];
+  #following: Promise<void> | null = null;
+  #config: Config<Files> | null = null;
+
+  async start(db: Client, prefix: string, { name, region }: { name: string; region: string }): Promise<void> {
+    this.#config = await bindConfig(db, {
+      prefix: [`${prefix}default/`, `${prefix}${region}/`],
+      schema,
+      format: 'text',
+      rollout: { prefix, instance: name, health: () => this.#check(), healthIntervalMs: 25, healthTimeoutMs: 120_000 },
+    });
+    this.#following = this.#follow(this.#config);
+  }
+
+  /** The content of a file in the version that runs now. */
+  runs(file: string): string | undefined {
+    return this.#config?.value[file];
+  }
+
+  /** Every content of the file that this instance has run, in order. */
+  ran(file: string): (string | undefined)[] {
+    const contents = [...this.#versions.map((files) => files[file]), this.runs(file)];
+    return contents.filter((content, i, all) => i === 0 || content !== all[i - 1]);
+  }
+
+  async stop(): Promise<void> {
+    await this.#config?.close();
+    await this.#following;
+  }
+
+  async #follow(config: Config<Files>): Promise<void> {
+    for await (const files of config.watch()) this.#versions.push(files);
+  }
+
+  async #check(): Promise<boolean> {
+    await this.checksWaitFor;
+    if (Object.values(this.#config?.value ?? {}).some((text) => /timeoutMs: 1$/im.test(text)))
+      throw new Error('calls time out after 1 ms');
+    return true;
+  }
+}
+
+/** A node with access control, a checkout of the example, and instances of its services. */
+export class Site {
+  readonly region: HttpRegion;
+  /** An administrator's client. */
+  readonly db: Client;
+  readonly checkout: Checkout;
+  readonly root: string;
+  readonly #tokens = new Map<string, Promise<string>>();
+  readonly #instances: Instance[] = [];
+  #instanceClient: Promise<Client> | null = null;
+
+  private constructor(parts: Pick<Site, 'region' | 'db' | 'checkout' | 'root'>) {
+    this.region = parts.region;
+    this.db = parts.db;
+    this.checkout = parts.checkout;
+    this.root = parts.root;
+  }
+
+  static async start(): Promise<Site> {
+    const root = createTestDirectory('repository');
+    const [region, checkout] = await Promise.all([
+      HttpRegion.start(['a'], { partitions: 2 }),
+      Checkout.ofExample(join(root, 'config')),
+    ]);
+    await region.untilFinalized();
+    const db = await connect({ endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken });
+    return new Site({ region, db, checkout, root });
+  }
+
+  get endpoint(): string {
+    return this.region.secure.server.clientUrl;
+  }
+
+  /** A token that has only these comma-separated actions on these prefixes. */
+  token(actions: string, prefixes: readonly string[] = environments): Promise<string> {
+    const id = `${actions}:${prefixes.join()}`;
+    const rules = prefixes.map((prefix) => ({ prefix, allow: actions.split(',') }));
+    const token = this.#tokens.get(id) ?? this.region.secure.token(`token-${this.#tokens.size}`, rules);
+    this.#tokens.set(id, token);
+    return token;
+  }
+
+  /** Runs a command in this process. */
+  async run(line: string, token: string | Promise<string> = bootstrapToken): Promise<CommandResult> {
+    return skerry(this.endpoint, line.split(' '), { env: { SKERRY_ACCESS_TOKEN: await token } });
+  }
+
+  /** Runs `plan` or `apply` on a checkout. */
+  runOn(checkout: Checkout, line: string, token: string | Promise<string>): Promise<CommandResult> {
+    return this.run(`${line} --file ${checkout.manifest}`, token);
+  }
+
+  plan(flags = ''): Promise<CommandResult> {
+    return this.runOn(this.checkout, `plan ${flags}`.trim(), this.token(rights.plan));
+  }
+
+  /** Applies the checkout with the manifest's stages, and a short bake time. */
+  apply(actions: string, flags = ''): Promise<CommandResult> {
+    return this.runOn(this.checkout, `apply --bake 50ms ${flags}`.trim(), this.token(actions));
+  }
+
+  /** Starts an instance with the rights of an instance, and waits until a rollout could select it. */
+  async instance(prefix: string, region = 'region-1'): Promise<Instance> {
+    this.#instanceClient ??= this.token('read,watch,report').then((accessToken) =>
+      connect({ endpoints: [this.endpoint], accessToken }),
+    );
+    const instance = new Instance();
+    const name = `instance-${this.#instances.push(instance)}`;
+    await instance.start(await this.#instanceClient, prefix, { name, region });
+    await until(`${name} to be healthy`, async () =>
+      (await rolloutStatus(this.db, prefix)).regions
+        .flatMap(({ groups }) => groups)
+        .some(({ state, instances }) => state === 'healthy' && instances.some((one) => one.name === name)),
+    );
+    return instance;
+  }
+
+  async value(key: string): Promise<string | null> {
+    return (await this.db.get(key)).value;
+  }
+
+  /** The version of every key and delivery record, except the reports that instances write. */
+  async versions(): Promise<Readonly<Record<string, unknown>>> {
+    const lists = await Promise.all([...environments, deliveryPrefix].map((prefix) => this.db.list(prefix)));
+    const entries = lists
+      .flatMap((list) => list.entries)
+      .filter(({ key }) => !key.startsWith(recordsUnder('report', '')));
+    return Object.fromEntries(entries.map(({ key, version }) => [key, version]));
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#instances.map((instance) => instance.stop()));
+    await Promise.all([this.db.close(), this.#instanceClient?.then((client) => client.close())]);
+    await this.region.stop();
+    removeTestDirectory(this.root);
+  }
+}
