@@ -21,6 +21,13 @@ export function nodeEnvironment(): NodeJS.ProcessEnv {
   return process.env;
 }
 
+/** A signal that follows another one, and on which any number of open calls may listen without a warning. */
+export function sharedSignal(signal: AbortSignal): AbortSignal {
+  const shared = AbortSignal.any([signal]);
+  process.getBuiltinModule('node:events').setMaxListeners(0, shared);
+  return shared;
+}
+
 export function nodePath(): typeof path {
   return process.getBuiltinModule('node:path');
 }

@@ -48,7 +48,7 @@ class Repository {
   write(texts: Texts): void {
     for (const [name, text] of Object.entries(texts)) {
       const path = join(this.directory, name);
-      if (text === null) rmSync(path, { recursive: true });
+      if (text === null) rmSync(path);
       else {
         mkdirSync(dirname(path), { recursive: true });
         writeFileSync(path, text);

@@ -86,7 +86,9 @@ function changeSection(group: readonly [Change, ...Change[]], options: ChapterOp
 /** Names the targets of a shared change, and its source files. */
 export function originParts(markup: Markup, origins: readonly Origin[]): Part[] {
   const prefixes = origins.map(({ prefix }) => prefix);
-  const sources = [...new Set(origins.flatMap(({ source }) => source ?? []))];
+  const sources = [...new Set(origins.flatMap(({ source }) => source ?? []))].filter(
+    (source) => !group[0].message.startsWith(source),
+  );
   return [
     ...(prefixes.length > 1 ? [namesPart(markup, 'Targets:', prefixes)] : []),
     ...(sources.length > 0 ? [namesPart(markup, 'From:', sources)] : []),

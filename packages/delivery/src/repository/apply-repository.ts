@@ -1,4 +1,5 @@
 import { forEachLimited } from '@skerry/base';
+import { sharedSignal } from '../node-modules.ts';
 import { resultOf, TargetApplier, type Run } from './apply-target.ts';
 import { commitText } from './checkout.ts';
 import { haveSameVariables } from './decisions.ts';
@@ -21,7 +22,11 @@ export async function applyRepository(
   const commit = plan.commit ?? undefined;
   const message =
     options.message ?? (commit && commitText(commit) + (commit.modified ? ' (with uncommitted changes)' : ''));
-  const run: Run = { db, plan, options: { ...options, commit, message } };
+  const run: Run = {
+    db,
+    plan,
+    options: { ...options, commit, message, ...(options.signal && { signal: sharedSignal(options.signal) }) },
+  };
   const prepared = prepareRepository(db, plan, run.options);
   await preflight(db, prepared, run.options);
   return runEntries(prepared, options, (planned) => new TargetApplier(run, planned).run());

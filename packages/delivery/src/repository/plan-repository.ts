@@ -3,6 +3,7 @@ import type { CallOptions, Page } from '@skerry/client';
 import { parseRecordKey, recordsUnder } from '@skerry/protocol';
 import { changeSetOf } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
+import { sharedSignal } from '../node-modules.ts';
 import { checkWay } from '../rollout/abandoned.ts';
 import { findOwnRollout } from '../rollout/resume.ts';
 import { RolloutStore, type RolloutClient } from '../rollout/store.ts';
@@ -34,7 +35,7 @@ export async function planRepository(
   options: RepositoryPlanOptions = {},
 ): Promise<RepositoryPlan> {
   const { predict = true, onProgress, signal } = options;
-  const call = callOptionsOf(options);
+  const call = { ...callOptionsOf(options), ...(signal && { signal: sharedSignal(signal) }) };
   const { checkout, commitProblem } = await checkoutOf(repository);
   const plans = new Map<Target, TargetPlan>();
   await forEachLimited(repository.targets, { ...concurrentReads, bytesOf, signal }, async (target) => {

@@ -1,4 +1,11 @@
-import { stageText, type Commit, type RepositoryPlan, type TargetCheck, type TargetPlan } from '@skerry/delivery';
+import {
+  stageText,
+  type Commit,
+  type Decisions,
+  type RepositoryPlan,
+  type TargetCheck,
+  type TargetPlan,
+} from '@skerry/delivery';
 import { keyChapters, problemChapter, sharedMessages } from '../../delivery/plan-chapters.ts';
 import {
   attentionPhrases,
@@ -20,7 +27,11 @@ import { isChanged, withSharedSecrets } from './targets.ts';
 const remedy = 'Run `skerry plan` without `-o markdown` to see everything, or select targets with `--only PATTERN`.';
 
 /** The targets that need attention, and a summary. In Markdown, the text fits a comment. */
-export function repositoryPlanText(plan: RepositoryPlan, format: string, options: OutputOptions): string {
+export function repositoryPlanText(
+  plan: RepositoryPlan,
+  format: string,
+  options: OutputOptions & Pick<Decisions, 'drift'>,
+): string {
   const markup = markupOf(format);
   const plans = withSharedSecrets(plan.targets).map((each) => ({ plan: each.plan, sources: each.target.sources }));
   const { drift, deletes, writes, orphans } = keyChapters(plans, { showSecrets: options.showSecrets, markup });
@@ -36,7 +47,7 @@ export function repositoryPlanText(plan: RepositoryPlan, format: string, options
     writes,
     orphans,
   ];
-  const [totals, table] = [fixedPart(totalsText(plan, markup)), targetTable(plan.targets, markup)];
+  const [totals, table] = [fixedPart(totalsText(plan, markup, options.drift)), targetTable(plan.targets, markup)];
   const summary = format === 'markdown' ? [totals, ...table] : [...table, ...table.map(() => fixedPart('\n')), totals];
   return reportText({ summary, chapters, remedy }, format);
 }
@@ -61,7 +72,11 @@ function abandonedChapter({ abandoned }: RepositoryPlan, markup: Markup): Chapte
   return listChapter(markup, commands, { heading: 'abandoned prefixes', advice, noun: 'command', bytesMin: 2_000 });
 }
 
-function totalsText({ targets, commit, abandoned, warnings }: RepositoryPlan, markup: Markup): string {
+function totalsText(
+  { targets, commit, abandoned, warnings }: RepositoryPlan,
+  markup: Markup,
+  drift: Decisions['drift'],
+): string {
   const changed = targets.filter(isChanged).length;
   const counts = countsOf(targets.map(({ plan }) => plan));
   const phrases = [
@@ -75,12 +90,17 @@ function totalsText({ targets, commit, abandoned, warnings }: RepositoryPlan, ma
   if (commit !== null) sentences.push(commitText(commit, markup));
   if (targets.some(({ plan }) => plan.problems.length > 0))
     sentences.push('Apply writes nothing while a file is invalid.');
-  if (counts.drift > 0) sentences.push(`Apply skips a target with drift, unless ${markup.quote('--drift')} decides.`);
+  if (counts.drift > 0)
+    sentences.push(
+      drift === undefined
+        ? `Apply skips a target with drift, unless ${markup.quote('--drift')} decides.`
+        : `Apply ${drift}s the drifted keys.`,
+    );
   return sentences.map(markup.paragraph).join('');
 }
 
 function commitText({ hash, subject, modified }: Commit, { quote }: Markup): string {
-  return `Commit ${quote(hash.slice(0, 8))}${modified ? ', with uncommitted changes' : ''}: ${quote(subject)}`;
+  return `Commit ${quote(hash.slice(0, 7))}${modified ? ', with uncommitted changes' : ''}: ${quote(subject)}`;
 }
 
 /** Counts all that needs attention in the targets. */
