@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Client } from '@skerry/client';
-import { apply, runRollout, startRollout, type Gate } from '@skerry/delivery';
+import { apply, plan, promoteRollout, runRollout, startRollout, type Gate } from '@skerry/delivery';
 import { encodeIndexes, recordsUnder, rolloutKeys } from '@skerry/protocol';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -116,6 +116,7 @@ describe.skipIf(chromiumPath === null)(
           for await (const { key } of db.entries(recordsUnder(kind, ''), { keysOnly: true })) keys.push(key);
           while (keys.length > 0) await db.txn({ then: keys.splice(0, 250).map((key) => ({ delete: key })) });
         }
+        await page.getByRole('heading', { name: 'No prefix that you may read' }).waitFor();
       });
       await open('rollouts');
       await forEachPrefix(prefixes, (prefix) =>
@@ -394,6 +395,43 @@ describe.skipIf(chromiumPath === null)(
       await db.purge('vault/db key');
       await button('Undo…').click();
       await page.getByText(/^The rollout cannot be undone: .*was purged/).waitFor();
+    });
+
+    test('a rollout that changes schemas says so, and its undo needs the action "schema"', async () => {
+      const prefix = 'typed/';
+      const schema = JSON.stringify({ properties: { retries: { maximum: 5 } } });
+      const schemas = [{ pattern: '**app.yaml', format: null, schema, secret: false }];
+      await report(db, prefix, [{ hasCheck: true }]);
+      await apply(db, await planOf(db, prefix, { 'app.yaml': 'retries: 9' }), {});
+      const files = new Map([['app.yaml', Buffer.from('retries: 3')]]);
+      await startRollout(db, await plan(db, files, { prefix, schemas }), { settings });
+      await open('rollouts', prefix);
+      await page.getByText('This rollout also changes the schemas of the prefix.').waitFor();
+      await button('Promote…').click();
+      await page.getByText('and the new schemas take effect.').waitFor();
+      await inspect(page, 'schemas-open');
+      await promoteRollout(db, prefix, { force: true });
+
+      await signInWith('writer', { [prefix]: ['read', 'write', 'watch'] });
+      await open('schemas');
+      await page.getByRole('row', { name: 'typed/**app.yaml a manifest' }).getByRole('link').click();
+      await page.getByText('"maximum"').waitFor();
+      await page.getByText('0 violations in 1 checked value.').waitFor();
+      await open('keys', 'typed/app.yaml');
+      await button('Edit').click();
+      await page.locator('textarea').fill('retries: 9');
+      await page.getByText(/retries .*5.* \(schema "typed\/\*\*app.yaml"\)/).waitFor();
+      await button('Cancel').click();
+
+      await open('rollouts', prefix);
+      await button('Undo…').click();
+      await page.getByText('The undo also restores the earlier schemas').waitFor();
+      await inspect(page, 'schemas-undo');
+      await button('Undo').click();
+      await page.getByText('not undone, because your token needs "schema" on the whole prefix').waitFor();
+      await signIn(accessToken);
+      for (const name of ['Undo…', 'Undo']) await button(name).click();
+      await page.getByText('The undo restored 1 key.').waitFor();
     });
 
     test('the instances of an unreachable region are unknown, and an undo warns of that region', async () => {

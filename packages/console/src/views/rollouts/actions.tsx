@@ -78,7 +78,7 @@ export function Actions({ source, prefix, id, open }: ActionsProps): JSX.Element
       )}
       {open !== null && asked === 'promote' && (
         <Confirmation
-          question="Promote this rollout? Every reader in every region receives the change."
+          question={`Promote this rollout? Every reader in every region receives the change${open.changesSchemas ? ', and the new schemas take effect' : ''}.`}
           verb={hasGaps(open.gaps) ? 'Promote untested' : 'Promote'}
           isDangerous={hasGaps(open.gaps)}
           onConfirm={() => send({ kind: 'promote', hasSeenGaps: hasGaps(open.gaps) })}

@@ -98,7 +98,7 @@ interface Tile {
   readonly group: Group;
   readonly label: string;
   readonly tone?: Tone;
-  readonly details: readonly string[];
+  readonly detail?: string;
 }
 
 interface TotalsProps {
@@ -114,36 +114,24 @@ function Totals({ table: { rows, common }, filter, isComplete, isPartial }: Tota
     if (isComplete) return numberText(total);
     return total === 0 ? 'unknown' : `${numberText(total)}+`;
   };
-  const instancesText = (kind: 'instances' | 'unhealthy' | 'unknown', ...names: [string, string?]): string[] => {
+  const instances = (['instances', 'unhealthy', 'unknown'] as const).flatMap((kind) => {
     const total = rows.reduce((sum, row) => sum + row[kind], 0);
-    return total === 0 ? [] : [`${isComplete ? '' : 'at least '}${countText(total, ...names)}`];
-  };
+    return total === 0 ? [] : [`${totalText(total)} ${kind === 'instances' && total === 1 ? 'instance' : kind}`];
+  });
   const tiles: readonly Tile[] = [
-    {
-      group: 'all',
-      label: isPartial ? 'Prefixes you may read' : 'All prefixes',
-      details: instancesText('instances', 'instance'),
-    },
-    {
-      group: 'problems',
-      label: 'With problems',
-      tone: 'wrong',
-      details: [
-        ...instancesText('unhealthy', 'unhealthy instance'),
-        ...instancesText('unknown', 'instance of unknown health', 'instances of unknown health'),
-      ],
-    },
-    { group: 'open', label: 'Open rollouts', tone: 'soon', details: [] },
+    { group: 'all', label: isPartial ? 'Prefixes you may read' : 'All prefixes', detail: instances.join(', ') },
+    { group: 'problems', label: 'With problems', tone: 'wrong' },
+    { group: 'open', label: 'Open rollouts', tone: 'soon' },
     {
       group: 'other-commit',
       label: 'On other commits',
       tone: 'soon',
-      details: [common === null ? 'no commit is recorded' : `than ${shortHash(common.commit.hash)}`],
+      detail: common === null ? 'no commit is recorded' : `than ${shortHash(common.commit.hash)}`,
     },
   ];
   return (
     <ul class="tiles" aria-label="Totals">
-      {tiles.map(({ group, label, tone = '', details }) => {
+      {tiles.map(({ group, label, tone = '', detail }) => {
         const total = filterRows(rows, { group, text: '' }).length;
         return (
           <li key={group}>
@@ -153,7 +141,7 @@ function Totals({ table: { rows, common }, filter, isComplete, isPartial }: Tota
               aria-pressed={group === filter.group}
               onClick={() => setQuery(queryOf({ ...filter, group }))}
             >
-              <span>{label}</span> <strong>{totalText(total)}</strong> <span class="hint">{details.join(', ')}</span>
+              <span>{label}</span> <strong>{totalText(total)}</strong> <span class="hint">{detail}</span>
             </button>
           </li>
         );

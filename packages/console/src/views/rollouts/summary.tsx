@@ -65,6 +65,14 @@ export function Summary({ prefix, summary, open }: SummaryProps & { readonly pre
           </li>
         ))}
       </ol>
+      {open?.changesSchemas === true && (
+        <div class="caveats">
+          <p>
+            This rollout also changes the schemas of the prefix. They take effect with the promotion, which needs the
+            action <code>schema</code> on the prefix.
+          </p>
+        </div>
+      )}
       <Ending summary={summary} />
       {open !== null && <Obstacles prefix={prefix} open={open} hasFailed={summary.failure !== null} />}
     </>

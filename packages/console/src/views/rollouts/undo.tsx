@@ -83,9 +83,16 @@ export function Undo({ source, prefix, summary: { id, state, canUndo } }: UndoPr
 }
 
 function Preview({ source, plan }: { readonly source: RolloutSource; readonly plan: UndoPlan }): JSX.Element {
-  const { prefix, changes, unreachable, hasLaterApply } = plan;
+  const { prefix, changes, unreachable, hasLaterApply, changesSchemas } = plan;
   return (
     <>
+      {changesSchemas && (
+        <div class="caveats">
+          <p>
+            The undo also restores the earlier schemas of the prefix, which needs the action <code>schema</code> on it.
+          </p>
+        </div>
+      )}
       <div class="caveats wrong">
         {hasLaterApply && (
           <p>
