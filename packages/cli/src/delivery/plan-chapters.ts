@@ -86,9 +86,7 @@ function changeSection(group: readonly [Change, ...Change[]], options: ChapterOp
 /** Names the targets of a shared change, and its source files. */
 export function originParts(markup: Markup, origins: readonly Origin[]): Part[] {
   const prefixes = origins.map(({ prefix }) => prefix);
-  const sources = [...new Set(origins.flatMap(({ source }) => source ?? []))].filter(
-    (source) => !group[0].message.startsWith(source),
-  );
+  const sources = [...new Set(origins.flatMap(({ source }) => source ?? []))];
   return [
     ...(prefixes.length > 1 ? [namesPart(markup, 'Targets:', prefixes)] : []),
     ...(sources.length > 0 ? [namesPart(markup, 'From:', sources)] : []),
@@ -113,7 +111,9 @@ export function problemChapter(
 export function sharedMessages(messages: readonly (Origin & { readonly message: string })[]): string[] {
   const groups = groupsOf(messages, ({ prefix, message }) => JSON.stringify(message.split(prefix)));
   return groups.map((group) => {
-    const sources = [...new Set(group.flatMap(({ source }) => source ?? []))];
+    const sources = [...new Set(group.flatMap(({ source }) => source ?? []))].filter(
+      (source) => !group[0].message.startsWith(source),
+    );
     const others = [...new Set(group.map(({ prefix }) => prefix))].slice(1);
     const lines = [
       group[0].message,
