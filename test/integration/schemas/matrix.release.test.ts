@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { partitionOf } from '@skerry/protocol';
+import { partitionOf, schemaKeys } from '@skerry/protocol';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { schemaPrefix } from '../../../packages/server/src/access/records.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
@@ -11,18 +11,25 @@ import { startRegion } from '../versions/regions.ts';
 import { invalid, runMatrix } from './matrix.ts';
 import { ways } from './ways.ts';
 
-test('I21 holds at a node that hosts no replica of the schemas', { timeout: 120_000 }, async () => {
-  const servers = await Skerry.start({ sizes: [4], protocols: [], settings: { partitions: 2, replication: 3 } });
-  onTestFinished(() => servers.stop());
-  const { nodes } = servers.region();
-  const partition = partitionOf(`${schemaPrefix}app`, 2);
-  const node = await until('a node that does not host the schema', async () => {
-    const statuses = await Promise.all(nodes.map((one) => one.status()));
-    return nodes.find((_, at) => statuses[at]?.partitions[partition]?.role === 'elsewhere');
-  });
-  await runMatrix(servers, { node, ways: ways.filter(({ api }) => api !== 'etcd' && api !== 'consul') });
-  expect(await servers.command(['schema', 'check'])).toMatch(/; 0 invalid/);
-});
+test.each([
+  ['an operator', `${schemaPrefix}app`, false],
+  ['a manifest', schemaKeys('app/').current, true],
+])(
+  'I21 holds at a node that hosts no replica of the schema of %s',
+  { timeout: 120_000 },
+  async (_source, key, isOfPrefix) => {
+    const servers = await Skerry.start({ sizes: [4], protocols: [], settings: { partitions: 3, replication: 3 } });
+    onTestFinished(() => servers.stop());
+    const { nodes } = servers.region();
+    const partition = partitionOf(key, 3);
+    const node = await until('a node that does not host the schema', async () => {
+      const statuses = await Promise.all(nodes.map((one) => one.status()));
+      return nodes.find((_, at) => statuses[at]?.partitions[partition]?.role === 'elsewhere');
+    });
+    await runMatrix(servers, { node, isOfPrefix, ways: ways.filter(({ api }) => api !== 'etcd' && api !== 'consul') });
+    expect(await servers.command(['schema', 'check'])).toMatch(/; 0 invalid/);
+  },
+);
 
 // Skipped where the release cannot be built, as in a shallow clone.
 describe.skipIf(whyNoBuilds('0.3') !== null)(

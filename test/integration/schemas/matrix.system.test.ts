@@ -11,12 +11,15 @@ async function start(options: SkerryOptions): Promise<Skerry> {
   return servers;
 }
 
-test(
-  'I21: no API stores a violating value, with a quorum, without one, or after a restart without one',
+test.each([
+  ['an operator', false],
+  ['a manifest', true],
+])(
+  'I21: no API stores a value that violates the schema of %s, with a quorum, without one, or after a restart without one',
   { tags: 'slow', timeout: 120_000 },
-  async () => {
+  async (_, isOfPrefix) => {
     const servers = await start({ sizes: [2] });
-    await runMatrix(servers, { ways });
+    await runMatrix(servers, { ways, isOfPrefix });
     expect(await servers.command(['schema', 'check'])).toMatch(/^checked \d+ values; 0 invalid/);
   },
 );

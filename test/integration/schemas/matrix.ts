@@ -1,4 +1,5 @@
 import { connect, type Client } from '@skerry/client';
+import { encodeSchemaRecord, schemaKeys } from '@skerry/protocol';
 import { expect } from 'vitest';
 import type { Skerry } from '../../compat/lib/skerry.ts';
 import type { RegionNode } from '../../faults/lib/region-node.ts';
@@ -9,6 +10,7 @@ import type { Target, Way } from './ways.ts';
 export const invalid = '{"timeoutMs":"fast"}';
 const valid = '{"timeoutMs":1}';
 const current = '{"timeoutMs":2}';
+const schema = 'properties: { timeoutMs: { type: integer } }';
 const states = ['healthy', 'no-quorum', 'restarted'] as const;
 type State = (typeof states)[number];
 
@@ -19,15 +21,27 @@ export interface MatrixOptions {
   readonly ways: readonly Way[];
   /** The node that receives the writes. Default: the first. */
   readonly node?: RegionNode;
+  /** The schema is in the record of the prefix `app/`, as a manifest stores it. By default, an operator sets it. */
+  readonly isOfPrefix?: boolean;
   /** The client of an earlier release. */
   readonly connectEarlier?: typeof connect;
 }
 
 /** Sets the schema `app` for the keys under `app/`, as soon as the new cluster has finalized. */
 export async function setSchema({ clientUrl }: RegionNode): Promise<void> {
-  const input = 'properties: { timeoutMs: { type: integer } }';
-  const set = () => skerry(clientUrl, ['schema', 'set', 'app', '-', '--keys', 'app/**'], { input });
+  const set = () => skerry(clientUrl, ['schema', 'set', 'app', '-', '--keys', 'app/**'], { input: schema });
   await expect.poll(set, { timeout: 20_000 }).toMatchObject({ code: 0 });
+}
+
+/** The node that receives the record enforces it when it responds. */
+async function setRecord({ clientUrl }: RegionNode): Promise<void> {
+  const db = await connect({ endpoints: [clientUrl], discover: false });
+  const record = encodeSchemaRecord({ schemas: [{ pattern: '**', format: null, schema, secret: false }] });
+  try {
+    await db.set(schemaKeys('app/').current, record);
+  } finally {
+    await db.close();
+  }
 }
 
 /** I21: each way refuses an invalid value and takes a valid one, at a node that is healthy, then has no quorum, and then restarts without one. */
@@ -36,7 +50,7 @@ export async function runMatrix(servers: Skerry, options: MatrixOptions): Promis
   const region = servers.region();
   const node = options.node ?? (region.nodes[0] as RegionNode);
   const admin = await region.client();
-  await setSchema(node);
+  await (options.isOfPrefix === true ? setRecord : setSchema)(node);
   await prepareRollbacks(admin, ways);
   const addresses = await addressesOf(servers, node, ways);
   const run = async (state: State): Promise<void> => {

@@ -35,7 +35,7 @@ type Call = { readonly blocking: false; readonly timeoutMs: number };
 type Request = readonly [method: string, path: string, body: string | object];
 
 /** Every refusal names the schema. */
-const violation = /\(schema \\*"app\\*"\)/;
+const violation = /\(schema \\*"app(?:\/\*\*)?\\*"\)/;
 const quorumless = { withoutQuorum: 'writes' } as const;
 const rollback = { withoutQuorum: 'waits', isRollback: true } as const;
 

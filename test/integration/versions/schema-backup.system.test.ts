@@ -112,6 +112,7 @@ test('a restore without finalization or the right to operate writes the keys, ex
   expect(await restore(merge, token)).toMatchObject({ code: 0, err: '' });
 });
 
+// This fixture is committed too.
 test.runIf(process.env['SKERRY_RECORD_MANIFEST_SCHEMAS'] !== undefined)(
   'records the fixture with the schemas of a manifest (skipped without SKERRY_RECORD_MANIFEST_SCHEMAS)',
   async () => {

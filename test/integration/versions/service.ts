@@ -31,7 +31,7 @@ export async function previousBindConfig(): Promise<typeof bindConfig> {
   return ((await import(library.href)) as { bindConfig: typeof bindConfig }).bindConfig;
 }
 
-async function binsByVersion(): Promise<Record<Version, string>> {
+export async function binsByVersion(): Promise<Record<Version, string>> {
   return { '0.4': join(await checkoutOf('0.4'), 'dist', 'skerry', 'skerry.cjs'), '0.5': skerryBin };
 }
 
