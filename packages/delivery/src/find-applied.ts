@@ -1,9 +1,9 @@
 import { SkerryError, type Client, type ConsistencyOptions } from '@skerry/client';
 import { prefixesAbove, recordKey } from '@skerry/protocol';
-import { decodeRecord, type Attribution } from './record.ts';
+import { decodeRecord, type ApplyRecord } from './record.ts';
 
 /** The last apply of a prefix. */
-export interface Applied extends Attribution {
+export interface Applied extends Omit<ApplyRecord, 'hashes'> {
   readonly prefix: string;
 }
 
@@ -24,7 +24,8 @@ export async function findApplied(
       const { value } = await db.get(recordKey('apply', prefix), { consistent: false, ...options, as: 'bytes' });
       const record = value && decodeRecord(value);
       if (record?.hashes.has(key.slice(prefix.length)) !== true) return null;
-      return { prefix, author: record.author, message: record.message, timeMs: record.timeMs };
+      const { hashes: _, ...applied } = record;
+      return { prefix, ...applied };
     } catch (error) {
       if (error instanceof SkerryError && unavailable.has(error.code)) return null;
       throw error;

@@ -164,7 +164,7 @@ export class AppliedState implements Collector {
   }
 }
 
-export function decodeLastApply(value: Uint8Array): LastApply | null {
+function decodeLastApply(value: Uint8Array): LastApply | null {
   const record = decodeRecord(value);
   if (record === null) return null;
   const { author, message, timeMs, commit } = record;

@@ -1,11 +1,9 @@
 import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import { timeOfVersion, type InstanceFailure } from '@skerry/protocol';
-import { applyRecordKey } from '../record.ts';
 import { lastRolloutIn, readLastRollout, type LastRollout, type OpenState } from './overview-rollout.ts';
 import {
   AppliedState,
-  decodeLastApply,
   Mirror,
   Reports,
   scanKeys,
@@ -110,12 +108,6 @@ export async function readOverview(db: RolloutClient, options: OverviewOptions =
   } finally {
     follower.close();
   }
-}
-
-/** Reads the last apply of one prefix locally, so it needs no quorum. Null if there is no record that this release can read. */
-export async function readLastApply(db: Pick<RolloutClient, 'get'>, prefix: string): Promise<LastApply | null> {
-  const { value } = await db.get(applyRecordKey(prefix), { consistent: false, as: 'bytes' });
-  return value && decodeLastApply(value);
 }
 
 /** A prefix that a scan has listed, or that was read by itself. */

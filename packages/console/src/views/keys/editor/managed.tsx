@@ -1,5 +1,5 @@
 import type { Client } from '@skerry/client';
-import { findApplied, readLastApply, type Applied, type LastApply } from '@skerry/delivery';
+import { findApplied } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { useAsked } from '../../../parts/asked.ts';
 import { useDebounced } from '../../../parts/debounced.ts';
@@ -14,7 +14,7 @@ interface ManagedProps {
 /** Warns if `skerry apply` manages the key. */
 export function ManagedWarning({ name, database }: ManagedProps): JSX.Element | null {
   const key = useDebounced(name);
-  const asked = useAsked(async () => (key === '' ? null : findLastApply(await database(), key)), [key]);
+  const asked = useAsked(async () => (key === '' ? null : findApplied(await database(), key)), [key]);
   if (asked.state === 'failed')
     return <p class="hint">It is unknown whether skerry apply manages this key: {asked.why}.</p>;
   if (asked.state === 'waiting' || asked.value === null) return null;
@@ -29,9 +29,4 @@ export function ManagedWarning({ name, database }: ManagedProps): JSX.Element | 
       count as drift and stop the next apply, unless you also change the file.
     </p>
   );
-}
-
-async function findLastApply(db: Client, key: string): Promise<(Applied & LastApply) | null> {
-  const applied = await findApplied(db, key);
-  return applied && { ...applied, ...(await readLastApply(db, applied.prefix)) };
 }
