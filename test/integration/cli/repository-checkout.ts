@@ -53,7 +53,7 @@ export class Checkout {
   async commit(subject: string): Promise<void> {
     this.#commits++;
     await this.git('add', '--all');
-    await this.git('commit', '--message', subject);
+    await this.git('commit', '--quiet', '--message', subject);
   }
 
   /** Another checkout of the current commit, as a pipeline makes it. `flags` go to `git clone`. */

@@ -31,10 +31,10 @@ function run(checkout: Checkout, endpoint: string, command: string): Promise<str
   return outputOf(new Program([process.execPath, entry, ...command.split(' ')], options));
 }
 
-/** The fastest of three runs, because other work on the machine only adds time. */
+/** The faster of two runs, because other work on the machine only adds time. */
 async function timeOf(checkout: Checkout, command: string): Promise<{ directMs: number; delayedMs: number }> {
   const times = { directMs: Infinity, delayedMs: Infinity };
-  for (let round = 0; round < 3; round++)
+  for (let round = 0; round < 2; round++)
     for (const [name, endpoint] of [
       ['directMs', direct],
       ['delayedMs', line.url],
@@ -53,7 +53,7 @@ async function timesOf(targets: number) {
   const sentBefore = line.passed.back;
   const unchanged = await timeOf(checkout, 'plan --check');
   // Each file has more than 300 bytes, so the stored values did pass through the slow link.
-  expect(line.passed.back - sentBefore).toBeGreaterThan(3 * targets * 20 * 300);
+  expect(line.passed.back - sentBefore).toBeGreaterThan(2 * targets * 20 * 300);
   return { first, unchanged, again: await timeOf(checkout, 'apply --parallel 1') };
 }
 

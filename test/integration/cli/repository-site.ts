@@ -78,10 +78,11 @@ export class Site {
   readonly region: HttpRegion;
   /** An administrator's client. */
   readonly db: Client;
-  readonly checkout: Checkout;
   readonly root: string;
+  checkout: Checkout;
   readonly #tokens = new Map<string, Promise<string>>();
   readonly #instances: Instance[] = [];
+  #instanceCount = 0;
   #instanceClient: Promise<Client> | null = null;
 
   private constructor(parts: Pick<Site, 'region' | 'db' | 'checkout' | 'root'>) {
@@ -140,7 +141,8 @@ export class Site {
       connect({ endpoints: [this.endpoint], accessToken }),
     );
     const instance = new Instance();
-    const name = `instance-${this.#instances.push(instance)}`;
+    this.#instances.push(instance);
+    const name = `instance-${++this.#instanceCount}`;
     await instance.start(await this.#instanceClient, prefix, { name, region });
     await until(`${name} to be healthy`, async () =>
       (await rolloutStatus(this.db, prefix)).regions
@@ -163,8 +165,21 @@ export class Site {
     return Object.fromEntries(entries.map(({ key, version }) => [key, version]));
   }
 
+  /** Returns to an empty store and a new checkout, which is much cheaper than starting another node. */
+  async reset(): Promise<void> {
+    await this.#stopInstances();
+    const actions = Object.keys(await this.versions()).map((key) => ({ delete: key }));
+    // oxlint-disable-next-line unicorn/no-thenable -- `then` is the branch of a transaction
+    if (actions.length > 0) await this.db.txn({ then: actions });
+    this.checkout = await Checkout.ofExample(join(createTestDirectory('checkout', this.root), 'config'));
+  }
+
+  async #stopInstances(): Promise<void> {
+    await Promise.all(this.#instances.splice(0).map((instance) => instance.stop()));
+  }
+
   async stop(): Promise<void> {
-    await Promise.all(this.#instances.map((instance) => instance.stop()));
+    await this.#stopInstances();
     await Promise.all([this.db.close(), this.#instanceClient?.then((client) => client.close())]);
     await this.region.stop();
     removeTestDirectory(this.root);

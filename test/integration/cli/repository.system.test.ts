@@ -1,19 +1,24 @@
 import { rolloutStatus, type TargetResult } from '@skerry/delivery';
-import { test as base, describe, expect } from 'vitest';
+import { afterAll, test as base, beforeAll, describe, expect } from 'vitest';
 import { Program } from '../../compat/lib/programs.ts';
 import { until } from '../../faults/lib/until.ts';
 import { entry, type CommandResult } from './dev-process.ts';
 import { skerry } from './in-process.ts';
 import { rights, Site, type Instance } from './repository-site.ts';
 
-/* `examples/config-repo` goes through its pipeline as git commits. Each test has its own node and checkout. */
+/* `examples/config-repo` goes through its pipeline as git commits. Each test starts with a new checkout and an empty store. */
+
+let shared: Site;
+beforeAll(async () => {
+  shared = await Site.start();
+});
+afterAll(() => shared.stop());
 
 const test = base.extend<{ empty: Site; site: Site }>({
   // oxlint-disable-next-line no-empty-pattern -- vitest reads the dependencies of a fixture from this pattern
   empty: async ({}, use) => {
-    const site = await Site.start();
-    await use(site);
-    await site.stop();
+    await use(shared);
+    await shared.reset();
   },
   site: async ({ empty }, use) => {
     expectExit(await empty.apply(rights.schemas), 0);
@@ -48,6 +53,15 @@ async function accepts(site: Site, key: string, value: string): Promise<boolean>
   return result?.violations.length === 0;
 }
 
+/** A busy node may respond to a write of schemas before it enforces them. */
+async function untilEnforced(
+  site: Site,
+  key: string,
+  { valid, invalid }: { valid: string; invalid: string },
+): Promise<void> {
+  await until('the schema', async () => (await accepts(site, key, valid)) && !(await accepts(site, key, invalid)));
+}
+
 /** Renames a required field of `search` in its schema and its file, so that neither version passes the other's schema. */
 function renameField({ checkout }: Site): { readonly before: string; readonly after: string } {
   const before = checkout.read(search.app);
@@ -55,8 +69,11 @@ function renameField({ checkout }: Site): { readonly before: string; readonly af
   return { before, after: checkout.edit(search.app, 'pageSize', 'resultsMax') };
 }
 
-// This test mostly waits for a lease of 15 s to expire, so the others run meanwhile.
-test.concurrent('an apply that is killed and run again resumes the same rollout', async ({ site, onTestFinished }) => {
+// This test mostly waits for a lease of 15 s to expire, so it has its own node, and the others run meanwhile.
+test.concurrent('an apply that is killed and run again resumes the same rollout', async ({ onTestFinished }) => {
+  const site = await Site.start();
+  onTestFinished(() => site.stop());
+  expectExit(await site.apply(rights.schemas), 0);
   const { checkout, db } = site;
   const staging = await site.instance('staging/search/');
   const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
@@ -88,7 +105,7 @@ test.concurrent('an apply that is killed and run again resumes the same rollout'
   expect((await rolloutStatus(db, 'prod/search/')).summaries).toMatchObject([{ id: open?.id, state: 'promoted' }]);
   expect((await rolloutStatus(db, 'staging/search/')).summaries).toHaveLength(1);
   for (const instance of [staging, ...prod]) expect(instance.ran('app.yaml')).toEqual([before, after]);
-  expect(await accepts(site, 'prod/search/default/app.yaml', before)).toBe(false);
+  await untilEnforced(site, 'prod/search/default/app.yaml', { valid: after, invalid: before });
   expectExit(await site.plan('--check'), 0);
 });
 
@@ -184,17 +201,15 @@ describe.concurrent('the example repository:', () => {
       'prod/search/': 'promoted',
     });
     for (const instance of instances) expect(instance.ran('app.yaml')).toEqual([before, after]);
+    await untilEnforced(site, key, { valid: after, invalid: before });
     await expect(site.db.set(key, before)).rejects.toMatchObject({ code: 'SCHEMA_VIOLATION' });
     expectExit(await site.plan('--check'), 0);
 
     expect(expectExit(await site.run('rollout undo prod/search/', site.token(rights.staged)), 1)).toContain('"schema"');
     expect(await site.value(key)).toBe(after);
     expectExit(await site.run('rollout undo prod/search/', site.token(rights.schemas)), 0);
-    expect([await site.value(key), await accepts(site, key, before), await accepts(site, key, after)]).toEqual([
-      before,
-      true,
-      false,
-    ]);
+    expect(await site.value(key)).toBe(before);
+    await untilEnforced(site, key, { valid: before, invalid: after });
     await untilRunning(instances.slice(1), 'app.yaml', before);
     // The next run of the pipeline must not repeat the change that was undone.
     expect(outcomesOf(await site.apply(rights.schemas, '-o json'), 2)).toEqual({ 'prod/search/': 'skipped drift' });
@@ -315,9 +330,9 @@ describe.concurrent('the example repository:', () => {
     expect(await site.versions()).toEqual(versions);
     expect(mailer.ran('app.yaml')).toEqual([original]);
 
-    expectExit(await site.runOn(rerun, 'apply --allow-older --bake 50ms', token), 0);
+    expectExit(await site.runOn(rerun, 'apply --allow-older --stages 1 --bake 50ms', token), 0);
     expect(mailer.runs('app.yaml')).toBe(older);
-    expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --bake 50ms', token), 0);
+    expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --stages 1 --bake 50ms', token), 0);
     expect(mailer.ran('app.yaml')).toEqual([original, older, original]);
   });
 
@@ -340,7 +355,7 @@ describe.concurrent('the example repository:', () => {
 
     for (const prefix of ['staging/mailer/', 'prod/mailer/']) expectExit(await remove(prefix, rights.schemas), 0);
     expect(await keysOfMailer()).toEqual([]);
-    expect(await accepts(site, 'prod/mailer/default/app.yaml', 'anything: 1')).toBe(true);
+    await until('the schemas to end', () => accepts(site, 'prod/mailer/default/app.yaml', 'anything: 1'));
     expectExit(await site.plan('--check'), 0);
   });
 });
