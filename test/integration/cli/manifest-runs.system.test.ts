@@ -126,6 +126,8 @@ test('a stricter schema is checked against unchanged files, and against drift th
   repository.commit({ 'schema.json': '{ "maximum": 3 }' });
   expect(await repository.run('plan')).toMatchObject(ended(2, 'out', 's/web/a.json, line 1'));
   repository.commit({ 'schema.json': '{ "maximum": 7 }' });
+  await db.set('strict/prod/web/extra.json', '8');
+  expect(await repository.run('plan')).toMatchObject(ended(0, 'out', 'new schema: strict/prod/web/extra.json'));
   await db.set('strict/prod/web/a.json', '9');
   expect(await repository.run('apply --drift keep')).toMatchObject(ended(2, 'err', 'does not pass the new schema'));
   expect(await repository.run('apply --drift overwrite')).toMatchObject(ended(2, 'err', 'needs --only'));
@@ -150,6 +152,17 @@ test("an operator's schema still applies, and its secrecy covers the manifest's 
   expect(planned.out).not.toContain('hunter2');
 });
 
+test('a secret file that is renamed out of its pattern stays hidden, and the unused pattern is named', async () => {
+  const repository = new Repository('renamed', 'schemas: { db.yaml: { secret: true } }');
+  repository.commit({ 's/web/db.yaml': 'password: hunter2' });
+  expect(await repository.run('apply')).toMatchObject({ code: 0, err: '' });
+  repository.commit({ 's/web/db.yaml': null, 's/web/db.yml': 'password: hunter2' });
+  const planned = await repository.run('plan -o markdown');
+  expect(planned).toMatchObject(ended(0, 'err', '"db.yaml" matches no file'));
+  expect(planned.out).toContain('db.yml');
+  expect(planned.out).not.toContain('hunter2');
+});
+
 test('a right that only the last target lacks refuses the run before any write', async () => {
   const repository = new Repository('rights', 'rollout: { stages: [1], bake: 100ms }');
   const tokenFor = (name: string, allow: ('read' | 'write')[]) =>
@@ -160,6 +173,7 @@ test('a right that only the last target lacks refuses the run before any write',
   const [noWrite, noWatch] = [await tokenFor('no-write', ['read']), await tokenFor('no-watch', ['read', 'write'])];
   repository.commit({ 's/web/a': '1' });
   expect(await repository.run('apply', noWrite)).toMatchObject(ended(1, 'err', '"write" on all of "rights/prod/web/"'));
+  expect(await repository.run('apply --skip-schema', noWatch)).toMatchObject(ended(1, 'err', '"operate"'));
   expect(await valuesUnder('rights/')).toEqual({});
   expect(endsOf(await repository.run('apply -o json', noWatch))).toEqual([
     'applied: no-instances',
@@ -184,7 +198,10 @@ test('of two pipelines that run at the same time, the newer commit wins in eithe
   expect(await applyRepository(db, two)).toMatchObject([{ state: 'applied' }, { state: 'applied' }]);
   const [three, four] = await plansOf('3', '4');
   await applyRepository(db, four);
-  expect(await applyRepository(db, three)).toMatchObject([{ reason: 'older-commit' }, { reason: 'earlier-skipped' }]);
+  expect(await applyRepository(db, three)).toMatchObject([
+    { reason: 'older-commit' },
+    { state: 'not-started', reason: 'older-commit' },
+  ]);
   expect(await valuesUnder('race/')).toEqual({ 'prod/web/a': '4', 'staging/web/a': '4' });
 });
 
@@ -215,7 +232,11 @@ test('ancestry orders commits against their times, and times order the commits o
   expect([await orderAt(head), await orderAt(base)]).toEqual(['same', 'older']);
   expect(await repository.run('apply --remove order/prod/db/')).toMatchObject(ended(2, 'err', 'newer commit'));
   const [early, late] = [repository.commit({}, 2022), repository.commit({}, 2024)];
-  expect([await orderAt(early), await orderAt(late), await orderAt(base)]).toEqual(['older', 'newer', 'older']);
+  expect([await orderAt(early), await orderAt(late), await orderAt(base)]).toEqual(['older', 'diverged', 'older']);
+  repository.git(['checkout', '-q', late]);
+  repository.write({ 's/web/a': '2' });
+  expect(await repository.run('plan')).toMatchObject(ended(0, 'out', 'so this plan may revert it'));
+  repository.git(['checkout', '-qf', base]);
   expect((await repository.run('apply --allow-older')).code).toBe(0);
   expect(await orderAt(head)).toBe('newer');
 });
@@ -225,7 +246,12 @@ test('only uncommitted changes of applied files mark the commit as modified, and
   repository.commit({ 's/web/a': '1' });
   repository.write({ 'plan.md': 'a comment' });
   expect((await repository.plan()).commit?.modified).toBe(false);
-  repository.write({ 's/web/new/b': '1' });
+  repository.write({ '.git/info/exclude': '.env', 's/web/.env': 'A=1' });
+  expect(await repository.plan()).toMatchObject({
+    commit: { modified: true },
+    warnings: [expect.stringContaining('s/web/.env')],
+  });
+  repository.write({ 's/web/.env': null, 's/web/new/b': '1' });
   expect((await repository.plan()).commit?.modified).toBe(true);
   repository.write({ '.git/config': '[broken' });
   expect(await repository.run('apply')).toMatchObject(ended(2, 'err', 'the commit of this checkout cannot be read'));
@@ -241,7 +267,8 @@ test('a held rollout keeps the later target of its service waiting, until it is 
   for (const run of [await repository.run('apply -o json'), await repository.run('apply -o json')])
     expect([run.code, ...endsOf(run)]).toEqual([0, 'held: held', 'not-started: earlier-held']);
   expect(existsSync(join(repository.directory, 'gated'))).toBe(true);
-  repository.write({ 's/web/a': '3' });
+  repository.write({ 's/web/a': '1' });
+  expect(await repository.run('plan --check')).toMatchObject(ended(2, 'out', 'no changes'));
   const blocked = await repository.run('apply -o json');
   expect([blocked.code, ...endsOf(blocked)]).toEqual([2, 'skipped: open', 'skipped: earlier-skipped']);
   repository.write({ 's/web/a': '2' });

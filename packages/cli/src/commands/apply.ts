@@ -18,10 +18,10 @@ export function applyCommand(context: CliContext): Command {
   const command = withStages(withMessage(withPlanFlags(withRepositoryApply(withManifest(new Command('apply'))))))
     .argument('[directory]', 'with --prefix: each file in it is one key')
     .addOption(
-      new Option('--drift <decision>', 'keep or overwrite the keys that were changed outside of apply').choices([
-        'keep',
-        'overwrite',
-      ]),
+      new Option(
+        '--drift <decision>',
+        'keep or overwrite the keys that were changed outside of apply; with a manifest, overwrite needs --only',
+      ).choices(['keep', 'overwrite']),
     )
     .option('--no-atomic', 'allow several transactions, for a change of more than 250 keys or 4 MiB')
     .option('--allow-mass-delete', 'allow an empty directory, and pruning more than half of the recorded keys')

@@ -12,7 +12,10 @@ export function planCommand(context: CliContext): Command {
   const command = withPlanFlags(
     withManifest(new Command('plan'))
       .option('--offline', "check the manifest, the syntax and the repository's schemas, without a cluster or a token")
-      .option('--check', 'exit with code 2 if there is any change or drift, or a key that the manifest does not know'),
+      .option(
+        '--check',
+        'exit with code 2 if there is any change or drift, and with a manifest also for an unknown key or an open rollout',
+      ),
   )
     .argument('[directory]', 'with --prefix: each file in it is one key')
     .addHelpText(

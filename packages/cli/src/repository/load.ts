@@ -29,6 +29,8 @@ export async function loadRepository(
     repository.targets.flatMap(({ executables: paths, sources }) => paths.map((path) => sources.get(path) ?? path)),
   );
   if (executables.size > 0) terminal.err(`Warning: ${visible(executableWarning([...executables]))}\n`);
+  for (const pattern of repository.unusedPatterns)
+    terminal.err(`Warning: the schema pattern ${visible(JSON.stringify(pattern))} matches no file of any target\n`);
   return repository;
 }
 

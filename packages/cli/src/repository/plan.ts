@@ -1,6 +1,5 @@
 import { checkRepository, DeliveryError, type RepositoryPlan } from '@skerry/delivery';
 import { runSession, type CliContext } from '../command.ts';
-import { hasChanges } from '../delivery/plan-output.ts';
 import { asCliError } from '../delivery/planning.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson } from '../output.ts';
@@ -9,6 +8,7 @@ import type { SourceFlags } from './flags.ts';
 import { loadRepository, planTargets } from './load.ts';
 import { repositoryCheckJson, repositoryPlanJson } from './output/plan-json.ts';
 import { refusalMarkdown, repositoryCheckText, repositoryPlanText } from './output/plan-text.ts';
+import { isChanged } from './output/targets.ts';
 
 export interface RepositoryPlanFlags extends SourceFlags {
   readonly check?: boolean;
@@ -58,6 +58,6 @@ async function planOnline(context: CliContext, flags: RepositoryPlanFlags): Prom
 function differs({ targets, abandoned }: RepositoryPlan): boolean {
   return (
     abandoned.length > 0 ||
-    targets.some(({ plan, unknownKeys }) => hasChanges(plan) || plan.schemas !== undefined || unknownKeys.length > 0)
+    targets.some((each) => isChanged(each) || each.unknownKeys.length > 0 || each.hasOpenRollout === true)
   );
 }

@@ -5,7 +5,7 @@ import { planJson } from '../delivery/plan-output.ts';
 import { asCliError, clientOf, throwAsCliError } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
 import { printFailure, printPlan } from '../delivery/write-directory.ts';
-import { exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../exit-code.ts';
 import { countOf } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
 import { namesText, takeoverText } from '../rollout/outcome-text.ts';
@@ -42,6 +42,11 @@ export async function removeTarget(context: CliContext, prefix: string, flags: R
       });
     } catch (error) {
       reason = reasonOf(error, session);
+      if (reason === 'drift')
+        throw new CliError(
+          'refused: keys were changed outside of apply. Use --drift overwrite to delete them too, or --drift keep to leave them. Nothing was changed',
+          exitCode.refused,
+        );
       throw asCliError(error);
     } finally {
       if (output === 'json') terminal.out(formatJson({ ...planJson(plan, flags), result, reason }));

@@ -59,6 +59,7 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
     file: nodePath().resolve(file),
     targets,
     unselected: outlines.length - targets.length,
+    unusedPatterns: targets.length === outlines.length ? schemaReader.unusedPatterns : [],
     hasTarget: (prefix) => prefixes.has(prefix),
     isAbandoned: (prefix) => !prefixes.has(prefix) && isSelected(prefix) && generated.some((each) => each.test(prefix)),
   };

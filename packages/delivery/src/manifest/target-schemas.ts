@@ -36,10 +36,16 @@ export class SchemaReader {
   readonly #files = new Map<string, CompiledText | string>();
   /** The size of each distinct record. */
   readonly #recordBytes = new Map<string, number>();
+  /** For each pattern as it was written, whether it has matched a file. */
+  readonly #isUsed = new Map<string, boolean>();
 
   constructor(checkout: Checkout, valueBytesMax: number) {
     this.#checkout = checkout;
     this.#recordBytesMax = Math.min(schemaRecordLimits.bytesMax, valueBytesMax);
+  }
+
+  get unusedPatterns(): string[] {
+    return [...this.#isUsed].flatMap(([pattern, isUsed]) => (isUsed ? [] : pattern));
   }
 
   read(outline: Outline, rules: Rules): Pick<Target, 'schemas' | 'isSecret' | 'check'> {
@@ -68,6 +74,9 @@ export class SchemaReader {
     for (const rule of rules.schemas) {
       const loaded = appliesTo(outline, rule, rules) ? this.#load(outline, rule) : undefined;
       if (loaded === undefined) continue;
+      const { text } = rule.pattern;
+      if (this.#isUsed.get(text) !== true)
+        this.#isUsed.set(text, rules.paths.some(matchesAny([rule.pattern], outline.variables)));
       const { pattern } = loaded.schema;
       if (byPattern.has(pattern))
         rule.pattern.place.refuse(

@@ -29,7 +29,9 @@ async function run(entries: readonly Entry[], states: Record<string, TargetState
     together.push([...running.add(prefix)].join(' '));
     await new Promise((resolve) => setImmediate(resolve));
     running.delete(prefix);
-    return resultOf(prefix, states[prefix] ?? 'promoted');
+    return prefix.includes('overtaken')
+      ? resultOf(prefix, 'skipped', { reason: 'older-commit' })
+      : resultOf(prefix, states[prefix] ?? 'promoted');
   });
   return { together, ends: Object.fromEntries(results.map(({ prefix, state, reason }) => [prefix, reason ?? state])) };
 }
@@ -47,6 +49,11 @@ test('`parallel` does not limit the targets that only record the commit', async 
 test('after a failure, running targets finish and no other starts', async () => {
   const { ends } = await run([services('s', 'a b c'), services('p', 'b')], { 's/a/': 'failed' }, 2);
   expect(ends).toEqual({ 's/a/': 'failed', 's/b/': 'promoted', 's/c/': 'earlier-failed', 'p/b/': 'earlier-failed' });
+});
+
+test('a run that meets a newer commit in one target starts no other', async () => {
+  const { together } = await run([services('p', 'a overtaken')], { 'p/overtaken/': 'unchanged' });
+  expect(together).toEqual(['p/overtaken/']);
 });
 
 test('a skipped or held target stops only the later targets of the same service', async () => {

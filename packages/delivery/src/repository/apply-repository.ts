@@ -41,13 +41,13 @@ export async function runEntries(
   const results = new Map<TargetPlan, TargetResult>();
   /** The targets that were skipped or held, which later ones with the same variables must not overtake. */
   const unfinished: { readonly target: Target; readonly result: TargetResult }[] = [];
-  let failed: TargetResult | null = null;
+  /** Why no further target starts. */
+  let stop: Pick<TargetResult, 'reason' | 'message'> | null = null;
   const reasonNotToRun = (target: Target): TargetResult | null => {
     const { prefix } = target;
     if (signal?.aborted === true)
       return resultOf(prefix, 'not-started', { reason: 'interrupted', message: 'the command was interrupted' });
-    if (failed !== null)
-      return resultOf(prefix, 'not-started', { reason: 'earlier-failed', message: `${failed.prefix} failed` });
+    if (stop !== null) return resultOf(prefix, 'not-started', stop);
     const earlier = unfinished.find(
       (one) => one.target.entry < target.entry && haveSameVariables(one.target, target),
     )?.result;
@@ -60,7 +60,10 @@ export async function runEntries(
     const { target } = planned;
     const refusal = reasonNotToRun(target);
     const result = refusal ?? (await applyTarget(planned));
-    if (result.state === 'failed') failed ??= result;
+    if (result.state === 'failed') stop ??= { reason: 'earlier-failed', message: `${target.prefix} failed` };
+    // The newer run may have skipped a target because of this run's rollout, so one record speaks for all.
+    if (result.reason === 'older-commit')
+      stop ??= { reason: 'older-commit', message: `${target.prefix} has received a newer commit` };
     if (refusal === null && (result.state === 'skipped' || result.state === 'held'))
       unfinished.push({ target, result });
     results.set(planned, result);

@@ -110,7 +110,7 @@ export class TargetApplier {
     return awaitUnattended(this.#store, planned);
   }
 
-  async #continue({ id, state }: OwnRollout): Promise<TargetResult> {
+  async #continue({ id, state, hasGate }: OwnRollout): Promise<TargetResult> {
     const word = shellWord(this.#prefix);
     if (state === 'held') {
       const message = `a rollout of this change is held; finish it with skerry rollout promote ${word}`;
@@ -118,6 +118,10 @@ export class TargetApplier {
     }
     if (state === 'attended') {
       const message = `another process is rolling out this change; see skerry rollout status ${word}`;
+      return resultOf(this.#prefix, 'skipped', { reason: 'open', message });
+    }
+    if (hasGate && this.#planned.target.rollout.gate === undefined) {
+      const message = `the open rollout of this change has a gate, whose command is not stored; pass --gate again, or run skerry rollout abort ${word}`;
       return resultOf(this.#prefix, 'skipped', { reason: 'open', message });
     }
     this.#report({ kind: 'resumed', id });
@@ -169,6 +173,8 @@ export class TargetApplier {
     const { plan } = this.#planned;
     const result = await apply(this.#run.db, plan, {
       ...optionsFor(this.#planned, this.#options),
+      // Recording a commit skips no schema, and should not be audited as if it did.
+      ...(plan.entries.length === 0 && { skipSchema: false }),
       onProgress: (written) => (this.#written = written),
     });
     const { valid, outcome, written } = result;
@@ -192,7 +198,7 @@ export class TargetApplier {
     if (this.#written > 0) return resultOf(this.#prefix, 'failed', { ...incomplete(cause), written: this.#written });
     const isError = error instanceof SkerryError;
     if (this.#hasRollout) {
-      const remedy = `Unless it has ended, the rollout stays in its stage. Run the command again to resume it, or end it with skerry rollout abort ${shellWord(this.#prefix)}`;
+      const remedy = `The rollout may still be open. Run the command again to resume it, or end it with skerry rollout abort ${shellWord(this.#prefix)}`;
       return resultOf(this.#prefix, 'failed', { reason, message: `${cause}. ${remedy}`, isError });
     }
     if (reason === 'drift') {

@@ -7,6 +7,8 @@ import type { CommitOrder } from './run-types.ts';
 /** The git commit that a repository's files come from. */
 export interface Checkout {
   readonly commit: Commit;
+  /** The files of targets that git ignores, relative to the manifest. They are applied like any other. */
+  readonly ignored: readonly string[];
   /** Relates the commit to the one in an apply record. */
   readonly orderOf: (applied: Commit) => Promise<CommitOrder>;
 }
@@ -32,24 +34,26 @@ export async function readCheckout(repository: Repository): Promise<Checkout | n
   const head = await git(root, ['rev-parse', '--verify', '--quiet', 'HEAD']);
   if (head.status === 1) return null;
   const hash = outputOf(head).trim();
-  const [raw, subject, status] = await Promise.all([
+  const [raw, subject, status, tracked] = await Promise.all([
     git(root, ['cat-file', 'commit', hash]),
     git(root, ['log', '-1', '--no-show-signature', '--encoding=UTF-8', '--format=%s', hash]),
     git(root, ['status', '--porcelain', '-z', '--no-renames', '--untracked-files=all']),
+    git(root, ['ls-files', '-z']),
   ]);
   // The object itself names its parents even in a shallow clone, where `git log` shows none.
   const [header = ''] = outputOf(raw).split('\n\n', 1);
-  const changed = outputOf(status).split('\0').filter(Boolean);
+  const pathsIn = (result: GitResult, start: number): string[] =>
+    outputOf(result)
+      .split('\0')
+      .flatMap((line) => (line === '' ? [] : nodePath().join(root, line.slice(start))));
+  const changed = pathsIn(status, 'XY '.length);
+  const ignored = unknownSources(repository, directory, new Set([...pathsIn(tracked, 0), ...changed]));
   const commit: Commit = {
     hash,
     subject: Array.from(outputOf(subject).trim()).slice(0, subjectLengthMax).join(''),
     timeMs: 1_000 * Number(/^committer .* (\d+) [+-]\d+$/m.exec(header)?.[1] ?? 0),
     parents: (header.match(/(?<=^parent )[0-9a-f]+$/gm) ?? []).slice(0, parentsMax),
-    modified: isModified(
-      repository,
-      directory,
-      changed.map((line) => nodePath().join(root, line.slice(3))),
-    ),
+    modified: ignored.length > 0 || isModified(repository, directory, changed),
   };
   const orders = new Map<string, Promise<CommitOrder>>();
   let last: Promise<unknown> = Promise.resolve();
@@ -60,7 +64,7 @@ export async function readCheckout(repository: Repository): Promise<Checkout | n
     orders.set(applied.hash, order);
     return order;
   };
-  return { commit, orderOf };
+  return { commit, ignored, orderOf };
 }
 
 /** For example `1a2b3c4 raise the timeout`. */
@@ -75,7 +79,8 @@ async function relate(root: string, own: Commit, applied: Commit): Promise<Commi
   const isAncestor = async (a: Commit, b: Commit): Promise<boolean> =>
     (await git(root, ['merge-base', '--is-ancestor', a.hash, b.hash])).status === 0;
   if (await isAncestor(applied, own)) return 'newer';
-  return own.timeMs < applied.timeMs || (await isAncestor(own, applied)) ? 'older' : 'newer';
+  if (own.timeMs < applied.timeMs || (await isAncestor(own, applied))) return 'older';
+  return (await git(root, ['rev-parse', '--is-shallow-repository'])).out.trim() === 'false' ? 'diverged' : 'newer';
 }
 
 /** Only the manifest and the files of its targets count, because a pipeline leaves other files in its checkout. */
@@ -86,6 +91,14 @@ function isModified({ file, targets }: Repository, directory: string, changed: r
   ]);
   const paths = new Set([nodePath().basename(file), ...used].map((path) => nodePath().resolve(directory, path)));
   return changed.some((path) => [...selfAndParents(path)].some((one) => paths.has(one)));
+}
+
+/** For a file in a submodule or behind a link, git lists only a parent. */
+function unknownSources({ targets }: Repository, directory: string, known: ReadonlySet<string>): string[] {
+  const sources = new Set(targets.flatMap((target) => [...target.sources.values()]));
+  return [...sources].filter(
+    (source) => ![...selfAndParents(nodePath().resolve(directory, source))].some((one) => known.has(one)),
+  );
 }
 
 function rootAbove(directory: string): string | null {

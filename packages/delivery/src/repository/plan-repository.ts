@@ -1,18 +1,16 @@
 import { forEachLimited } from '@skerry/base';
 import type { CallOptions, Page } from '@skerry/client';
 import { parseRecordKey, recordsUnder } from '@skerry/protocol';
-import { changeSetOf } from '../change-set.ts';
 import { DeliveryError } from '../errors.ts';
 import { sharedSignal } from '../node-modules.ts';
-import { checkWay } from '../rollout/abandoned.ts';
-import { findOwnRollout } from '../rollout/resume.ts';
-import { RolloutStore, type RolloutClient } from '../rollout/store.ts';
+import type { RolloutClient } from '../rollout/store.ts';
 import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { readCheckout, type Checkout } from './checkout.ts';
-import { olderCommitText, optionsFor, prepareTarget, settingsOf } from './decisions.ts';
+import { olderCommitText } from './decisions.ts';
 import { planTarget } from './plan-target.ts';
 import type { Repository, Target } from './repository-types.ts';
 import type { RepositoryPlan, TargetPlan } from './run-types.ts';
+import { runWarnings, withPredictions } from './warnings.ts';
 
 /** The calls of a client that a repository uses. */
 export type RepositoryClient = Store & RolloutClient;
@@ -40,8 +38,7 @@ export async function planRepository(
   const plans = new Map<Target, TargetPlan>();
   await forEachLimited(repository.targets, { ...concurrentReads, bytesOf, signal }, async (target) => {
     const planned = await planTarget(db, target, { ...call, checkout });
-    const refusals = predict ? await predictRefusals(db, planned, call) : [];
-    plans.set(target, { ...planned, warnings: [...planned.warnings, ...refusals] });
+    plans.set(target, predict ? await withPredictions(db, planned, call) : planned);
     onProgress?.(plans.size);
   });
   const targets = repository.targets.flatMap((target) => plans.get(target) ?? []);
@@ -54,16 +51,8 @@ export async function planRepository(
     ...(commitProblem && { commitProblem }),
   };
   const refusal = predict ? (commitProblem ?? olderCommitText(plan)) : null;
-  const warnings = [
-    ...(refusal === null ? [] : [`apply would refuse this plan: ${refusal}`]),
-    ...(checkout === null && commitProblem === null && targets.some((one) => one.plan.record?.commit !== undefined)
-      ? ['the files are not in a git checkout, so they may be older than the commit that was applied']
-      : []),
-    ...(targets.some((one) => one.plan.behind)
-      ? ['the region is behind, so this plan may lack recent writes; see skerry status']
-      : []),
-  ];
-  return { ...plan, warnings };
+  const refusals = refusal === null ? [] : [`apply would refuse this plan: ${refusal}`];
+  return { ...plan, warnings: [...refusals, ...runWarnings(plan, checkout)] };
 }
 
 function bytesOf({ files }: Target): number {
@@ -82,37 +71,6 @@ async function checkoutOf(
       commitProblem: `${error.message}. Fix that, or pass --allow-older to apply without a commit`,
     };
   }
-}
-
-/** The plan itself shows drift and invalid files, but not that a change is too large, deletes too much or meets an open rollout. */
-async function predictRefusals(db: RepositoryClient, planned: TargetPlan, call: CallOptions): Promise<string[]> {
-  const { plan } = planned;
-  if (plan.problems.length > 0) return [];
-  const refusals: string[] = [];
-  const refusalOf = (error: unknown): string => {
-    if (error instanceof DeliveryError) return error.message;
-    throw error;
-  };
-  try {
-    prepareTarget(db, planned, { drift: 'overwrite' });
-  } catch (error) {
-    return [`apply would refuse this plan: ${refusalOf(error)}`];
-  }
-  try {
-    await checkWay(db, plan.prefix, call);
-  } catch (error) {
-    const refusal = `apply would skip this target: ${refusalOf(error)}`;
-    const changeSet = changeSetOf(plan, optionsFor(planned, { drift: 'keep', allowMassDelete: true }), {
-      author: null,
-      message: null,
-      timeMs: 0,
-    });
-    const isStaged = changeSet !== null && settingsOf(planned.target) !== null;
-    const own = isStaged ? await findOwnRollout(new RolloutStore(db, plan.prefix, call), { plan, changeSet }) : null;
-    const states = { attended: 'is running', unattended: 'is unattended, and apply would resume it', held: 'is held' };
-    refusals.push(own === null ? refusal : `a rollout of this change ${states[own.state]}`);
-  }
-  return refusals;
 }
 
 /** The applied prefixes that the token may read. */

@@ -1,10 +1,11 @@
-import type { CallOptions } from '@skerry/client';
+import type { CallOptions, Page } from '@skerry/client';
 import { violationText } from '@skerry/protocol';
 import { findClashes } from '../clashes.ts';
 import { DeliveryError } from '../errors.ts';
 import { plan } from '../plan.ts';
 import type { Plan, PlanEntry, Problem } from '../plan-types.ts';
-import { callOptionsOf, type Store } from '../store.ts';
+import { hashOf } from '../record.ts';
+import { callOptionsOf, inTime, type Store } from '../store.ts';
 import { checkFiles } from './check.ts';
 import type { Checkout } from './checkout.ts';
 import type { Target } from './repository-types.ts';
@@ -23,9 +24,7 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     throw new DeliveryError(error.code, `${prefix}: ${error.message}`, error.details);
   });
   const pathOf = (key: string): string => key.slice(prefix.length);
-  const entries = planned.entries.map((entry) =>
-    target.isSecret(pathOf(entry.key)) ? { ...entry, secret: true } : entry,
-  );
+  const entries = withSecrets(target, planned.entries);
   const own = await checkWithSecrets(db, target, call);
   const unparsable = new Set(own.filter(isSyntaxError).map(({ key }) => key));
   const stored = planned.problems.filter((problem) => !isSyntaxError(problem) || !unparsable.has(problem.key));
@@ -37,7 +36,10 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     plan: whole,
     unknownKeys: (planned.unmanagedKeys ?? []).filter((key) => !target.isUnmanaged(pathOf(key))),
     order: applied === undefined ? 'unknown' : ((await options.checkout?.orderOf(applied)) ?? 'unknown'),
-    warnings: storedViolations(target, whole, 'orphan'),
+    warnings: [
+      ...storedViolations(target, whole, 'orphan'),
+      ...(await unmanagedViolations(db, target, { plan: whole, call })),
+    ],
   };
 }
 
@@ -58,13 +60,49 @@ async function checkWithSecrets(db: Store, target: Target, { regions: _, ...call
   return secrets.size === 0 ? problems : checkFiles(target, secrets);
 }
 
+/** A file that was renamed out of a secret pattern still has the secret value of its old key. */
+function withSecrets(target: Target, entries: readonly PlanEntry[]): PlanEntry[] {
+  const isSecret = ({ key, secret }: PlanEntry): boolean => secret || target.isSecret(key.slice(target.prefix.length));
+  const hashes = new Set(
+    entries.filter(isSecret).flatMap(({ stored }) => (stored?.value?.length ? hashOf(stored.value) : [])),
+  );
+  return entries.map((entry) => {
+    const isCopy = hashes.size > 0 && entry.file !== null && hashes.has(hashOf(entry.file));
+    return isCopy || isSecret(entry) ? { ...entry, secret: true } : entry;
+  });
+}
+
 /** Describes the stored values of these entries that the new schemas would reject, if the apply leaves them in place. */
 export function storedViolations(target: Target, { entries, schemas }: Plan, action: PlanEntry['action']): string[] {
   if (schemas === undefined) return [];
-  return entries.flatMap(({ key, stored, secret, action: own }) => {
-    if (own !== action || stored?.value == null) return [];
-    const violations = target.check(key.slice(target.prefix.length), stored.value, { secret });
-    const first = violations.find(({ schema }) => schema !== '');
-    return first === undefined ? [] : [`the stored value does not pass the new schema: ${violationText(key, first)}`];
-  });
+  return entries.flatMap(({ key, stored, secret, action: own }) =>
+    own === action ? violationOf(target, { key, value: stored?.value ?? null, secret }) : [],
+  );
+}
+
+/** The same for the keys that no apply wrote. Nobody has asked the node about them, so they may be secret. */
+async function unmanagedViolations(
+  db: Store,
+  target: Target,
+  { plan: planned, call }: { readonly plan: Plan; readonly call: CallOptions },
+): Promise<string[]> {
+  if (planned.unmanaged === 0 || !planned.schemas?.wanted.length) return [];
+  const unmanaged = new Set(planned.unmanagedKeys);
+  const violations: string[] = [];
+  for (let after: string | null = ''; after !== null;) {
+    const page: Page<Uint8Array> = await db.list(target.prefix, { ...call, as: 'bytes', after, limit: 1_000 });
+    for (const { key, value } of inTime(page, target.prefix, call).entries)
+      if (unmanaged.has(key)) violations.push(...violationOf(target, { key, value, secret: true }));
+    after = page.next;
+  }
+  return violations;
+}
+
+function violationOf(
+  target: Target,
+  { key, value, secret }: { readonly key: string; readonly value: Uint8Array | null; readonly secret: boolean },
+): string[] {
+  const violations = value === null ? [] : target.check(key.slice(target.prefix.length), value, { secret });
+  const first = violations.find(({ schema }) => schema !== '');
+  return first === undefined ? [] : [`the stored value does not pass the new schema: ${violationText(key, first)}`];
 }

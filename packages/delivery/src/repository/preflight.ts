@@ -51,6 +51,12 @@ export async function preflight(
   options: RepositoryApplyOptions,
 ): Promise<void> {
   const writing = [...prepared].filter(([, parts]) => parts.length > 0);
+  const [first] = writing;
+  if (first !== undefined && options.skipSchema === true)
+    await new RolloutStore(db, first[0].target.prefix, options).write(
+      { else: [emptyRecord(first[1][0] as ChangeSet)] },
+      { skipSchema: true },
+    );
   const bytesOf = ([, [first]]: (typeof writing)[number]): number => first?.schemas?.value?.length ?? 0;
   await forEachLimited(writing, { ...concurrentReads, bytesOf, signal: options.signal }, async ([planned, parts]) => {
     const store = new RolloutStore(db, planned.target.prefix, options);
@@ -65,9 +71,8 @@ export async function preflight(
 /** The node authorizes and checks both branches of a transaction, and this one never runs its writes. */
 async function requireWritable(store: RolloutStore, [first]: readonly ChangeSet[]): Promise<void> {
   if (first === undefined) return;
-  const { prefix, record, schemas } = first;
-  const writes: TxnAction[] = [{ set: applyRecordKey(prefix), value: encodeRecord({ ...record, hashes: new Map() }) }];
-  await store.write({ else: writes }).catch((error: unknown) => explainForbidden(error, 'write', prefix));
+  const { prefix, schemas } = first;
+  await store.write({ else: [emptyRecord(first)] }).catch((error: unknown) => explainForbidden(error, 'write', prefix));
   if (schemas === undefined) return;
   const write = schemas.value === null ? { delete: schemas.key } : { set: schemas.key, value: schemas.value };
   await store.write({ else: [write] }).catch((error: unknown) => {
@@ -75,6 +80,10 @@ async function requireWritable(store: RolloutStore, [first]: readonly ChangeSet[
     const detail = `the schemas of ${prefix} need cluster version 0.5 or later; upgrade every node, then run skerry upgrade finalize`;
     throw new SkerryError({ code: 'UPGRADE_FIRST', detail });
   });
+}
+
+function emptyRecord({ prefix, record }: ChangeSet): TxnAction {
+  return { set: applyRecordKey(prefix), value: encodeRecord({ ...record, hashes: new Map() }) };
 }
 
 /** A node of 0.4 refuses a schema record as forbidden, or as a key that names no kind of record. */

@@ -64,6 +64,8 @@ export interface Repository {
   readonly targets: readonly Target[];
   /** The number of targets that `only` left out. */
   readonly unselected: number;
+  /** The patterns in `schemas` that match no file of any target, which is usually a typo. It is empty unless all targets are selected. */
+  readonly unusedPatterns: readonly string[];
   /** True if the manifest has a target with this prefix, selected or not. */
   readonly hasTarget: (prefix: string) => boolean;
   /** True if `only` selects the prefix, and an entry with variables would generate it if its directory existed, but no target has it. */

@@ -17,8 +17,11 @@ export interface TargetCheck {
   readonly problems: readonly Problem[];
 }
 
-/** How the commit of the checkout relates to the one in an apply record. `unknown` means that one of them is missing. */
-export type CommitOrder = 'same' | 'newer' | 'older' | 'unknown';
+/**
+ * How the commit of the checkout relates to the one in an apply record. `diverged` is newer by its time, although its whole history lacks
+ * the applied commit. `unknown` means that one of them is missing.
+ */
+export type CommitOrder = 'same' | 'newer' | 'diverged' | 'older' | 'unknown';
 
 export interface TargetPlan {
   readonly target: Target;
@@ -27,6 +30,8 @@ export interface TargetPlan {
   /** The keys that git does not know, and that `unmanaged` does not match. */
   readonly unknownKeys: readonly string[];
   readonly order: CommitOrder;
+  /** True if a rollout of the prefix is open, so that instances may run other values than the stored ones. It needs the option `predict`. */
+  readonly hasOpenRollout?: boolean;
   /** Sentences about anything else that deserves attention, such as an open rollout, or a safeguard that would refuse the apply. */
   readonly warnings: readonly string[];
 }

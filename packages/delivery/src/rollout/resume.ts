@@ -16,6 +16,7 @@ import { sleep, type RolloutStore } from './store.ts';
 export interface OwnRollout {
   readonly id: string;
   readonly state: 'attended' | 'unattended' | 'held';
+  readonly hasGate: boolean;
 }
 
 export interface PlannedChange {
@@ -29,12 +30,12 @@ export async function findOwnRollout(store: RolloutStore, planned: PlannedChange
   const records = await store.read({ withReports: false });
   const { open: start } = records;
   if (start === null || !(await equalsPlan(store, start, planned))) return null;
-  const { id } = start;
+  const { id, hasGate } = start;
   const reachable = reachableOf(await store.regions());
   if (findFailure(situationOf(records, start, reachable)) !== null) return null;
-  if (records.stored.has(records.keys.held(id))) return { id, state: 'held' };
+  if (records.stored.has(records.keys.held(id))) return { id, hasGate, state: 'held' };
   const isUnattended = isUnattendedIn(records, { id, reachable, nowMs: store.attribution().timeMs });
-  return { id, state: isUnattended ? 'unattended' : 'attended' };
+  return { id, hasGate, state: isUnattended ? 'unattended' : 'attended' };
 }
 
 /** Waits for as long as the heartbeat of a killed controller can last. Resolves to the state at the end of the wait. */

@@ -77,6 +77,9 @@ function totalsText(results: readonly TargetResult[]): string {
 function adviceSentences(results: readonly TargetResult[], { quote }: Markup): string[] {
   const has = (...some: TargetState[]): boolean => results.some(({ state }) => some.includes(state));
   const again = `${quote('skerry apply')} again to continue.`;
+  if (results.some(({ reason }) => reason === 'interrupted')) return [`The run was interrupted. Run ${again}`];
+  if (results.some(({ reason }) => reason === 'older-commit'))
+    return [`A newer commit has overtaken this run. On that commit, run ${again}`];
   if (has('failed', 'skipped')) return [`Resolve the causes, and run ${again}`];
   if (!has('not-started')) return [];
   return [has('held') ? `Promote the held rollouts, and run ${again}` : `Run ${again}`];

@@ -76,7 +76,7 @@ test('on a terminal, a plan shows the changes, then the decisions, and the summa
 
     Plan for 4 targets (3 with changes): 2 to update, 1 drifted, 1 not pruned, 1 schema change, 1 unknown key, 1 warning, 1 abandoned prefix, 1 unchanged
     Commit abcdef1: Log less
-    Apply skips a target with drift, unless --drift decides.
+    Apply skips a target with drift, unless you pass --drift keep or --drift overwrite.
     "
   `);
 });

@@ -93,7 +93,7 @@ function totalsText(
   if (counts.drift > 0)
     sentences.push(
       drift === undefined
-        ? `Apply skips a target with drift, unless ${markup.quote('--drift')} decides.`
+        ? `Apply skips a target with drift, unless you pass ${markup.quote('--drift keep')} or ${markup.quote('--drift overwrite')}.`
         : `Apply ${drift}s the drifted keys.`,
     );
   return sentences.map(markup.paragraph).join('');
