@@ -4,7 +4,8 @@ import { dirname, join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { bindConfig } from '@skerry/config';
 import { applyRepository, planRepository, readRepository, rolloutStatus } from '@skerry/delivery';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { rolloutKeys } from '@skerry/protocol';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
@@ -98,7 +99,7 @@ function endsOf({ out }: CommandResult): string[] {
 async function startInstance(prefix: string): Promise<void> {
   const schema = { '~standard': { version: 1, vendor: 'test', validate: (value: unknown) => ({ value }) } } as const;
 
-  const config = await bindConfig(db, { prefix, schema, rollout: { prefix, instance: 'web-1' } });
+  const config = await bindConfig(db, { prefix, schema, rollout: { prefix, instance: 'web-1', healthIntervalMs: 10 } });
   onTestFinished(() => config.close());
   const states = async () =>
     (await rolloutStatus(db, prefix)).regions.flatMap(({ groups }) => groups.map(({ state }) => state));
@@ -256,6 +257,35 @@ test('only uncommitted changes of applied files mark the commit as modified, and
   repository.write({ '.git/config': '[broken' });
   expect(await repository.run('apply')).toMatchObject(ended(2, 'err', 'the commit of this checkout cannot be read'));
   expect((await repository.run('apply --allow-older')).code).toBe(0);
+});
+
+test('no target starts after an abort, while the instances of the aborted rollout are still returning', async () => {
+  const repository = new Repository('abort', 'rollout: { stages: [1], bake: 10ms }');
+  repository.commit({ 's/a/file': '1', 's/b/file': '1', 's/c/file': '1' });
+  await repository.run('apply');
+  await Promise.all(['a', 'b'].map((service) => startInstance(`abort/staging/${service}/`)));
+  repository.commit({ 's/a/file': '2', 's/b/file': '2', 's/c/file': '2' });
+  const read = await readRepository(repository.file, { rollout: { gate: 'unused' } });
+  const ended = new Set<string>();
+  const isAborted = async () => (await rolloutStatus(db, 'abort/staging/a/')).summaries[0]?.state === 'aborted';
+  const until = (condition: () => unknown) => vi.waitUntil(condition, { timeout: 30_000 });
+  // The rollout of a fails first, but reports its outcome only after b has made room for c.
+  const slow = await connect({ endpoints: [region.secure.server.clientUrl], accessToken: bootstrapToken });
+  onTestFinished(() => slow.close());
+  vi.spyOn(slow, 'get').mockImplementation(async (key, options) => {
+    if (key === rolloutKeys('abort/staging/a/').current && (await isAborted()))
+      await until(() => ended.has('abort/staging/b/'));
+    return db.get(key, options);
+  });
+  const results = await applyRepository(slow, await planRepository(db, read), {
+    parallel: 2,
+    gateOf:
+      (_, { variables }) =>
+      async () =>
+        variables['service'] === 'a' ? 'no' : until(isAborted).then(() => null),
+    onEvent: ({ kind, prefix }) => kind === 'ended' && ended.add(prefix),
+  });
+  expect(results.slice(0, 3).map(({ state }) => state)).toEqual(['failed', 'promoted', 'not-started']);
 });
 
 test('a held rollout keeps the later target of its service waiting, until it is promoted', async () => {

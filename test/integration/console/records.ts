@@ -46,12 +46,12 @@ export async function putEnded(
 ): Promise<void> {
   const keys = rolloutKeys(prefix);
   const by = { author: 'pipeline', timeMs: Date.now() };
-  const records = [
+  const records: [string, object][] = [
     [keys.current, { id }],
     [keys.controller(`summary/${id}`), { ...by, message: null, stages: ['100%'], keyCount: 1 }],
     [keys.archive(id), { changes: [] }],
     abortReason === undefined ? [keys.promotion(id), by] : [keys.abort(id), { ...by, reason: abortReason }],
-  ] as const;
+  ];
   await db.txn({ then: records.map(([key, value]) => ({ set: key, value: JSON.stringify(value) })) });
 }
 

@@ -29,14 +29,14 @@ export async function applyRepository(
   };
   const prepared = prepareRepository(db, plan, run.options);
   await preflight(db, prepared, run.options);
-  return runEntries(prepared, options, (planned) => new TargetApplier(run, planned).run());
+  return runEntries(prepared, options, (planned, onAbort) => new TargetApplier(run, planned, onAbort).run());
 }
 
 /** Decides which target runs when, and which ones do not run. */
 export async function runEntries(
   prepared: PreparedTargets,
   { parallel = parallelDefault, signal, onEvent }: Pick<RepositoryApplyOptions, 'parallel' | 'signal' | 'onEvent'>,
-  applyTarget: (planned: TargetPlan) => Promise<TargetResult>,
+  applyTarget: (planned: TargetPlan, onAbort: () => void) => Promise<TargetResult>,
 ): Promise<TargetResult[]> {
   const results = new Map<TargetPlan, TargetResult>();
   /** The targets that were skipped or held, which later ones with the same variables must not overtake. */
@@ -59,8 +59,11 @@ export async function runEntries(
   const runOne = async (planned: TargetPlan): Promise<void> => {
     const { target } = planned;
     const refusal = reasonNotToRun(target);
-    const result = refusal ?? (await applyTarget(planned));
-    if (result.state === 'failed') stop ??= { reason: 'earlier-failed', message: `${target.prefix} failed` };
+    const fail = (): void => {
+      stop ??= { reason: 'earlier-failed', message: `${target.prefix} failed` };
+    };
+    const result = refusal ?? (await applyTarget(planned, fail));
+    if (result.state === 'failed') fail();
     // The newer run may have skipped a target because of this run's rollout, so one record speaks for all.
     if (result.reason === 'older-commit')
       stop ??= { reason: 'older-commit', message: `${target.prefix} has received a newer commit` };

@@ -42,6 +42,7 @@ export class TargetApplier {
   readonly #run: Run;
   readonly #prefix: string;
   readonly #store: RolloutStore;
+  readonly #onAbort: () => void;
   #planned: TargetPlan;
   #options: Run['options'];
   #hasStarted = false;
@@ -49,7 +50,8 @@ export class TargetApplier {
   /** The keys that are known to be written, if a later transaction fails. */
   #written = 0;
 
-  constructor(run: Run, planned: TargetPlan) {
+  constructor(run: Run, planned: TargetPlan, onAbort: () => void) {
+    this.#onAbort = onAbort;
     this.#run = run;
     this.#prefix = planned.target.prefix;
     this.#planned = planned;
@@ -161,6 +163,7 @@ export class TargetApplier {
       ...this.#options,
       id,
       ...(gate && { gate }),
+      onAbort: this.#onAbort,
       onProgress: (progress) => this.#report({ kind: 'progress', progress }),
     });
     const { state, reason, keyCount } = rollout;

@@ -51,6 +51,8 @@ export interface RunOptions extends RolloutOptions {
   readonly id?: string;
   readonly gate?: Gate;
   readonly onProgress?: (progress: RolloutProgress) => void;
+  /** Called as soon as the rollout is aborted. The outcome follows seconds later, when the instances have reported their return. */
+  readonly onAbort?: () => void;
 }
 
 /** Runs a rollout from its current stage until it ends or is held. If the call rejects, the rollout stays in its stage. */
@@ -113,7 +115,9 @@ class Controller {
       await this.#advance();
     } catch (error) {
       if (!(error instanceof Stop)) throw error;
-      await writeAbort(store, id, { ...error.abort, stage: this.#observer.stage.number });
+      const isWritten = await writeAbort(store, id, { ...error.abort, stage: this.#observer.stage.number });
+      const { records } = this.#observer.feed;
+      if (isWritten || (records.abort(id) !== null && records.promotion(id) === null)) this.#options.onAbort?.();
     } finally {
       await heartbeat.stop();
     }

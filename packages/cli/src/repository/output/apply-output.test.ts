@@ -154,7 +154,9 @@ test('the summary says what happened to each target, and what to do next', () =>
 test('many targets with the same result share rows that name them all', () => {
   const waiting = times(200, (i) => targetResult(`t${i}/`, 'not-started', { reason: 'interrupted' }));
   const text = applySummaryText(waiting, 'markdown');
-  expect(text).toMatch(/^Result for 200 targets: 200 not started\n\nThe run was interrupted\. Run `skerry apply` again to continue/);
+  expect(text).toMatch(
+    /^Result for 200 targets: 200 not started\n\nThe run was interrupted\. Run `skerry apply` again to continue/,
+  );
   expect(text.match(/^\| 8 targets /gm)).toHaveLength(25);
   expect(text.match(/t\d+\//g)).toEqual(waiting.map(({ prefix }) => prefix));
 });
