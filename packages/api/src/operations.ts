@@ -182,6 +182,8 @@ export interface ClientRequest {
   readonly author?: string;
   /** The owner of a lease that the request grants without a key. The default is `author`. Only the server sets it. */
   readonly owner?: string;
+  /** The watch follows the node's own rules, so `limits.watchersMax` does not refuse it. Only the server sets it. */
+  readonly followsRules?: true;
 }
 
 /** A number of voting regions. It includes the region that serves the call. */

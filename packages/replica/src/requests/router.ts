@@ -210,7 +210,8 @@ export class RequestRouter {
     const { watches } = this.#parts;
     const { options, slices } = this.#turn;
     const { cursor } = operation;
-    if (scope === null && (route === 'serve' ? watches.count : this.#joinedWatches.size) >= options.limits.watchersMax)
+    const isLimited = scope === null && open.request.followsRules !== true;
+    if (isLimited && (route === 'serve' ? watches.count : this.#joinedWatches.size) >= options.limits.watchersMax)
       return this.#serveStage.refuse(open, 'OVERLOADED', tooManyWatches);
     if (cursor !== null && cursor !== '' && parseCursor(cursor, options.region, slices) === null)
       return this.#serveStage.refuse(open, 'CURSOR_INVALID', 'the cursor is not valid for this cluster');

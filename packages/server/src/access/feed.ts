@@ -95,6 +95,6 @@ export class RulesFeed implements RequestOwner {
     this.stop();
     this.#receivedKeys = new Set();
     const operation = { kind: 'watch', key: this.#cache.prefix, prefix: true, cursor: '' } as const;
-    this.#handle = this.#requests.open(this, { operation, timeoutMs: null }, null);
+    this.#handle = this.#requests.open(this, { operation, timeoutMs: null, followsRules: true }, null);
   }
 }
