@@ -40,6 +40,8 @@ function project(name: string, { exclude = [], setupFiles = [], ...options }: Op
     test: {
       name,
       retry: 0,
+      // The projects and tiers share the transformed sources, which each would otherwise produce again.
+      experimental: { fsModuleCache: true },
       tags: [{ name: 'slow', description: 'runs in the release tier instead of CI' }],
       maxWorkers: '100%',
       execArgv: workerFlags,
@@ -66,7 +68,7 @@ const system: Options = {
 const sharing = [
   // The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file.
   'packages/server/src/{*,!(http)/**/*}.system.test.ts',
-  // `commands` runs `skerry server` in its process, which then exits when it is idle. `login` leaves signal handlers.
+  // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
   'packages/cli/src/{*,{backup,dev,server}/*,commands/!(commands)}.system.test.ts',
   'test/integration/{cli,link-nats,monitoring,region,schemas,secure,versions}/!(login).system.test.ts',
   'packages/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',

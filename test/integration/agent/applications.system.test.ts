@@ -18,12 +18,16 @@ function start(sandbox: Sandbox, script: string, ...args: readonly string[]): Pr
 }
 
 // The provider polls its file every five seconds, so the tests run concurrently.
-test.concurrent("OpenFeature's flagd provider evaluates a promoted flag, and again after a bad one", async (context) => {
-  const host = await start(new Sandbox(context), 'flagd.mjs');
-  await host.promote('v-1');
-  await host.failHealthCheck();
-  context.expect(host.releases).toEqual(['v-0', 'v-1', 'bad', 'v-1']);
-});
+test.concurrent(
+  "OpenFeature's flagd provider evaluates a promoted flag, and again after a bad one",
+  { tags: 'slow' },
+  async (context) => {
+    const host = await start(new Sandbox(context), 'flagd.mjs');
+    await host.promote('v-1');
+    await host.failHealthCheck();
+    context.expect(host.releases).toEqual(['v-0', 'v-1', 'bad', 'v-1']);
+  },
+);
 
 test.concurrent.for([
   ['fs.watch on the directory', 'directory'],

@@ -35,7 +35,7 @@ test.skipIf(!has('actionlint', 'shellcheck'))(
   },
 );
 
-test("with the manual's bindings, only a push to main may write", async () => {
+test("with the manual's bindings, only a push to main may write", { tags: 'slow' }, async () => {
   const { site, github } = await start();
   const run = async (line: string, claims: object): Promise<string> => {
     const { code, err } = await site.runOn(site.checkout, `${line} --only prod/mailer/`, github.sign(claims));

@@ -37,12 +37,14 @@ describe('the table of errors', () => {
 
 for (const [code, list] of Object.entries(provocations) as [ErrorCode, readonly Provocation[]][]) {
   describe(code, () => {
-    test.each(list)('by $what: answered, counted, and the node goes on', async ({ on, provoke, counted, after }) => {
-      const node = await nodeOf(on);
-      const before = counted === null ? 0 : await node.count(counted, code);
-      expect(await provoke(node)).toBe(code);
-      if (counted !== null) expect(await node.count(counted, code)).toBeGreaterThan(before);
-      if (after !== 'nothing') await node.mustGoOn({ writes: after !== 'reads only' });
-    });
+    // CI provokes each code in one way, and the release tier in all.
+    for (const [at, { what, on, provoke, counted, after }] of list.entries())
+      test(`by ${what}: answered, counted, and the node goes on`, { tags: at === 0 ? [] : 'slow' }, async () => {
+        const node = await nodeOf(on);
+        const before = counted === null ? 0 : await node.count(counted, code);
+        expect(await provoke(node)).toBe(code);
+        if (counted !== null) expect(await node.count(counted, code)).toBeGreaterThan(before);
+        if (after !== 'nothing') await node.mustGoOn({ writes: after !== 'reads only' });
+      });
   });
 }

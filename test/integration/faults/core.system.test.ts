@@ -5,7 +5,7 @@ import { powerCut } from '../../faults/power-cut.ts';
 import { quorumless } from '../../faults/quorumless.ts';
 import { runCheck, runShort } from './run-check.ts';
 
-// CI runs these four scenarios, and the rolling restart. The release tier runs all others.
+// CI runs the scenarios without a tag, and the rolling restart. The release tier runs all others.
 test('a region whose leader is killed loses no acknowledged write, and applies none twice', (context) =>
   runCheck(context, failoverKill, 1));
 test('a region has every acknowledged write after a power cut', (context) => runCheck(context, powerCut, 1));

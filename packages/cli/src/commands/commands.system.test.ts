@@ -83,7 +83,10 @@ test('no command connects anywhere when no cluster is named', async () => {
       .flatMap(({ long }) => [long ?? '', long === '--prefix' ? '1/' : '1']),
     ...registeredArguments.filter(({ required }) => required).map(() => '1'),
   ];
-  const commands = pathsOf(await buildProgram(context), []);
+  // These two read their manifest before they connect.
+  const withSource = (words: string[]): string[] =>
+    ['plan', 'apply'].includes(words.join(' ')) ? [...words, '1', '--prefix', '1/'] : words;
+  const commands = pathsOf(await buildProgram(context), []).map(withSource);
   expect(commands.length).toBeGreaterThan(30);
   for (const words of commands) {
     const run = await skerry(words, {}, { SKERRY_ENDPOINTS: undefined });
@@ -313,6 +316,9 @@ describe('log last', () => {
 });
 
 describe('server', () => {
+  // A node lets its process exit despite an IPC channel, but this process needs the channel until the runner stops it.
+  afterEach(() => process.channel?.ref());
+
   test('lists every problem of its configuration and ends with 78', async () => {
     const run = await skerry(['server', '--node', 'a/b', '--client-port', 'x']);
     expect(run.code).toBe(78);
