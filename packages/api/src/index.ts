@@ -25,6 +25,7 @@ export * from './shared-lists.ts';
 export * from './lock-regions.ts';
 export * from './rollback.ts';
 export * from './validation.ts';
+export * from './encrypted-names.ts';
 export { skippingSchemas } from './skip-schemas.ts';
 export * from './delivery-keys.ts';
 export * from './schema-records.ts';
