@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path';
 import { cacheDirectory } from './process.mjs';
 
 /**
- * A program that tests use. Skerry itself needs none of them.
+ * A program that tests use. A node needs none of them.
  * @typedef {object} SystemProgram
  * @property {string} name
  * @property {string} tests The tests that are skipped without it.
@@ -60,6 +60,8 @@ export const systemPrograms = [
   { name: 'docker-compose', tests: 'the Compose files', source: 'conda-forge', package: 'docker-compose' },
   { name: 'actionlint', tests: "the example's workflow", source: 'conda-forge', package: 'actionlint' },
   { name: 'shellcheck', tests: "the example's workflow", source: 'conda-forge', package: 'shellcheck' },
+  { name: 'age', tests: 'secrets', source: 'conda-forge', package: 'age' },
+  { name: 'sops', tests: 'secrets', source: 'conda-forge', package: 'go-sops' },
 ];
 
 /** @param {'system' | 'release'} tier */
