@@ -42,6 +42,9 @@ export function layerFindings(file: SourceFile, layers: Layers): Finding[] {
   });
 }
 
+/** Subpaths that a package exports, so that a browser can load them without the rest of the package. */
+const entryPoints: ReadonlySet<string> = new Set(['@skerry/schemas/encrypted']);
+
 interface ImportQuestion {
   readonly file: SourceFile;
   readonly from: string;
@@ -60,7 +63,8 @@ function importProblem({ file, from, layer, specifier }: ImportQuestion): string
   const inside = /^@skerry\/([^/]+)(\/.*)?$/.exec(specifier);
   if (inside !== null) {
     const [, to = '', deep] = inside;
-    if (deep !== undefined) return `${specifier} goes past the index.ts of ${to}: import @skerry/${to}`;
+    if (deep !== undefined && !entryPoints.has(specifier))
+      return `${specifier} goes past the index.ts of ${to}: import @skerry/${to}`;
     return layer.packages.includes(to)
       ? null
       : `${from} may not import ${to}: see infra/layers.json and ARCHITECTURE.md`;

@@ -3,12 +3,7 @@ import type { Path } from '../wording.ts';
 import { depthMax, duplicateKey, errorLineAt, lineAt, ParseError, tooDeep, type ParsedDocument } from './document.ts';
 
 export function parseJson(text: string): ParsedDocument {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw syntaxError(text);
-  }
+  const value = parseJsonSyntax(text);
   // `JSON.parse` accepts duplicate keys and any depth, and the scan does not.
   scan(text, () => false);
   const lineOf = (wanted: Path): number | null => {
@@ -16,6 +11,15 @@ export function parseJson(text: string): ParsedDocument {
     return offset === null ? null : lineAt(text, offset);
   };
   return { value, lineOf };
+}
+
+/** Accepts duplicate keys and any depth. */
+export function parseJsonSyntax(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw syntaxError(text);
+  }
 }
 
 /** `JSON.parse` omits the position of some errors, so another parser finds it. */
@@ -70,7 +74,8 @@ function scan(text: string, isWanted: (path: Path) => boolean): number | null {
   return null;
 }
 
-function endOfString(text: string, start: number): number {
+/** The offset of the closing quote, in valid JSON. */
+export function endOfString(text: string, start: number): number {
   let at = start + 1;
   while (text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
   return at;

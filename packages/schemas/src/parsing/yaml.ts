@@ -1,5 +1,5 @@
-import { Composer, isAlias, isMap, isPair, isScalar, Lexer, Parser } from 'yaml';
-import type { Alias, CST, Pair, ParsedNode, Scalar } from 'yaml';
+import { Composer, CST, isAlias, isMap, isPair, isScalar, Lexer, Parser } from 'yaml';
+import type { Alias, Pair, ParsedNode, Scalar } from 'yaml';
 import { quoted, type Path } from '../wording.ts';
 import { childOf, depthMax, duplicateKey, errorLineAt, isRecord, lineAt, ParseError, tooDeep } from './document.ts';
 import type { ParsedDocument } from './document.ts';
@@ -25,26 +25,37 @@ export interface YamlOptions {
 export function parseYaml(written: string, options: YamlOptions = {}): ParsedDocument[] {
   // A carriage return by itself ends a line in YAML, but not for the library.
   const text = written.replaceAll(/\r(?!\n)/g, '\n');
-  // The library accepts control characters, but the specification and most other parsers do not.
-  const control = text.search(/[^\P{Cc}\t\n\r\x7f-\x9f]/u);
-  if (control !== -1) throw new ParseError('has a control character', { line: lineAt(text, control) });
   const converter = new Converter(text, options);
-  const documents: ParsedDocument[] = [];
-  // The library's duplicate-key check takes quadratic time, so the converter checks instead.
-  const composer = new Composer({ uniqueKeys: false, resolveKnownTags: false });
-  for (const { contents, errors } of composer.compose(tokensOf(text), true, text.length)) {
-    const [error] = errors;
-    if (error !== undefined)
-      throw new ParseError('is not valid YAML', { line: errorLineAt(text, error.pos[0]), detail: error.message });
-    if (contents !== null && !isEmpty(contents)) documents.push(converter.document(contents));
-  }
+  const documents = Array.from(composeYaml(text), (root) => converter.document(root));
   return documents.length > 0 ? documents : [{ value: null, lineOf: () => null }];
 }
 
+/** Receives the text of a comment after its `#`, and the position of that character. */
+type OnComment = (comment: string, offset: number) => void;
+
+/** Yields the root of each document that is not empty. Duplicate keys are accepted. */
+export function* composeYaml(text: string, onComment?: OnComment): Generator<ParsedNode> {
+  // The library accepts control characters, but the specification and most other parsers do not.
+  const control = text.search(/[^\P{Cc}\t\n\r\x7f-\x9f]/u);
+  if (control !== -1) throw new ParseError('has a control character', { line: lineAt(text, control) });
+  // The library's duplicate-key check takes quadratic time, so the converter checks instead.
+  const composer = new Composer({ uniqueKeys: false, resolveKnownTags: false });
+  for (const { contents, errors } of composer.compose(tokensOf(text, onComment), true, text.length)) {
+    const [error] = errors;
+    if (error !== undefined)
+      throw new ParseError('is not valid YAML', { line: errorLineAt(text, error.pos[0]), detail: error.message });
+    if (contents !== null && !isEmpty(contents)) yield contents;
+  }
+}
+
 /** Throws on deep nesting before the library recurses into it. */
-function* tokensOf(text: string): Generator<CST.Token> {
+function* tokensOf(text: string, onComment: OnComment | undefined): Generator<CST.Token> {
   const parser = new Parser();
+  let previous = '';
   for (const lexeme of new Lexer().lex(text)) {
+    // The lexer announces the text of a scalar, which may also start with `#`.
+    if (previous !== CST.SCALAR && lexeme.startsWith('#')) onComment?.(lexeme.slice(1), parser.offset);
+    previous = lexeme;
     yield* parser.next(lexeme);
     // The stack also holds the document and a scalar.
     if (parser.stack.length > depthMax + 2) throw tooDeep(lineAt(text, parser.offset));

@@ -1,0 +1,82 @@
+import { isAlias, isMap, isNode, isPair, isScalar, isSeq, type ParsedNode } from 'yaml';
+import { lineAt, ParseError } from '../parsing/document.ts';
+import { composeYaml } from '../parsing/yaml.ts';
+import type { Comment, Entry, Tree } from './tree.ts';
+
+/** The part of the text from which a collection takes its comments. */
+interface Extent {
+  readonly end: number;
+  /** The position of the collection's key. Its comments are indented further than that key. Null for a document. */
+  readonly keyOffset: number | null;
+}
+
+/** Returns one tree for each document that is not empty. */
+export function yamlTrees(text: string): Tree[] {
+  const comments: Comment[] = [];
+  const onComment = (comment: string, offset: number): void =>
+    void comments.push({ kind: 'comment', text: comment, offset });
+  const roots = [...composeYaml(text, onComment)];
+  const reader = new TreeReader(text, comments);
+  return roots.map((root, index) => {
+    if (!isMap(root)) throw new ParseError('is not a YAML mapping', { line: lineAt(text, root.range[0]) });
+    return reader.entries(root, { end: roots[index + 1]?.range[0] ?? Infinity, keyOffset: null });
+  });
+}
+
+class TreeReader {
+  readonly #text: string;
+  readonly #comments: readonly Comment[];
+  /** The index of the first comment that no collection has taken. */
+  #next = 0;
+
+  constructor(text: string, comments: readonly Comment[]) {
+    this.#text = text;
+    this.#comments = comments;
+  }
+
+  entries(collection: ParsedNode, extent: Extent): Entry[] {
+    const items: readonly unknown[] = isMap(collection) || isSeq(collection) ? collection.items : [];
+    const offsets = items.map((item) => offsetOf(isPair(item) ? item.key : item) ?? collection.range[0]);
+    const entries: Entry[] = [];
+    items.forEach((item, index) => {
+      const offset = offsets[index] as number;
+      this.#takeComments(entries, { end: offset, keyOffset: null });
+      const key = isPair(item) ? this.#key(item.key, offset) : index;
+      const node = (isPair(item) ? item.value : item) as ParsedNode | null;
+      if (isMap(node) || isSeq(node)) {
+        const children = this.entries(node, { end: offsets[index + 1] ?? extent.end, keyOffset: offset });
+        entries.push({ kind: 'branch', key, offset, children });
+      } else entries.push({ kind: 'leaf', key, offset, text: scalarText(node) });
+    });
+    this.#takeComments(entries, extent);
+    return entries;
+  }
+
+  #takeComments(entries: Entry[], { end, keyOffset }: Extent): void {
+    let keyColumn: number | undefined;
+    for (let comment; (comment = this.#comments[this.#next]) !== undefined && comment.offset < end; this.#next++) {
+      keyColumn ??= keyOffset === null ? -1 : this.#column(keyOffset);
+      if (this.#column(comment.offset) <= keyColumn) return;
+      entries.push(comment);
+    }
+  }
+
+  #column(offset: number): number {
+    return offset === 0 ? 0 : offset - this.#text.lastIndexOf('\n', offset - 1) - 1;
+  }
+
+  #key(key: unknown, offset: number): string {
+    if (isScalar(key)) return key.source ?? '';
+    throw new ParseError('has a key that is not a string', { line: lineAt(this.#text, offset) });
+  }
+}
+
+function offsetOf(node: unknown): number | undefined {
+  return isNode(node) ? node.range?.[0] : undefined;
+}
+
+/** SOPS writes no aliases, so an alias counts as a plain value. */
+function scalarText(node: ParsedNode | null): string {
+  if (isAlias(node)) return `*${node.source}`;
+  return isScalar(node) && node.value !== null ? node.source : '';
+}
