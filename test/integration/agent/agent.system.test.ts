@@ -1,4 +1,13 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Client } from '@skerry/client';
 import { rolloutKeys } from '@skerry/protocol';
@@ -65,8 +74,20 @@ class Host {
     return existsSync(join(this.#root, name)) ? readFileSync(join(this.#root, name), 'utf8') : null;
   }
 
+  /** Replaces the file in one step, so that a running agent never reads it half written. */
   write(name: string, text = ''): void {
-    writeFileSync(join(this.#root, name), text);
+    writeFileSync(this.path('draft'), text);
+    renameSync(this.path('draft'), this.path(name));
+  }
+
+  /** Overwrites a shorter file in place with one write. A truncation before it would be a second edit to repair. */
+  edit(name: string, text: string): void {
+    writeFileSync(this.path(name), text, { flag: 'r+' });
+  }
+
+  /** Takes a directory away in one step, so that a running agent does not repair it while it is being deleted. */
+  takeAway(name: string): void {
+    renameSync(this.path(name), this.path(`${name}.gone`));
   }
 }
 
@@ -276,7 +297,7 @@ test('an edit does not come back when a later value is rolled back', async () =>
   await db.set('rollback/main', 'A');
   const agent = host.agent([]);
   await agent.prints(': healthy');
-  host.write('files/main', 'edited');
+  host.edit('files/main', 'edited');
   await db.set('rollback/main', 'B');
   await agent.until('the change', () => host.read('files/main') === 'B');
   await db.set('rollback/main', 'A');
@@ -291,9 +312,11 @@ test('an agent repairs an edit and a deleted directory, reports both, and follow
   mkdirSync(host.path('files'));
   const agent = host.agent([...reload, '--metrics-port', `${port}`]);
   await agent.prints(': healthy');
-  host.write('files/main', 'edited');
-  await agent.until('the repair of the edit', () => host.read('loaded') === 'AA');
-  removeTestDirectory(host.path('files'));
+  host.edit('files/main', 'edited');
+  // The reload must have ended, because the agent repeats a reload whose state directory disappears.
+  await agent.until('the repair of the edit', () => agent.stdout.match(/ reloaded$/gm)?.length === 2);
+  expect(host.read('loaded')).toBe('AA');
+  host.takeAway('files');
   await agent.until('the repair of the directory', () => host.read('loaded') === 'AAA');
   await db.set('repaired/main', 'B');
   await agent.until('the change', () => host.read('loaded') === 'AAAB');
@@ -305,7 +328,7 @@ test('an agent that restarts on an edit restores the stored files and reloads, w
   const host = new Host('edited/');
   await db.set('edited/main', 'A');
   expect((await host.agent(['--once', ...reload]).ended).code).toBe(0);
-  host.write('files/main', 'edited');
+  host.edit('files/main', 'edited');
   const offline = host.agent(reload, { SKERRY_ENDPOINTS: deadEndpoint });
   await offline.prints(': healthy');
   expect([host.read('files/main'), host.read('loaded')]).toEqual(['A', 'AA']);

@@ -7,6 +7,7 @@ import { Skerry } from '../../compat/lib/skerry.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import { until } from '../../faults/lib/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { endProcessesIn } from '../../lib/leftover-processes.ts';
 import { freePorts } from '../../lib/ports.ts';
 import { hasNginx, siteConfig, WebServer } from './nginx.ts';
 
@@ -66,6 +67,7 @@ describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped withou
   afterAll(async () => {
     await Promise.all(servers.map((server) => server.stop()));
     await skerry.stop();
+    await endProcessesIn(directory);
     removeTestDirectory(directory);
   });
 

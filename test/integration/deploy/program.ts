@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { endProcessesIn } from '../../lib/leftover-processes.ts';
 import { entry } from '../cli/dev-process.ts';
 
 export const skerry: readonly string[] = [process.execPath, entry];
@@ -40,7 +41,10 @@ export class Program {
 
 export function temporaryDirectory(): string {
   const directory = createTestDirectory('deploy');
-  onTestFinished(() => removeTestDirectory(directory));
+  onTestFinished(async () => {
+    await endProcessesIn(directory);
+    removeTestDirectory(directory);
+  });
   return directory;
 }
 

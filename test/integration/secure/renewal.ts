@@ -8,6 +8,7 @@ import { bootstrapToken, SecureRegion } from '../../../packages/server/src/testi
 import { Program } from '../../compat/lib/programs.ts';
 import { pause, until } from '../../faults/lib/until.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { endProcessesIn } from '../../lib/leftover-processes.ts';
 import { entry } from '../cli/dev-process.ts';
 
 interface Times {
@@ -27,6 +28,7 @@ export async function expectUninterrupted({ tokenMs, durationMs }: Times): Promi
     await Promise.all(programs.map((program) => program.kill()));
     provider.stop();
     await secure.region.stop();
+    await endProcessesIn(directory);
     removeTestDirectory(directory);
   });
   const rules = ['shop/', 'skerry/lock/'].map((prefix) => ({ prefix, allow: ['read', 'write', 'watch'] }));

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
@@ -83,6 +83,7 @@ describe('certificates', () => {
 describe('a server with TLS', () => {
   test('takes up new files without a restart, and connections that there are go on', async () => {
     const files = await filesFor(a, { as: 'live' });
+    const next = await filesFor(a, { as: 'next', days: 20 });
     const certificates = await LiveCertificates.open(files);
     const server = makeServer((_, response) => response.end('here'), { certificates, callers: 'none' });
     const sockets = new WebSocketServer({ server });
@@ -99,12 +100,12 @@ describe('a server with TLS', () => {
       void changed.then(() => renewed.resolve());
     });
     const renewed = withResolvers();
-    const next = await filesFor(a, { as: 'next', days: 20 });
-    copyFileSync(next.cert, files.cert);
+    // Renames, because the server would also refuse a file that is half written, with another message.
+    renameSync(next.cert, files.cert);
     expect(await refused).toContain('does not match the certificate');
     expect(await (await request(`https://${host}:${port}`, { tls })).text()).toBe('here');
     const before = certificates.current.endMs;
-    copyFileSync(next.key, files.key);
+    renameSync(next.key, files.key);
     await renewed.promise;
     expect(certificates.current.endMs).toBeGreaterThan(before);
     expect(await (await request(`https://${host}:${port}`, { tls })).text()).toBe('here');
