@@ -1,4 +1,6 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { filesOf } from '../../../packages/cli/src/certs/files.ts';
@@ -67,4 +69,27 @@ test('the image has only the versions that the lockfile names', async () => {
   );
   expect(installed.filter((id) => !lockfile.includes(`  ${id}:`) && !lockfile.includes(`  '${id}':`))).toEqual([]);
   expect(containerfile).not.toContain('npm install');
+});
+
+test.each(['amd64', 'arm64'])('on %s, the image accepts only the download of sops with its checksum', (arch) => {
+  const directory = temporaryDirectory();
+  // The stand-in for curl saves the URL instead of its content.
+  const programs = { dpkg: `echo ${arch}`, curl: 'for url; do :; done; printf %s "$url" > sops' };
+  for (const [name, script] of Object.entries(programs))
+    writeFileSync(join(directory, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  const pinned = Object.fromEntries(
+    [...containerfile.matchAll(/^ARG (\w+)=(.*)$/gm)].map(([, name = '', value = '']) => [name, value]),
+  );
+  const [, script = ''] = /^RUN (arch=(?:.*\\\n)*.*)$/m.exec(containerfile) ?? [];
+  const download = (overrides: object): number | null => {
+    const env = { PATH: `${directory}:${process.env['PATH']}`, ...pinned, ...overrides };
+    return spawnSync('sh', ['-c', script], { cwd: directory, env }).status;
+  };
+
+  expect(download({})).toBe(1);
+  const content = readFileSync(join(directory, 'sops'), 'utf8');
+  expect(content).toMatch(new RegExp(String.raw`/(v[\d.]+)/sops-\1\.linux\.${arch}$`));
+  const sha256 = createHash('sha256').update(content).digest('hex');
+  expect(download({ [`SOPS_SHA256_${arch.toUpperCase()}`]: sha256 })).toBe(0);
+  expect(statSync(join(directory, 'sops')).mode & 0o777).toBe(0o755);
 });
