@@ -1,4 +1,5 @@
 import { equalBytes } from '@skerry/base';
+import { equivalentNames } from './encrypted-names.ts';
 import type { InstanceReport } from './rollouts.ts';
 
 /* Which changes of a candidate an instance runs after its layers (I25). The controller predicts it, and the instance reports it. */
@@ -14,30 +15,48 @@ export interface DecodedChange {
 /** Returns the stored bytes of a key, null if it holds another type than a register, and undefined if it does not exist. */
 export type StoredBytes = (key: string) => Uint8Array | null | undefined;
 
-/** For each layer that contains the key, the keys of the same name in all layers. The key that takes precedence comes first. */
-export function namesakeKeys(reads: Reads, key: string): string[][] {
+/** The keys of each layer that supply one name, and their names within the layer. The layer that takes precedence comes first. */
+type Stack = readonly (readonly { readonly key: string; readonly name: string }[])[];
+
+/** Returns a stack for each layer that contains the key. */
+function stacksOf(reads: Reads, key: string): Stack[] {
+  const stackOf = (name: string): Stack =>
+    reads
+      .filter((layer) => layer.prefix || name === '')
+      .map((layer) => equivalentNames(name, layer.decrypts ?? []).map((one) => ({ key: layer.key + one, name: one })))
+      .reverse();
   return reads
     .filter((layer) => (layer.prefix ? key.startsWith(layer.key) : key === layer.key))
-    .map((layer) => key.slice(layer.key.length))
-    .map((name) => reads.flatMap((layer) => (layer.prefix || name === '' ? [layer.key + name] : [])).reverse());
+    .map((layer) => stackOf(key.slice(layer.key.length)));
+}
+
+/** For each layer that contains the key, the keys of the same name in all layers. The key that takes precedence comes first. */
+export function namesakeKeys(reads: Reads, key: string): string[][] {
+  return stacksOf(reads, key).map((stack) => stack.flat().map((one) => one.key));
 }
 
 /**
  * Returns the indexes of the changes that alter a value which an instance with these layers runs. A write counts if it supplies the new
- * value, and a delete if the new value comes from below it.
+ * value, and a delete if the new value does not come from above it.
  */
 export function effectiveChanges(reads: Reads, changes: readonly DecodedChange[], stored: StoredBytes): number[] {
   const changed = new Map(changes.map(({ key, bytes }) => [key, bytes ?? undefined]));
   const after: StoredBytes = (key) => (changed.has(key) ? changed.get(key) : stored(key));
-  const takesEffect = (key: string, stack: readonly string[]): boolean => {
-    const [oldKey, newKey] = [stored, after].map((read) => stack.find((one) => read(one) !== undefined));
-    if (newKey !== undefined && stack.indexOf(newKey) < stack.indexOf(key)) return false;
-    if (oldKey === undefined || newKey === undefined) return oldKey !== newKey;
-    const [oldBytes, newBytes] = [stored(oldKey), after(newKey)];
+  const existing = (stack: Stack, read: StoredBytes): Stack =>
+    stack.map((layer) => layer.filter(({ key }) => read(key) !== undefined));
+  const takesEffect = (key: string, stack: Stack): boolean => {
+    const [oldStack, newStack] = [existing(stack, stored), existing(stack, after)];
+    const own = stack.findIndex((layer) => layer.some((one) => one.key === key));
+    // Two keys with one name make the version invalid, even in a layer that another one overrides.
+    if ([oldStack, newStack].some((one) => (one[own]?.length ?? 0) > 1)) return true;
+    if (newStack.slice(0, own).some((layer) => layer.length > 0)) return false;
+    const [oldTop, newTop] = [oldStack.flat()[0], newStack.flat()[0]];
+    if (oldTop === undefined || newTop === undefined || oldTop.name !== newTop.name) return oldTop !== newTop;
+    const [oldBytes, newBytes] = [stored(oldTop.key), after(newTop.key)];
     return oldBytes == null || newBytes == null || !equalBytes(oldBytes, newBytes);
   };
   return changes.flatMap(({ key }, index) =>
-    namesakeKeys(reads, key).some((stack) => takesEffect(key, stack)) ? [index] : [],
+    stacksOf(reads, key).some((stack) => takesEffect(key, stack)) ? [index] : [],
   );
 }
 

@@ -90,7 +90,9 @@ export const readInstanceReport: RecordReader<InstanceReport> = readerOf<Instanc
   name: text,
   process: id,
   region: text,
-  reads: listOf(objectOf<InstanceReport['reads'][number]>({ key: text, prefix: flag })),
+  reads: listOf(
+    objectOf<InstanceReport['reads'][number]>({ key: text, prefix: flag, decrypts: optional(listOf(text)) }),
+  ),
   version: textOrNull,
   rollout: (value) => value === null || id(value),
   state: oneOf('baking', 'healthy', 'unhealthy'),

@@ -147,8 +147,11 @@ export interface InstanceReport {
   readonly process: string;
   /** The home region. It holds the lease, unless `via` names another region. */
   readonly region: string;
-  /** The keys and prefixes that the instance really reads. A key of a later one replaces the key of the same name in an earlier one. */
-  readonly reads: readonly { readonly key: string; readonly prefix: boolean }[];
+  /**
+   * The keys and prefixes that the instance really reads. A key of a later one replaces the key of the same name in an earlier one.
+   * `decrypts` lists the encryption formats whose keys count under their decrypted names.
+   */
+  readonly reads: readonly { readonly key: string; readonly prefix: boolean; readonly decrypts?: readonly string[] }[];
   /** A short digest of the keys and values that it runs, which a promotion does not change. Null until it has any. */
   readonly version: string | null;
   /** The rollout whose candidate it runs; null if it runs stored values. */

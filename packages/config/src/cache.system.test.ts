@@ -7,7 +7,8 @@ import { afterAll, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
 import { CacheFile } from './cache-file.ts';
-import { bindConfig, type ConfigProblem } from './config.ts';
+import type { ConfigProblem } from './config-types.ts';
+import { bindConfig } from './config.ts';
 import { FakeStore } from './testing/fake-store.ts';
 
 const directory = createTestDirectory('config');

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
 import { createTestDirectory, removeTestDirectory } from '../../../test/lib/directories.mjs';
-import { bindConfig, type Config, type ConfigOptions, type ConfigProblem, type ConfigSource } from './config.ts';
+import type { ConfigOptions, ConfigProblem, ConfigSource } from './config-types.ts';
+import { bindConfig, type Config } from './config.ts';
 import type { StandardSchema } from './schema.ts';
 import { FakeStore } from './testing/fake-store.ts';
 

@@ -1,92 +1,24 @@
-import type { Client, Runtime, SkerryError } from '@skerry/client';
+import type { Runtime } from '@skerry/client';
 import { CacheFile } from './cache-file.ts';
-import type { Binding, Format, Raw } from './entries.ts';
+import {
+  ConfigError,
+  type ConfigClient,
+  type ConfigOptions,
+  type ConfigProblem,
+  type ConfigSource,
+} from './config-types.ts';
 import type { InstanceClient, InstanceProblem, RolloutOptions } from './instance-types.ts';
 import { Instance } from './instance.ts';
-import { judge, type Verdict } from './judge.ts';
 import { bindingOf, Layers } from './layers.ts';
 import { decodeMemory } from './memory.ts';
-import { describeIssues, type ConfigIssue, type StandardSchema } from './schema.ts';
 import { causeOf, followSource, messageOf } from './source.ts';
 import type { Layered } from './stored-versions.ts';
-import { passed, systemRuntime } from './timing.ts';
+import { backoffMs, passed, systemRuntime } from './timing.ts';
+import { Validator, type Invalid, type Valid } from './validator.ts';
 import { versionOf, type Version } from './version.ts';
 
-/** The parts of a client that {@link bindConfig} uses. `home` is needed only for `{region}`. */
-export type ConfigClient = Pick<Client, 'watch' | 'close'> &
-  Partial<Pick<Client, 'watchWhole'>> & { readonly home?: string };
-/**
- * A client, or a function that connects one. You remain responsible for closing a client that you pass. A function is
- * retried until it succeeds, and {@link Config.close} closes its client.
- */
-export type ConfigSource = ConfigClient | (() => Promise<ConfigClient>);
-
-/** Options for {@link bindConfig}. Specify exactly one of `key` and `prefix`. */
-export interface ConfigOptions<T> {
-  /** Binds one key. The schema receives its value, or undefined if the key does not exist. */
-  readonly key?: string;
-  /**
-   * Binds all keys with this prefix. The schema receives an object with one property per key, without the prefix. In a
-   * list, a key under a later prefix replaces the key of the same name under an earlier one. `{region}`, here and in
-   * `key`, stands for the client's home region, also during a failover.
-   */
-  readonly prefix?: string | readonly string[];
-  /** The schema that validates the configuration, such as a zod, valibot or arktype schema. */
-  readonly schema: StandardSchema<T>;
-  /** How register values are parsed. The default is `'json'`. */
-  readonly format?: Format;
-  /**
-   * The path of a file that caches the last valid configuration, so that the application can start while the cluster is
-   * unreachable. By default, there is no cache.
-   */
-  readonly cache?: string;
-  /** Registers the binding as an instance that takes part in staged rollouts. This needs a complete client. */
-  readonly rollout?: RolloutOptions;
-  /** How long `bindConfig()` waits for the cluster before it tries the cache, in milliseconds. The default is 3000. */
-  readonly startTimeoutMs?: number;
-  /** Aborts `bindConfig()`. It has no effect once the configuration has loaded. */
-  readonly signal?: AbortSignal;
-  /** A listener as for {@link Config.onProblem}, which also receives the problems that occur during startup. */
-  readonly onProblem?: (problem: ConfigProblem) => void;
-}
-
-/** A problem with loading or updating the configuration. */
-export interface ConfigProblem {
-  /**
-   * The kind of problem.
-   * - `invalid`: the stored values fail validation. The last valid configuration stays in effect.
-   * - `behind`: the cluster returned older values than were read before, by this process or the one that wrote the cache,
-   *   for example after the loss of a region. The newer values stay in effect. At startup also: the region may lack data.
-   * - `reset`: such values are lost for good, for example after a restore from a backup, so the stored ones took their place.
-   * - `empty`: all keys under the prefix were deleted.
-   * - `unreachable`: the cluster is unreachable, rejects the access token, or did not respond in time at startup.
-   * - `cache`: the cache file cannot be read or written.
-   */
-  readonly kind: 'invalid' | 'behind' | 'reset' | 'empty' | 'unreachable' | 'cache';
-  /** A description of the problem. */
-  readonly message: string;
-  /** The validation issues. The list is empty unless `kind` is `invalid`. */
-  readonly issues: readonly ConfigIssue[];
-  /** The code of the client's error, such as `UNAUTHENTICATED`, if one caused the problem. */
-  readonly code?: SkerryError['code'];
-}
-
-/** The error with which {@link bindConfig} rejects if neither the cluster nor the cache has a valid configuration. */
-export class ConfigError extends Error {
-  override readonly name = 'ConfigError';
-  /** Why the configuration could not be loaded from the cluster. */
-  readonly kind: ConfigProblem['kind'];
-  /** The validation issues. The list is empty unless `kind` is `invalid`. */
-  readonly issues: readonly ConfigIssue[];
-
-  constructor({ kind, message, issues }: ConfigProblem) {
-    super(message);
-    this.kind = kind;
-    this.issues = issues;
-  }
-}
-
 const startTimeoutMsDefault = 3_000;
+const decryptTimeoutMsDefault = 30_000;
 
 /**
  * Binds a key or a prefix to a schema, and keeps the configuration up to date. Resolves with the configuration from the
@@ -111,25 +43,19 @@ function asInstanceClient(client: ConfigClient): InstanceClient {
 
 /** A configuration that updates as its keys change. It always holds the last value that passed validation. */
 export class Config<T> {
-  readonly #binding: Binding;
-  readonly #schema: StandardSchema<T>;
-  readonly #format: Format;
+  readonly #validator: Validator<T>;
   readonly #cache: CacheFile | null;
   readonly #ended = new AbortController();
   readonly #changeListeners = new Set<(value: T) => void>();
   readonly #problemListeners = new Set<(problem: ConfigProblem) => void>();
-  #good: {
-    readonly value: T;
-    readonly origin: 'store' | 'cache';
-    readonly savedMs: number;
-    readonly digest: string;
-  } | null = null;
+  #good: (Valid<T> & { readonly origin: 'store' | 'cache'; readonly savedMs: number; readonly digest: string }) | null =
+    null;
   /** Why what is in the store is not what `value` has. */
   #problem: ConfigProblem | null = null;
   readonly #layers: Layers;
   readonly #runtime: Runtime;
   /** With the option `rollout`, the instance decides which values are validated, used and cached. */
-  readonly #instance: Instance<T> | null;
+  readonly #instance: Instance<Valid<T>> | null;
   /** The last problem that the instance found with stored values. */
   #invalid: ConfigProblem | null = null;
   /** The cluster has shown a state that was not marked `behind`. */
@@ -137,16 +63,24 @@ export class Config<T> {
   /** The cache was consulted, and holds no values. */
   #isCacheEmpty = false;
   #following: Promise<void> = Promise.resolve();
+  /** Settles when the latest state has been handled. States are handled one at a time. */
+  #judging: Promise<unknown> = Promise.resolve();
+  #cancelRetry: () => void = () => {};
 
   /** @internal Use {@link bindConfig} to create a configuration. */
-  constructor({ key, prefix, schema, format = 'json', cache, rollout, onProblem }: ConfigOptions<T>, runtime: Runtime) {
-    this.#binding = bindingOf(key, prefix);
-    this.#layers = new Layers(this.#binding, { runtime, onNotice: (notice) => this.#tell({ ...notice, issues: [] }) });
+  constructor(options: ConfigOptions<T>, runtime: Runtime) {
+    const { key, prefix, schema, format = 'json', cache, rollout, onProblem } = options;
+    const { decrypt, decryptTimeoutMs = decryptTimeoutMsDefault } = options;
+    const binding = bindingOf(key, prefix);
+    this.#validator = new Validator({ binding, format, schema, decrypt, decryptTimeoutMs, runtime });
+    this.#layers = new Layers(binding, {
+      runtime,
+      decrypts: this.#validator.formats,
+      onNotice: (notice) => this.#tell({ ...notice, issues: [] }),
+    });
     this.#runtime = runtime;
-    this.#instance = rollout === undefined ? null : this.#newInstance(rollout);
-    this.#schema = schema;
-    this.#format = format;
-    this.#cache = cache === undefined ? null : new CacheFile(cache, this.#binding, runtime);
+    this.#instance = rollout === undefined ? null : this.#newInstance(decrypt ? withoutHealthText(rollout) : rollout);
+    this.#cache = cache === undefined ? null : new CacheFile(cache, binding, runtime);
     if (onProblem !== undefined) this.#problemListeners.add(onProblem);
   }
 
@@ -226,7 +160,7 @@ export class Config<T> {
   /** @internal */
   async start(
     source: ConfigSource,
-    { startTimeoutMs = startTimeoutMsDefault, signal }: ConfigOptions<T>,
+    { startTimeoutMs = startTimeoutMsDefault, signal, decrypt }: ConfigOptions<T>,
   ): Promise<void> {
     signal?.throwIfAborted();
     const onAbort = (): void => this.#ended.abort();
@@ -241,7 +175,10 @@ export class Config<T> {
     const first = new Promise<void>((resolve) => {
       this.#following = this.#follow(source, resolve);
       void this.#following.then(resolve);
-      void passed(this.#runtime, startTimeoutMs, late.signal).then(resolve);
+      void passed(this.#runtime, startTimeoutMs, late.signal)
+        // The timeout is about the cluster. A decryption that has begun has a limit of its own.
+        .then(() => decrypt && this.#judging)
+        .then(() => resolve());
     });
     await first;
     late.abort();
@@ -273,7 +210,7 @@ export class Config<T> {
         this.#layers.follow(client, {
           signal,
           onState: async (state) => {
-            const isUsed = await this.#judge(state);
+            const isUsed = await this.#enqueue(state, 0);
             succeeded();
             settled();
             if (isUsed && (state.isTrusted || this.#hasSeenAll)) register?.();
@@ -283,12 +220,22 @@ export class Config<T> {
     };
     const onError = (error: unknown): void => this.#report({ kind: 'unreachable', issues: [], ...causeOf(error) });
     await followSource(source, { runtime: this.#runtime, signal, follow, onError });
-    await instance?.close();
+    await Promise.all([instance?.close(), this.#judging]);
+    this.#cancelRetry();
+  }
+
+  #enqueue(state: Layered, retries: number): Promise<boolean> {
+    this.#cancelRetry();
+    const judged = this.#judging.then(() => this.#judge(state, retries));
+    this.#judging = judged.catch(() => {});
+    return judged;
   }
 
   /** Resolves with false if the cached configuration stays in effect instead. */
-  async #judge(state: Layered): Promise<boolean> {
+  async #judge(state: Layered, retries: number): Promise<boolean> {
     const { version, isBehind, isTrusted, region } = state;
+    // An earlier state may have scheduled its retry while this one was waiting.
+    this.#cancelRetry();
     if (this.#good === null && (!isTrusted || isBehind)) await this.#takeCached();
     // A cache without a memory has no versions to compare with.
     if (!isTrusted && this.#good?.origin === 'cache' && !this.#isCacheEmpty) {
@@ -302,14 +249,23 @@ export class Config<T> {
       else this.#problem = this.#invalid;
       return true;
     }
-    const result = await this.#validate(version.entries);
-    if ('issues' in result) this.#report(invalid(result.issues));
-    else {
+    const result = await this.#validator.validate(version, this.#good === null ? [] : [this.#good], this.#ended.signal);
+    if ('value' in result) {
       if (this.#cache !== null) await this.#save(version);
       this.#noteValid(state);
-      this.#use(result.value, version.digest);
+      this.#use(result, version.digest);
+    } else if (result.isFinal || !this.#ended.signal.aborted) {
+      this.#reportInvalid(result);
+      const retry = (): void => void this.#enqueue(state, retries + 1);
+      if (!result.isFinal) this.#cancelRetry = this.#runtime.setTimer(backoffMs(retries), retry);
     }
     return true;
+  }
+
+  /** A retry that fails in the same way is not reported again. */
+  #reportInvalid(result: Invalid): void {
+    this.#invalid = problemOf(result);
+    if (result.isFinal || this.#problem?.message !== this.#invalid.message) this.#report(this.#invalid);
   }
 
   #noteValid({ gap, region }: Layered): void {
@@ -319,33 +275,34 @@ export class Config<T> {
     else this.#reportBehind(message);
   }
 
-  #use(validated: T, digest: string): void {
-    const isNew = this.#good?.digest !== digest;
+  #use(valid: Valid<T>, digest: string): void {
+    const before = this.#good;
     // A node that may lack data does not confirm the cached values.
-    if (!isNew && !this.#hasSeenAll) return;
-    const value = isNew ? validated : (this.#good?.value ?? validated);
-    this.#good = { value, origin: 'store', savedMs: Date.now(), digest };
+    if (before?.digest === digest && !this.#hasSeenAll) return;
+    const isNew = before === null || before.plaintextDigest !== valid.plaintextDigest;
+    const { value } = isNew ? valid : before;
+    this.#good = { ...valid, value, origin: 'store', savedMs: Date.now(), digest };
     // What a listener throws is its own failure, and not one of the store.
     if (isNew) for (const listener of this.#changeListeners) queueMicrotask(() => listener(value));
   }
 
-  #newInstance(options: RolloutOptions): Instance<T> {
-    const check = async ({ entries, rollout }: Version): Promise<T> => {
-      const result = await this.#validate(entries);
-      if ('value' in result) return result.value;
-      const problem = invalid(result.issues);
-      if (rollout === null) this.#report((this.#invalid = problem));
+  #newInstance(options: RolloutOptions): Instance<Valid<T>> {
+    const check = async (version: Version, known: readonly Valid<T>[], signal: AbortSignal): Promise<Valid<T>> => {
+      const result = await this.#validator.validate(version, known, signal);
+      if ('value' in result) return result;
+      if (version.rollout === null && (result.isFinal || !signal.aborted)) this.#reportInvalid(result);
       // The reason is shown on other people's screens, and the errors of JSON.parse quote the value.
-      throw new Error(problem.message.replace(/Unexpected token .*? is not valid JSON/gs, 'not valid JSON'));
+      const reason = problemOf(result).message.replace(/Unexpected token .*? is not valid JSON/gs, 'not valid JSON');
+      throw result.isFinal ? new FinalFailure(reason) : new Error(reason);
     };
-    const activate = async (version: Version, value: T): Promise<void> => {
+    const activate = async (version: Version, valid: Valid<T>): Promise<void> => {
       if (version.digest === this.#good?.digest) return;
       if (version.rollout === null && this.#cache !== null) await this.#save(version);
-      this.#use(value, version.digest);
+      this.#use(valid, version.digest);
     };
     const keep = async (version: Version): Promise<void> => {
       if (this.#problem?.kind === 'invalid') this.#problem = null;
-      if (version.digest === this.#good?.digest) this.#use(this.value, version.digest);
+      if (version.digest === this.#good?.digest) this.#use(this.#good, version.digest);
       if (this.#cache !== null) await this.#save(version);
     };
     const onProblem = ({ kind, ...problem }: InstanceProblem): void => {
@@ -353,12 +310,15 @@ export class Config<T> {
     };
     return new Instance(
       { ...options, runtime: this.#runtime },
-      { check, activate, keep, onProblem, isCheckFinal: true, isStopAlwaysClean: true },
+      {
+        check,
+        activate,
+        keep,
+        onProblem,
+        isCheckFinal: (error) => error instanceof FinalFailure,
+        isStopAlwaysClean: true,
+      },
     );
-  }
-
-  #validate(entries: ReadonlyMap<string, Raw>): Promise<Verdict<T>> {
-    return judge({ binding: this.#binding, format: this.#format, schema: this.#schema }, entries);
   }
 
   async #takeCached(): Promise<void> {
@@ -371,13 +331,13 @@ export class Config<T> {
       const home = this.#layers.region;
       if (home !== null && cached.home !== home)
         throw new Error(`${cache.path} caches the configuration of another region than ${home}`);
-      const result = await this.#validate(cached.entries);
-      if ('issues' in result)
-        throw new Error(`the cached configuration in ${cache.path} is invalid: ${describeIssues(result.issues)}`);
       const version = { ...versionOf(cached.entries), memory: () => cached.memory ?? '' };
-      this.#good ??= { value: result.value, origin: 'cache', savedMs: cached.savedMs, digest: version.digest };
+      const result = await this.#validator.validate(version, [], this.#ended.signal);
+      if ('issues' in result)
+        throw new Error(`the cached configuration in ${cache.path} is invalid: ${result.description}`);
+      this.#good ??= { ...result, origin: 'cache', savedMs: cached.savedMs, digest: version.digest };
       this.#isCacheEmpty = cached.entries.size === 0;
-      this.#instance?.seed(version, result.value);
+      this.#instance?.seed(version, result);
     } catch (error) {
       this.#tell({ kind: 'cache', message: messageOf(error), issues: [] });
     }
@@ -405,6 +365,21 @@ export class Config<T> {
   }
 }
 
-function invalid(issues: readonly ConfigIssue[]): ConfigProblem {
-  return { kind: 'invalid', message: `the configuration is invalid: ${describeIssues(issues)}`, issues };
+/** A check failed because of the values alone. */
+class FinalFailure extends Error {}
+
+function problemOf({ description, issues, revealIssues }: Invalid): ConfigProblem {
+  const message = `the configuration is invalid: ${description}`;
+  return { kind: 'invalid', message, issues, ...(revealIssues && { revealIssues }) };
+}
+
+/** The error of a health check is reported, and a database driver's error can contain the password. */
+function withoutHealthText(options: RolloutOptions): RolloutOptions {
+  const { health } = options;
+  if (typeof health !== 'function') return options;
+  const check = async (signal: AbortSignal): Promise<boolean | void> => health(signal);
+  return {
+    ...options,
+    health: (signal) => check(signal).catch(() => Promise.reject(new Error('health check failed'))),
+  };
 }

@@ -1,4 +1,3 @@
-import { utf8Encode } from '@skerry/base';
 import type { Runtime } from '@skerry/client';
 import type { Binding, Raw } from './entries.ts';
 import type {
@@ -7,15 +6,16 @@ import type {
   InstanceProblem,
   InstanceStatus,
   PrefixFollower,
-  PrefixVersion,
 } from './instance-types.ts';
 import { Instance } from './instance.ts';
 import { Layers } from './layers.ts';
 import { decodeMemory, withTypes } from './memory.ts';
+import { PrefixVersions } from './prefix-versions.ts';
+import { noSecrets, type Secrets } from './secrets.ts';
 import { causeOf, followSource, type Source } from './source.ts';
 import type { Layered } from './stored-versions.ts';
 import { passed, systemRuntime } from './timing.ts';
-import { versionOf, type Version } from './version.ts';
+import { versionOf } from './version.ts';
 
 const contactCheckMs = 1_000;
 
@@ -34,7 +34,7 @@ class Follower implements PrefixFollower {
   readonly synced: Promise<string | null>;
   readonly #options: FollowPrefixOptions;
   readonly #runtime: Runtime;
-  readonly #instance: Instance<void>;
+  readonly #instance: Instance<Secrets>;
   readonly #layers: Layers;
   readonly #ended = new AbortController();
   readonly #following: Promise<unknown>;
@@ -51,23 +51,33 @@ class Follower implements PrefixFollower {
     const runtime = options.runtime ?? (typeof source === 'function' ? systemRuntime : source.runtime);
     this.#options = options;
     this.#runtime = runtime;
+    const versions = new PrefixVersions(options);
+    let activeSecrets = noSecrets;
     this.#layers = new Layers(bindingOfLayers(prefix, options.layers), {
       runtime,
+      decrypts: versions.formats,
       onNotice: (notice) => this.#tell(notice),
     });
-    this.#instance = new Instance<void>(
+    this.#instance = new Instance<Secrets>(
       { ...options, runtime },
       {
-        check: async (version, signal) => {
-          const bytes = asBytes(version);
-          await check?.(bytes, signal);
+        check: async (version, known, signal) => {
+          const secrets = await versions.decrypt(version, known, signal);
+          const converted = versions.convert(version, secrets);
+          await check?.(converted, signal);
+          return secrets;
         },
-        activate: (version, _, signal) => activate(asBytes(version), signal),
-        keep: (version) => keep?.(asBytes(version)),
+        activate: async (version, secrets, signal) => {
+          activeSecrets = await versions.complete(version, secrets, signal);
+          await activate(versions.convert(version, activeSecrets), signal);
+        },
+        keep: async (version, secrets) => {
+          await keep?.(versions.convert(version, await versions.complete(version, secrets, this.#ended.signal)));
+        },
         withdraw: options.withdraw,
-        verify: verify && ((version) => verify(asBytes(version))),
+        verify: verify && ((version) => verify(versions.convert(version, activeSecrets))),
         verifyIntervalMs,
-        isCheckFinal: false,
+        isCheckFinal: () => false,
         isStopAlwaysClean: false,
         onStatus,
         onProblem: (problem) => this.#tell(problem),
@@ -81,7 +91,10 @@ class Follower implements PrefixFollower {
     );
     this.#layers.memory = decodeMemory(memory, values);
     if (initial !== undefined)
-      this.#instance.seed({ ...versionOf(withTypes(values, this.#layers.memory)), memory: () => memory });
+      this.#instance.seed(
+        { ...versionOf(withTypes(values, this.#layers.memory)), memory: () => memory },
+        versions.initialSecrets,
+      );
     const following = followSource(source, {
       runtime,
       signal: this.#ended.signal,
@@ -190,28 +203,4 @@ async function requireRights(client: InstanceClient, prefixes: readonly string[]
     await probe.next();
     await probe.return();
   }
-}
-
-const asBytesCache = new WeakMap<Version, PrefixVersion>();
-
-/** Each step, and each of the periodic verifications, gets the same object for the same version. */
-function asBytes(version: Version): PrefixVersion {
-  const known = asBytesCache.get(version);
-  if (known !== undefined) return known;
-  const { entries, digest, rollout, memory } = version;
-  const bytesOf = (name: string, raw: Raw): Uint8Array => {
-    if (raw.kind === 'unreadable') throw new Error(`${name}: ${raw.why}`);
-    return raw.kind === 'register' ? raw.bytes : utf8Encode(JSON.stringify(raw.value));
-  };
-  const values = new Map([...entries].map(([name, raw]) => [name, bytesOf(name, raw)]));
-  const converted = {
-    values,
-    digest,
-    rollout,
-    get memory() {
-      return memory();
-    },
-  };
-  asBytesCache.set(version, converted);
-  return converted;
 }

@@ -1,12 +1,12 @@
 export {
-  bindConfig,
   ConfigError,
-  type Config,
   type ConfigClient,
   type ConfigOptions,
   type ConfigProblem,
   type ConfigSource,
-} from './config.ts';
+} from './config-types.ts';
+export { bindConfig, type Config } from './config.ts';
+export type { Decrypt, EncryptedValue } from './secrets.ts';
 export type { Format } from './entries.ts';
 export { followPrefix } from './follow-prefix.ts';
 export type * from './instance-types.ts';

@@ -1,4 +1,6 @@
 import type { Client, Runtime, SkerryError } from '@skerry/client';
+import type { EncryptionFormat } from '@skerry/protocol';
+import type { Decrypt } from './secrets.ts';
 
 /** The parts of a client that an instance uses. */
 export type InstanceClient = Pick<Client, 'watch' | 'close' | 'home' | 'lease' | 'set' | 'runtime' | 'connection'> &
@@ -29,6 +31,11 @@ export interface RolloutOptions {
 export interface PrefixVersion {
   /** The values by key, without the prefix. A value that is not a register appears as JSON. */
   readonly values: ReadonlyMap<string, Uint8Array>;
+  /**
+   * Present if `decrypt` applies to some of the values: all values again, with the plaintext of each encrypted one under its
+   * decrypted name. The other fields describe the ciphertext, so only this one must be kept out of caches and logs.
+   */
+  readonly decrypted?: ReadonlyMap<string, Uint8Array> | undefined;
   /** A short hexadecimal digest of the names and values, as in the instance's report. */
   readonly digest: string;
   /** The rollout if this is a candidate, which must not outlast the process. It is null for stored values. */
@@ -106,6 +113,16 @@ export interface FollowPrefixOptions extends RolloutOptions {
    * restart. Pass it even if the values are lost or damaged.
    */
   readonly memory?: string | undefined;
+  /**
+   * Decrypts the values named `NAME.age` and `NAME.sops.EXT` before the check, for {@link PrefixVersion.decrypted}. Layers are then
+   * merged by the decrypted names. A value that the instance already holds is not decrypted again. A failure counts as a failed
+   * check, and its message is reported, so it must not quote the value. Like a step, the function must limit its own duration.
+   */
+  readonly decrypt?: Decrypt | undefined;
+  /** The formats that `decrypt` handles. Other encrypted values stay as they are. The default is both. */
+  readonly decryptFormats?: readonly EncryptionFormat[] | undefined;
+  /** The plaintext of encrypted values of `initial`, by their stored names. These values are not decrypted again. */
+  readonly initialPlaintext?: ReadonlyMap<string, Uint8Array> | undefined;
   /** If false, the follower neither registers nor runs candidates. The default is true. */
   readonly register?: boolean | undefined;
   /**

@@ -16,14 +16,15 @@ import { overridden, type Version } from './version.ts';
 
 /** The application's side. The steps run one at a time, and fail by throwing. `T` is the result of a check. */
 export interface Steps<T> extends VerifyOptions {
-  readonly check: (version: Version, signal: AbortSignal) => Promise<T>;
+  /** `known` has the results of the versions that the instance still holds. */
+  readonly check: (version: Version, known: readonly T[], signal: AbortSignal) => Promise<T>;
   readonly activate: (version: Version, checked: T, signal: AbortSignal) => void | Promise<void>;
   /** The version is stored and good. It is active, or the one to return to from the active candidate. */
-  readonly keep: (version: Version) => void | Promise<void>;
+  readonly keep: (version: Version, checked: T) => void | Promise<void>;
   /** Takes back a candidate when there is no good version to return to. */
   readonly withdraw?: (() => void | Promise<void>) | undefined;
-  /** A check depends only on the values, so repeating it is useless. */
-  readonly isCheckFinal: boolean;
+  /** Whether a check that threw this depends only on the values, so that repeating it is useless. */
+  readonly isCheckFinal: (error: unknown) => boolean;
   /** Only the application itself closes the instance, so a stop is clean whatever the health checks say. */
   readonly isStopAlwaysClean: boolean;
   readonly onStatus?: ((status: InstanceStatus) => void) | undefined;
@@ -348,11 +349,12 @@ export class Instance<T> {
   async #check(version: Version): Promise<void> {
     const stop = new AbortController();
     this.#checking = { version, stop };
+    const known = [this.#active, this.#good, this.#checked].flatMap((one) => (one === null ? [] : [one.value]));
     try {
-      this.#checked = { version, value: await this.#steps.check(version, stop.signal) };
+      this.#checked = { version, value: await this.#steps.check(version, known, stop.signal) };
       this.#retries.passed('check', version.digest);
     } catch (error) {
-      if (!stop.signal.aborted) this.#onFailure('check', version, messageOf(error));
+      if (!stop.signal.aborted) this.#onFailure('check', version, error);
     } finally {
       this.#checking = null;
     }
@@ -381,7 +383,7 @@ export class Instance<T> {
       this.#active = null;
       if (signal.aborted) return;
       if (version.rollout !== this.#candidates.trial?.id) this.#stuck = messageOf(error);
-      this.#onFailure('activate', version, messageOf(error));
+      this.#onFailure('activate', version, error);
     } finally {
       cancelSlow();
       this.#slow = null;
@@ -407,12 +409,12 @@ export class Instance<T> {
     const { version } = target;
     const revision = this.#stored?.revision ?? null;
     try {
-      await this.#steps.keep(version);
+      await this.#steps.keep(version, target.value);
       this.#kept = revision;
       this.#good = target;
       this.#retries.passed('keep', version.digest);
     } catch (error) {
-      this.#onFailure('keep', version, messageOf(error));
+      this.#onFailure('keep', version, error);
     }
   }
 
@@ -427,9 +429,10 @@ export class Instance<T> {
   }
 
   /** A failed candidate is never retried. A step on stored values is, and is reported when its reason changes. */
-  #onFailure(step: Exclude<Step, 'withdraw'>, { digest, rollout }: Version, reason: string): void {
+  #onFailure(step: Exclude<Step, 'withdraw'>, { digest, rollout }: Version, error: unknown): void {
+    const reason = messageOf(error);
     if (rollout === this.#candidates.trial?.id) return this.#fail(reason);
-    const isFinal = step === 'check' && this.#steps.isCheckFinal;
+    const isFinal = step === 'check' && this.#steps.isCheckFinal(error);
     if (this.#retries.failed(step, digest, { reason, isFinal })) this.#steps.onProblem({ kind: step, message: reason });
   }
 

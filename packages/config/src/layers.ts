@@ -25,6 +25,8 @@ export function bindingOf(key: string | undefined, prefix: string | readonly str
 
 export interface LayersOwner {
   readonly runtime: Runtime;
+  /** The encryption formats that the owner decrypts. */
+  readonly decrypts: readonly string[];
   readonly onNotice: (notice: Notice) => void;
 }
 
@@ -103,7 +105,8 @@ export class Layers {
     const earlier = this.#versions;
     if (earlier !== null && JSON.stringify(earlier.targets) === JSON.stringify(targets)) return earlier;
     const memory = earlier === null ? this.memory : earlier.memoryFor(targets);
-    this.#versions = new StoredVersions({ targets, isPrefix: this.#isPrefix }, memory, this.#owner.onNotice);
+    const decrypts = this.#isPrefix ? this.#owner.decrypts : [];
+    this.#versions = new StoredVersions({ targets, isPrefix: this.#isPrefix, decrypts }, memory, this.#owner.onNotice);
     return this.#versions;
   }
 

@@ -18,8 +18,8 @@ const memory: Memory = {
     layer('north/', { a: register('shown') }),
   ],
 };
-const { digest } = versionOf(entriesOf(memory.layers));
-const text = encodeMemory(memory, digest);
+const version = versionOf(entriesOf(memory.layers));
+const text = encodeMemory(memory, version, []);
 const files = new Map([
   ['a', register('shown')],
   ['count', register('7')],
@@ -27,7 +27,14 @@ const files = new Map([
 
 test('the saved files and the memory restore every layer, with hidden values and other types', () => {
   expect(decodeMemory(text, files)).toEqual(memory);
-  expect(versionOf(withTypes(files, memory)).digest).toBe(digest);
+  expect(versionOf(withTypes(files, memory)).digest).toBe(version.digest);
+});
+
+test('the memory restores a value that an override hides under its decrypted name', () => {
+  const layers = [layer('default/', { a: register('hidden') }), layer('north/', { 'a.age': register('shown') })];
+  const merged = versionOf(entriesOf(layers, ['age']));
+  expect([...merged.entries.keys()]).toEqual(['a.age']);
+  expect(decodeMemory(encodeMemory({ tokens: [], layers }, merged, ['age']), merged.entries)?.layers).toEqual(layers);
 });
 
 test('edited or missing files count as lost, and their versions remain', () => {

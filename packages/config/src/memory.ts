@@ -2,7 +2,7 @@ import { deflateSync, inflateSync } from 'node:zlib';
 import { utf8Decode } from '@skerry/base';
 import type { Raw } from './entries.ts';
 import { lostValue, type Knowledge } from './store-state.ts';
-import { entriesOf, versionOf } from './version.ts';
+import { entriesOf, versionOf, type Version } from './version.ts';
 
 /*
  * The memory is what an instance saves beside its values, so that a restart does not make it go back (I24). It is compressed JSON
@@ -34,22 +34,29 @@ interface Saved {
   /** The digest of the values that belong to this memory. */
   readonly digest: string;
   readonly layers: readonly SavedLayer[];
+  /** The encryption formats by which those values were merged, if any. */
+  readonly decrypts?: readonly string[];
 }
 
-export function encodeMemory({ tokens, layers }: Memory, digest: string): string {
-  const isHidden = (name: string, at: number): boolean =>
-    layers.slice(at + 1).some(([target, { held }]) => held.has(target + name));
-  const savedLayers = layers.map(([target, { held, deleted, forgotten }], at): SavedLayer => {
+/** `version` has the values that are saved beside the memory: the layers, merged with `decrypts`. */
+export function encodeMemory({ tokens, layers }: Memory, version: Version, decrypts: readonly string[]): string {
+  const savedLayers = layers.map(([target, { held, deleted, forgotten }]): SavedLayer => {
     const entries = Array.from(held, ([key, entry]) => ({ name: key.slice(target.length), ...entry }));
     const values = entries
-      .filter(({ name, raw }) => raw.kind !== 'register' || isHidden(name, at))
+      .filter(({ name, raw }) => raw.kind !== 'register' || version.entries.get(name) !== raw)
       .map(
         ({ name, raw }) => [name, raw.kind === 'register' ? Buffer.from(raw.bytes).toString('base64') : raw] as const,
       );
     const [names, versions] = [entries.map(({ name }) => name), entries.map(({ version }) => version)];
     return { target, names, versions, values, deleted: [...deleted], forgotten };
   });
-  const saved: Saved = { format: 1, tokens, digest, layers: savedLayers };
+  const saved: Saved = {
+    format: 1,
+    tokens,
+    digest: version.digest,
+    layers: savedLayers,
+    ...(decrypts.length > 0 && { decrypts }),
+  };
   return deflateSync(JSON.stringify(saved)).toString('base64');
 }
 
@@ -61,7 +68,7 @@ export function decodeMemory(text: string, values: ReadonlyMap<string, Raw>): Me
     const layersWith = (given: typeof values): Memory['layers'] =>
       saved.layers.map((layer) => [layer.target, knowledgeOf(layer, given)]);
     const layers = layersWith(values);
-    const isIntact = versionOf(entriesOf(layers)).digest === saved.digest;
+    const isIntact = versionOf(entriesOf(layers, saved.decrypts)).digest === saved.digest;
     return { tokens: [...saved.tokens], layers: isIntact ? layers : layersWith(new Map()) };
   } catch {
     return null;

@@ -1,3 +1,4 @@
+import type { InstanceReport } from '@skerry/protocol';
 import type { Feed, FeedBatch } from './feed.ts';
 import { encodeMemory, type Memory } from './memory.ts';
 import { lostValue, noKnowledge, StoreState, type Knowledge, type LayerState } from './store-state.ts';
@@ -9,6 +10,8 @@ export interface Layered {
   readonly layers: readonly (readonly [target: string, state: LayerState])[];
   /** False if the target is a single key. */
   readonly isPrefix: boolean;
+  /** The encryption formats whose keys are merged under their decrypted names. */
+  readonly decrypts: readonly string[];
   /** The node reports that it may lack data. */
   readonly isBehind: boolean;
   /** The region that shows the values. */
@@ -24,8 +27,8 @@ export interface Layered {
 }
 
 /** The keys and prefixes that an instance reads, as its report lists them. */
-export function readsOf({ layers, isPrefix }: Layered): { key: string; prefix: boolean }[] {
-  return layers.map(([key]) => ({ key, prefix: isPrefix }));
+export function readsOf({ layers, isPrefix, decrypts }: Layered): InstanceReport['reads'] {
+  return layers.map(([key]) => ({ key, prefix: isPrefix, ...(decrypts.length > 0 && { decrypts }) }));
 }
 
 /** Something that the instance did, and its operator should know. */
@@ -41,12 +44,18 @@ export interface FeedView {
   latest: FeedBatch | null;
 }
 
+/** The keys or prefixes that an instance watches, and how it merges them. */
+interface Targets extends Pick<Layered, 'isPrefix'>, Partial<Pick<Layered, 'decrypts'>> {
+  readonly targets: readonly string[];
+}
+
 const keysNamedMax = 5;
 
 /** Turns the batches of an instance's watches into the versions that it may run (I24). It has no I/O and no timers. */
 export class StoredVersions {
   readonly targets: readonly string[];
   readonly #isPrefix: boolean;
+  readonly #decrypts: readonly string[];
   readonly #onNotice: (notice: Notice) => void;
   readonly #states: Map<string, StoreState>;
   /** The tokens of earlier watches. */
@@ -59,7 +68,7 @@ export class StoredVersions {
 
   /** `memory` is ignored unless it is about the same targets. */
   constructor(
-    { targets, isPrefix }: { readonly targets: readonly string[]; readonly isPrefix: boolean },
+    { targets, isPrefix, decrypts = [] }: Targets,
     memory: Memory | null,
     onNotice: (notice: Notice) => void,
   ) {
@@ -67,6 +76,7 @@ export class StoredVersions {
     const known = new Map(isOwn ? memory?.layers : []);
     this.targets = targets;
     this.#isPrefix = isPrefix;
+    this.#decrypts = decrypts;
     this.#onNotice = onNotice;
     this.#states = new Map(targets.map((target) => [target, new StoreState(known.get(target))]));
     this.#tokens = isOwn ? (memory?.tokens ?? []) : [];
@@ -126,7 +136,7 @@ export class StoredVersions {
       return null;
     const layers = this.#layers();
     if (layers.some(([, { held }]) => [...held.values()].some(({ raw }) => raw === lostValue))) return null;
-    const entries = entriesOf(layers);
+    const entries = entriesOf(layers, this.#decrypts);
     const lagging = batches.find(({ isBehind, coverage }) => isBehind || coverage === 'replaced');
     const { region = '' } = lagging ?? batches[0] ?? {};
     const isBehind = lagging !== undefined;
@@ -142,6 +152,7 @@ export class StoredVersions {
       version,
       layers,
       isPrefix: this.#isPrefix,
+      decrypts: this.#decrypts,
       isBehind,
       region,
       gap,
@@ -166,7 +177,10 @@ export class StoredVersions {
     const stored = versionOf(entries);
     let memory: string | undefined;
     // A later token covers these values too, so it is read only when the memory is saved.
-    return { ...stored, memory: () => (memory ??= encodeMemory({ tokens: this.tokens, layers }, stored.digest)) };
+    return {
+      ...stored,
+      memory: () => (memory ??= encodeMemory({ tokens: this.tokens, layers }, stored, this.#decrypts)),
+    };
   }
 
   #giveUp(views: readonly FeedView[], cause: string): void {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { decryptedName } from '@skerry/protocol';
 import type { Raw } from './entries.ts';
 
 /** The changes of a candidate that take effect after an instance's layers. */
@@ -47,26 +48,52 @@ export function versionOf(entries: ReadonlyMap<string, Raw>, rollout: string | n
   return { entries, digest: hash.digest('hex').slice(0, 16), rollout, memory: () => '' };
 }
 
-/** Overlays the layers by name, which is the key without its prefix. A later layer overrides an earlier one. */
-export function entriesOf(layers: HeldLayers): Map<string, Raw> {
+/**
+ * Overlays the layers by name, which is the key without its prefix. A later layer overrides an earlier one. A key in one of the formats
+ * `decrypts` keeps its stored name, but overrides and is overridden under its decrypted name.
+ */
+export function entriesOf(layers: HeldLayers, decrypts: readonly string[] = []): Map<string, Raw> {
   const entries = new Map<string, Raw>();
-  for (const [target, { held }] of layers)
-    for (const [key, { raw }] of held) entries.set(key.slice(target.length), raw);
+  const conflicts = new Map<string, Raw>();
+  const suppliers = new Map<string, { readonly layer: number; readonly name: string }>();
+  for (const [layer, [target, { held }]] of layers.entries()) {
+    for (const [key, { raw }] of held) {
+      const name = key.slice(target.length);
+      if (decrypts.length > 0) {
+        const plainName = decryptedName(name, decrypts);
+        const earlier = suppliers.get(plainName);
+        if (earlier !== undefined) entries.delete(earlier.name);
+        if (earlier?.layer === layer) conflicts.set(plainName, conflictOf([target + earlier.name, key]));
+        suppliers.set(plainName, { layer, name });
+      }
+      entries.set(name, raw);
+    }
+  }
+  for (const [plainName, conflict] of conflicts) {
+    entries.delete(suppliers.get(plainName)?.name ?? plainName);
+    entries.set(plainName, conflict);
+  }
   return entries;
+}
+
+function conflictOf(keys: readonly string[]): Raw {
+  const named = keys.toSorted().map((key) => JSON.stringify(key));
+  return { kind: 'unreadable', why: `both ${named.join(' and ')} have this name once decrypted; remove one of them` };
 }
 
 /** Changes each layer before they are overlaid, so a candidate's default stays below a stored override, as after the promotion. */
 export function overridden(
-  { layers, isPrefix }: { readonly layers: HeldLayers; readonly isPrefix: boolean },
+  stored: { readonly layers: HeldLayers; readonly isPrefix: boolean; readonly decrypts: readonly string[] },
   { rollout, effect, values }: Overrides,
 ): Version {
-  const entries = new Map<string, Raw>();
-  for (const [target, { held }] of layers) {
-    for (const [key, { raw }] of held) if (!values.has(key)) entries.set(key.slice(target.length), raw);
+  const layers = stored.layers.map(([target, layer]): HeldLayers[number] => {
+    const held = new Map(layer.held);
     for (const [key, bytes] of values) {
-      if (bytes !== null && (isPrefix ? key.startsWith(target) : key === target))
-        entries.set(key.slice(target.length), { kind: 'register', bytes });
+      if (bytes === null) held.delete(key);
+      else if (stored.isPrefix ? key.startsWith(target) : key === target)
+        held.set(key, { raw: { kind: 'register', bytes } });
     }
-  }
-  return { ...versionOf(entries, rollout), effect };
+    return [target, { held }];
+  });
+  return { ...versionOf(entriesOf(layers, stored.decrypts), rollout), effect };
 }
