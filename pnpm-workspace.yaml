@@ -18,6 +18,7 @@ catalog:
   '@types/ws': ^8.18.2
   '@zag-js/preact': ~1.44.0
   '@zag-js/tree-view': ~1.44.0
+  age-encryption: ^0.3.1
   ajv: ^8.20.0
   ajv-draft-04: ^1.0.0
   axe-core: ^4.14.1

@@ -60,8 +60,8 @@ function problemOf(path: string, content: Uint8Array, files: FileSet): string | 
 }
 
 /** A digest of all paths and contents, independent of their order. */
-export function digestOf(files: FileSet): string {
-  const hash = createHash('sha256');
+export function digestOf(files: FileSet, salt = ''): string {
+  const hash = createHash('sha256').update(salt);
   for (const [path, content] of [...files].toSorted(([a], [b]) => (a < b ? -1 : 1)))
     hash.update(`${JSON.stringify(path)}${content.length}:`).update(content);
   return hash.digest('hex').slice(0, 32);

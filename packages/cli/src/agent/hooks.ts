@@ -5,6 +5,14 @@ import { finished } from 'node:stream/promises';
 import { request } from '@skerry/sockets';
 import { killWithAgent, startRelay, type Guard } from './companions.ts';
 
+/** Where the output of a command goes. Without either destination, it is discarded. */
+export interface OutputPolicy {
+  /** The reason of a failure ends with the last lines of the output. */
+  readonly isQuoted: boolean;
+  /** Receives the name of each command that has ended, and the end of its output as one line. */
+  readonly onOutput: ((name: string, text: string) => void) | null;
+}
+
 export interface HookOptions {
   /** The hook's name in failure messages, such as `health check`. */
   readonly name: string;
@@ -16,23 +24,33 @@ export interface HookOptions {
   readonly mayDetach?: boolean;
   /** Decides what happens to the command if the agent dies. By default, the command is killed. */
   readonly guard?: Guard;
+  /** By default, the output is quoted. */
+  readonly output?: OutputPolicy | undefined;
 }
+
+const quoting: OutputPolicy = { isQuoted: true, onOutput: null };
 
 /** The reason of a failure is part of the instance's report, whose size is limited. */
 const outputCharactersMax = 600;
 const outputLinesMax = 5;
+const loggedCharactersMax = 8_000;
+/** Far more than any value decrypts to, unless YAML aliases multiply it. */
+const filterBytesMax = 64 * 1_024 * 1_024;
 /** How long to wait for the output of a failed command. A process that left the group can hold the pipes open. */
 const drainMs = 500;
 
 /** The shell waits for one line, so that no command runs before its guard knows of it. If the agent dies, it exits. */
 const gatedShell = 'read -r _ && exec /bin/sh -c "$1" </dev/null';
+/** Node's pipes are sockets, which a program cannot open as `/dev/stdin`, so `cat` provides a real pipe. */
+const gatedFilter = 'read -r _ && command -p cat | /bin/sh -c "exec $1"';
 
 /** Runs a shell command in its own process group. Rejects with the reason unless it exits with 0. */
 export async function runHook(command: string, options: HookOptions): Promise<void> {
-  const { name, env, signal, mayDetach = false } = options;
+  const { name, env, signal, mayDetach = false, output = quoting } = options;
   if (signal?.aborted === true) throw new Error(`${name} was interrupted`);
-  const relay = mayDetach ? startRelay() : null;
-  const sink = relay?.stdin ?? 'pipe';
+  const isRead = output.isQuoted || output.onOutput !== null;
+  const relay = mayDetach && isRead ? startRelay() : null;
+  const sink = relay?.stdin ?? (isRead ? 'pipe' : 'ignore');
   let streams: readonly Readable[] = [];
   try {
     const shell = spawn('/bin/sh', ['-c', gatedShell, 'sh', command], {
@@ -42,16 +60,53 @@ export async function runHook(command: string, options: HookOptions): Promise<vo
     });
     relay?.stdin?.destroy();
     streams = [relay?.stdout, shell.stdout, shell.stderr].filter((stream) => stream != null);
-    const lastLines = captureOutput(streams);
-    const failure = await supervise(shell, options);
-    if (failure !== null) throw new Error(`${name} ${failure}${await lastLines()}`);
+    const conclude = captureOutput(streams, options);
+    await conclude(await supervise(shell, options));
   } finally {
     for (const stream of [relay?.stdin, relay?.stdout, ...streams]) stream?.destroy();
   }
 }
 
+/** Runs one program like a hook, with `input` as its standard input, and resolves with its standard output. */
+export async function runFilter(
+  command: string,
+  input: Uint8Array,
+  options: HookOptions & { readonly timeoutMs: number },
+): Promise<Buffer> {
+  const { name, env, signal, timeoutMs } = options;
+  if (signal?.aborted === true) throw new Error(`${name} was interrupted`);
+  const shell = spawn('/bin/sh', ['-c', gatedFilter, 'sh', command], { env, detached: true });
+  const chunks: Buffer[] = [];
+  let size = 0;
+  // A shell that could not be started may have no streams.
+  const [stdout, stderr]: (Readable | undefined)[] = [shell.stdout, shell.stderr];
+  stdout
+    ?.on('error', () => {})
+    .on('data', (chunk: Buffer) => {
+      size += chunk.length;
+      if (size <= filterBytesMax) chunks.push(chunk);
+      else killGroup(shell);
+    });
+  const requireSmall = (): void => {
+    if (size > filterBytesMax) throw new Error(`${name} wrote more than ${filterBytesMax} bytes`);
+  };
+  try {
+    const conclude = captureOutput(stderr === undefined ? [] : [stderr], options);
+    const failure = await supervise(shell, options, input);
+    requireSmall();
+    await conclude(failure);
+    await finished(shell.stdout, { signal: AbortSignal.timeout(timeoutMs), writable: false }).catch(() => {
+      throw new Error(`${name} did not close its output`);
+    });
+    requireSmall();
+    return Buffer.concat(chunks);
+  } finally {
+    for (const stream of [shell.stdin, stdout, stderr]) stream?.destroy();
+  }
+}
+
 /** Lets the shell run its command, and waits until it has exited. Resolves with the failure, or with null. */
-async function supervise(shell: ChildProcess, options: HookOptions): Promise<string | null> {
+async function supervise(shell: ChildProcess, options: HookOptions, input?: Uint8Array): Promise<string | null> {
   const { timeoutMs, signal, mayDetach = false, guard = killWithAgent } = options;
   if (shell.pid === undefined) {
     const [error] = (await once(shell, 'error')) as [Error];
@@ -65,7 +120,8 @@ async function supervise(shell: ChildProcess, options: HookOptions): Promise<str
   const onAbort = (): void => stop('was interrupted');
   const onTimeout = (): void => stop(`timed out after ${timeoutMs} ms`);
   const release = guard(shell.pid);
-  shell.stdin?.on('error', () => {}).end('\n');
+  shell.stdin?.on('error', () => {}).write('\n');
+  shell.stdin?.end(input);
   signal?.addEventListener('abort', onAbort);
   const timer = timeoutMs === undefined ? undefined : setTimeout(onTimeout, timeoutMs);
   const [code, killedBy] = (await once(shell, 'exit')) as [number | null, NodeJS.Signals | null];
@@ -77,19 +133,31 @@ async function supervise(shell: ChildProcess, options: HookOptions): Promise<str
   return failure;
 }
 
-/** Returns a function that waits for the end of the output, and gives its last lines after a colon. */
-function captureOutput(streams: readonly Readable[]): () => Promise<string> {
-  let output = '';
+/** Returns a function that passes the output on as the policy says, and throws the command's failure unless that is null. */
+function captureOutput(
+  streams: readonly Readable[],
+  { name, output = quoting }: HookOptions,
+): (failure: string | null) => Promise<void> {
+  const wasQuoted = output.isQuoted;
+  let tail = '';
   for (const stream of streams) {
-    stream.setEncoding('utf8').on('data', (text: string) => (output = (output + text).slice(-outputCharactersMax)));
+    stream.setEncoding('utf8').on('data', (text: string) => (tail = (tail + text).slice(-loggedCharactersMax)));
     stream.on('error', () => {});
   }
-  return async () => {
+  return async (failure) => {
+    if (failure === null && output.onOutput === null) return;
     const signal = AbortSignal.timeout(drainMs);
     await Promise.allSettled(streams.map((stream) => finished(stream, { signal, writable: false })));
-    const lines = output.split(/[\r\n]+/).filter((line) => line.trim() !== '');
-    return lines.length === 0 ? '' : `: ${lines.slice(-outputLinesMax).join(' | ')}`;
+    output.onOutput?.(name, linesOf(tail).join(' | '));
+    if (failure === null) return;
+    // A secret may have arrived while the command was running.
+    const quoted = wasQuoted && output.isQuoted ? linesOf(tail.slice(-outputCharactersMax)).slice(-outputLinesMax) : [];
+    throw new Error(`${name} ${failure}${quoted.length === 0 ? '' : `: ${quoted.join(' | ')}`}`);
   };
+}
+
+function linesOf(text: string): string[] {
+  return text.split(/[\r\n]+/).filter((line) => line.trim() !== '');
 }
 
 function killGroup({ pid }: ChildProcess): void {
@@ -107,7 +175,7 @@ export function isUrl(probe: string): boolean {
 /** Requests a URL or runs a command, until `signal` aborts. Rejects with the reason if the health check fails. */
 export async function probeHealth(
   probe: string,
-  options: Required<Pick<HookOptions, 'env' | 'signal'>>,
+  options: Required<Pick<HookOptions, 'env' | 'signal'>> & Pick<HookOptions, 'output'>,
 ): Promise<void> {
   if (!isUrl(probe)) return runHook(probe, { ...options, name: 'health check' });
   // A reused connection could reach a worker that still runs the previous configuration.

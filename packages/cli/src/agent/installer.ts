@@ -1,8 +1,10 @@
 import type { FollowPrefixOptions, PrefixVersion } from '@skerry/config';
+import type { CommandOutput } from './command-output.ts';
 import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
 import { needsHome, prefixesOf } from './layers.ts';
 import type { Log } from './log.ts';
+import { filesOf, isDecryptedAlike, type Content } from './recorded-secrets.ts';
 import type { Reloader } from './reloader.ts';
 import type { Origin, VersionedDirectory } from './versioned-directory.ts';
 
@@ -12,6 +14,9 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly layers: readonly string[];
   /** The home region, if the user named one. */
   readonly home: string | null;
+  /** The encryption formats that the agent decrypts. */
+  readonly decrypts: readonly string[];
+  readonly output: CommandOutput;
   readonly check: string | undefined;
   /** The time limit of each run of `check`. */
   readonly timeoutMs: number;
@@ -23,7 +28,7 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
 }
 
 /** What an earlier process left. `initial` is absent if its files are damaged beyond repair. */
-export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'memory'>;
+export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'initialPlaintext' | 'memory'>;
 
 /** The steps that `followPrefix` runs, one at a time, to put a version into use. A step fails by throwing the reason. */
 export class Installer {
@@ -48,7 +53,10 @@ export class Installer {
   /** Takes over from an earlier process. Activating `initial` ends a candidate, and completes a pending reload. */
   async start(): Promise<Inheritance> {
     const directory = this.#directory;
-    const { reloader, log } = this.#options;
+    const { reloader, log, decrypts, output } = this.#options;
+    // The version of an earlier process may be a candidate with secrets, which no record describes.
+    const mayBeCandidate = decrypts.length > 0 && directory.current !== (directory.record?.version ?? null);
+    output.hasSecrets = mayBeCandidate || directory.record?.secrets !== undefined;
     if ((await reloader?.awaitEarlier()) === true) await this.#requireReload();
     if (directory.state.lacksReturn)
       await this.withdraw().catch(({ message }: Error) =>
@@ -59,18 +67,25 @@ export class Installer {
     if (isStateLost) await this.#requireReload();
     if (isStateLost)
       log('problem', 'cannot start from the version on disk: its record is missing or damaged', { kind: 'initial' });
+    await this.discardPlaintext();
+    const { record } = directory;
     const foreign = this.#foreignSource();
-    const memory = (foreign === null && directory.record?.memory) || undefined;
-    let problem = `it holds ${foreign}`;
+    const memory = (foreign === null && record?.memory) || undefined;
+    const isAlike = record === null || isDecryptedAlike(record, decrypts);
+    let problem = foreign === null ? 'it was written with other flags for decryption' : `it holds ${foreign}`;
     try {
-      if (foreign === null) return { initial: await directory.readStored(), memory };
+      if (foreign === null && isAlike)
+        return { initial: await directory.readStored(), initialPlaintext: directory.readPlaintext(), memory };
     } catch (error) {
       problem = (error as Error).message;
       await this.#requireReload();
       const initial = directory.readSpare();
       if (initial !== null) {
         this.#options.onRepair(`restoring the version on disk: ${problem}`);
-        return { initial, memory };
+        const initialPlaintext = directory.readPlaintext();
+        // The activation has to decrypt a file, which may fail for as long as a key service is down.
+        if (initialPlaintext.size < (record?.secrets?.files.length ?? 0)) await this.#returnToRecorded();
+        return { initial, initialPlaintext, memory };
       }
     }
     log('problem', `cannot start from the version on disk: ${problem}`, { kind: 'initial' });
@@ -79,16 +94,23 @@ export class Installer {
     return { memory };
   }
 
-  async check({ values, rollout }: PrefixVersion, signal: AbortSignal): Promise<void> {
-    const { check, env, timeoutMs } = this.#options;
-    const path = await this.#directory.stage(this.#valid(values));
+  /** Removes decrypted files that belong to neither the version in use nor the one to return to. */
+  async discardPlaintext(): Promise<void> {
+    if (this.#options.decrypts.length > 0) await this.#directory.unstage();
+  }
+
+  async check(version: PrefixVersion, signal: AbortSignal): Promise<void> {
+    const { check, env, timeoutMs, output } = this.#options;
+    const { rollout, decrypted } = version;
+    output.hasSecrets ||= decrypted !== undefined;
+    const path = await this.#directory.stage(this.#valid(version));
     if (check === undefined) return;
-    this.#warnOfAbsolutePaths(values);
+    this.#warnOfAbsolutePaths(filesOf(version));
     try {
-      await runHook(check, { name: 'check', env: { ...env, SKERRY_DIR: path }, timeoutMs, signal });
+      await runHook(check, { name: 'check', env: { ...env, SKERRY_DIR: path }, timeoutMs, signal, output });
     } catch (error) {
-      // Stored values stay staged, because their check is retried.
-      if (rollout !== null) await this.#directory.unstage();
+      // Stored values stay staged, because their check is retried, unless they have secrets.
+      if (rollout !== null || decrypted !== undefined) await this.#directory.unstage();
       throw error;
     }
   }
@@ -96,8 +118,9 @@ export class Installer {
   /** A shutdown does not interrupt this step, because half a reload can leave the application in any state. */
   async activate(version: PrefixVersion): Promise<void> {
     const directory = this.#directory;
-    const { reloader, log } = this.#options;
-    const { digest, rollout } = version;
+    const { reloader, log, output } = this.#options;
+    const { digest, rollout, decrypted } = version;
+    output.hasSecrets ||= decrypted !== undefined;
     const before = directory.current;
     const isFirst = before === null && directory.record === null;
     // The follower verifies only an active version, and none is active while its reload is being retried.
@@ -109,6 +132,7 @@ export class Installer {
     } catch (error) {
       // The application must not stay on a candidate because newer stored values cannot be written.
       if (await this.#returnToRecorded()) await this.#reload({});
+      await this.discardPlaintext();
       throw error;
     }
     if (directory.current !== before)
@@ -116,10 +140,11 @@ export class Installer {
     // A run of --once without --reload leaves the reload to the next agent, unless no application can have read the files yet.
     if (reloader === null && isFirst) directory.state.markReloaded();
     await this.#reload({ version: digest });
+    output.hasSecrets = decrypted !== undefined || directory.record?.secrets !== undefined;
   }
 
   async keep(version: PrefixVersion): Promise<void> {
-    await this.#directory.save(this.#valid(version.values), this.#originOf(version));
+    await this.#directory.save(this.#valid(version), this.#originOf(version));
   }
 
   /** Takes back a candidate although no stored version has been good. Without a recorded version, `--dir` is left without files. */
@@ -137,6 +162,8 @@ export class Installer {
 
   /** Describes the damage of the active version, which `activate` then repairs, or returns null. */
   async verify(): Promise<string | null> {
+    // A version that passed its check can be withdrawn before its activation.
+    if (this.#directory.hasStaged) await this.discardPlaintext();
     const damage = await this.#directory.damage();
     if (damage === null) await this.#maintainReturn();
     else await this.#requireReload();
@@ -144,11 +171,11 @@ export class Installer {
   }
 
   async #install(version: PrefixVersion): Promise<void> {
-    const files = this.#valid(version.values);
-    if (version.rollout === null) return this.#directory.installStored(files, this.#originOf(version));
+    const content = this.#valid(version);
+    if (version.rollout === null) return this.#directory.installStored(content, this.#originOf(version));
     await this.#directory.state.ensure();
     await this.#options.reloader?.prepare();
-    await this.#directory.installCandidate(files);
+    await this.#directory.installCandidate(content);
   }
 
   async #reload(fields: object): Promise<void> {
@@ -211,11 +238,11 @@ export class Installer {
     return { prefix, layers, home: this.home, memory: memory || (saved ?? '') };
   }
 
-  #valid(files: FileSet): FileSet {
+  #valid(content: Content): Content {
     const prefixes = prefixesOf({ ...this.#options, home: this.home });
-    const problem = fileSetProblem(files, prefixes, this.#directory.layout.name);
+    const problem = fileSetProblem(filesOf(content), prefixes, this.#directory.layout.name);
     if (problem !== null) throw new Error(problem);
-    return files;
+    return content;
   }
 
   #warnOfAbsolutePaths(files: FileSet): void {

@@ -1,7 +1,7 @@
 import { formatJson, visible, type OutputFormat } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
-type AgentEvent = 'started' | 'switched' | 'reloaded' | 'state' | 'connected' | 'problem' | 'stopped';
+type AgentEvent = 'started' | 'switched' | 'reloaded' | 'state' | 'connected' | 'output' | 'problem' | 'stopped';
 
 /** `fields` appear only in JSON, so the message repeats the ones that a reader needs. */
 export type Log = (event: AgentEvent, message: string, fields?: object) => void;

@@ -7,7 +7,7 @@ import { startCompanion, utilityPath, type Guard } from './companions.ts';
 import { runHook, type HookOptions } from './hooks.ts';
 import type { Log } from './log.ts';
 
-export interface ReloaderOptions extends Pick<HookOptions, 'env'> {
+export interface ReloaderOptions extends Pick<HookOptions, 'env' | 'output'> {
   readonly command: string;
   /** The time limit of a reload, and of the wait for an earlier agent's reload. */
   readonly timeoutMs: number;
@@ -95,12 +95,12 @@ export class Reloader {
   }
 
   async #run(directory: string): Promise<void> {
-    const { command, timeoutMs } = this.#options;
+    const { command, timeoutMs, output } = this.#options;
     await this.prepare();
     if ((await this.awaitEarlier()) && this.#isReloading())
       throw new Error('reload cannot start: the reload of an earlier agent could not be killed; end that process');
     const env = { ...this.#options.env, SKERRY_DIR: directory };
-    await runHook(command, { name: 'reload', env, timeoutMs, mayDetach: true, guard: this.#watch });
+    await runHook(command, { name: 'reload', env, timeoutMs, output, mayDetach: true, guard: this.#watch });
   }
 
   readonly #watch: Guard = (shell) => {

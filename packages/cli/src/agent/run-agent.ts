@@ -1,3 +1,4 @@
+import { access, constants } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@skerry/client';
 import {
@@ -9,21 +10,26 @@ import {
   type RolloutOptions,
 } from '@skerry/config';
 import { CliError, exitCode } from '../exit-code.ts';
+import { CommandOutput } from './command-output.ts';
+import { decrypterOf, formatsOf, type DecryptionOptions } from './decryption.ts';
 import { probeHealth } from './hooks.ts';
 import { describeVersion, Installer, type Inheritance, type InstallerOptions } from './installer.ts';
 import { needsHome, prefixesOf } from './layers.ts';
 import type { MetricsAddress } from './metrics.ts';
 import { Reloader } from './reloader.ts';
+import { requireSops } from './sops.ts';
 import { VersionedDirectory, type DirectoryOptions } from './versioned-directory.ts';
 
 export interface AgentOptions
   extends
-    Omit<InstallerOptions, 'reloader' | 'onRepair'>,
-    Omit<DirectoryOptions, 'onCleanupError'>,
+    Omit<InstallerOptions, 'reloader' | 'onRepair' | 'decrypts' | 'output'>,
+    Omit<DirectoryOptions, 'onCleanupError' | 'decrypts'>,
+    DecryptionOptions,
     Omit<RolloutOptions, 'health'> {
   readonly dir: string;
   readonly reload: string | undefined;
   readonly health: string | undefined;
+  readonly logCommandOutput: boolean;
   readonly metrics: MetricsAddress | null;
   /** With `--once`, how long to wait for Skerry. Otherwise null. */
   readonly onceTimeoutMs: number | null;
@@ -48,8 +54,10 @@ const signalSkewMs = 200;
 
 /** Runs until `signal` aborts or, with `--once`, until the directory has a version. */
 export async function runAgent(options: AgentOptions): Promise<void> {
+  if (options.sops) await requireSops(options);
   const directory = await VersionedDirectory.open(options.dir, {
     ...options,
+    decrypts: formatsOf(options),
     onCleanupError: ({ message }) =>
       options.log('problem', `cannot remove an old version: ${message}`, { kind: 'cleanup' }),
   });
@@ -64,6 +72,7 @@ class Agent {
   readonly #directory: VersionedDirectory;
   readonly #options: AgentOptions;
   readonly #installer: Installer;
+  readonly #output: CommandOutput;
   #follower: PrefixFollower | null = null;
   #isInStep = false;
   #hasProbeFailed = false;
@@ -79,9 +88,13 @@ class Agent {
     this.#options = options;
     const { reload: command } = options;
     const stateDirectory = directory.state.path;
+    const output = new CommandOutput(options.logCommandOutput ? options.log : null);
+    this.#output = output;
     this.#installer = new Installer(directory, {
       ...options,
-      reloader: command === undefined ? null : new Reloader({ ...options, command, stateDirectory }),
+      decrypts: formatsOf(options),
+      output,
+      reloader: command === undefined ? null : new Reloader({ ...options, command, stateDirectory, output }),
       onRepair: (message) => this.#onProblem({ kind: 'repair', message }),
     });
   }
@@ -93,6 +106,7 @@ class Agent {
       const { path, layout } = this.#directory;
       log('started', `keeping ${prefix} in ${path}`, { prefix, dir: path, layout: layout.name });
       if (process.pid === 1 && onceTimeoutMs === null) log('problem', withoutInit, { kind: 'init' });
+      await this.#warnOfIdentity();
       const inherited = await this.#installer.start();
       const options = this.#followOptions(inherited);
       this.#follower = followPrefix(() => this.#connect(), options);
@@ -104,8 +118,18 @@ class Agent {
     } finally {
       stopMetrics();
       await this.#follower?.close();
+      await this.#installer.discardPlaintext();
     }
     log('stopped', 'stopped');
+  }
+
+  /** Another service may write the identity later, and an agent that still has its files does not need it, so this is no error. */
+  async #warnOfIdentity(): Promise<void> {
+    const { ageIdentity, log } = this.#options;
+    if (ageIdentity === null) return;
+    await access(ageIdentity, constants.R_OK).catch(({ code }: NodeJS.ErrnoException) =>
+      log('problem', `warning: the identity file ${ageIdentity} cannot be read (${code})`, { kind: 'identity' }),
+    );
   }
 
   async #connect(): Promise<Client> {
@@ -152,6 +176,8 @@ class Agent {
     const { prefix, layers, instance, health, healthIntervalMs, healthTimeoutMs, healthMisses, log } = this.#options;
     return {
       ...inherited,
+      decrypt: decrypterOf({ ...this.#options, onOutput: this.#output.onOutput }),
+      decryptFormats: formatsOf(this.#options),
       prefix,
       layers: layers.length === 0 ? undefined : layers,
       instance,
@@ -189,7 +215,7 @@ class Agent {
     const { env, healthTimeoutMs = Number.POSITIVE_INFINITY } = this.#options;
     const startMs = performance.now();
     try {
-      await probeHealth(probe, { env: { ...env, SKERRY_DIR: this.#directory.path }, signal });
+      await probeHealth(probe, { env: { ...env, SKERRY_DIR: this.#directory.path }, signal, output: this.#output });
       this.#hasProbeFailed = false;
     } catch (error) {
       if (signal.aborted) throw error;

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { ByteReader, ByteWriter, equalBytes } from '@skerry/base';
+import { decryptedName } from '@skerry/protocol';
 import { contentOrNull, lstatOrNull, removeTree, type Disk } from './disk.ts';
 import { digestOf, type FileSet } from './file-set.ts';
 
@@ -7,7 +8,7 @@ import { digestOf, type FileSet } from './file-set.ts';
 const slackBytes = 64 * 1_024;
 
 /**
- * A private copy of the stored files, from which an agent restores those that were damaged while it was not running. The versions
+ * A private copy of the stored values, never decrypted, from which an agent restores those that were damaged while it was not running. The versions
  * cannot serve for that, because they share their files through hard links.
  *
  * The copy is a log of changes, so that one changed file costs only its own bytes. It is optional, and is not synced: a copy counts
@@ -36,7 +37,8 @@ export class SpareCopy {
       const logged = this.#logged ?? this.#load();
       const changes = encodeChanges(logged.files, files);
       let bytes = logged.bytes + changes.length;
-      if (lstatOrNull(this.#path)?.size === logged.bytes && bytes <= 2 * sizeOf(files) + slackBytes) {
+      const isCompact = bytes <= 2 * sizeOf(files) + slackBytes && !gainsEncryptedFile(logged.files, files);
+      if (lstatOrNull(this.#path)?.size === logged.bytes && isCompact) {
         if (changes.length > 0) this.#disk.append(this.#path, changes);
       } else {
         const all = encodeChanges(new Map(), files);
@@ -66,6 +68,11 @@ export class SpareCopy {
       return { files, bytes: -1 };
     }
   }
+}
+
+/** The log may still hold an unencrypted predecessor of such a file. */
+function gainsEncryptedFile(before: FileSet, after: FileSet): boolean {
+  return [...after.keys()].some((path) => !before.has(path) && decryptedName(path) !== path);
 }
 
 function encodeChanges(before: FileSet, after: FileSet): Uint8Array {

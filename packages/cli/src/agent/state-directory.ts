@@ -17,7 +17,7 @@ const noReturnName = 'no-return';
  *     versions/NAME     a version; NAME ends with the digest of its files and a random suffix
  *     links/NAME        the links that a switch to that version needs
  *     stored.json.gz    the record of the last good stored version
- *     spare-copy        the stored files once more, to restore them after a restart
+ *     spare-copy        the stored values once more, to restore the files after a restart
  *     reload-pending    exists from before a switch until its reload has succeeded, and is then renamed to reload-done
  *     no-return         exists while the link may select a candidate, and there is no stored version to return to
  */

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { contentOrNull, lstatOrNull, removeTree, type Disk } from './disk.ts';
+import { isRecordedSecrets, type RecordedSecrets } from './recorded-secrets.ts';
 
 /** The last good stored version. */
 export interface StoredRecord {
@@ -17,6 +18,8 @@ export interface StoredRecord {
   readonly memory: string;
   /** The latest modification time that a file had, in seconds. */
   readonly mtime: number;
+  /** Present if some of the files were decrypted. */
+  readonly secrets?: RecordedSecrets | undefined;
 }
 
 export interface RecordOptions {
@@ -73,7 +76,7 @@ export class RecordFile {
   /** Writes the record atomically, unless the disk has it. Equal versions have equal paths. */
   async save(record: StoredRecord): Promise<void> {
     const essence = (one: StoredRecord | null): string =>
-      JSON.stringify([one?.version, one?.prefix, one?.layers, one?.home, one?.memory]);
+      JSON.stringify([one?.version, one?.prefix, one?.layers, one?.home, one?.memory, one?.secrets?.valuesDigest]);
     if (!this.#isUnfinished && essence(record) === essence(this.record) && this.damage() === null) return;
     this.#isUnfinished = true;
     const content = gzipSync(JSON.stringify(record));
@@ -122,6 +125,7 @@ export class RecordFile {
       const fields = JSON.parse(decode(content).toString()) as Partial<StoredRecord>;
       const { version = '', prefix = '', paths } = fields;
       if (!versionName.test(version) || paths?.every((one) => typeof one === 'string') !== true) return null;
+      if (fields.secrets !== undefined && !isRecordedSecrets(fields.secrets)) return null;
       return {
         path,
         content,

@@ -73,9 +73,9 @@ export class VersionTree {
   }
 
   /** Reads the files of an earlier process. Throws unless they have the digest in the name. */
-  async read(paths: readonly string[]): Promise<FileSet> {
+  async read(paths: readonly string[], salt: string | undefined): Promise<FileSet> {
     const files = await this.readAsFound(paths);
-    if (digestOf(files) !== this.digest) throw new Error(`a file in ${this.root} was edited`);
+    if (digestOf(files, salt) !== this.digest) throw new Error(`a file in ${this.root} was edited`);
     this.expect(files);
     return files;
   }

@@ -1,11 +1,12 @@
 import { basename, join, resolve } from 'node:path';
 import { CliError } from '../exit-code.ts';
 import { chooseLayout } from './choose-layout.ts';
-import { lstatOrNull, namesIn, removeTree, systemDisk, type Disk } from './disk.ts';
+import { contentOrNull, lstatOrNull, namesIn, removeTree, systemDisk, type Disk } from './disk.ts';
 import { digestOf, type FileSet, type LayoutName } from './file-set.ts';
 import type { Layout } from './layout.ts';
 import { ModificationTimes } from './modification-times.ts';
 import { Permissions, type PermissionOptions } from './permissions.ts';
+import { filesOf, intactPlaintext, newSalt, recordSecrets, storedValuesOf, type Content } from './recorded-secrets.ts';
 import { SpareCopy } from './spare-copy.ts';
 import { StateDirectory } from './state-directory.ts';
 import { RecordFile, type StoredRecord } from './stored-record.ts';
@@ -15,12 +16,15 @@ export interface DirectoryOptions extends PermissionOptions {
   /** By default, the layout follows from what the path holds. */
   readonly layout?: LayoutName | undefined;
   readonly disk?: Disk | undefined;
+  /** The encryption formats that the agent decrypts. */
+  readonly decrypts: readonly string[];
   /** Called if an old version cannot be removed, which never holds up a new one. */
   readonly onCleanupError: (error: Error) => void;
 }
 
 /** What the record says about stored values, besides their files. */
 export type Origin = Pick<StoredRecord, 'prefix' | 'layers' | 'home' | 'memory'>;
+type Provenance = Origin & Pick<StoredRecord, 'secrets'>;
 
 /**
  * The versions behind `--dir`. Each method compares the disk with what it should hold, and does only what is missing. Repeating a call
@@ -45,8 +49,14 @@ export class VersionedDirectory {
   #active: VersionTree | null = null;
   /** The last version that was written and not yet switched to. */
   #staged: VersionTree | null = null;
-  /** The link layout keeps the version before the active one, for a reader that resolved the link just before the switch. */
+  /**
+   * The link layout keeps the version before the active one, for a reader that resolved the link just before the switch. An agent that
+   * decrypts does not, because replaced secrets must not stay on the disk.
+   */
   #previous: VersionTree | null = null;
+  /** The salt in the digests of versions with secrets. */
+  #salt = newSalt();
+  #keepsPrevious = true;
 
   private constructor(path: string, options: DirectoryOptions) {
     const { disk = systemDisk } = options;
@@ -73,6 +83,8 @@ export class VersionedDirectory {
     }
     directory.#records.load();
     directory.#times.latest = directory.record?.mtime ?? 0;
+    directory.#salt = directory.record?.secrets?.salt ?? directory.#salt;
+    directory.#keepsPrevious = options.decrypts.length === 0 && directory.record?.secrets === undefined;
     directory.#active = directory.#linked;
     return directory;
   }
@@ -91,20 +103,34 @@ export class VersionedDirectory {
     return this.layout.linked();
   }
 
-  /** Reads the recorded version. Throws if it is damaged. */
+  /** Reads the stored values of the recorded version. Throws if it is damaged. */
   async readStored(): Promise<FileSet | undefined> {
-    return this.#stored?.read(this.record?.paths ?? []);
+    const { paths = [], secrets } = this.record ?? {};
+    const files = await this.#stored?.read(paths, secrets?.salt);
+    return files && storedValuesOf(files, secrets);
   }
 
-  /** The files of the recorded version as they were written, or null if the spare copy lacks them. */
+  /** Reads the decrypted files of the recorded version that are intact, by their stored names. */
+  readPlaintext(): FileSet {
+    const [stored, secrets] = [this.#stored, this.record?.secrets];
+    if (stored === null || secrets === undefined) return new Map();
+    return intactPlaintext(secrets, (path) => stored.files?.get(path) ?? contentOrNull(stored.pathOf(path)));
+  }
+
+  /** The stored values of the recorded version, or null if the spare copy lacks them. */
   readSpare(): FileSet | null {
     const stored = this.#stored;
-    return stored && this.#spare.read(stored.digest);
+    return stored && this.#spare.read(this.record?.secrets?.valuesDigest ?? stored.digest);
   }
 
   /** Returns the path of an intact directory with these files, which must have passed `fileSetProblem`. */
-  async stage(files: FileSet): Promise<string> {
-    return (await this.#obtain(files)).root;
+  async stage(content: Content): Promise<string> {
+    return (await this.#obtain(content)).root;
+  }
+
+  /** A version has been written, and not yet switched to. */
+  get hasStaged(): boolean {
+    return this.#staged !== null;
   }
 
   /** Removes the staged version, unless it is in use. */
@@ -114,33 +140,33 @@ export class VersionedDirectory {
   }
 
   /** Records stored values without a switch. If another version is in use, this one is prepared for a return. */
-  async save(files: FileSet, origin: Origin): Promise<void> {
-    const tree = await this.#obtain(files);
+  async save(content: Content, origin: Origin): Promise<void> {
+    const tree = await this.#obtain(content);
     const active = this.#active;
     if (active !== null && tree !== active && tree !== this.#stored) await this.#prepareReturn(tree, active);
-    await this.#record(tree, origin);
+    await this.#record(tree, this.#withSecrets(origin, content));
     await this.#removeUnused();
-    await this.#spare.update(files);
+    await this.#spare.update(content.values);
   }
 
   /** Records stored values and switches to them. */
-  async installStored(files: FileSet, origin: Origin): Promise<void> {
-    const next = await this.#obtain(files);
+  async installStored(content: Content, origin: Origin): Promise<void> {
+    const next = await this.#obtain(content);
     const isRecorded = next === this.#stored && this.#records.damage() === null;
     if (!isRecorded && next !== this.#linked) await this.layout.prepare(next, this.#linked?.files ?? null);
     const needsReload = await this.#prepareReaders(next);
-    await this.#record(next, origin).catch((error: unknown) => {
-      // Only the memory is new, which must not prevent a return on a full disk. The follower saves it again.
+    await this.#record(next, this.#withSecrets(origin, content)).catch((error: unknown) => {
+      // Only the memory or the ciphertext is new, which must not prevent a return on a full disk. The follower saves it again.
       if (!isRecorded) throw error;
     });
     if (needsReload) await this.state.markReloadPending();
     await this.#switchTo(next);
-    await this.#spare.update(files);
+    await this.#spare.update(content.values);
   }
 
   /** Switches to a candidate, after preparing everything that the return from it needs. */
-  async installCandidate(files: FileSet): Promise<void> {
-    const next = await this.#obtain(files);
+  async installCandidate(content: Content): Promise<void> {
+    const next = await this.#obtain(content);
     const needsReload = await this.#prepareReaders(next);
     if (next !== this.#linked) await this.layout.prepare(next, this.#linked?.files ?? null);
     if (this.#stored?.files == null) await this.state.setLacksReturn(true);
@@ -157,7 +183,7 @@ export class VersionedDirectory {
     const [stored, linked] = [this.#stored, this.#linked];
     if (stored === null || stored === linked) return null;
     const found = await stored.readAsFound(this.record?.paths ?? []);
-    const isIntact = stored.files !== null && digestOf(found) === stored.digest;
+    const isIntact = stored.files !== null && digestOf(found, this.record?.secrets?.salt) === stored.digest;
     if (!isIntact && linked === null) return null;
     this.state.ensureLock();
     const shown = new VersionTree(stored.name, stored.root, this.#context);
@@ -226,9 +252,10 @@ export class VersionedDirectory {
   }
 
   /** Returns an intact version with these files, and writes one if there is none. */
-  async #obtain(files: FileSet): Promise<VersionTree> {
+  async #obtain(content: Content): Promise<VersionTree> {
     await this.state.ensure();
-    const digest = digestOf(files);
+    const files = filesOf(content);
+    const digest = digestOf(files, content.decrypted === undefined ? '' : this.#salt);
     const known = [...new Set([this.#linked, this.#stored, this.#active, this.#staged])].filter(
       (tree) => tree !== null,
     );
@@ -240,12 +267,16 @@ export class VersionedDirectory {
     // Removing first frees the space of a version that failed its check, or that a crash left unfinished.
     if (this.#staged?.digest !== digest) this.#staged = null;
     await this.#removeUnused();
-    this.#staged = await this.#write(files, known, equal[0] ?? null);
+    this.#staged = await this.#write({ files, digest }, known, equal[0] ?? null);
     return this.#staged;
   }
 
-  async #write(files: FileSet, sources: readonly VersionTree[], predecessor: VersionTree | null): Promise<VersionTree> {
-    const name = this.layout.nameFor(digestOf(files));
+  async #write(
+    { files, digest }: { readonly files: FileSet; readonly digest: string },
+    sources: readonly VersionTree[],
+    predecessor: VersionTree | null,
+  ): Promise<VersionTree> {
+    const name = this.layout.nameFor(digest);
     const tree = new VersionTree(name, this.layout.locate(name), this.#context);
     try {
       await tree.write(files, sources, predecessor);
@@ -267,7 +298,9 @@ export class VersionedDirectory {
     if (stored?.files == null || record === null) throw new Error('there is no intact stored version to return to');
     if (stored === candidate) return this.#record(stored, record);
     const isUsable = !mustRewrite && (await stored.damage()) === null;
-    const tree = isUsable ? stored : await this.#write(stored.files, [candidate], stored);
+    const tree = isUsable
+      ? stored
+      : await this.#write({ files: stored.files, digest: stored.digest }, [candidate], stored);
     await this.#prepareReturn(tree, candidate);
     await this.#record(tree, record);
   }
@@ -278,9 +311,13 @@ export class VersionedDirectory {
     await this.#times.assign(tree, { root: from.root, tree: from });
   }
 
-  async #record({ name, files }: VersionTree, { prefix, layers, home, memory }: Origin): Promise<void> {
+  #withSecrets(origin: Origin, content: Content): Provenance {
+    return { ...origin, secrets: recordSecrets(content, this.#options.decrypts, this.#salt) };
+  }
+
+  async #record({ name, files }: VersionTree, { prefix, layers, home, memory, secrets }: Provenance): Promise<void> {
     const paths = [...(files?.keys() ?? [])];
-    const record = { version: name, prefix, layers, home, memory, paths, mtime: this.#times.latest };
+    const record = { version: name, prefix, layers, home, memory, paths, mtime: this.#times.latest, secrets };
     await this.#records.save(record).catch((error: Error) => {
       throw new Error(`cannot record a version: ${error.message}`, { cause: error });
     });
@@ -297,7 +334,7 @@ export class VersionedDirectory {
     const before = this.#linked;
     if (before?.name !== next.name) {
       await this.layout.switchTo(next);
-      if (this.layout.name === 'link') this.#previous = before;
+      if (this.layout.name === 'link' && this.#keepsPrevious) this.#previous = before;
     }
     this.#active = this.#treeOf(next.name);
     this.#staged = null;

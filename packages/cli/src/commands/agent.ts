@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import type { Client } from '@skerry/client';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { LayoutName } from '../agent/file-set.ts';
@@ -17,6 +18,9 @@ interface AgentFlags extends ConnectionFlags {
   readonly layers?: readonly string[];
   readonly mode?: number;
   readonly executable?: readonly string[];
+  readonly ageIdentity?: string;
+  readonly sops?: true;
+  readonly logCommandOutput?: true;
   readonly instance?: string;
   readonly check?: string;
   readonly reload?: string;
@@ -47,6 +51,10 @@ symbolic link, and its parent directory must be writable.
 --layers merges directories of the prefix, and a later one replaces files of the same name. {region} stands for --home,
 or else for the home region of the first connection, which the agent saves.
 
+With --age-identity or --sops, layers are merged by the decrypted names, and a version that cannot be decrypted fails
+like a check. sops gets the identity as SOPS_AGE_KEY_FILE, and finds other keys as usual. While a version has secrets,
+the output of commands is discarded, because it could contain them.
+
 In a pattern of --executable, * matches within one segment of a file's path, and ** matches anything.
 
 Commands run in /bin/sh. SKERRY_DIR is the new version for --check, and --dir for the others. The token needs the
@@ -57,7 +65,8 @@ files. It is 3 if Skerry does not respond and the disk has no version.
 
 Examples:
   skerry agent --prefix shop/ --dir /etc/shop --layout volume --reload "nginx -s reload" --health http://127.0.0.1:8080/healthz
-  skerry agent --prefix shop/ --dir /config --layers "default,{region}" --home north --once`;
+  skerry agent --prefix shop/ --dir /config --layers "default,{region}" --home north --once
+  skerry agent --prefix prod/shop/ --dir /run/shop --age-identity /etc/shop/age.key --sops`;
 
 export function agentCommand(context: CliContext): Command {
   const command = new Command('agent')
@@ -67,10 +76,13 @@ export function agentCommand(context: CliContext): Command {
     .option('--layers <directories>', 'merge these directories of the prefix, such as default,{region}', parseLayers)
     .option('--mode <octal>', 'permissions of the files (default: 600)', parseMode)
     .option('--executable <pattern>', 'make the matching files executable; repeatable', parsePatterns)
+    .option('--age-identity <file>', 'decrypt each NAME.age to NAME with the keys in this file', parseText)
+    .option('--sops', 'decrypt each NAME.sops.EXT to NAME.EXT by running sops')
+    .option('--log-command-output', 'log what the commands and sops print, even if it may contain secrets')
     .option('--instance <name>', 'name in rollouts (default: the host name)', parseText)
     .option('--check <command>', 'validate a new version before the switch', parseText)
     .option('--reload <command>', 'make the application load the files after a switch', parseText)
-    .option('--command-timeout <ms>', 'time limit of --check and --reload', parseDelay, 30_000)
+    .option('--command-timeout <ms>', 'time limit of --check, --reload and each run of sops', parseDelay, 30_000)
     .option('--health <url-or-command>', 'URL that must return 2xx, or command that must exit with 0', parseProbe)
     .option('--health-interval <ms>', 'time between health checks (default: 1s)', parseDelay)
     .option('--health-timeout <ms>', 'time limit of a health check (default: the interval, at least 1s)', parseDelay)
@@ -86,6 +98,9 @@ export function agentCommand(context: CliContext): Command {
 async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promise<number> {
   if (flags.timeout !== undefined && flags.once !== true)
     throw new CliError('--timeout needs --once; to limit --check and --reload, use --command-timeout');
+  // Commander would quote an invalid argument, and later messages name the file.
+  if (/AGE-SECRET-KEY-/i.test(flags.ageIdentity ?? ''))
+    throw new CliError('--age-identity takes the path of an identity file, not the key itself');
   if (flags.once === true) resolveSettings(flags, terminal.env);
   else requireValidSettings(flags, terminal.env);
   terminal.trapAllSignals();
@@ -106,6 +121,9 @@ async function run({ terminal, connect }: CliContext, flags: AgentFlags): Promis
     home: resolveHome(flags, terminal.env),
     fileMode: flags.mode ?? fileModeDefault,
     executable: flags.executable ?? [],
+    ageIdentity: flags.ageIdentity === undefined ? null : resolve(flags.ageIdentity),
+    sops: flags.sops === true,
+    logCommandOutput: flags.logCommandOutput === true,
     instance: flags.instance,
     check: flags.check,
     reload: flags.reload,

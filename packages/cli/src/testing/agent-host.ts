@@ -1,11 +1,13 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PrefixVersion } from '@skerry/config';
+import { decryptedName } from '@skerry/protocol';
 import { onTestFinished } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import { CommandOutput } from '../agent/command-output.ts';
 import { contentOrNull, statOrNull } from '../agent/disk.ts';
 import type { LayoutName } from '../agent/file-set.ts';
-import { Installer, type InstallerOptions } from '../agent/installer.ts';
+import { Installer, type Inheritance, type InstallerOptions } from '../agent/installer.ts';
 import { VersionedDirectory, type DirectoryOptions } from '../agent/versioned-directory.ts';
 
 export type Texts = Readonly<Record<string, string>>;
@@ -36,6 +38,22 @@ export function hostOf(layout: LayoutName, defaults: HostOptions = {}, root = cr
 export function versionOf(texts: Texts, fields: Partial<PrefixVersion> = {}): PrefixVersion {
   const values = new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
   return { values, digest: '', rollout: null, memory: '', ...fields };
+}
+
+/** The version that a follower would activate first. Null if there is none, or if it would have to decrypt a file. */
+function initialVersionOf(
+  { initial, initialPlaintext }: Inheritance,
+  decrypts: readonly string[],
+): PrefixVersion | null {
+  if (initial === undefined) return null;
+  const files = new Map<string, Uint8Array>();
+  for (const [name, value] of initial) {
+    const path = decryptedName(name, decrypts);
+    const content = path === name ? value : initialPlaintext?.get(name);
+    if (content === undefined) return null;
+    files.set(path, content);
+  }
+  return versionOf({}, { values: initial, decrypted: initialPlaintext?.size ? files : undefined });
 }
 
 /** The files that a reader finds below a directory, without the hidden entries of the volume layout. */
@@ -87,6 +105,8 @@ export class AgentHost {
       home: null,
       fileMode: 0o600,
       executable: [],
+      decrypts: [],
+      output: new CommandOutput(null),
       check: undefined,
       env: { PATH: process.env['PATH'] },
       timeoutMs: 30_000,
@@ -104,7 +124,8 @@ export class AgentHost {
     const directory = await VersionedDirectory.open(this.dir, options);
     this.#running = { directory, installer: new Installer(directory, options) };
     const left = await this.installer.start();
-    if (left.initial !== undefined) await this.installer.activate(versionOf({}, { values: left.initial }));
+    const version = initialVersionOf(left, options.decrypts);
+    if (version !== null) await this.installer.activate(version);
     return left;
   }
 

@@ -1,0 +1,61 @@
+import { readFile } from 'node:fs/promises';
+import { readText } from '@skerry/base';
+import { armor, Decrypter } from 'age-encryption';
+
+/* The library's errors quote the identity and the file, which may be unencrypted, so none of them leaves this module. */
+
+const binaryStart = 'age-encryption.org/';
+const armorStart = '-----BEGIN AGE ENCRYPTED FILE-----';
+
+/** Decrypts a binary or armored file with the identities that the identity file holds now. */
+export async function decryptAge(ciphertext: Uint8Array, identityFile: string): Promise<Uint8Array> {
+  const binary = withoutArmor(Buffer.from(ciphertext.buffer, ciphertext.byteOffset, ciphertext.length));
+  const decrypter = await loadIdentities(identityFile);
+  return decrypter.decrypt(binary).catch((error: unknown) => {
+    const isForeign = error instanceof Error && error.message.startsWith('no identity matched');
+    throw new Error(isForeign ? 'it is not encrypted to this identity' : 'it is truncated or damaged');
+  });
+}
+
+function withoutArmor(file: Buffer): Uint8Array {
+  if (file.toString('latin1', 0, binaryStart.length) === binaryStart) return file;
+  const text = file.toString('latin1').trim();
+  if (!text.startsWith(armorStart)) throw new Error('it is not an age file');
+  try {
+    return armor.decode(text);
+  } catch {
+    throw new Error('it is truncated or damaged');
+  }
+}
+
+/** Reads a file as `age-keygen` writes it. Other kinds of identities are skipped, because `sops` may use the same file. */
+async function loadIdentities(path: string): Promise<Decrypter> {
+  const content = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
+    throw new Error(`the identity file ${path} cannot be read (${code})`);
+  });
+  const decrypter = new Decrypter();
+  let count = 0;
+  for (const [index, line] of linesOf(content).entries()) {
+    if (!line.startsWith('AGE-SECRET-KEY-')) continue;
+    try {
+      decrypter.addIdentity(line);
+      count++;
+    } catch {
+      throw new Error(`the key in line ${index + 1} of the identity file ${path} is damaged`);
+    }
+  }
+  if (count > 0) return decrypter;
+  throw new Error(
+    `the identity file ${path} has no line that starts with AGE-SECRET-KEY-; SSH keys, plugins and passphrases are not supported`,
+  );
+}
+
+function linesOf(content: Uint8Array): string[] {
+  try {
+    return readText(content)
+      .split('\n')
+      .map((line) => line.trim());
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,119 @@
+import { randomBytes } from 'node:crypto';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { encryptionOf } from '@skerry/protocol';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
+import {
+  ageDecrypt,
+  ageEncrypt,
+  createIdentity,
+  hasSops,
+  sopsDecrypt,
+  sopsEncrypt,
+  type Identity,
+} from '../../../../test/lib/encryption.ts';
+import { decrypterOf } from './decryption.ts';
+
+const root = createTestDirectory('decryption');
+afterAll(() => removeTestDirectory(root));
+
+describe.skipIf(!hasSops)('decryption (needs age and sops)', () => {
+  let own: Identity;
+  let other: Identity;
+  beforeAll(() => {
+    [own, other] = [createIdentity(root, 'own'), createIdentity(root, 'other')];
+  });
+
+  async function decrypt(name: string, file: Uint8Array, { identity = own.file, path = '' } = {}): Promise<Buffer> {
+    const env = { PATH: path || process.env['PATH'], HOME: root };
+    const run = decrypterOf({ ageIdentity: identity, sops: true, env, timeoutMs: path ? 500 : 30_000, onOutput: null });
+    const signal = new AbortController().signal;
+    return Buffer.from(await run(file, { name, format: encryptionOf(name) ?? 'age', signal }));
+  }
+  const edited = (file: Buffer, edit: (text: string) => string): Buffer =>
+    Buffer.from(edit(file.toString('latin1')), 'latin1');
+  const withCrlf = (file: Buffer): Buffer => edited(file, (text) => text.replaceAll('\n', '\r\n'));
+  const chunkBytes = 65_536;
+
+  test.each([0, 1, 48, chunkBytes, 2 * chunkBytes + 1])(
+    'an age file of %i bytes arrives as age decrypts it',
+    async (size) => {
+      const plaintext = randomBytes(size);
+      const armored = ageEncrypt(plaintext, [other, own], { armor: true });
+      const unterminated = edited(armored, (text) => text.trimEnd());
+      for (const file of [ageEncrypt(plaintext, [own]), armored, withCrlf(armored), unterminated]) {
+        expect(ageDecrypt(file, own).equals(plaintext)).toBe(true);
+        expect((await decrypt('a.age', file)).equals(plaintext)).toBe(true);
+      }
+    },
+  );
+
+  test.each<[string, string | Buffer]>([
+    ['db.sops.yaml', '# note\r\npassword: "s\\xE9cret"\r\nlist: [1, 0644, no]\r\n---\r\nempty: ""\r\n'],
+    ['db.sops.json', '{"password":"sécret","big":12345678901,"nested":[{"a":null}]}'],
+    ['db.sops.env', '# note\nPASSWORD=a=b "c"\\nd\n'],
+    ['db.sops.ini', '[db]\npassword = secret\n'],
+    ["-$(it's) a.sops.$(x)", Buffer.from(Array.from({ length: 200_000 }, (_, index) => index % 256))],
+  ])('%s arrives as sops decrypts it', async (name, plaintext) => {
+    const file = sopsEncrypt(name, plaintext, { to: [other, own] });
+    expect((await decrypt(name, file)).equals(sopsDecrypt(name, file, own))).toBe(true);
+    if (name.endsWith('yaml'))
+      expect(await decrypt(name, withCrlf(file))).toEqual(sopsDecrypt(name, withCrlf(file), own));
+  });
+
+  test('an age file that is cut short is refused, also at the end of its header or of a chunk', async () => {
+    const file = ageEncrypt(randomBytes(chunkBytes + 10), [own]);
+    const payload = file.length - (16 + chunkBytes + 16 + 10 + 16);
+    const armored = ageEncrypt('secret', [own], { armor: true });
+    const cuts = [30, payload - 1, payload, payload + 16, payload + 16 + chunkBytes + 16, file.length - 1];
+    for (const cut of [...cuts.map((size) => file.subarray(0, size)), armored.subarray(0, -10)])
+      await expect(decrypt('a.age', cut)).rejects.toThrow(/^it is truncated or damaged$/);
+  });
+
+  test('a failure names its cause, and quotes neither the file nor the key', async () => {
+    const key = readFileSync(own.file, 'utf8');
+    const identityOf = (text: string) => {
+      writeFileSync(join(root, 'edited.key'), text);
+      return { identity: join(root, 'edited.key') };
+    };
+    const file = ageEncrypt('secret', [own]);
+    await expect(decrypt('a.age', Buffer.from('password: hunter2\n'))).rejects.toThrow(/^it is not an age file$/);
+    await expect(decrypt('a.age', file, { identity: other.file })).rejects.toThrow(
+      /^it is not encrypted to this identity$/,
+    );
+    await expect(decrypt('a.age', file, { identity: root })).rejects.toThrow(/cannot be read \(EISDIR\)$/);
+    await expect(decrypt('a.age', file, identityOf(key.trim().slice(0, -1)))).rejects.toThrow(
+      /^the key in line 3 .* is damaged$/,
+    );
+    await expect(decrypt('a.age', file, identityOf(own.recipient))).rejects.toThrow('has no line that starts with');
+    const saved = `\uFEFF${readFileSync(other.file, 'utf8')}AGE-PLUGIN-X-1\n ${key}`.replaceAll('\n', '\r\n');
+    expect((await decrypt('a.age', file, identityOf(saved))).toString()).toBe('secret');
+  });
+
+  test('a failure of sops gives its exit status and what that means', async () => {
+    const name = 'db.sops.yaml';
+    const file = sopsEncrypt(name, 'user: shop\npassword: hunter2\n', { to: [own] });
+    const reasonOf = (given: Buffer, identity = own.file): Promise<unknown> =>
+      decrypt(name, given, { identity }).catch(({ message }: Error) => message);
+    expect([
+      await reasonOf(file, other.file),
+      await reasonOf(edited(file, (text) => text.replace(/^user:.*\n/, ''))),
+      await reasonOf(edited(file, (text) => `added: hunter2\n${text}`)),
+      await reasonOf(Buffer.from('password: hunter2\n')),
+    ]).toEqual([
+      'sops exited with 128 (none of its keys is available to this instance)',
+      'sops exited with 51 (it was changed after it was encrypted)',
+      'sops exited with 25 (one of its values is damaged or not encrypted)',
+      'sops exited with 1 (it is not a complete SOPS file)',
+    ]);
+  });
+
+  test('a sops that hangs after part of its output is stopped, and that part is not used', async () => {
+    writeFileSync(join(root, 'sops'), '#!/bin/sh\necho part; /bin/sleep 600\n');
+    chmodSync(join(root, 'sops'), 0o700);
+    await expect(decrypt('a.sops.env', Buffer.from('x'), { path: root })).rejects.toThrow(
+      /^sops timed out after 500 ms$/,
+    );
+  });
+});
