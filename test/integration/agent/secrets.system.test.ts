@@ -1,0 +1,90 @@
+import { copyFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Client } from '@skerry/client';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { outputOf, Program } from '../../compat/lib/programs.ts';
+import { Skerry } from '../../compat/lib/skerry.ts';
+import { skerryBin } from '../../faults/lib/region-node.ts';
+import { ageEncrypt, createIdentity, hasSops, sopsEncrypt } from '../../lib/encryption.ts';
+import { freePorts } from '../../lib/ports.ts';
+import { temporaryDirectory } from '../deploy/program.ts';
+import { Fleet } from './fleet.ts';
+
+const deadEndpoint = async (): Promise<string> => `ws://127.0.0.1:${(await freePorts(1))[0]}`;
+
+function agentIn(root: string, flags: readonly string[], env: Readonly<Record<string, string>>): Program {
+  const command = [process.execPath, skerryBin, 'agent', '--prefix', 'shop/', '--dir', 'files', ...flags];
+  const program = new Program(command, { cwd: root, env });
+  onTestFinished(() => program.kill());
+  return program;
+}
+
+test('an agent with --sops does not start without that program', async () => {
+  const root = temporaryDirectory();
+  const { code, stderr } = await agentIn(root, ['--sops'], { PATH: root, SKERRY_ENDPOINTS: await deadEndpoint() })
+    .ended;
+  expect([code, readdirSync(root)]).toEqual([1, []]);
+  expect(stderr).toContain('--sops needs the program sops, which is not on the PATH');
+});
+
+describe.skipIf(!hasSops)('an agent that decrypts (needs age and sops)', () => {
+  let skerry: Skerry;
+  let db: Client;
+
+  beforeAll(async () => {
+    skerry = await Skerry.start({ sizes: [1], protocols: [] });
+    db = await skerry.region().client();
+  }, 120_000);
+
+  afterAll(() => skerry.stop());
+
+  test('rereads its identity, and restarts without Skerry and without a key', async () => {
+    const root = temporaryDirectory();
+    const read = (path: string): string | null =>
+      existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : null;
+    const [own, next] = [createIdentity(root, 'own'), createIdentity(root, 'next')];
+    const flags = ['--age-identity', 'own.key', '--sops', '--reload', 'cat files/token files/db.env | tee -a loaded'];
+    await db.set('shop/token.age', ageEncrypt('first\n', [own]));
+    await db.set('shop/db.sops.env', sopsEncrypt('db.sops.env', 'PASSWORD=one\n', { to: [own] }));
+    const agent = agentIn(root, flags, { SKERRY_ENDPOINTS: skerry.cluster.nodes[0]?.clientUrl ?? '' });
+    await agent.prints(': healthy');
+    expect(read('loaded')).toBe('first\nPASSWORD=one\n');
+
+    await db.set('shop/token.age', ageEncrypt('second\n', [next]));
+    await agent.prints('unhealthy: cannot decrypt "token.age": it is not encrypted to this identity');
+    expect(read('files/token')).toBe('first\n');
+    copyFileSync(next.file, own.file);
+    await agent.until('the retry', () => agent.stdout.split(': healthy').length > 2);
+    agent.signal('SIGTERM');
+    expect(await agent.ended).toMatchObject({ code: 0, stderr: '' });
+    expect(read('loaded')).toBe('first\nPASSWORD=one\nsecond\nPASSWORD=one\n');
+
+    const offline = agentIn(root, [...flags, '--age-identity', 'missing.key'], {
+      SKERRY_ENDPOINTS: await deadEndpoint(),
+    });
+    await offline.prints(': healthy');
+    expect(offline.stdout).toContain('missing.key cannot be read');
+    expect(offline.stdout).not.toContain('reloaded');
+    expect([read('files/token'), read('files/db.env')]).toEqual(['second\n', 'PASSWORD=one\n']);
+  });
+
+  test(
+    'is not selected for an encrypted default that its region replaces with a plain file',
+    { tags: 'slow' },
+    async () => {
+      const identity = createIdentity(temporaryDirectory());
+      const sealed = (text: string): string => ageEncrypt(text, [identity], { armor: true }).toString();
+      const fleet = new Fleet(skerry.cluster, db, 'layered/');
+      await outputOf(fleet.apply({ 'default/main.age': sealed('old'), 'own/main': 'own' }));
+      const hosts = ['default,own', 'default'].map((layers, at) =>
+        fleet.add(`web-${at + 1}`, { flags: ['--layers', layers, '--age-identity', identity.file] }),
+      );
+      await fleet.healthy(...hosts);
+      const output = await outputOf(
+        fleet.apply({ 'default/main.age': sealed('new') }, '--stages', '100%', '--bake', '100ms'),
+      );
+      expect(output).toContain('stage 1 of 1: 1 of 1 instance');
+      expect(hosts.map(({ loaded }) => loaded)).toEqual([['own'], ['old', 'new']]);
+    },
+  );
+});
