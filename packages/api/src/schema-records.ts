@@ -32,7 +32,7 @@ export function schemaKeys(prefix: string): SchemaKeys {
 export interface PrefixSchema {
   /** It is matched against the rest of a key. The prefix itself is literal text, even if it contains `*`. */
   readonly pattern: string;
-  /** If null, the key's extension determines the format. */
+  /** If null, the key's extension determines the format. A key with the name of an encrypted file has that format, and no JSON Schema. */
   readonly format: ValueFormat | null;
   /** The JSON Schema as it was written, in JSON or YAML. Null checks only the syntax. */
   readonly schema: string | null;

@@ -1,9 +1,23 @@
-/** How the value of a key with a schema is parsed. */
-export const valueFormats = ['json', 'yaml', 'toml', 'text'] as const;
+import { encryptionFormats, type EncryptionFormat } from './encrypted-names.ts';
+
+/** How the value of a key with a schema is parsed. `age` and `sops` require an encrypted file, and cluster version 0.5. */
+export const valueFormats = ['json', 'yaml', 'toml', 'text', 'age', 'sops'] as const;
 export type ValueFormat = (typeof valueFormats)[number];
+export type PlainFormat = Exclude<ValueFormat, EncryptionFormat>;
+
+export function isEncryptionFormat(format: ValueFormat | null | undefined): format is EncryptionFormat {
+  return encryptionFormats.some((each) => each === format);
+}
+
+/** Why a schema of this format cannot have a JSON Schema, or null if it can. */
+export function jsonSchemaConflict(format: ValueFormat | null | undefined): string | null {
+  return isEncryptionFormat(format)
+    ? `the format ${format} takes no JSON Schema, because only the instances can read an encrypted value`
+    : null;
+}
 
 /** The format that the key's extension names, and otherwise JSON. */
-export function formatOfKey(key: string): ValueFormat {
+export function formatOfKey(key: string): PlainFormat {
   const extension = /\.(ya?ml|toml|txt)$/i.exec(key)?.[1]?.toLowerCase();
   if (extension === undefined) return 'json';
   return extension === 'toml' ? 'toml' : extension === 'txt' ? 'text' : 'yaml';
@@ -17,7 +31,7 @@ export interface Violation {
   readonly path: string;
   /** The line of that place, from 1, or null if it is unknown. */
   readonly line: number | null;
-  /** The JSON Schema keyword that failed, or `syntax`, `register` or `limit`. */
+  /** The JSON Schema keyword that failed, or `syntax`, `encryption`, `register` or `limit`. */
   readonly rule: string;
   /** What is wrong, such as `/timeoutMs must be an integer`. It never quotes a secret value. */
   readonly message: string;
@@ -27,7 +41,7 @@ export interface Violation {
 export interface Validation {
   /** The names of the schemas that apply to the key. */
   readonly schemas: readonly string[];
-  /** True if one of them marks the key's values as secret. */
+  /** True if one of them marks the key's values as secret, or requires them to be encrypted. */
   readonly secret: boolean;
   /** Empty if the value is valid. */
   readonly violations: readonly Violation[];

@@ -21,8 +21,13 @@ test.each<[string, Case, string[]]>([
   ['drift is kept', { applied: ['a'], written: ['a'], files: ['a/b'], prune: true, drift: 'keep' }, ['a']],
   ['drift is deleted', { applied: ['a'], written: ['a'], files: ['a/b'], prune: true, drift: 'overwrite' }, []],
   ['no file is involved', { written: ['a', 'a/b'], files: ['c'] }, []],
+  ['a file is encrypted, and its plain key stays', { applied: ['db.yaml'], files: ['db.sops.yaml'] }, ['db.yaml']],
+  ['the plain key is pruned', { applied: ['db.yaml'], files: ['db.sops.yaml'], prune: true }, []],
+  ['an encrypted key that no apply wrote is in the way', { written: ['key.age'], files: ['key'] }, ['key']],
+  ['two encrypted files have one plain name', { files: ['a.sops.env', 'a.env.age'] }, ['a.env']],
+  ['the twins are in different layers, or have no file', { written: ['k', 'k.age', 'x/a'], files: ['y/a.age'] }, []],
   ['names only begin alike', { applied: ['site'], files: ['sites/one', 'site.d/two'] }, []],
-])('the clashes of files and directories are found when %s', async (_, input, expected) => {
+])('the clashes of names are found when %s', async (_, input, expected) => {
   const { applied = [], written = [], files, prune = false, drift } = input;
   const store = new MemoryStore();
   const planOf = (paths: readonly string[]) =>

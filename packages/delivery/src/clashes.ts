@@ -1,9 +1,11 @@
+import { decryptedName, encryptionFormats, encryptionOf, equivalentNames } from '@skerry/protocol';
 import type { Decisions } from './change-set.ts';
 import type { Plan, PlanEntry, Problem } from './plan-types.ts';
 
 /**
  * Finds the keys that would be both a file and a directory after an apply, such as `sites` and `sites/one`. An agent cannot write such a
- * prefix, so it takes no further change. Only clashes that involve a file of the plan count.
+ * prefix, so it takes no further change. It also finds the keys that would decrypt to the same name, such as `db.yaml` and `db.sops.yaml`.
+ * Only clashes that involve a file of the plan count.
  */
 export function findClashes(plan: Plan, drift?: Decisions['drift']): Problem[] {
   const { prefix, entries, unchanged, unmanagedKeys = [] } = plan;
@@ -28,5 +30,19 @@ export function findClashes(plan: Plan, drift?: Decisions['drift']): Problem[] {
       clashes.set(key, { key, message });
     }
   }
-  return [...clashes.values()];
+  return [...clashes.values(), ...findTwins(files, remedies)];
+}
+
+/** `remedies` has the keys that stay without a file. Each problem has the decrypted name as its key. */
+function findTwins(files: ReadonlySet<string>, remedies: ReadonlyMap<string, string>): Problem[] {
+  const twins = new Map<string, Problem>();
+  for (const encrypted of [...files, ...remedies.keys()].filter((key) => encryptionOf(key) !== null)) {
+    const keys = equivalentNames(encrypted, encryptionFormats).filter((key) => files.has(key) || remedies.has(key));
+    if (keys.length < 2 || !keys.some((key) => files.has(key))) continue;
+    const key = decryptedName(encrypted);
+    const [remedy = 'Keep only one of them'] = keys.flatMap((each) => remedies.get(each) ?? []);
+    const message = `${keys.join(' and ')} would have the same name after decryption, so instances that decrypt them would take no further change. ${remedy}`;
+    twins.set(key, { key, message });
+  }
+  return [...twins.values()];
 }

@@ -10,7 +10,7 @@ export { plan, type PlanOptions } from './plan.ts';
 export type * from './plan-types.ts';
 export { readDirectory, type DirectoryOptions } from './read-directory.ts';
 export type { ApplyRecord, Attribution, Commit } from './record.ts';
-export { applyRepository, parallelDefault } from './repository/apply-repository.ts';
+export { applyRepository } from './repository/apply-repository.ts';
 export { checkRepository } from './repository/check.ts';
 export { rolloutSettingsOf } from './repository/decisions.ts';
 export { planRepository, type RepositoryClient, type RepositoryPlanOptions } from './repository/plan-repository.ts';

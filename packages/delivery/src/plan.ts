@@ -8,6 +8,7 @@ import { recordEntryBytes, type Attribution } from './record.ts';
 import { readSchemaChange } from './schema-change.ts';
 import { readSnapshot } from './snapshot.ts';
 import { callOptionsOf, limitsOf, type Limits, type Store } from './store.ts';
+import { validateWithoutPlaintext } from './validate-files.ts';
 
 /** Options for {@link plan}. A deadline applies to each request. */
 export interface PlanOptions extends CallOptions {
@@ -79,7 +80,7 @@ async function validate(
     options.schemas === undefined || !schema.startsWith(options.prefix);
   for (let at = 0; at < storable.length; at += validateEntriesMax) {
     const values = storable.slice(at, at + validateEntriesMax).map(({ key, file }) => ({ key, value: file }));
-    const results = await db.validate(values, call);
+    const results = await validateWithoutPlaintext(db, values, call);
     for (const [i, { key }] of values.entries()) {
       if (results[i]?.secret !== false) secrets.add(key);
       for (const violation of results[i]?.violations.filter(isKept) ?? [])

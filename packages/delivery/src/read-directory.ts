@@ -1,4 +1,5 @@
 import { readProblem, utf8Decode } from '@skerry/base';
+import { encryptionOf } from '@skerry/protocol';
 import { DeliveryError, tooManyFiles } from './errors.ts';
 import { nodeFs } from './node-modules.ts';
 import type { Files } from './plan-types.ts';
@@ -11,7 +12,7 @@ export const valueBytesMaxDefault = 524_288;
 export interface DirectoryOptions {
   /** Returns true for a path to leave out. The path of a directory ends with a slash. */
   readonly isExcluded?: (path: string) => boolean;
-  /** If true, files need not be UTF-8. The default is false. */
+  /** If true, files need not be UTF-8; `.age` files never need to be. The default is false. */
   readonly bytes?: boolean;
   /** The cluster's limit on a value. The default is 512 KiB. */
   readonly valueBytesMax?: number | undefined;
@@ -45,7 +46,8 @@ export function readDirectory(directory: string, options: DirectoryOptions = {})
     const content = readContent(path, valueBytesMax);
     if (typeof content !== 'string' && content.isExecutable) onExecutable?.(key);
     if (typeof content === 'string') problems.push(`${name}: ${content}`);
-    else if (!bytes && !content.isText) problems.push(`${name}: ${encodingProblem(content.bytes, 'use --bytes')}`);
+    else if (!bytes && !isUsableWithoutBytes(key, content))
+      problems.push(`${name}: ${encodingProblem(content.bytes, 'use --bytes')}`);
     else files.set(key, content.bytes);
     onProgress?.(files.size);
   }
@@ -63,6 +65,11 @@ export interface Content {
   /** True if the bytes are UTF-8. */
   readonly isText: boolean;
   readonly isExecutable: boolean;
+}
+
+/** The default output of age is binary, so such a file is no mistake. */
+export function isUsableWithoutBytes(path: string, { isText }: Content): boolean {
+  return isText || encryptionOf(path) === 'age';
 }
 
 /** Returns the content, or the reason why there is none. */

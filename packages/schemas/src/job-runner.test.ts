@@ -13,7 +13,7 @@ function runnerWith(options: Partial<RunnerOptions> = {}): JobRunner {
 /** Each schema's text is also its name and its ID. */
 function jobOf(schemas: string[], text: string, { format = 'yaml' as ValueFormat, secret = false } = {}): ValidateJob {
   const checks = schemas.map((name) => ({ name, format, schemaId: name }));
-  const value: JobValue = { bytes: Buffer.from(text), checks, secret };
+  const value: JobValue = { key: 'key', bytes: Buffer.from(text), checks, secret };
   return { kind: 'validate', values: [value], texts: new Map(schemas.map((each) => [each, each])), limits };
 }
 

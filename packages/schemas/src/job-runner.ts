@@ -1,4 +1,5 @@
-import type { ValueFormat, Violation } from '@skerry/protocol';
+import { isEncryptionFormat, type ValueFormat, type Violation } from '@skerry/protocol';
+import { encryptionProblem } from './encrypted/index.ts';
 import type { CompileJob, CompileResult, Interruption, JobValue, ValidateJob, ValidateResult } from './jobs.ts';
 import { compileSchema, type Compilation } from './json-schema/compile.ts';
 import { findingsMax } from './json-schema/explain.ts';
@@ -6,7 +7,7 @@ import { ParseError, type ParsedDocument } from './parsing/document.ts';
 import { parseValue } from './parsing/parse.ts';
 import { SchemaCache } from './schema-cache.ts';
 import { timedOut, type RunWithin } from './time-limit.ts';
-import { parseViolation, schemaViolations } from './violations.ts';
+import { encryptionViolation, parseViolation, schemaViolations } from './violations.ts';
 
 /** A job starts no further value after this time. */
 const jobBudgetMs = 20;
@@ -95,11 +96,17 @@ export class JobRunner {
 }
 
 /** A syntax error is reported once, for the first schema of that format. */
-function parseFormats({ bytes, checks, secret }: JobValue): Parsed {
+function parseFormats({ key, bytes, checks, secret }: JobValue): Parsed {
   const parsed: Parsed = new Map();
   for (const { name, format } of checks) {
+    if (parsed.has(format)) continue;
+    if (isEncryptionFormat(format)) {
+      const problem = encryptionProblem(bytes, format, key);
+      parsed.set(format, problem === null ? [] : encryptionViolation(problem, name));
+      continue;
+    }
     try {
-      if (!parsed.has(format)) parsed.set(format, parseValue(bytes, format));
+      parsed.set(format, parseValue(bytes, format));
     } catch (error) {
       if (!(error instanceof ParseError)) throw error;
       parsed.set(format, parseViolation(error, { name, secret }));

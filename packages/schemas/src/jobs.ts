@@ -19,6 +19,8 @@ export interface Check {
 }
 
 export interface JobValue {
+  /** Its extension gives the syntax of a SOPS file. */
+  readonly key: string;
   readonly bytes: Uint8Array;
   readonly checks: readonly Check[];
   readonly secret: boolean;

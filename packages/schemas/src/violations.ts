@@ -1,4 +1,5 @@
 import type { Violation } from '@skerry/protocol';
+import type { EncryptionProblem } from './encrypted/index.ts';
 import type { Compilation } from './json-schema/compile.ts';
 import { findingsMax, findingsOf } from './json-schema/explain.ts';
 import type { ParsedDocument, ParseError } from './parsing/document.ts';
@@ -13,6 +14,10 @@ interface Subject {
 export function parseViolation({ rule, line, message, detail }: ParseError, { name, secret }: Subject): Violation {
   const quotation = detail === null || secret ? '' : `: ${printable(detail, 160)}`;
   return { schema: name, path: '', line, rule, message: `the value ${message}${quotation}` };
+}
+
+export function encryptionViolation({ line, message }: EncryptionProblem, name: string): Violation {
+  return { schema: name, path: '', line, rule: 'encryption', message: `the value ${message}` };
 }
 
 /**

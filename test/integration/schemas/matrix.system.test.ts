@@ -2,8 +2,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Skerry, type SkerryOptions } from '../../compat/lib/skerry.ts';
 import type { RegionNode } from '../../faults/lib/region-node.ts';
 import { skerry } from '../cli/in-process.ts';
-import { invalid, runMatrix, setSchema } from './matrix.ts';
-import { ways } from './ways.ts';
+import { encryptionRules, invalid, runMatrix, setSchema, type MatrixOptions } from './matrix.ts';
+import { password, ways } from './ways.ts';
 
 async function start(options: SkerryOptions): Promise<Skerry> {
   const servers = await Skerry.start(options);
@@ -22,6 +22,27 @@ test.each([
     await runMatrix(servers, { ways, isOfPrefix });
     expect(await servers.command(['schema', 'check'])).toMatch(/^checked \d+ values; 0 invalid/);
   },
+);
+
+async function expectOnlyEncrypted(nodes: number, options: Omit<MatrixOptions, 'ways'>): Promise<void> {
+  const servers = await start({ sizes: [nodes], settings: { auditPrefixes: ['app/'], logLevel: 'debug' } });
+  await runMatrix(servers, { ways, ...options });
+  const logs = servers.cluster.nodes.map(({ log }) => log).join('');
+  expect(logs).toMatch(/"audit":true.*app\/invalid\/healthy\/etcd-put/);
+  expect(logs).not.toContain(password);
+}
+
+test('I21: no API stores, quotes or logs a plain value under the format sops', { timeout: 60_000 }, () =>
+  expectOnlyEncrypted(1, { rule: encryptionRules.sops, isHealthyOnly: true }),
+);
+
+test.each([
+  ['age', 'an operator', false],
+  ['sops', 'a manifest', true],
+] as const)(
+  'I21: no API stores, quotes or logs a plain value under the format %s of %s, with or without a quorum',
+  { tags: 'slow', timeout: 120_000 },
+  (format, _, isOfPrefix) => expectOnlyEncrypted(2, { rule: encryptionRules[format], isOfPrefix }),
 );
 
 test(

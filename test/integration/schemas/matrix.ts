@@ -1,18 +1,51 @@
 import { connect, type Client } from '@skerry/client';
-import { encodeSchemaRecord, schemaKeys } from '@skerry/protocol';
+import { encodeSchemaRecord, schemaKeys, type EncryptionFormat } from '@skerry/protocol';
 import { expect } from 'vitest';
 import type { Skerry } from '../../compat/lib/skerry.ts';
 import type { RegionNode } from '../../faults/lib/region-node.ts';
 import { until } from '../../faults/lib/until.ts';
+import { ageSample, armoredSample, sopsJsonSample } from '../../lib/encrypted-samples.ts';
 import { skerry } from '../cli/in-process.ts';
-import type { Target, Way } from './ways.ts';
+import { password, type Target, type Way } from './ways.ts';
 
 export const invalid = '{"timeoutMs":"fast"}';
-const valid = '{"timeoutMs":1}';
-const current = '{"timeoutMs":2}';
-const schema = 'properties: { timeoutMs: { type: integer } }';
-const states = ['healthy', 'no-quorum', 'restarted'] as const;
-type State = (typeof states)[number];
+
+/** A schema, and values for it. `current` is the valid value that a rollback replaces. */
+interface Rule extends Readonly<Record<Kind | 'current', string>> {
+  readonly format: EncryptionFormat | null;
+  readonly schema: string | null;
+}
+
+const kinds = ['invalid', 'valid'] as const;
+type Kind = (typeof kinds)[number];
+
+const integerRule: Rule = {
+  format: null,
+  schema: 'properties: { timeoutMs: { type: integer } }',
+  invalid,
+  valid: '{"timeoutMs":1}',
+  current: '{"timeoutMs":2}',
+};
+
+export const encryptionRules: Readonly<Record<EncryptionFormat, Rule>> = {
+  age: {
+    format: 'age',
+    schema: null,
+    invalid: password,
+    valid: armoredSample(),
+    current: armoredSample(ageSample({ payloadBytes: 50 })),
+  },
+  sops: {
+    format: 'sops',
+    schema: null,
+    invalid: sopsJsonSample({ [password]: password }),
+    valid: sopsJsonSample(),
+    current: sopsJsonSample({}),
+  },
+};
+
+const allStates = ['healthy', 'no-quorum', 'restarted'] as const;
+type State = (typeof allStates)[number];
 
 /** Without a quorum, valid consistent writes wait for this long. A refusal must arrive sooner, and includes starting the validator. */
 const noQuorumTimeoutMs = 3_000;
@@ -23,20 +56,31 @@ export interface MatrixOptions {
   readonly node?: RegionNode;
   /** The schema is in the record of the prefix `app/`, as a manifest stores it. By default, an operator sets it. */
   readonly isOfPrefix?: boolean;
+  /** By default, a JSON Schema requires an integer. */
+  readonly rule?: Rule;
+  /** Leaves out the states without a quorum. */
+  readonly isHealthyOnly?: boolean;
   /** The client of an earlier release. */
   readonly connectEarlier?: typeof connect;
 }
 
+interface Matrix {
+  readonly ways: readonly Way[];
+  readonly rule: Rule;
+  readonly states: readonly State[];
+}
+
 /** Sets the schema `app` for the keys under `app/`, as soon as the new cluster has finalized. */
-export async function setSchema({ clientUrl }: RegionNode): Promise<void> {
-  const set = () => skerry(clientUrl, ['schema', 'set', 'app', '-', '--keys', 'app/**'], { input: schema });
+export async function setSchema({ clientUrl }: RegionNode, { format, schema }: Rule = integerRule): Promise<void> {
+  const words = ['schema', 'set', 'app', ...(format === null ? ['-'] : ['--format', format]), '--keys', 'app/**'];
+  const set = () => skerry(clientUrl, words, { input: schema ?? '' });
   await expect.poll(set, { timeout: 20_000 }).toMatchObject({ code: 0 });
 }
 
 /** The node that receives the record enforces it when it responds. */
-async function setRecord({ clientUrl }: RegionNode): Promise<void> {
+async function setRecord({ clientUrl }: RegionNode, { format, schema }: Rule): Promise<void> {
   const db = await connect({ endpoints: [clientUrl], discover: false });
-  const record = encodeSchemaRecord({ schemas: [{ pattern: '**', format: null, schema, secret: false }] });
+  const record = encodeSchemaRecord({ schemas: [{ pattern: '**', format, schema, secret: false }] });
   try {
     await db.set(schemaKeys('app/').current, record);
   } finally {
@@ -46,24 +90,26 @@ async function setRecord({ clientUrl }: RegionNode): Promise<void> {
 
 /** I21: each way refuses an invalid value and takes a valid one, at a node that is healthy, then has no quorum, and then restarts without one. */
 export async function runMatrix(servers: Skerry, options: MatrixOptions): Promise<void> {
-  const { ways, connectEarlier } = options;
+  const { ways, connectEarlier, rule = integerRule, isHealthyOnly = false } = options;
+  const matrix: Matrix = { ways, rule, states: isHealthyOnly ? ['healthy'] : allStates };
   const region = servers.region();
   const node = options.node ?? (region.nodes[0] as RegionNode);
   const admin = await region.client();
-  await (options.isOfPrefix === true ? setRecord : setSchema)(node);
-  await prepareRollbacks(admin, ways);
+  await (options.isOfPrefix === true ? setRecord : setSchema)(node, rule);
+  await prepareRollbacks(admin, matrix);
   const addresses = await addressesOf(servers, node, ways);
   const run = async (state: State): Promise<void> => {
     const db = await (connectEarlier ?? connect)({ endpoints: [node.clientUrl], discover: false });
     const code = connectEarlier === undefined ? 'SCHEMA_VIOLATION' : 'BAD_REQUEST';
     const timeoutMs = state === 'healthy' ? 20_000 : noQuorumTimeoutMs;
     try {
-      await expectOutcomes({ ...addresses, db, code, timeoutMs }, ways, state);
+      await expectOutcomes({ ...addresses, db, code, timeoutMs, valid: rule.valid }, matrix, state);
     } finally {
       await db.close();
     }
   };
   await run('healthy');
+  if (isHealthyOnly) return expectStored(admin, matrix);
   await Promise.all(region.others(node).map((other) => other.kill()));
   await run('no-quorum');
   await node.kill();
@@ -72,21 +118,20 @@ export async function runMatrix(servers: Skerry, options: MatrixOptions): Promis
   await run('restarted');
   for (const other of region.others(node)) other.start();
   await region.ready();
-  await expectStored(admin, ways);
+  await expectStored(admin, matrix);
 }
 
-function keyOf({ name, isTyped }: Way, state: State, value: string): string {
-  const isControl = value === valid;
-  return `${isControl && isTyped ? 'free' : 'app'}/${isControl ? 'valid' : 'invalid'}/${state}/${name.replaceAll(' ', '-')}`;
+function keyOf({ name, isTyped }: Way, state: State, kind: Kind): string {
+  return `${kind === 'valid' && isTyped ? 'free' : 'app'}/${kind}/${state}/${name.replaceAll(' ', '-')}`;
 }
 
-async function prepareRollbacks(admin: Client, ways: readonly Way[]): Promise<void> {
+async function prepareRollbacks(admin: Client, { ways, rule, states }: Matrix): Promise<void> {
   await until('history', async () => (await admin.historyStatus()).enabled);
   for (const way of ways.filter(({ isRollback }) => isRollback)) {
     for (const state of states) {
-      for (const value of [invalid, valid]) {
-        await admin.set(keyOf(way, state, value), value, { skipSchema: true });
-        await admin.set(keyOf(way, state, value), current);
+      for (const kind of kinds) {
+        await admin.set(keyOf(way, state, kind), rule[kind], { skipSchema: true });
+        await admin.set(keyOf(way, state, kind), rule.current);
       }
     }
   }
@@ -96,7 +141,7 @@ async function addressesOf(
   servers: Skerry,
   node: RegionNode,
   ways: readonly Way[],
-): Promise<Omit<Target, 'db' | 'code' | 'timeoutMs'>> {
+): Promise<Omit<Target, 'db' | 'code' | 'timeoutMs' | 'valid'>> {
   const urlOf = (port: 'etcd' | 'consul'): string =>
     ways.some(({ api }) => api === port) ? `http://${servers.endpointOf(port, node)}` : '';
   const urls = { clientUrl: node.clientUrl, etcdUrl: urlOf('etcd'), consulUrl: urlOf('consul') };
@@ -105,9 +150,9 @@ async function addressesOf(
   return { ...urls, consulSession: ((await response.json()) as { ID: string }).ID };
 }
 
-async function expectOutcomes(target: Target, ways: readonly Way[], state: State): Promise<void> {
+async function expectOutcomes(target: Target, { ways, rule }: Matrix, state: State): Promise<void> {
   const rows = ways.map(async (way) => {
-    const outcomes = [invalid, valid].map((value) => way.write(target, keyOf(way, state, value), value));
+    const outcomes = kinds.map((kind) => way.write(target, keyOf(way, state, kind), rule[kind]));
     return `${way.name}: ${(await Promise.all(outcomes)).join(', ')}`;
   });
   const expected = ways.map(({ name, withoutQuorum }) => {
@@ -118,7 +163,7 @@ async function expectOutcomes(target: Target, ways: readonly Way[], state: State
 }
 
 /** The accepted writes have been promoted, and the refused ones have left nothing. */
-async function expectStored(admin: Client, ways: readonly Way[]): Promise<void> {
+async function expectStored(admin: Client, { ways, rule, states }: Matrix): Promise<void> {
   const valuesUnder = async (prefix: string): Promise<Record<string, unknown>> => {
     const { entries } = await admin.list(prefix, { limit: 1_000 });
     return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
@@ -126,11 +171,14 @@ async function expectStored(admin: Client, ways: readonly Way[]): Promise<void> 
   const accepted = ways
     .filter(({ isTyped }) => isTyped !== true)
     .flatMap((way) =>
-      (way.withoutQuorum === 'writes' ? states : states.slice(0, 1)).map((state) => [keyOf(way, state, valid), valid]),
+      (way.withoutQuorum === 'writes' ? states : states.slice(0, 1)).map((state) => [
+        keyOf(way, state, 'valid'),
+        rule.valid,
+      ]),
     );
   await expect.poll(() => valuesUnder('app/valid/'), { timeout: 20_000 }).toMatchObject(Object.fromEntries(accepted));
   const untouched = ways
     .filter(({ isRollback }) => isRollback)
-    .flatMap((way) => states.map((state) => [keyOf(way, state, invalid), current]));
+    .flatMap((way) => states.map((state) => [keyOf(way, state, 'invalid'), rule.current]));
   expect(await valuesUnder('app/invalid/')).toEqual(Object.fromEntries(untouched));
 }

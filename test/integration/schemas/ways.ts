@@ -11,6 +11,8 @@ export interface Target {
   readonly etcdUrl: string;
   readonly consulUrl: string;
   readonly consulSession: string;
+  /** A value that the schema accepts. */
+  readonly valid: string;
   /** A write that takes longer is `unavailable`. */
   readonly timeoutMs: number;
 }
@@ -36,25 +38,32 @@ type Request = readonly [method: string, path: string, body: string | object];
 
 /** Every refusal names the schema. */
 const violation = /\(schema \\*"app(?:\/\*\*)?\\*"\)/;
+/** An invalid value may contain this word, and then no refusal may. */
+export const password = 'hunter2';
 const quorumless = { withoutQuorum: 'writes' } as const;
 const rollback = { withoutQuorum: 'waits', isRollback: true } as const;
+
+function refusal(text: string): Outcome {
+  return text.includes(password) ? `unexpected: ${text}` : 'refused';
+}
 
 function client(
   name: string,
   send: (
     db: Client,
-    write: { key: string; value: string },
+    write: { key: string; value: string; valid: string },
     call: Call,
   ) => Promise<{ valid: boolean; timeout: boolean }>,
   details: Details = {},
 ): Way {
-  const write: Way['write'] = async ({ db, code, timeoutMs }, key, value) => {
+  const write: Way['write'] = async ({ db, code, timeoutMs, valid }, key, value) => {
     try {
-      const response = await send(db, { key, value }, { blocking: false, timeoutMs });
+      const response = await send(db, { key, value, valid }, { blocking: false, timeoutMs });
       return response.valid ? 'accepted' : response.timeout ? 'unavailable' : `unexpected: ${JSON.stringify(response)}`;
     } catch (error) {
       const failure = error as Error & { code?: string; definite?: boolean };
-      if (failure.code === code && failure.definite === true && violation.test(failure.message)) return 'refused';
+      if (failure.code === code && failure.definite === true && violation.test(failure.message))
+        return refusal(failure.message);
       return failure.code === 'TIMEOUT' ? 'unavailable' : `unexpected: ${failure.message}`;
     }
   };
@@ -89,7 +98,8 @@ function port(
     if (response === null) return 'unavailable';
     const text = await response.text();
     if (response.ok && text.trim() !== 'false') return 'accepted';
-    if (response.status === ports[api].status && ports[api].text.test(text) && violation.test(text)) return 'refused';
+    if (response.status === ports[api].status && ports[api].text.test(text) && violation.test(text))
+      return refusal(text);
     return response.status >= 500 && /leader|quorum|time/i.test(text) ? 'unavailable' : `unexpected: ${text}`;
   };
   return { name, api, write, ...details };
@@ -104,7 +114,7 @@ function cli(
   const write: Way['write'] = async ({ clientUrl, timeoutMs }, key, value) => {
     const input = `${JSON.stringify({ key, value })}\n`;
     const { code, err } = await skerry(clientUrl, ['kv', ...words(key), '--timeout', String(timeoutMs)], { input });
-    if (code === refusedCode && err.includes(`SCHEMA_VIOLATION: ${key}`)) return 'refused';
+    if (code === refusedCode && err.includes(`SCHEMA_VIOLATION: ${key}`)) return refusal(err);
     return code === 0 ? 'accepted' : code === 3 ? 'unavailable' : `unexpected: ${code} ${err}`;
   };
   return { name: `cli ${name}`, api: 'cli', write, ...details };
@@ -125,8 +135,8 @@ export const ways: readonly Way[] = [
   client('txn else', (db, { key, value }, call) =>
     db.txn({ if: [{ key, value: 'other' }], else: [{ set: key, value }] }, call),
   ),
-  client('txn with an unused branch', (db, { key, value }, call) =>
-    db.txn({ then: [{ set: key, value: '{"timeoutMs":1}' }], else: [{ set: key, value }] }, call),
+  client('txn with an unused branch', (db, { key, value, valid }, call) =>
+    db.txn({ then: [{ set: key, value: valid }], else: [{ set: key, value }] }, call),
   ),
   client('counter', (db, { key }, call) => db.counter(key).add(1, call), { isTyped: true }),
   client('rollback', (db, { key }, call) => db.rollback(key, call), rollback),
@@ -134,7 +144,7 @@ export const ways: readonly Way[] = [
   port('http quorum-less put', (key, value) => ['PUT', `/v1/kv/${key}?consistent=false`, value], quorumless),
   port('http swap', (key, newValue) => ['POST', `/v1/kv/${key}/swap`, { newValue, oldValue: null }]),
   port('http txn', (key, value) => ['POST', '/v1/txn', { then: [{ set: key, value }] }]),
-  port('http document', (key, value) => ['PATCH', `/v1/doc/${key}`, value], { isTyped: true, withoutQuorum: 'waits' }),
+  port('http document', (key) => ['PATCH', `/v1/doc/${key}`, { a: 1 }], { isTyped: true, withoutQuorum: 'waits' }),
   port('etcd put', (key, value) => ['POST', '/v3/kv/put', etcdPut(key, value)]),
   port('etcd nested txn', (key, value) => [
     'POST',

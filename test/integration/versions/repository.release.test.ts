@@ -5,6 +5,7 @@ import { deliveryPrefix, recordKey, schemaKeys } from '@skerry/protocol';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { whyNoBuilds } from '../../faults/lib/builds.ts';
+import { ageSample } from '../../lib/encrypted-samples.ts';
 import { fixturePath } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
 import { startRegion } from './regions.ts';
@@ -55,7 +56,7 @@ async function setUp(nodes: Version, settings: Record<string, unknown> = {}) {
     const [result] = await db.validate([{ key: 'shop/app.json', value: '{}' }]);
     return /old|next/.exec(result?.violations[0]?.message ?? '')?.[0];
   };
-  return { region, db, run, commit, state, required };
+  return { region, db, cwd, run, commit, state, required };
 }
 
 // Skipped where 0.4 cannot be built, as in a shallow clone.
@@ -152,5 +153,29 @@ describe.skipIf(whyNoBuilds('0.4') !== null)('a repository (skipped without the 
     expect(await jsonOf(run(version, 'access ls -o json'))).toMatchObject({
       roles: [{ name: 'deploy', rules: [{ allow: ['read', 'write'] }] }],
     });
+  });
+
+  test('has encrypted files that a node of 0.4 stores, but cannot require', async () => {
+    const { db, run, commit, cwd } = await setUp('0.4');
+    commit(plain, 'old');
+    writeFileSync(join(cwd, 'config/key.age'), ageSample());
+    await outputOf(run('0.5', 'apply'));
+    expect((await db.get('shop/key.age', { as: 'bytes' })).value).toEqual(new Uint8Array(ageSample()));
+    expect(await run('0.5', 'schema set keys --keys **.age --format age').ended).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/UPGRADE_FIRST: the format age needs cluster version 0\.5/),
+    });
+  });
+
+  test('is under a schema of the format sops, which the command of 0.4 lists, obeys and does not quote', async () => {
+    const { run, commit, cwd } = await setUp('0.5');
+    commit(withSchemas, 'old');
+    await outputOf(run('0.5', 'apply'));
+    await outputOf(run('0.5', 'schema set encrypted --keys shop/*.sops.* --format sops'));
+    expect(await jsonOf(run('0.4', 'schema ls -o json'))).toMatchObject([{ name: 'encrypted', format: 'sops' }]);
+    writeFileSync(join(cwd, 'config/db.sops.yaml'), 'password: hunter2');
+    const { code, stdout, stderr } = await run('0.4', 'apply config --prefix shop/').ended;
+    expect([code, stdout + stderr]).toEqual([2, expect.stringContaining('is not encrypted with SOPS')]);
+    expect(stdout + stderr).not.toContain('hunter2');
   });
 });

@@ -1,4 +1,5 @@
 import {
+  isEncryptionFormat,
   valueFormats,
   violationText,
   type HttpSchemaResponse,
@@ -43,6 +44,7 @@ Examples:
   skerry schema set app schemas/app.json --keys 'shop/*/app.yaml'
   skerry schema set json-files --keys 'shop/**.json'
   skerry schema set passwords --keys 'shop/secrets/**' --format text --secret
+  skerry schema set encrypted --keys 'shop/**.sops.*' --format sops
   skerry schema check`,
   );
   for (const make of [setCommand, listCommand, showCommand, checkCommand, removeCommand])
@@ -73,9 +75,10 @@ function setCommand(context: CliContext): Command {
       (pattern: string, before: readonly string[] | undefined) => [...(before ?? []), pattern],
     )
     .addOption(
-      new Option('--format <format>', "format of the values (default: the key's extension, otherwise json)").choices(
-        valueFormats,
-      ),
+      new Option(
+        '--format <format>',
+        "format of the values; age and sops require encrypted files (default: the key's extension, otherwise json)",
+      ).choices(valueFormats),
     )
     .option('--secret', 'hide the values in tables, diffs and errors; this is not access control')
     .option('--allow-existing', 'set the schema even if stored values violate it');
@@ -212,13 +215,18 @@ function violationLines(violations: readonly HttpViolation[]): string {
   return violations.map((one) => `${visible(violationText(one.key, one))}\n`).join('');
 }
 
+function checksOf({ format, syntaxOnly }: HttpSchemaSummary): string {
+  if (isEncryptionFormat(format)) return 'encryption';
+  return syntaxOnly ? 'syntax' : 'JSON Schema';
+}
+
 function schemaTable(schemas: readonly HttpSchemaSummary[]): string {
   const rows = schemas.flatMap((schema) => schema.keys.map((pattern) => ({ ...schema, pattern })));
   return formatTable(rows, [
     { heading: 'SCHEMA', cell: ({ name }) => name },
     { heading: 'KEYS', cell: ({ pattern }) => pattern },
     { heading: 'FORMAT', cell: ({ format }) => format ?? 'by extension' },
-    { heading: 'CHECKS', cell: ({ syntaxOnly }) => (syntaxOnly ? 'syntax' : 'JSON Schema') },
+    { heading: 'CHECKS', cell: checksOf },
     { heading: 'SECRET', cell: ({ secret }) => (secret ? 'yes' : 'no') },
   ]);
 }

@@ -1,10 +1,11 @@
 import { isName } from '@skerry/base';
-import type {
-  HttpSchemaBody,
-  HttpSchemaResponse,
-  HttpSchemasResponse,
-  HttpSchemaSummary,
-  HttpViolationsResponse,
+import {
+  isEncryptionFormat,
+  type HttpSchemaBody,
+  type HttpSchemaResponse,
+  type HttpSchemasResponse,
+  type HttpSchemaSummary,
+  type HttpViolationsResponse,
 } from '@skerry/protocol';
 import { CliError } from '../exit-code.ts';
 import { ApiError, callApi, type Api, type ApiRequest } from '../http-api.ts';
@@ -39,9 +40,21 @@ export class SchemaApi {
     return this.#call({ path: pathOf(name) });
   }
 
-  set(name: string, body: HttpSchemaBody, options: { readonly allowExisting: boolean }): Promise<HttpSchemaResponse> {
+  async set(
+    name: string,
+    body: HttpSchemaBody,
+    options: { readonly allowExisting: boolean },
+  ): Promise<HttpSchemaResponse> {
     const path = `${pathOf(name)}?allowExisting=${options.allowExisting}`;
-    return this.#call({ method: 'PUT', path, body, timeoutMs: checkTimeoutMs });
+    try {
+      return await this.#call({ method: 'PUT', path, body, timeoutMs: checkTimeoutMs });
+    } catch (error) {
+      // A node of 0.4 lists the formats that it knows.
+      if (!isEncryptionFormat(body.format) || !(error instanceof ApiError) || !error.message.includes('"toml"'))
+        throw error;
+      const detail = `the format ${body.format} needs cluster version 0.5 or later; upgrade every node, then run skerry upgrade finalize`;
+      throw new ApiError(error.status, { code: 'UPGRADE_FIRST', detail });
+    }
   }
 
   delete(name: string): Promise<HttpSchemaResponse> {

@@ -12,6 +12,7 @@ import { Exclusions, matchesAny, selectorOf } from './patterns.ts';
 import { requireStages, rolloutOf } from './rollout-choices.ts';
 import { FileReader } from './target-files.ts';
 import { SchemaReader } from './target-schemas.ts';
+import { withoutPlaintext } from './target-secrets.ts';
 import { matcherOf } from './templates.ts';
 import { parseDocument } from './yaml-document.ts';
 
@@ -40,7 +41,9 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
     const { exclude = [], schemas = [], unchecked = [], unmanaged = [], bytes, prune } = { ...manifest, ...entry };
     const isExcluded = await exclusions.of(exclude, variables);
     const files = fileReader.read(outline, { isExcluded, bytes: options.bytes ?? bytes ?? false });
-    targets.push({
+    const paths = [...files.sources.keys()];
+    const { requiresEncryption, ...checks } = schemaReader.read(outline, { schemas, unchecked, known, paths });
+    const target: Target = {
       prefix,
       entry: position,
       variables,
@@ -48,8 +51,9 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
       rollout,
       isUnmanaged: matchesAny(unmanaged, variables),
       ...files,
-      ...schemaReader.read(outline, { schemas, unchecked, known, paths: [...files.sources.keys()] }),
-    });
+      ...checks,
+    };
+    targets.push(withoutPlaintext(target, requiresEncryption));
   }
   if (!mistakes.isEmpty) throw mistakes.toError();
   requireSelection(only, outlines);
@@ -58,7 +62,6 @@ export async function loadRepository(file: string, options: RepositoryOptions): 
   return {
     file: nodePath().resolve(file),
     targets,
-    unselected: outlines.length - targets.length,
     unusedPatterns: targets.length === outlines.length ? schemaReader.unusedPatterns : [],
     hasTarget: (prefix) => prefixes.has(prefix),
     isAbandoned: (prefix) => !prefixes.has(prefix) && isSelected(prefix) && generated.some((each) => each.test(prefix)),

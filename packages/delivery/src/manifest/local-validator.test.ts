@@ -5,6 +5,7 @@ import { LocalValidator, type CompiledText, type LocalCheck } from './local-vali
 
 afterEach(() => vi.restoreAllMocks());
 
+const valueOf = (text: string) => ({ key: 'key', bytes: utf8Encode(text), secret: false });
 const checkOf = (name: string, schema: CompiledText): LocalCheck[] => [{ name, format: 'text', schema }];
 
 test('a schema text is compiled once, and equal content is checked once under any name', () => {
@@ -12,8 +13,8 @@ test('a schema text is compiled once, and equal content is checked once under an
   const validator = new LocalValidator();
   for (const name of ['first', 'second']) {
     const checks = checkOf(name, validator.compile('maxLength: 1'));
-    expect(validator.check(utf8Encode('ab'), checks, false)).toMatchObject([{ schema: name, rule: 'maxLength' }]);
-    expect(validator.check(utf8Encode('a'), checks, false)).toEqual([]);
+    expect(validator.check(valueOf('ab'), checks)).toMatchObject([{ schema: name, rule: 'maxLength' }]);
+    expect(validator.check(valueOf('a'), checks)).toEqual([]);
   }
   expect([compile.mock.calls.length, validate.mock.calls.length]).toEqual([1, 2]);
 });
@@ -23,7 +24,7 @@ test('a schema that exceeds the time limit fails its other values without runnin
   const validator = new LocalValidator({ compileMs: 60_000, parseMs: 60_000, workMs: 20 });
   const checks = checkOf('slow', validator.compile('pattern: ^(a+)+$'));
   for (const length of [60, 61, 62])
-    expect(validator.check(utf8Encode(`${'a'.repeat(length)}!`), checks, false)).toMatchObject([
+    expect(validator.check(valueOf(`${'a'.repeat(length)}!`), checks)).toMatchObject([
       { schema: 'slow', rule: 'limit', message: expect.stringContaining('backtracks') },
     ]);
   expect(validate).toHaveBeenCalledOnce();

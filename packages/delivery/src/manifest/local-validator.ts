@@ -1,5 +1,5 @@
-import type { ValueFormat, Violation } from '@skerry/protocol';
-import { JobRunner, runWithin, type TimeLimits } from '@skerry/schemas';
+import { sopsTypeOf, type ValueFormat, type Violation } from '@skerry/protocol';
+import { JobRunner, runWithin, type JobValue, type TimeLimits } from '@skerry/schemas';
 import { nodeCrypto } from '../node-modules.ts';
 
 /** A node's defaults, with more time for the check itself, because the machine of a pipeline may be slower. */
@@ -26,6 +26,8 @@ export interface LocalCheck {
   readonly schema: CompiledText | null;
 }
 
+type LocalValue = Omit<JobValue, 'checks'>;
+
 /** Runs a node's validator in this process. It compiles each text once, and checks equal content against equal schemas once. */
 export class LocalValidator {
   readonly #limits: TimeLimits;
@@ -50,16 +52,21 @@ export class LocalValidator {
     return compiled;
   }
 
-  check(value: Uint8Array, checks: readonly LocalCheck[], secret: boolean): readonly Violation[] {
+  check(value: LocalValue, checks: readonly LocalCheck[]): readonly Violation[] {
     if (checks.length === 0) return [];
-    const hash = nodeCrypto().createHash('sha256').update(value).digest('base64');
-    const key = [hash, secret, ...checks.map(({ format, schema }) => `${format}:${schema?.id}`)].join(' ');
-    const verdict = this.#verdicts.get(key) ?? this.#run(value, checks, secret);
+    const hash = nodeCrypto().createHash('sha256').update(value.bytes).digest('base64');
+    const key = [
+      hash,
+      value.secret,
+      sopsTypeOf(value.key),
+      ...checks.map(({ format, schema }) => `${format}:${schema?.id}`),
+    ].join(' ');
+    const verdict = this.#verdicts.get(key) ?? this.#run(value, checks);
     this.#verdicts.set(key, verdict);
     return verdict.map((violation) => ({ ...violation, schema: checks[Number(violation.schema)]?.name ?? '' }));
   }
 
-  #run(bytes: Uint8Array, checks: readonly LocalCheck[], secret: boolean): readonly Violation[] {
+  #run(value: LocalValue, checks: readonly LocalCheck[]): readonly Violation[] {
     const exceeded = (schema: string, limit: keyof TimeLimits): Violation[] => [
       { schema, path: '', line: null, rule: 'limit', message: this.#timeMessage(limit) },
     ];
@@ -72,9 +79,9 @@ export class LocalValidator {
     }));
     const { violations, interruption } = this.#runner.validate({
       kind: 'validate',
-      values: [{ bytes, checks: numbered, secret }],
+      values: [{ ...value, checks: numbered }],
       texts: new Map(checks.flatMap(({ schema }) => (schema === null ? [] : [[schema.id, schema.text]]))),
-      limits: bytes.length > smallValueBytesMax ? this.#limits : { ...this.#limits, parseMs: Infinity },
+      limits: value.bytes.length > smallValueBytesMax ? this.#limits : { ...this.#limits, parseMs: Infinity },
     });
     if (interruption?.kind !== 'timedOut') return violations.flat();
     const schema = checks[Number(interruption.schema)]?.schema;

@@ -61,7 +61,8 @@ const schemaOptions: Options<SchemaSection> = {
   file: { type: types.path, about: 'The JSON Schema, in JSON or YAML. Without it, only the syntax is checked.' },
   format: {
     type: types.oneOf(valueFormats),
-    about: "How the values are parsed. The default follows the key's extension, and is otherwise json.",
+    about:
+      "How the values are parsed; age and sops require encrypted files. The default follows the key's extension, and is otherwise json.",
   },
   secret: { type: types.boolean, about: 'Hides the values in plans, error messages and the console.' },
 };
@@ -92,7 +93,7 @@ const sharedOptions: Options<SharedSection> = {
     type: types.listOf(types.ignorePattern),
     about: 'Files and directories to leave out, as patterns of .gitignore. Their keys are never pruned.',
   },
-  bytes: { type: types.boolean, about: 'Allows files that are not UTF-8 text.' },
+  bytes: { type: types.boolean, about: 'Allows files that are not UTF-8 text. Files named NAME.age do not need it.' },
   schemas: {
     type: schemas,
     about:
@@ -100,7 +101,8 @@ const sharedOptions: Options<SharedSection> = {
   },
   unchecked: {
     type: types.listOf(types.keyPattern),
-    about: 'Patterns of the .json, .yaml, .yml and .toml files that need not parse. Schemas still apply to them.',
+    about:
+      'Patterns of the .json, .yaml, .yml and .toml files that need not parse. Schemas still apply to them, and encrypted files are still checked.',
   },
   unmanaged: {
     type: types.listOf(types.keyPattern),

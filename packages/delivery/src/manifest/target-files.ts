@@ -1,8 +1,8 @@
-import { prefixesAbove } from '@skerry/protocol';
+import { decryptedName, prefixesAbove } from '@skerry/protocol';
 import { tooManyFiles } from '../errors.ts';
 import { nodePath } from '../node-modules.ts';
 import type { Problem } from '../plan-types.ts';
-import { encodingProblem, readContent, type Content } from '../read-directory.ts';
+import { encodingProblem, isUsableWithoutBytes, readContent, type Content } from '../read-directory.ts';
 import { recordEntryBytes } from '../record.ts';
 import type { Target } from '../repository/repository-types.ts';
 import { walkFolder } from '../walk.ts';
@@ -50,7 +50,7 @@ export class FileReader {
     const unusable = new Set<string>();
     for (const [path, { source, content }] of this.#merge(directories, isExcluded)) {
       sources.set(path, source);
-      if (typeof content !== 'string' && (bytes || content.isText)) {
+      if (typeof content !== 'string' && (bytes || isUsableWithoutBytes(path, content))) {
         files.set(path, content.bytes);
         if (content.isExecutable) executables.push(path);
         continue;
@@ -129,15 +129,17 @@ export class FileReader {
   }
 }
 
-/** No agent can write both a file `sites` and a file `sites/one`. */
+/** No agent can write both a file `sites` and a file `sites/one`, even if the first is stored as `sites.age`. */
 function clashes(prefix: string, sources: ReadonlyMap<string, string>): Problem[] {
   const problems = new Map<string, Problem>();
+  const decrypted = new Map([...sources.keys()].map((path) => [decryptedName(path), path]));
   for (const [path, source] of sources) {
     for (let end = path.indexOf('/'); end !== -1; end = path.indexOf('/', end + 1)) {
       const name = path.slice(0, end);
-      if (!sources.has(name) || problems.has(name)) continue;
-      const message = `${sources.get(name)} is a file, but ${source} makes ${name} a directory; rename one of them`;
-      problems.set(name, { key: prefix + name, message });
+      const file = sources.has(name) ? name : decrypted.get(name);
+      if (file === undefined || problems.has(name)) continue;
+      const message = `${sources.get(file)} is a file, but ${source} makes ${name} a directory; rename one of them`;
+      problems.set(name, { key: prefix + file, message });
     }
   }
   return [...problems.values()];

@@ -1,5 +1,13 @@
 import { compareText, readProblem, readText } from '@skerry/base';
-import { encodeSchemaRecord, formatOfKey, prefixSchemaName, schemaRecordLimits } from '@skerry/protocol';
+import {
+  encodeSchemaRecord,
+  encryptionOf,
+  formatOfKey,
+  isEncryptionFormat,
+  jsonSchemaConflict,
+  prefixSchemaName,
+  schemaRecordLimits,
+} from '@skerry/protocol';
 import { patternProblem, quoted } from '@skerry/schemas';
 import { nodeFs, nodePath } from '../node-modules.ts';
 import type { Target, TargetSchema } from '../repository/repository-types.ts';
@@ -27,6 +35,11 @@ interface Rules {
   readonly known: ReadonlySet<string>;
 }
 
+interface TargetSchemas extends Pick<Target, 'schemas' | 'isSecret' | 'check'> {
+  /** True if the name of the path, or the format of one of its schemas, says that it is encrypted. */
+  readonly requiresEncryption: (path: string) => boolean;
+}
+
 /** Reads the schemas of targets. Each file is read once. */
 export class SchemaReader {
   readonly #checkout: Checkout;
@@ -48,13 +61,16 @@ export class SchemaReader {
     return [...this.#isUsed].flatMap(([pattern, isUsed]) => (isUsed ? [] : pattern));
   }
 
-  read(outline: Outline, rules: Rules): Pick<Target, 'schemas' | 'isSecret' | 'check'> {
+  read(outline: Outline, rules: Rules): TargetSchemas {
     const { prefix, variables } = outline;
     const loaded = this.#loadAll(outline, rules);
     const match = pathMatcher(loaded.map((each) => [each.schema.pattern, each]));
     const isUnchecked = matchesAny(rules.unchecked, variables);
-    const isSecret = (path: string): boolean => match(path).some(({ schema }) => schema.secret);
-    const check: Target['check'] = (path, value, options) => {
+    const requiresEncryption = (path: string): boolean =>
+      encryptionOf(path) !== null || match(path).some(({ schema }) => isEncryptionFormat(schema.format));
+    const isSecret = (path: string): boolean =>
+      requiresEncryption(path) || match(path).some(({ schema }) => schema.secret);
+    const checksOf = (path: string): LocalCheck[] => {
       const checks: LocalCheck[] = match(path)
         .toSorted((a, b) => compareText(a.schema.pattern, b.schema.pattern))
         .map(({ schema, compiled }) => ({
@@ -62,11 +78,15 @@ export class SchemaReader {
           format: schema.format ?? formatOfKey(path),
           schema: compiled,
         }));
-      if (/\.(?:json|ya?ml|toml)$/i.test(path) && !isUnchecked(path))
+      const encryption = encryptionOf(path);
+      if (encryption !== null) return [{ name: checks[0]?.name ?? '', format: encryption, schema: null }];
+      if (/\.(?:json|ya?ml|toml)$/i.test(path) && !isUnchecked(path) && !requiresEncryption(path))
         checks.push({ name: '', format: formatOfKey(path), schema: null });
-      return this.#validator.check(value, checks, options?.secret === true || isSecret(path));
+      return checks;
     };
-    return { schemas: loaded.map(({ schema }) => schema), isSecret, check };
+    const check: Target['check'] = (path, bytes, options) =>
+      this.#validator.check({ key: path, bytes, secret: options?.secret === true || isSecret(path) }, checksOf(path));
+    return { schemas: loaded.map(({ schema }) => schema), isSecret, check, requiresEncryption };
   }
 
   #loadAll(outline: Outline, rules: Rules): Loaded[] {
@@ -102,6 +122,8 @@ export class SchemaReader {
       return rule.pattern.place.refuse(`for ${prefix}, the pattern ${quoted(rule.pattern.text)} ${problem}`);
     const fields = { pattern, format: rule.format ?? null, secret: rule.secret ?? false };
     if (rule.file === undefined) return { schema: { ...fields, schema: null, file: null }, compiled: null };
+    const conflict = jsonSchemaConflict(rule.format);
+    if (conflict !== null) return rule.file.place.refuse(`${conflict}; remove "file"`);
     const file = nodePath().posix.normalize(substitute(rule.file, variables));
     const compiled = this.#compile(file);
     if (typeof compiled === 'string') return rule.file.place.refuse(`the schema ${file} ${compiled}`);

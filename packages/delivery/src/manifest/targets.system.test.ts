@@ -121,8 +121,8 @@ describe('options', () => {
       ['staging/cart/', 'prod/shop/'],
     ],
   ])('only %j selects %j', async (only, prefixes) => {
-    const { targets, unselected } = await read(manifest, services, { only });
-    expect([targets.map(({ prefix }) => prefix), unselected]).toEqual([prefixes, 3 - prefixes.length]);
+    const { targets } = await read(manifest, services, { only });
+    expect(targets.map(({ prefix }) => prefix)).toEqual(prefixes);
   });
 
   test('each pattern of only must select a target', async () => {

@@ -8,7 +8,7 @@ import { preflight, prepareRepository, type PreparedTargets } from './preflight.
 import type { Target } from './repository-types.ts';
 import type { RepositoryApplyOptions, RepositoryPlan, TargetPlan, TargetResult } from './run-types.ts';
 
-export const parallelDefault = 8;
+const parallelDefault = 8;
 
 /**
  * Applies the targets of a plan, entry by entry, and resolves to one result for each, in the plan's order. It rejects before any write if

@@ -28,7 +28,9 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
   const own = await checkWithSecrets(db, target, call);
   const unparsable = new Set(own.filter(isSyntaxError).map(({ key }) => key));
   const stored = planned.problems.filter((problem) => !isSyntaxError(problem) || !unparsable.has(problem.key));
-  const problems = [...target.problems, ...own, ...stored, ...findClashes(planned)];
+  const unusable = new Set(target.problems.map(({ key }) => key));
+  const clashes = findClashes(planned).filter(({ key }) => !unusable.has(key));
+  const problems = [...target.problems, ...own, ...stored, ...clashes];
   const applied = planned.record?.commit;
   const whole = { ...planned, entries, problems };
   return {

@@ -99,13 +99,14 @@ async function findStartObstacle(
   const { target, plan } = planned;
   const settings = settingsOf(target);
   if (settings === null) return null;
-  const problem =
-    (options.regions ?? 1) === 1
-      ? settings.hasGate && options.gateOf === undefined
-        ? 'its rollout has a gate, so the option gateOf is needed'
-        : startProblem(store, plan, { ...optionsFor(planned, options), settings })
-      : 'a rollout cannot wait for regions; leave out --wait-regions, or pass --no-stages';
-  if (problem !== null) return new DeliveryError('ROLLOUT', `${target.prefix} cannot be applied: ${problem}`);
+  const refusal = (problem: string): Error =>
+    new DeliveryError('ROLLOUT', `${target.prefix} cannot be applied: ${problem}`);
+  if ((options.regions ?? 1) !== 1)
+    return refusal('a rollout cannot wait for regions; leave out --wait-regions, or pass --no-stages');
+  if (settings.hasGate && options.gateOf === undefined)
+    return refusal('its rollout has a gate, so the option gateOf is needed');
+  const problem = startProblem(store, plan, { ...optionsFor(planned, options), settings });
+  if (problem !== null) return refusal(problem);
   try {
     const watch = { cursor: '', ...(options.signal && { signal: options.signal }) };
     for await (const _ of store.db.watch(store.keys.probe, watch)) break;

@@ -39,19 +39,20 @@ export interface Target {
   /** Sorted by pattern. */
   readonly schemas: readonly TargetSchema[];
   readonly rollout: RolloutChoices;
-  /** Files that cannot be read or stored, and names that are a file in one directory and a directory in another. It has no violations. */
+  /** Files that cannot be read or stored, or that must be encrypted but are not, and names that clash. It has no violations. */
   readonly problems: readonly Problem[];
   /** The paths of executable files. The store keeps no modes. */
   readonly executables: readonly string[];
-  /** True of a path that `exclude` leaves out, or whose file cannot be read. Its key is never pruned. */
+  /** True of a path that `exclude` leaves out, or whose file cannot be used. Its key is never pruned. */
   readonly isExcluded: (path: string) => boolean;
   /** True of a path that matches `unmanaged`. */
   readonly isUnmanaged: (path: string) => boolean;
-  /** True if one of `schemas` marks the path as secret. */
+  /** True if one of `schemas` marks the path as secret, if its file must be encrypted, or if it is the plain form of an encrypted file. */
   readonly isSecret: (path: string) => boolean;
   /**
    * Checks a value against `schemas` as a node would, and its syntax if the extension names a format and `unchecked` does not match. With
-   * `secret`, or if the path is secret, no message quotes the value. A syntax check without a schema has the empty name.
+   * `secret`, or if the path is secret, no message quotes the value. A syntax check without a schema has the empty name. The name of
+   * an encrypted file replaces all of these checks with the check of its encryption.
    */
   readonly check: (path: string, value: Uint8Array, options?: { readonly secret?: boolean }) => readonly Violation[];
 }
@@ -62,8 +63,6 @@ export interface Repository {
   readonly file: string;
   /** The selected targets, sorted by entry and then by prefix. */
   readonly targets: readonly Target[];
-  /** The number of targets that `only` left out. */
-  readonly unselected: number;
   /** The patterns in `schemas` that match no file of any target, which is usually a typo. It is empty unless all targets are selected. */
   readonly unusedPatterns: readonly string[];
   /** True if the manifest has a target with this prefix, selected or not. */

@@ -57,6 +57,7 @@ function headerLength(bytes: Uint8Array): number {
 }
 
 function withoutArmor(bytes: Uint8Array): Uint8Array {
+  if (startsWith(bytes, '\xff\xfe')) throw new ParseError('is encoded as UTF-16; write it with "age --output"');
   const text = utf8Decode(bytes) ?? '';
   const start = text.indexOf(armorBegin);
   if (start === -1) throw new ParseError('has no age header');

@@ -4,7 +4,7 @@ import { decodeValue } from '../parsing/parse.ts';
 import { printable } from '../wording.ts';
 import { dotenvTree, iniTree } from './flat-trees.ts';
 import { jsonTree } from './json-tree.ts';
-import { metadataKey, type Branch, type Entry, type Tree } from './tree.ts';
+import { metadataKey, type Branch, type Entry, type Leaf, type Tree } from './tree.ts';
 import { yamlTrees } from './yaml-tree.ts';
 
 export interface SopsDescription {
@@ -103,20 +103,20 @@ class SopsReader {
 
   /** `suffix` marks the keys whose values may be plain. If it is null, all values may be. */
   #readData(entries: readonly Entry[], path: string, suffix: string | null): void {
+    let index = 0;
     for (const entry of entries) {
-      if (entry.kind === 'comment') {
+      if (entry.kind === 'comment' || isListedComment(entry)) {
         if (suffix !== null) this.#requireEncrypted(entry);
         continue;
       }
       const { key } = entry;
       const inner = suffix !== null && typeof key === 'string' && key.endsWith(suffix) ? null : suffix;
-      const step = typeof key === 'number' ? `[${key}]` : `${path === '' ? '' : '.'}${key}`;
+      const step = typeof key === 'number' ? `[${index++}]` : `${path === '' ? '' : '.'}${key}`;
       const field = (path + step).slice(0, pathLengthMax + 1);
       if (entry.kind === 'branch') this.#readData(entry.children, field, inner);
       else {
         if (inner !== null) this.#requireEncrypted(entry);
-        // SOPS stores a comment in a list as an item.
-        if (!entry.text.endsWith(',type:comment]')) this.fields.add(printable(field, pathLengthMax));
+        this.fields.add(printable(field, pathLengthMax));
       }
     }
   }
@@ -175,6 +175,11 @@ class SopsReader {
   #error(message: string, { offset }: Entry): ParseError {
     return new ParseError(message, { line: lineAt(this.#text, offset) });
   }
+}
+
+/** SOPS stores a comment in a list as an item. */
+function isListedComment(entry: Entry): entry is Leaf & { readonly key: number } {
+  return entry.kind === 'leaf' && typeof entry.key === 'number' && entry.text.endsWith(',type:comment]');
 }
 
 function isListedBranch(entry: Entry): boolean {

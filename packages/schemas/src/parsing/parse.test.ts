@@ -1,4 +1,4 @@
-import type { ValueFormat } from '@skerry/protocol';
+import type { PlainFormat } from '@skerry/protocol';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
@@ -6,11 +6,11 @@ import type { Path } from '../wording.ts';
 import { ParseError } from './document.ts';
 import { parseValue } from './parse.ts';
 
-function valuesOf(format: ValueFormat, text: string): unknown[] {
+function valuesOf(format: PlainFormat, text: string): unknown[] {
   return parseValue(Buffer.from(text), format).map(({ value }) => value);
 }
 
-function errorOf(format: ValueFormat, value: string | Uint8Array): string | null {
+function errorOf(format: PlainFormat, value: string | Uint8Array): string | null {
   try {
     parseValue(Buffer.from(value), format);
     return null;
@@ -22,7 +22,7 @@ function errorOf(format: ValueFormat, value: string | Uint8Array): string | null
 
 const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 
-test.each<[string, ValueFormat, string, unknown[]]>([
+test.each<[string, PlainFormat, string, unknown[]]>([
   ['a byte-order mark and CRLF', 'json', '\uFEFF{\r\n"a": 1}\r\n', [{ a: 1 }]],
   ['a byte-order mark and CRLF', 'yaml', '\uFEFFa: 1\r\nb: x\r\n', [{ a: 1, b: 'x' }]],
   ['CR line endings', 'yaml', 'a: 1\rb: x\r', [{ a: 1, b: 'x' }]],
@@ -80,7 +80,7 @@ test.each<[string, ValueFormat, string, unknown[]]>([
   expect(valuesOf(format, text)).toEqual(values);
 });
 
-test.each<[ValueFormat, string]>([
+test.each<[PlainFormat, string]>([
   ['json', '{"__proto__": {"a": 1}}'],
   ['yaml', '<<: {__proto__: {a: 1}}'],
   ['toml', '[__proto__]\na = 1'],
@@ -88,7 +88,7 @@ test.each<[ValueFormat, string]>([
   expect(JSON.stringify(valuesOf(format, text))).toBe('[{"__proto__":{"a":1}}]');
 });
 
-test.each<[ValueFormat, string | Uint8Array, string]>([
+test.each<[PlainFormat, string | Uint8Array, string]>([
   ['json', '{\n"a": 2000,, ', 'syntax 2: is not valid JSON'],
   ['json', '{\n"a": fast}', 'syntax 2: is not valid JSON'],
   ['json', '{"a": 1\n\n', 'syntax 1: is not valid JSON'],
@@ -141,7 +141,7 @@ describe('limits:', () => {
   });
 });
 
-test.each<[ValueFormat, string, Path, number]>([
+test.each<[PlainFormat, string, Path, number]>([
   ['json', '\n{}', [], 2],
   ['json', '{"a": [[], {},\n{"b": 1},\n{"c": "]",\n"b":\n2}]}', ['a', 3, 'b'], 4],
   ['yaml', 'a:\r\n  - 1\r\n  - b:\r\n      c', ['a', 1, 'b'], 3],

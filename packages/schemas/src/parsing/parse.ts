@@ -1,5 +1,5 @@
 import { utf8Decode, withoutMark } from '@skerry/base';
-import type { ValueFormat } from '@skerry/protocol';
+import type { PlainFormat } from '@skerry/protocol';
 import { ParseError, type ParsedDocument } from './document.ts';
 import { parseJson } from './json.ts';
 import { parseToml } from './toml.ts';
@@ -8,7 +8,7 @@ import { parseYaml } from './yaml.ts';
 const newline = 0x0a;
 
 /** Returns at least one document, or throws {@link ParseError}. */
-export function parseValue(bytes: Uint8Array, format: ValueFormat): ParsedDocument[] {
+export function parseValue(bytes: Uint8Array, format: PlainFormat): ParsedDocument[] {
   const text = decodeValue(bytes, format);
   switch (format) {
     case 'json':
@@ -32,7 +32,7 @@ export function parseSchema(written: string): ParsedDocument {
 }
 
 /** Returns the text without a byte-order mark, or throws {@link ParseError}. */
-export function decodeValue(bytes: Uint8Array, format: ValueFormat): string {
+export function decodeValue(bytes: Uint8Array, format: PlainFormat): string {
   const [first = 1, second = 1, third, fourth] = bytes;
   const hasMark = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
   // Without a mark, ASCII in UTF-16 is valid UTF-8 in which every other byte is zero. Only `text` may contain zeros.

@@ -1,6 +1,8 @@
 import { assertPresent, utf8Encode, withoutNested } from '@skerry/base';
 import {
   httpSchemaBodySchema,
+  isEncryptionFormat,
+  jsonSchemaConflict,
   violationText,
   type HttpSchemaResponse,
   type HttpSchemasResponse,
@@ -99,6 +101,9 @@ export class SchemaRoutes {
     const { allowExisting = false } = readParameters(request.url, ['allowExisting']);
     const schema = schemaIn(request);
     const { name, ...record } = schema;
+    // A node of 0.4 cannot read such a record, and would silently enforce nothing.
+    if (isEncryptionFormat(schema.format) && this.#options.access.clusterVersion() < 5)
+      throw new HttpError('UPGRADE_FIRST', needsFinalization('the formats age and sops', 5));
     if (this.#table.size >= schemasMax && this.#table.get(name) === undefined)
       throw new HttpError('LIMIT_EXCEEDED', `a cluster can have at most ${schemasMax} schemas; delete one first`);
     await this.#requireUsable(reply, schema);
@@ -209,6 +214,8 @@ function schemaIn({ url, headers, body }: FastifyRequest): Schema {
     if (problem !== null)
       throw new HttpError('BAD_REQUEST', `the key pattern ${JSON.stringify(pattern.slice(0, 80))} ${problem}`);
   }
+  const conflict = (schema ?? null) === null ? null : jsonSchemaConflict(format);
+  if (conflict !== null) throw new HttpError('BAD_REQUEST', conflict);
   return { name, keys: [...new Set(keys)], format, schema: textOf(schema ?? null), secret };
 }
 

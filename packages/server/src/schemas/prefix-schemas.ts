@@ -1,9 +1,11 @@
 import { compareText } from '@skerry/base';
 import {
   decodeSchemaRecord,
+  encryptionOf,
   parseRecordKey,
   prefixSchemaName,
   recordsUnder,
+  type EncryptionFormat,
   type SchemaRecord,
 } from '@skerry/protocol';
 import { KeyPatterns } from '@skerry/schemas';
@@ -25,6 +27,8 @@ export class PrefixSchemas {
   readonly #prefix: string;
   /** Built at the first match. */
   #patterns: KeyPatterns<Schema> | null = null;
+  /** What each schema becomes for the keys of encrypted files. The objects are kept, because callers compare schemas by identity. */
+  readonly #encrypted: Record<EncryptionFormat, Map<Schema, Schema>> = { age: new Map(), sops: new Map() };
 
   constructor(prefix: string, { schemas }: SchemaRecord) {
     this.#prefix = prefix;
@@ -42,14 +46,22 @@ export class PrefixSchemas {
     return record === null ? null : new PrefixSchemas(prefix, record);
   }
 
-  /** Sorted by name. */
+  /** Sorted by name. As in the manifest, a key with the name of an encrypted file must be encrypted, and has no other check. */
   matching(key: string): readonly Schema[] {
     if (this.#patterns === null) {
       this.#patterns = new KeyPatterns();
       for (const schema of this.schemas)
         for (const pattern of schema.keys) this.#patterns.add(pattern.slice(this.#prefix.length), schema, this.#prefix);
     }
-    return this.#patterns.match(key).toSorted(byName);
+    const found = this.#patterns.match(key).toSorted(byName);
+    const format = found.length === 0 ? null : encryptionOf(key);
+    return format === null ? found : found.map((schema) => this.#asEncrypted(schema, format));
+  }
+
+  #asEncrypted(schema: Schema, format: EncryptionFormat): Schema {
+    const variant = this.#encrypted[format].get(schema) ?? { ...schema, format, schema: null };
+    this.#encrypted[format].set(schema, variant);
+    return variant;
   }
 }
 

@@ -1,5 +1,6 @@
 import {
   decodeSchemaRecord,
+  jsonSchemaConflict,
   parseRecordKey,
   schemaKeys,
   schemaRecordLimits,
@@ -99,7 +100,9 @@ function parseRecord(value: Uint8Array, subject: string): SchemaRecord | Malform
   if (record.schemas.length > schemasMax)
     return malformed(`${subject} has ${record.schemas.length} schemas, the limit is ${schemasMax}`, 'LIMIT_EXCEEDED');
   const patterns = new Set<string>();
-  for (const { pattern } of record.schemas) {
+  for (const { pattern, format, schema } of record.schemas) {
+    const conflict = schema === null ? null : jsonSchemaConflict(format);
+    if (conflict !== null) return malformed(`in ${subject}, ${conflict}`);
     const problem = pattern === '' ? 'is empty' : patterns.has(pattern) ? 'occurs twice' : patternProblem(pattern);
     if (problem !== null)
       return malformed(`in ${subject}, the key pattern ${JSON.stringify(pattern.slice(0, 80))} ${problem}`);

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { Validation, Violation } from '@skerry/protocol';
+import { isEncryptionFormat, type Validation, type Violation } from '@skerry/protocol';
 import type { Replacements, SchemaTable } from './schema-table.ts';
 import type { Candidate, Schema, Unavailable, ValidationOptions, Validator } from './schema.ts';
 
@@ -41,7 +41,7 @@ export class Schemas {
     const matched = values.map(({ key, value, replacements }) => {
       const known = this.table.matching(key);
       const schemas = options.only?.(key) ?? (replacements ? this.table.matching(key, replacements) : known);
-      return { key, value, schemas, secret: [...known, ...schemas].some(({ secret }) => secret) };
+      return { key, value, schemas, secret: [...known, ...schemas].some(hidesValues) };
     });
     const candidates = matched.filter(
       (one): one is Candidate => one.value instanceof Uint8Array && one.schemas.length > 0,
@@ -91,6 +91,11 @@ export class Schemas {
     }
     return found;
   }
+}
+
+/** A value that should be encrypted but is not must not be quoted by the violations of another schema either. */
+function hidesValues({ secret, format }: Schema): boolean {
+  return secret || isEncryptionFormat(format);
 }
 
 function isUsable(compilation: Compilation): boolean {

@@ -172,7 +172,7 @@ function jobValueOf({ key, value, schemas, secret }: Candidate): JobValue {
     format: each.format ?? formatOfKey(key),
     schemaId: each.schema === null ? null : idOf(each),
   }));
-  return { bytes: value, checks, secret: secret || schemas.some((each) => each.secret) };
+  return { key, bytes: value, checks, secret: secret || schemas.some((each) => each.secret) };
 }
 
 const ids = new WeakMap<Schema, string>();

@@ -1,0 +1,103 @@
+import fc from 'fast-check';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describeSops, encryptionProblem } from '../../../packages/schemas/src/encrypted/index.ts';
+import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
+import { ageEncrypt, createIdentity, hasSops, sopsEncrypt, type Identity } from '../../lib/encryption.ts';
+
+/* The recognizer of encrypted files against the programs that write them. */
+
+const characters = [...'ab1 #;:=-"\'`[]{}\\\n\r\t,&*!|>%é\u0085\u2028\uFEFF😀'];
+const text = fc.string({ unit: fc.constantFrom(...characters), maxLength: 6 });
+const line = text.map((each) => each.replaceAll(/[\n\r\u0085\u2028\uFEFF]/g, ''));
+const withSuffix = (names: fc.Arbitrary<string>): fc.Arbitrary<string> =>
+  fc.tuple(names, fc.constantFrom('', '', '_unencrypted')).map((parts) => parts.join(''));
+const word = withSuffix(fc.stringMatching(/^[a-c]{1,3}$/));
+const { mapping } = fc.letrec<{ value: unknown; mapping: Record<string, unknown> }>((tie) => ({
+  value: fc.oneof(
+    { maxDepth: 3 },
+    fc.oneof(text, fc.integer(), fc.boolean(), fc.constant(null)),
+    fc.array(tie('value'), { maxLength: 3 }),
+    tie('mapping'),
+  ),
+  mapping: fc.dictionary(fc.oneof(word, withSuffix(text)), tie('value'), { maxKeys: 4 }),
+}));
+
+/** Block style, with a comment for each `$`. */
+function yamlOf(value: unknown, indent: string): string {
+  const entries = typeof value === 'object' && value !== null ? Object.entries(value) : [];
+  if (entries.length === 0) return ` ${JSON.stringify(value)} $\n`;
+  const lines = entries.map(
+    ([key, child]) =>
+      `${indent}$\n${indent}${Array.isArray(value) ? '-' : `${JSON.stringify(key)}:`}${yamlOf(child, `${indent}  `)}`,
+  );
+  return ` $\n${lines.join('')}${indent}$\n`;
+}
+
+const comments = fc.array(fc.option(line, { freq: 2 }), { minLength: 7, maxLength: 7 });
+const yaml = fc.tuple(fc.array(mapping, { minLength: 1, maxLength: 2 }), comments).map(([documents, texts]) => {
+  let count = 0;
+  const commented = (): string => texts[count++ % texts.length]?.replace(/^/, '#') ?? '';
+  return documents.map((each) => yamlOf(each, '').trimStart().replaceAll('$', commented)).join('---\n');
+});
+const linesOf = (...kinds: fc.Arbitrary<string>[]): fc.Arbitrary<string> =>
+  fc.array(fc.oneof(...kinds), { minLength: 1 }).map((lines) => `${lines.join('\n')}\n`);
+const field = fc.tuple(fc.oneof(word, word, withSuffix(line)), line).map((parts) => parts.join('='));
+const comment = line.map((each) => `#${each}`);
+const multiline = fc.tuple(word, text).map(([key, value]) => `${key} = """${value}"""`);
+const section = word.map((name) => `[${name}]`);
+const rules = fc.oneof(
+  { weight: 3, arbitrary: fc.constant([]) },
+  fc.constantFrom(
+    ['--encrypted-regex', '^a'],
+    ['--unencrypted-regex', '^a'],
+    ['--encrypted-suffix', 'a'],
+    ['--unencrypted-suffix', 'a'],
+  ),
+);
+
+describe.skipIf(!hasSops)(
+  'the real programs (skipped without age and sops)',
+  { tags: 'slow', timeout: 300_000 },
+  () => {
+    let directory: string;
+    let to: Identity[];
+    beforeAll(() => {
+      directory = createTestDirectory('recipients');
+      to = ['one', 'two'].map((name) => createIdentity(directory, name));
+    });
+    afterAll(() => removeTestDirectory(directory));
+
+    test.each([0, 1, 47, 65_535, 65_536, 65_537, 131_072])('every file that age writes of %i bytes passes', (size) => {
+      for (const armor of [false, true])
+        for (const recipients of [to, to.slice(1)])
+          expect(encryptionProblem(ageEncrypt(Buffer.alloc(size), recipients, { armor }), 'age', 'a.age')).toBeNull();
+    });
+
+    test.each<[string, fc.Arbitrary<string | Uint8Array>]>([
+      ['a.sops.yaml', yaml],
+      ['a.sops.json', mapping.map((value) => JSON.stringify(value))],
+      ['a.sops.env', linesOf(field, comment)],
+      ['a.sops.ini', linesOf(field, comment, multiline, section)],
+      ['a.sops.bin', fc.uint8Array()],
+    ])('every file that sops writes as %s passes, and its plaintext does not', (name, plaintexts) => {
+      const encrypt = (plaintext: string | Uint8Array, flags: readonly string[]): Buffer | null => {
+        try {
+          return sopsEncrypt(name, plaintext, { to, flags });
+        } catch {
+          // Some generated texts are not valid in their syntax. The property fails if too many are skipped.
+          return null;
+        }
+      };
+      fc.assert(
+        fc.property(plaintexts, rules, (plaintext, flags) => {
+          const file = encrypt(plaintext, flags);
+          fc.pre(file !== null);
+          expect(encryptionProblem(file, 'sops', name), file.toString()).toBeNull();
+          expect(describeSops(file, name)?.recipients).toEqual(to.map(({ recipient }) => recipient));
+          expect(encryptionProblem(Buffer.from(plaintext), 'sops', name)).not.toBeNull();
+        }),
+        { numRuns: 150, maxSkipsPerRun: 3 },
+      );
+    });
+  },
+);
