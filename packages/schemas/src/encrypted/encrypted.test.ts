@@ -37,6 +37,7 @@ const encrypted: [string, string, Content][] = [
   ['several documents', 'a.sops.yaml', `${yaml()}---\n${yaml('')}`],
   ['CRLF and a byte-order mark', 'a.sops.yaml', `\uFEFF${crlf(yaml())}`],
   ['an unencrypted branch', 'a.sops.yaml', yaml('a_unencrypted:\n    # one\n    b: [1] # two\n    # three\n')],
+  ['the comment of an empty unencrypted list', 'a.sops.yaml', yaml('a_unencrypted: []\n# one\n')],
   ['a block scalar that looks like a comment', 'a.sops.yaml', yaml('a_unencrypted: |\n    # one\n')],
   ['another suffix', 'a.sops.yaml', yaml('a_plain: 1\n', 'unencrypted_suffix: _plain')],
   ...[

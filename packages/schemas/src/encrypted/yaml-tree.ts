@@ -6,7 +6,7 @@ import type { Comment, Entry, Tree } from './tree.ts';
 /** The part of the text from which a collection takes its comments. */
 interface Extent {
   readonly end: number;
-  /** The position of the collection's key. Its comments are indented further than that key. Null for a document. */
+  /** The position of the collection's key. Its comments are indented further than that key. If null, any indentation counts. */
   readonly keyOffset: number | null;
 }
 
@@ -44,7 +44,9 @@ class TreeReader {
       const key = isPair(item) ? this.#key(item.key, offset) : index;
       const node = (isPair(item) ? item.value : item) as ParsedNode | null;
       if (isMap(node) || isSeq(node)) {
-        const children = this.entries(node, { end: offsets[index + 1] ?? extent.end, keyOffset: offset });
+        // SOPS writes the comments of an empty collection below its key, without indenting them.
+        const keyOffset = node.items.length === 0 ? null : offset;
+        const children = this.entries(node, { end: offsets[index + 1] ?? extent.end, keyOffset });
         entries.push({ kind: 'branch', key, offset, children });
       } else entries.push({ kind: 'leaf', key, offset, text: scalarText(node) });
     });
