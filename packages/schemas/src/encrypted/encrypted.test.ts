@@ -38,6 +38,7 @@ const encrypted: [string, string, Content][] = [
   ['CRLF and a byte-order mark', 'a.sops.yaml', `\uFEFF${crlf(yaml())}`],
   ['an unencrypted branch', 'a.sops.yaml', yaml('a_unencrypted:\n    # one\n    b: [1] # two\n    # three\n')],
   ['the comment of an empty unencrypted list', 'a.sops.yaml', yaml('a_unencrypted: []\n# one\n')],
+  ['a mapping with only a comment', 'a.sops.yaml', yaml(`a:\n    b: {\n        #${comment}\n}\n`)],
   ['a block scalar that looks like a comment', 'a.sops.yaml', yaml('a_unencrypted: |\n    # one\n')],
   ['another suffix', 'a.sops.yaml', yaml('a_plain: 1\n', 'unencrypted_suffix: _plain')],
   ...[
@@ -91,6 +92,7 @@ test.each<[string, string, Content, string]>([
     yaml('a_unencrypted:\n  b: 1\n# hunter2\n'),
     '3: has a plain comment',
   ],
+  ['a comment in an empty mapping', 'a.sops.yaml', yaml('a: {\n  # hunter2\n}\n'), '2: has a plain comment'],
   ['a nested "sops" key', 'a.sops.yaml', yaml('a: { sops: { mac: hunter2 } }\n'), '1: has a plain value'],
   [
     'the default suffix under another',

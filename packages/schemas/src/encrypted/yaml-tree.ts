@@ -10,8 +10,15 @@ interface Extent {
   readonly keyOffset: number | null;
 }
 
+/**
+ * SOPS writes a mapping that has only comments as `{`, the comments, and a `}` without indentation, which is not valid YAML. Moving
+ * that brace before the comments changes neither the length nor the line numbers.
+ */
+const commentedEmptyMapping = /(?<=^|\n)( *[^ #\n][^\n]*\{)(\r?\n(?: *#[^\n]*\n|\r?\n)*)\}/g;
+
 /** Returns one tree for each document that is not empty. */
-export function yamlTrees(text: string): Tree[] {
+export function yamlTrees(written: string): Tree[] {
+  const text = written.replaceAll(commentedEmptyMapping, '$1}$2');
   const comments: Comment[] = [];
   const onComment = (comment: string, offset: number): void =>
     void comments.push({ kind: 'comment', text: comment, offset });
