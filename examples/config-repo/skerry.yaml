@@ -1,3 +1,5 @@
+# yaml-language-server: $schema=node_modules/skerry/manifest.schema.json
+
 # Delete a key when its file is deleted.
 prune: true
 
