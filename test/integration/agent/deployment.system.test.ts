@@ -142,6 +142,29 @@ test("the manual's unit and pod stop the agent before the application", () => {
   expect(spec.containers).toMatchObject([{ name: 'shop', lifecycle: { preStop: {} } }, { name: 'agent' }]);
 });
 
+test.each([0, 1])("the manual's unit %i keeps the files in memory across restarts, and loads its identity", (index) => {
+  const unit = blockOfManual('ini', index);
+  const setting = (name: string): string => new RegExp(`^${name}=([^:\n]*)`, 'm').exec(unit)?.[1] ?? '';
+  expect(unit).toContain(`--dir /run/${setting('RuntimeDirectory')} `);
+  expect(unit).toContain(`--age-identity \${CREDENTIALS_DIRECTORY}/${setting('LoadCredential')} `);
+  expect(setting('RuntimeDirectoryPreserve')).toBe('yes');
+});
+
+test("the manual's pod keeps the files in memory, and mounts the identity only for the agents", () => {
+  const config = { name: 'config', mountPath: '/config' };
+  const agent = {
+    command: expect.arrayContaining(['--dir=/config', '--age-identity=/identity/age.key']),
+    volumeMounts: [config, { name: 'run' }, { name: 'identity', mountPath: '/identity' }],
+  };
+  expect(parse(blockOfManual('yaml'))).toMatchObject({
+    spec: {
+      volumes: [{ name: 'config', emptyDir: { medium: 'Memory' } }, { name: 'run' }, { name: 'identity', secret: {} }],
+      initContainers: [agent],
+      containers: [{ volumeMounts: [config, { name: 'run' }] }, agent],
+    },
+  });
+});
+
 test.skipIf(!hasCommand('systemd-analyze'))("systemd accepts the manual's units (skipped without systemd)", () => {
   const directory = temporaryDirectory();
   const files = ['skerry-agent.service', 'skerry-fetch.service'].map((name) => join(directory, name));
