@@ -76,7 +76,7 @@ function decompressed(bytes: Buffer): Uint8Array[] {
   return streams.filter((stream) => stream !== null);
 }
 
-function inflatedRaw(bytes: Buffer): Buffer | null {
+function inflatedRaw(bytes: Buffer): Uint8Array | null {
   try {
     return inflateRawSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH });
   } catch {
