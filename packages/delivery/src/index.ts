@@ -2,6 +2,17 @@ export { apply, forget, prepare, type ApplyOptions, type ApplyResult } from './a
 export { changeSetOf, transactionOf, type ChangeSet, type Decisions } from './change-set.ts';
 export { findClashes } from './clashes.ts';
 export { compare, type Snapshot } from './compare.ts';
+export {
+  describeEncrypted,
+  hasPlaintext,
+  type EncryptedChange,
+  type EncryptedSide,
+  type NameChanges,
+  type ValueChange,
+} from './encrypted/change.ts';
+export { markEncrypted } from './encrypted/mark-plan.ts';
+export { encryptionNames, plainTwinsOf } from './encrypted/names.ts';
+export { encryptedLines, encryptedValueText, type EncryptedLine } from './encrypted/wording.ts';
 export { DeliveryError, type DeliveryErrorCode } from './errors.ts';
 export { excluding } from './exclude.ts';
 export { findApplied, type Applied } from './find-applied.ts';

@@ -1,5 +1,5 @@
 import type { Violation } from '@skerry/client';
-import type { PrefixSchema } from '@skerry/protocol';
+import type { EncryptionFormat, PrefixSchema } from '@skerry/protocol';
 import type { ApplyRecord, Attribution } from './record.ts';
 
 /** The content of each file, by its path below the directory. The prefix and the path make the key. */
@@ -41,6 +41,8 @@ export interface PlanEntry {
   readonly file: Uint8Array | null;
   /** True if a schema marks the values of the key as secret. The plan still contains them. */
   readonly secret: boolean;
+  /** The format in which the values should be encrypted. Only `markEncrypted` sets it. */
+  readonly encryption?: EncryptionFormat;
   /** For drift, the last change of the key. It is null if the history does not have that change. */
   readonly changedBy: Attribution | null;
 }

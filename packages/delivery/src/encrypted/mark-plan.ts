@@ -1,0 +1,45 @@
+import { encryptionFormats, encryptionOf, type EncryptionFormat, type PrefixSchema } from '@skerry/protocol';
+import { KeyPatterns } from '@skerry/schemas';
+import type { Plan } from '../plan-types.ts';
+import { encryptionNames, plainTwinsOf } from './names.ts';
+
+/**
+ * Prepares a plan for printing. It sets `encryption` on the entries that are encrypted by their name or by a schema, and `secret` on
+ * those and on their plain twins. `schemas` are those of the plan's target.
+ */
+export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = []): Plan {
+  const { prefix, unchanged, unmanagedKeys = [] } = plan;
+  const twins = plainTwinsOf([
+    ...plan.entries.map(({ key }) => key),
+    ...[...unchanged.keys()].map((path) => prefix + path),
+    ...unmanagedKeys,
+  ]);
+  const formatOf = formatFinder([...schemas, ...(plan.schemas?.stored ?? [])]);
+  const refused = refusedFormats(plan);
+  const entries = plan.entries.map((entry) => {
+    const { key } = entry;
+    const encryption = entry.encryption ?? refused.get(key) ?? encryptionOf(key) ?? formatOf(key.slice(prefix.length));
+    if (encryption !== undefined) return { ...entry, encryption, secret: true };
+    return twins.has(key) ? { ...entry, secret: true } : entry;
+  });
+  return { ...plan, entries };
+}
+
+/** A plan does not know the operators' schemas, but a node's refusal of a file names the format that they require. */
+function refusedFormats({ problems }: Plan): Map<string, EncryptionFormat> {
+  const formats = new Map<string, EncryptionFormat>();
+  for (const { key, violation } of problems) {
+    if (violation?.rule !== 'encryption') continue;
+    formats.set(key, violation.message.includes(`with ${encryptionNames.age}:`) ? 'age' : 'sops');
+  }
+  return formats;
+}
+
+function formatFinder(schemas: readonly PrefixSchema[]): (path: string) => EncryptionFormat | undefined {
+  const patterns = new KeyPatterns<EncryptionFormat>();
+  for (const { pattern, format } of schemas) {
+    const encryption = encryptionFormats.find((each: string) => each === format);
+    if (encryption !== undefined) patterns.add(pattern, encryption);
+  }
+  return (path) => patterns.match(path)[0];
+}
