@@ -1,3 +1,4 @@
+import { encryptionOf } from '@skerry/protocol';
 import type { Session } from './command.ts';
 import type { Answered, KeyResult, ReceiptResult, ViewResult, DeleteResult } from './database.ts';
 import { difference } from './difference.ts';
@@ -56,6 +57,7 @@ export async function printSwap(
 }
 
 async function mayBeSecret({ db }: Session, key: string): Promise<boolean> {
+  if (encryptionOf(key) !== null) return true;
   try {
     const [validation] = await db.validate([{ key, value: null }], { blocking: false });
     return validation?.secret === true;

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ciphertextPattern, sopsFile } from '../../../packages/cli/src/testing/encrypted-files.ts';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
 import type { CommandResult } from './dev-process.ts';
@@ -46,6 +47,30 @@ async function markAfter(key: string): Promise<string> {
 }
 
 describe('the command line', () => {
+  test('describes encrypted files in tables and diffs, and returns their values in JSON', async () => {
+    const key = 'vault/db.sops.yaml';
+    const values = ['password: hunter2', sopsFile(['old'], ['age1alice']), sopsFile(['new'], ['age1alice'])];
+    await run('kv set vault/db.yaml hunter2');
+    for (const value of values) await run(`kv set ${key}`, value);
+    await run('kv del vault/db.yaml');
+    const entries = await historyOf(key);
+    expect(entries.map(({ value }) => value)).toEqual(values.toReversed());
+    const first = entries.at(-1)?.revision;
+    for (const [line, expected] of [
+      [`kv history ${key} --show-secrets`, /\(encrypted with SOPS, \d+ bytes\)\n.*\(not encrypted with SOPS; hidden\)/],
+      [`kv diff ${key} --show-secrets`, /-field old\n\+field new/],
+      [`kv rollback ${key} --dry-run`, /-field new\n\+field old/],
+      [`kv rollback ${key} --dry-run --show-secrets --revision ${first}`, /The new value is not encrypted with SOPS/],
+      [`kv diff vault/ --prefix --revision ${first}`, /vault\/db.yaml \(now, absent\)\nSecret values differ/],
+      [`kv swap ${key} other next`, /The value is hidden/],
+    ] as const) {
+      const { out, err } = await run(line);
+      expect(out + err, line).toMatch(expected);
+      expect(out + err, line).not.toMatch(ciphertextPattern);
+      expect(out + err, line).not.toContain('hunter2');
+    }
+  });
+
   test('lists changes with their author and message, and reads and compares old values', async () => {
     await run('kv set app/mode fast');
     await run('kv set app/mode slow -m', 'incident 4711');

@@ -6,6 +6,7 @@ import { bindConfig, type Config } from '@skerry/config';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../../packages/cli/src/program.ts';
 import { testTerminal } from '../../../packages/cli/src/testing/test-terminal.ts';
+import { ciphertextPattern, sopsFile } from '../../../packages/cli/src/testing/encrypted-files.ts';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';
 import { bootstrapToken } from '../../../packages/server/src/testing/secure-region.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
@@ -154,6 +155,25 @@ test('an interrupted rollout blocks other applies, hides its secrets, and is res
     code: 2,
     err: expect.stringContaining('the last one was promoted'),
   });
+});
+
+test('the status and the undo of a rollout describe an encrypted file that is secret, without its ciphertext', async () => {
+  const prefix = 'shop/sealed/';
+  await region.call('PUT /v1/schemas/sealed', { body: { keys: [`${prefix}*.sops.json`], secret: true } });
+  const applying = applier(prefix);
+  await run(...applying({ 'all/db.sops.json': sopsFile(['old'], ['age1alice']) }));
+  await instanceOf(prefix, 'web-1', ['all/']);
+  await run(...applying({ 'all/db.sops.json': sopsFile(['new'], ['age1alice']) }, '--stages 1 --bake 30ms --hold'));
+  const status = await run('rollout', 'status', prefix);
+  expect(status.out).toContain('-field old\n+field new\n');
+  const json = await run('rollout', 'status', prefix, '-o', 'json');
+  expect(JSON.parse(json.out)).toMatchObject({
+    open: { changes: [{ hidden: true, encrypted: { fields: { added: ['new'] } } }] },
+  });
+  await run('rollout', 'promote', prefix);
+  const undone = await run('rollout', 'undo', prefix);
+  expect(undone.out).toContain('-field new\n+field old\n');
+  expect(status.out + json.out + undone.out).not.toMatch(ciphertextPattern);
 });
 
 test('a hotfix refuses even a forced promotion, and an abort ends the rollout', async () => {

@@ -2,6 +2,7 @@ import { SkerryError } from '@skerry/client';
 import { describe, expect, test } from 'vitest';
 import type { ConflictRecord } from '../database.ts';
 import { runCli } from '../program.ts';
+import { ageFile, ciphertextPattern } from '../testing/encrypted-files.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
 
@@ -26,6 +27,19 @@ const overwrote: Partial<ConflictRecord> = {
   winnerStamp: stamp(2_500),
   winnerRegion: region('region-2'),
 };
+
+test.each(['ls', 'explain tls.age', 'watch --from-start --count 1', 'restore tls.age'])(
+  'conflicts %s describes the values of an encrypted key, and does not print them',
+  async (line) => {
+    const db = new MemoryDatabase();
+    await runCli(['kv', 'set', 'tls.age', 'hunter2'], testTerminal(), db.connect);
+    db.ledger.add({ ...overwrote, key: 'tls.age', loser: register(ageFile), winner: register('hunter2') });
+    const text = (await skerry(db, ...line.split(' '))).printed();
+    expect(text).toContain(`(encrypted with age, ${ageFile.length} bytes)`);
+    expect(text).not.toMatch(ciphertextPattern);
+    expect(text).not.toContain('hunter2');
+  },
+);
 
 describe('conflicts ls', () => {
   test('shows loser and winner with their regions, the newest first, across pages and up to a limit', async () => {

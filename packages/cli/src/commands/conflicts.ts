@@ -14,13 +14,13 @@ import {
 import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';
 import { restorationOf, restore } from '../conflicts/restore.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
-import { changeText, explainConflict } from '../conflicts/explanation.ts';
+import { changeText, explainConflict, valueText } from '../conflicts/explanation.ts';
 import type { ConflictRecord } from '../database.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
 import { formatJson, shorten, visible, type Column } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
-import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../shown.ts';
+import { shownJsonOrError, shownOf, type Shown } from '../shown.ts';
 import { withSkipSchema, withWriteFlags, writeOptions, type CallFlags, type WriteFlags } from './call-flags.ts';
 
 export function conflictsCommand(context: CliContext): Command {
@@ -75,7 +75,7 @@ const columns: readonly Column<Row>[] = [
 async function* rowsOf(records: AsyncIterable<ConflictRecord>): AsyncGenerator<Row> {
   for await (const record of records) {
     const { id, timeMs, key, reason, loserRegion, winnerRegion } = record;
-    const texts = { lost: await loserPreview(record), won: await preview(record.winner) };
+    const texts = { lost: await loserPreview(record), won: await preview(key, record.winner) };
     yield { id, timeMs, key, reason, loserRegion, winnerRegion, ...texts };
   }
 }
@@ -99,7 +99,7 @@ function explainCommand(context: CliContext): Command {
     } else if (records.length === 0) terminal.err(`the conflict ledger has no discarded write for ${visible(key)}\n`);
     else {
       for (const record of records) terminal.out(await storyText(record));
-      terminal.out(`Now: ${now === null ? 'the key does not exist' : await shownTextOrError(now)}\n`);
+      terminal.out(`Now: ${now === null ? 'the key does not exist' : await valueText(key, now)}\n`);
     }
     return records.length === 0 ? exitCode.refused : exitCode.valid;
   });
@@ -159,7 +159,8 @@ set elements and counter amounts are added, a flag is enabled or disabled, and a
       terminal.out(formatJson({ id, key, ...rest }));
     } else if (failed !== null) terminal.err(`${failed.text}\n`);
     else {
-      const what = record.loser === null ? '(deleted)' : (changeText(record) ?? (await shownTextOrError(record.loser)));
+      const what =
+        record.loser === null ? '(deleted)' : (changeText(record) ?? (await valueText(record.key, record.loser)));
       terminal.out(`restored\t${visible(key)}\t${what}\n`);
     }
     return failed?.code ?? exitCode.valid;
@@ -223,18 +224,18 @@ async function printLine({ terminal, output }: Session, record: ConflictRecord):
     return;
   }
   const { id, key, reason, loserRegion, winner, winnerRegion } = record;
-  const sides = `${await loserPreview(record)} (${loserRegion ?? '-'})\tto ${await preview(winner)} (${winnerRegion ?? '-'})`;
+  const sides = `${await loserPreview(record)} (${loserRegion ?? '-'})\tto ${await preview(key, winner)} (${winnerRegion ?? '-'})`;
   terminal.out(`${id}\t${visible(key)}\t${reason}\t${sides}\n`);
 }
 
 const previewLengthMax = 40;
 
 async function loserPreview(record: ConflictRecord): Promise<string> {
-  return changeText(record) ?? preview(record.loser);
+  return changeText(record) ?? preview(record.key, record.loser);
 }
 
-async function preview(shown: Shown | null): Promise<string> {
-  return shown === null ? '(no key)' : shorten(await shownTextOrError(shown), previewLengthMax);
+async function preview(key: string, shown: Shown | null): Promise<string> {
+  return shown === null ? '(no key)' : shorten(await valueText(key, shown), previewLengthMax);
 }
 
 async function conflictJson(entry: ConflictRecord): Promise<object> {

@@ -13,7 +13,7 @@ import {
 import { CliError, exitCode } from '../exit-code.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { noHistoryText, requireHistory } from '../history/missing.ts';
-import { differenceJson } from '../history/patch.ts';
+import { differenceJson } from '../history/difference-json.ts';
 import { parsePoint, parseTime, pointText, type Point } from '../history/point.ts';
 import { hiddenKeys, printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
 import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
@@ -62,7 +62,12 @@ Examples:
     reportIfHomeIsDown(session);
     const seen = { count: 0, hasConflicts: false };
     const rows = firstOf(changesOf(session, { key, flags }, seen), flags.limit ?? Infinity);
-    const columns = allColumns.filter(({ heading }) => heading !== 'KEY' || flags.prefix === true);
+    // The module includes a YAML parser, which would slow the start of every `kv` command.
+    const { valueCell } = await import('../history/value-cell.ts');
+    const columns = [
+      ...leadingColumns.filter(({ heading }) => heading !== 'KEY' || flags.prefix === true),
+      { heading: 'VALUE', cell: (row: Row) => valueCell(row, row.isHidden === true) },
+    ];
     const toJson = (change: Row): object => changeJson(change, db.home());
     await printListing(terminal, output === 'json' ? jsonParts(rows, toJson) : tableParts(rows, columns));
     if (flags.since !== undefined && !isLocal(flags)) await warnIfOlderThanHistory(session, flags, flags.since);
@@ -112,7 +117,7 @@ async function* changesOf(
   } while (before !== null);
 }
 
-const allColumns: readonly Column<Row>[] = [
+const leadingColumns: readonly Column<Row>[] = [
   { heading: 'REVISION', cell: ({ revision }) => revision, alignRight: true },
   { heading: 'TIME', cell: ({ time }) => time.toISOString() },
   { heading: 'REGION', cell: ({ region }) => region },
@@ -123,15 +128,7 @@ const allColumns: readonly Column<Row>[] = [
       message ? shorten(message, cellLengthMax) : baseline ? '(oldest value kept)' : message,
   },
   { heading: 'KEY', cell: ({ key }) => key },
-  { heading: 'VALUE', cell: valueCell },
 ];
-
-function valueCell({ value, purged, isHidden }: Row): string {
-  if (value === null) return purged ? '(purged)' : '(deleted)';
-  if (isHidden === true) return '(secret; use --show-secrets)';
-  const json = jsonValue(value);
-  return 'value' in json ? shorten(json.value ?? '', cellLengthMax) : `(${value.length} bytes, not text)`;
-}
 
 function changeJson(change: Row, revisionRegion: string): object {
   const { revision, time, region, author, message, key, value, version, partition, deleted, purged, baseline } = change;

@@ -17,7 +17,7 @@ import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts
 import { countOf } from '../files/report.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { requireHistory } from '../history/missing.ts';
-import { differenceJson } from '../history/patch.ts';
+import { differenceJson } from '../history/difference-json.ts';
 import { parsePoint, pointText, type Point } from '../history/point.ts';
 import { printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
 import { formatJson, visible } from '../output.ts';

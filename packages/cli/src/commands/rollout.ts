@@ -2,6 +2,7 @@ import {
   abortRollout,
   promoteRollout,
   rolloutPrefixes,
+  rolloutChanges,
   rolloutStatus,
   type RolloutOptions,
   type RolloutOutcome,
@@ -21,6 +22,7 @@ import { tokenName } from '../delivery/token-name.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson } from '../output.ts';
 import { gateOption, untestedOption } from '../rollout/flags.ts';
+import { withEncryptedValues } from '../rollout/changes-text.ts';
 import { namesText } from '../rollout/outcome-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
 import { statusJson, statusText, summariesText } from '../rollout/status-text.ts';
@@ -109,8 +111,16 @@ async function list(session: Session, { options }: Call): Promise<ExitCode> {
 }
 
 async function status(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
-  const found = await rolloutStatus(clientOf(session), prefix, { ...options, showSecrets: flags.showSecrets === true });
-  session.terminal.out(session.output === 'json' ? formatJson(statusJson(found)) : statusText(found));
+  const db = clientOf(session);
+  let found = await rolloutStatus(db, prefix, { ...options, showSecrets: flags.showSecrets === true });
+  if (found.open !== null) {
+    const { id } = found.open;
+    const changes = await withEncryptedValues(found.open.changes, () =>
+      rolloutChanges(db, prefix, { ...options, id, showSecrets: true }),
+    );
+    found = { ...found, open: { ...found.open, changes } };
+  }
+  session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
   return exitCode.valid;
 }
 

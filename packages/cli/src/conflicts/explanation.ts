@@ -1,3 +1,4 @@
+import { encryptedValueText } from '@skerry/delivery';
 import type { ConflictRecord } from '../database.ts';
 import { shownTextOrError, type Shown } from '../shown.ts';
 
@@ -30,17 +31,31 @@ export function changeText({ loser, reason }: ConflictRecord): string | null {
   return `a document change (${loser.operations} operations)`;
 }
 
+/** A value in one line, with control characters escaped. An encrypted file is described instead. */
+export async function valueText(key: string, shown: Shown): Promise<string> {
+  return encryptedText(key, shown) ?? shownTextOrError(shown);
+}
+
+function encryptedText(key: string, shown: Shown): string | null {
+  const text = shown.type === 'register' ? encryptedValueText(key, shown.value) : null;
+  return text === null ? null : `(${text})`;
+}
+
 async function loserText(record: ConflictRecord): Promise<string> {
-  const { loser } = record;
+  const { key, loser } = record;
   if (loser === null) return 'a delete';
-  return changeText(record) ?? `the ${typeNames[loser.type]} ${quoted(loser, await shownTextOrError(loser))}`;
+  return changeText(record) ?? sideText(key, loser);
 }
 
 /** The ledger has no winning value if the winner is a document or a delete, or if there is no winner. */
-async function winnerText({ reason, winner, winnerRegion }: ConflictRecord): Promise<string> {
-  if (winner !== null) return `the ${typeNames[winner.type]} ${quoted(winner, await shownTextOrError(winner))}`;
+async function winnerText({ key, reason, winner, winnerRegion }: ConflictRecord): Promise<string> {
+  if (winner !== null) return sideText(key, winner);
   if (reason === 'otherType' || winnerRegion === null) return "the key's value at that time";
   return 'a delete';
+}
+
+async function sideText(key: string, shown: Shown): Promise<string> {
+  return `the ${typeNames[shown.type]} ${encryptedText(key, shown) ?? quoted(shown, await shownTextOrError(shown))}`;
 }
 
 function quoted({ type }: Shown, text: string): string {

@@ -1,11 +1,19 @@
 import { createHash } from 'node:crypto';
-import type { Action, Plan, PlanEntry, Problem } from '@skerry/delivery';
+import { hasPlaintext, type Action, type Plan, type PlanEntry, type Problem } from '@skerry/delivery';
 import { countOf } from '../files/report.ts';
 import { visible } from '../output.ts';
 import type { Markup } from '../report/markup.ts';
 import { blockPart, fixedPart, namesPart, paragraphsPart, type Part } from '../report/parts.ts';
 import { groupsOf, listChapter, type Chapter, type Section } from '../report/report.ts';
-import { diffOf, driftText, hiddenText, isHidden, orphanText, type OutputOptions } from './plan-wording.ts';
+import {
+  diffOf,
+  driftText,
+  encryptedChangeOf,
+  hiddenText,
+  isHidden,
+  orphanText,
+  type OutputOptions,
+} from './plan-wording.ts';
 
 /* The chapters about the keys of one or more prefixes. A diff or a problem that several prefixes share appears once. */
 
@@ -55,8 +63,10 @@ export function keyChapters(
 /** Hidden values have no part in the identity, so that a group does not reveal whether they are equal. */
 function identityOf({ path, entry }: Change, options: OutputOptions): string {
   const { action, stored, file } = entry;
+  const encrypted = encryptedChangeOf(entry);
+  if (encrypted !== null && hasPlaintext(encrypted)) return JSON.stringify([action, path, encrypted]);
   const values = isHidden(entry, options) ? [] : [stored === null, digestOf(stored?.value ?? null), digestOf(file)];
-  return JSON.stringify([action, path, values]);
+  return JSON.stringify([action, path, encrypted?.format, values]);
 }
 
 export function digestOf(value: Uint8Array | string | null): string | null {

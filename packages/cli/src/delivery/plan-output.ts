@@ -1,5 +1,5 @@
-import type { Attribution, Plan, PlanEntry } from '@skerry/delivery';
-import { differenceJson } from '../history/patch.ts';
+import { markEncrypted, type Attribution, type Plan, type PlanEntry } from '@skerry/delivery';
+import { reviewJson } from '../history/patch.ts';
 import { visible } from '../output.ts';
 import { briefMarkdown, markdown, plain, type Markup } from '../report/markup.ts';
 import { fixedPart } from '../report/parts.ts';
@@ -11,6 +11,7 @@ import {
   countsOf,
   diffOf,
   driftText,
+  encryptedChangeOf,
   hasChanges,
   hiddenText,
   isHidden,
@@ -23,7 +24,8 @@ import {
 export { hasChanges, type OutputOptions };
 
 /** The plan of one prefix. In Markdown, it is shortened if it does not fit a comment. */
-export function planText(plan: Plan, format: string, options: OutputOptions): string {
+export function planText(planned: Plan, format: string, options: OutputOptions): string {
+  const plan = markEncrypted(planned);
   if (format !== 'markdown') return [...sectionTexts(plan, plain, options)].join('\n');
   const texts: string[] = [];
   let bytes = 0;
@@ -79,18 +81,19 @@ function summaryText(plan: Plan, markup: Markup): string {
 /** `fieldsOf` returns further fields of an entry. */
 export function planJson(plan: Plan, options: OutputOptions, fieldsOf?: (entry: PlanEntry) => object): object {
   const { prefix, region, behind, record, problems } = plan;
-  const entries = plan.entries.map((entry) => ({ ...entryJson(entry, options), ...fieldsOf?.(entry) }));
+  const entries = markEncrypted(plan).entries.map((entry) => ({ ...entryJson(entry, options), ...fieldsOf?.(entry) }));
   const lastApply = record && attributionJson(record);
   return { prefix, region, ...(behind && { behind }), counts: countsOf([plan]), entries, problems, lastApply };
 }
 
 function entryJson(entry: PlanEntry, options: OutputOptions): object {
   const { key, action, stored, file, secret, changedBy } = entry;
+  const values = { key, from: stored?.value ?? null, to: file };
   return {
     key,
     action,
     secret,
-    ...(!isHidden(entry, options) && differenceJson({ key, from: stored?.value ?? null, to: file, version: null })),
+    ...reviewJson(values, encryptedChangeOf(entry), secret && options.showSecrets !== true),
     ...(stored?.value === null && { otherType: true }),
     ...(action === 'drift' && { changedBy: changedBy && attributionJson(changedBy) }),
   };

@@ -1,4 +1,11 @@
-import type { Action, Attribution, Plan, PlanEntry } from '@skerry/delivery';
+import {
+  describeEncrypted,
+  type Action,
+  type Attribution,
+  type EncryptedChange,
+  type Plan,
+  type PlanEntry,
+} from '@skerry/delivery';
 import { patchOf } from '../history/patch.ts';
 import type { Markup } from '../report/markup.ts';
 
@@ -11,8 +18,13 @@ export interface OutputOptions {
 export const orphanText = 'The file is gone or excluded. --prune deletes the key if the file is gone.';
 export const hiddenText = 'The values are hidden. Use --show-secrets to print them.';
 
-export function isHidden({ secret }: PlanEntry, { showSecrets }: OutputOptions): boolean {
-  return secret && showSecrets !== true;
+/** True if a text has no diff of the entry. The diff of an encrypted file contains no value, so it is never hidden. */
+export function isHidden({ secret, encryption }: PlanEntry, { showSecrets }: OutputOptions): boolean {
+  return secret && encryption === undefined && showSecrets !== true;
+}
+
+export function encryptedChangeOf({ key, stored, file, encryption }: PlanEntry): EncryptedChange | null {
+  return describeEncrypted({ key, from: stored?.value ?? null, to: file }, encryption);
 }
 
 /** A plan that turns out too long for a comment is printed a second time. */
@@ -21,7 +33,8 @@ const diffs = new WeakMap<PlanEntry, string>();
 export function diffOf(entry: PlanEntry): string {
   const { key, stored, file } = entry;
   const labels = { from: stored?.value === null ? 'stored as another type' : 'stored', to: 'file' };
-  const diff = diffs.get(entry) ?? patchOf({ key, from: stored?.value ?? null, to: file, version: null }, labels);
+  const difference = { key, from: stored?.value ?? null, to: file, version: null };
+  const diff = diffs.get(entry) ?? patchOf(difference, labels, { encrypted: encryptedChangeOf(entry) });
   diffs.set(entry, diff);
   return diff;
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { differenceJson, patchOf } from './patch.ts';
+import { differenceJson } from './difference-json.ts';
+import { patchOf } from './patch.ts';
 
 type Value = string | Uint8Array | null;
 const bytes = (value: Value): Uint8Array | null => (value === null ? null : Buffer.from(value));

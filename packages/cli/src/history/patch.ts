@@ -1,7 +1,15 @@
 import { utf8Decode } from '@skerry/base';
 import type { Difference } from '@skerry/client';
+import {
+  describeEncrypted,
+  encryptedLines,
+  hasPlaintext,
+  type EncryptedChange,
+  type ValueChange,
+} from '@skerry/delivery';
 import { structuredPatch } from 'diff';
 import { visible } from '../output.ts';
+import { differenceJson } from './difference-json.ts';
 
 /** The time of a diff grows with the square of the changed lines. Beyond this, all old and all new lines are shown. */
 const editsMax = 2_000;
@@ -11,18 +19,27 @@ export interface Labels {
   readonly to: string;
 }
 
-/** A unified diff of one key, with control characters escaped. */
+interface PatchOptions {
+  readonly isSecret?: boolean;
+  /** By default, the key's name decides whether it is encrypted. */
+  readonly encrypted?: EncryptedChange | null;
+}
+
+const signs = { note: '', added: '+', removed: '-' } as const;
+
+/** A unified diff of one key, with control characters escaped. The change of an encrypted file is described instead. */
 export function patchOf(
   { key, from, to, purged, otherType }: Difference<Uint8Array>,
   labels: Labels,
-  { isSecret = false }: { readonly isSecret?: boolean } = {},
+  { isSecret = false, encrypted = describeEncrypted({ key, from, to }) }: PatchOptions = {},
 ): string {
   const note = (value: Uint8Array | null): string => (value === null ? ', absent' : '');
   const head = [
     `--- ${key} (${labels.from}${purged === true ? ', purged' : note(from)})`,
     `+++ ${key} (${labels.to}${otherType === true ? ', not a register' : note(to)})`,
   ];
-  const body = isSecret ? ['Secret values differ; use --show-secrets to see them'] : hunksOf(from, to);
+  const description = encrypted && encryptedLines(encrypted).map(({ kind, text }) => signs[kind] + text);
+  const body = description ?? (isSecret ? ['Secret values differ; use --show-secrets to see them'] : hunksOf(from, to));
   // A byte-order mark would be an invisible difference.
   const lines = [...head, ...body].map((line) => line.replaceAll('\uFEFF', '\\ufeff'));
   return lines.map((line) => `${line.split('\t').map(visible).join('\t')}\n`).join('');
@@ -69,20 +86,8 @@ function marked(sign: string, text: string): string[] {
         .map((line) => sign + line);
 }
 
-/** A value that is not UTF-8 is in `fromBase64` or `toBase64`. Null means that the key does not exist. */
-export function differenceJson({ key, from, to, purged, otherType }: Difference<Uint8Array>): object {
-  return {
-    key,
-    ...valueJson('from', from),
-    ...valueJson('to', to),
-    ...(purged && { purged }),
-    ...(otherType && { otherType }),
-  };
-}
-
-function valueJson(name: string, value: Uint8Array | null): object {
-  const text = value && utf8Decode(value);
-  return value !== null && text === null
-    ? { [`${name}Base64`]: Buffer.from(value).toString('base64') }
-    : { [name]: text };
+/** The fields of a change in a plan or a rollout. They never include a value that should have been encrypted, and is not. */
+export function reviewJson(change: ValueChange, encrypted: EncryptedChange | null, isHidden: boolean): object {
+  const hasValues = !isHidden && (encrypted === null || !hasPlaintext(encrypted));
+  return { ...(encrypted && { encrypted }), ...(hasValues && differenceJson({ ...change, version: null })) };
 }

@@ -1,8 +1,9 @@
 import type { Difference } from '@skerry/client';
+import { plainTwinsOf } from '@skerry/delivery';
 import type { Command } from 'commander';
 import { callOptions, type DeadlineFlags, type Session } from '../command.ts';
 import { isTypedError } from '../exit-code.ts';
-import { patchOf, type Labels } from './patch.ts';
+import type { Labels } from './patch.ts';
 
 export interface SecretFlags extends DeadlineFlags {
   readonly showSecrets?: boolean;
@@ -20,14 +21,15 @@ export async function hiddenKeys(
 ): Promise<ReadonlySet<string>> {
   if (output === 'json' || flags.showSecrets === true) return new Set();
   const keys = [...new Set(entries.map(({ key }) => key))];
+  const twins = plainTwinsOf(keys);
   const { regions: _, ...call } = callOptions(flags, terminal);
   try {
     const values = keys.map((key) => ({ key, value: null }));
     const results = await db.validate(values, call);
-    return new Set(keys.filter((_key, at) => results[at]?.secret));
+    return new Set(keys.filter((key, at) => twins.has(key) || results[at]?.secret));
   } catch (error) {
     // A cluster with a node of an earlier release has no schemas.
-    if (isTypedError(error) && error.code === 'UPGRADE_FIRST') return new Set();
+    if (isTypedError(error) && error.code === 'UPGRADE_FIRST') return twins;
     throw error;
   }
 }
@@ -38,5 +40,7 @@ export async function printPatches(
   { changes, ...labels }: Labels & { readonly changes: readonly Difference<Uint8Array>[] },
 ): Promise<void> {
   const hidden = await hiddenKeys(session, flags, changes);
+  // The module includes a YAML parser, which would slow the start of every `kv` command.
+  const { patchOf } = await import('./patch.ts');
   for (const change of changes) session.terminal.out(patchOf(change, labels, { isSecret: hidden.has(change.key) }));
 }

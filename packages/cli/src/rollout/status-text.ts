@@ -1,16 +1,20 @@
-import type { ChangeStatus, InstanceGroup, OpenRollout, RolloutStatus, RolloutSummary } from '@skerry/delivery';
-import { differenceJson, patchOf, type Labels } from '../history/patch.ts';
+import type { InstanceGroup, OpenRollout, RolloutStatus, RolloutSummary } from '@skerry/delivery';
+import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { formatTable, shorten, visible } from '../output.ts';
+import { changesJson, changesText } from './changes-text.ts';
 import { failureText, gapLines, listLine, namesText, shellWord, tallyText } from './outcome-text.ts';
 
-export function statusText(status: RolloutStatus): string {
+export function statusText(status: RolloutStatus, options: OutputOptions): string {
   const { prefix, open, summaries } = status;
   const [latest] = summaries;
   const sections = [
     (open === null ? `No rollout of ${visible(prefix)} is open.\n` : '') + (latest ? headText(status, latest) : ''),
     ...(open === null
       ? []
-      : [stagesText(open) + adviceText(status), changesText(open.changes, { from: 'stored', to: 'candidate' })]),
+      : [
+          stagesText(open) + adviceText(status),
+          changesText(open.changes, { from: 'stored', to: 'candidate' }, options),
+        ]),
     instancesText(status),
     ...(summaries.length > 1
       ? [
@@ -90,15 +94,6 @@ function stagesText({ settings, stages, tally, leftOut, untested, gaps, changesS
   return table + times + notes.map((line) => `${line}\n`).join('');
 }
 
-export function changesText(changes: readonly ChangeStatus[], labels: Labels): string {
-  const textOf = ({ key, action, from, to, hidden, omitted }: ChangeStatus): string => {
-    if (omitted) return `${action} ${visible(key)}: a value was purged, or has not reached this region.\n`;
-    if (hidden) return `${action} ${visible(key)}: the values are hidden. Use --show-secrets to print them.\n`;
-    return patchOf({ key, from, to, version: null }, labels);
-  };
-  return changes.map(textOf).join('');
-}
-
 function instancesText({ regions }: RolloutStatus): string {
   const rows = regions.flatMap(({ region, reachable, groups }) =>
     groups.map((group) => {
@@ -141,17 +136,7 @@ export function summariesText(
   ]);
 }
 
-export function statusJson(status: RolloutStatus): object {
+export function statusJson(status: RolloutStatus, options: OutputOptions): object {
   const { open } = status;
-  return { ...status, open: open && { ...open, changes: changesJson(open.changes) } };
-}
-
-export function changesJson(changes: readonly ChangeStatus[]): object[] {
-  return changes.map(({ key, action, hidden, omitted, from, to }) => ({
-    key,
-    action,
-    hidden,
-    ...(omitted && { omitted }),
-    ...(!hidden && !omitted && differenceJson({ key, from, to, version: null })),
-  }));
+  return { ...status, open: open && { ...open, changes: changesJson(open.changes, options) } };
 }

@@ -1,12 +1,13 @@
 import { planUndo, undoRollout, type RolloutOptions, type UndoPlan } from '@skerry/delivery';
 import type { Session } from '../command.ts';
 import { confirm } from '../delivery/confirm.ts';
+import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
 import { countOf } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
+import { changesJson, changesText, withEncryptedValues } from './changes-text.ts';
 import { namesText } from './outcome-text.ts';
-import { changesJson, changesText } from './status-text.ts';
 
 interface UndoCall {
   readonly prefix: string;
@@ -19,9 +20,12 @@ interface UndoCall {
 export async function undo(session: Session, { prefix, id, flags, options }: UndoCall): Promise<ExitCode> {
   const { terminal, output } = session;
   const db = clientOf(session);
-  const plan = await planUndo(db, prefix, { ...options, id, showSecrets: flags.showSecrets === true });
-  if (output !== 'json') terminal.out(planText(plan));
-  else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan));
+  const read = await planUndo(db, prefix, { ...options, id, showSecrets: flags.showSecrets === true });
+  const reveal = async (): Promise<UndoPlan['changes']> =>
+    (await planUndo(db, prefix, { ...options, id: read.id, showSecrets: true })).changes;
+  const plan = { ...read, changes: await withEncryptedValues(read.changes, reveal) };
+  if (output !== 'json') terminal.out(planText(plan, flags));
+  else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, flags));
   const { changes, unreachable, hasLaterApply } = plan;
   const schemas = plan.changesSchemas ? ' and the schemas' : '';
   if (hasLaterApply) terminal.err('Warning: another apply came after this rollout, and its changes stay\n');
@@ -32,12 +36,12 @@ export async function undo(session: Session, { prefix, id, flags, options }: Und
   // The ID keeps a promotion that happens during the question from being undone unseen.
   const result = await undoRollout(db, prefix, { ...options, id: plan.id, message: flags.message });
   const text = `undone: restored ${countOf(result.keys.length, 'key')}${schemas}. The next plan shows that as drift\n`;
-  const json = { ...result, reason: 'undone', changes: changesJson(changes), unreachable };
+  const json = { ...result, reason: 'undone', changes: changesJson(changes, flags), unreachable };
   terminal.out(output === 'json' ? formatJson(json) : text);
   return exitCode.valid;
 }
 
-function planText({ id, summary: { message }, changes }: UndoPlan): string {
+function planText({ id, summary: { message }, changes }: UndoPlan, options: OutputOptions): string {
   const head = `Undo of the rollout ${visible(id)}${message === null ? '' : `: ${visible(message)}`}\n`;
-  return head + changesText(changes, { from: 'stored', to: 'restored' });
+  return head + changesText(changes, { from: 'stored', to: 'restored' }, options);
 }

@@ -48,7 +48,9 @@ function schemaSection(group: readonly [PatternChange, ...PatternChange[]], mark
       fixedPart(markup.heading(`${action} schema ${markup.quote(name)}${scope}`)),
       ...originParts(markup, group),
       fixedPart(settingsSentences(group[0], markup).map(markup.paragraph).join('')),
-      ...(before === after ? [] : [diffPart(markup, patchOf(difference, { from: 'stored', to: 'file' }))]),
+      ...(before === after
+        ? []
+        : [diffPart(markup, patchOf(difference, { from: 'stored', to: 'file' }, { encrypted: null }))]),
     ];
   };
   return { label: `${action} schema ${name}${scope}`, noun: 'schema change', count: group.length, parts };

@@ -1,4 +1,4 @@
-import type { PlanEntry, TargetPlan } from '@skerry/delivery';
+import { markEncrypted, type PlanEntry, type TargetPlan } from '@skerry/delivery';
 import { hasChanges } from '../../delivery/plan-wording.ts';
 
 /** True if the target has drift, or a change of its keys or schemas. */
@@ -10,18 +10,29 @@ export function sourceOf({ target }: TargetPlan, { key }: PlanEntry): string | u
   return target.sources.get(key.slice(target.prefix.length));
 }
 
-/** Marks a change as secret if its file is a secret of another target, which its diff would otherwise reveal. */
-export function withSharedSecrets(targets: readonly TargetPlan[]): TargetPlan[] {
+/**
+ * Marks the encrypted files. It also marks a change as secret if its file is a secret of another target, which its diff would otherwise
+ * reveal.
+ */
+export function withSharedSecrets(planned: readonly TargetPlan[]): TargetPlan[] {
+  const targets = planned.map((each) => ({ ...each, plan: markEncrypted(each.plan, each.target.schemas) }));
+  const formats = new Map<string | undefined, PlanEntry['encryption']>();
   const secretFiles = new Set<string | undefined>();
   for (const each of targets) {
     for (const [path, source] of each.target.sources) if (each.target.isSecret(path)) secretFiles.add(source);
-    for (const entry of each.plan.entries) if (entry.secret) secretFiles.add(sourceOf(each, entry));
+    for (const entry of each.plan.entries) {
+      if (entry.secret) secretFiles.add(sourceOf(each, entry));
+      if (entry.encryption !== undefined) formats.set(sourceOf(each, entry), entry.encryption);
+    }
   }
   secretFiles.delete(undefined);
+  formats.delete(undefined);
   return targets.map((each) => {
-    const entries = each.plan.entries.map((entry) =>
-      secretFiles.has(sourceOf(each, entry)) ? { ...entry, secret: true } : entry,
-    );
+    const entries = each.plan.entries.map((entry) => {
+      const source = sourceOf(each, entry);
+      const encryption = entry.encryption ?? formats.get(source);
+      return secretFiles.has(source) ? { ...entry, secret: true, ...(encryption && { encryption }) } : entry;
+    });
     return { ...each, plan: { ...each.plan, entries } };
   });
 }

@@ -1,0 +1,15 @@
+import type { Change } from '@skerry/client';
+import { encryptedValueText } from '@skerry/delivery';
+import { jsonValue, shorten } from '../output.ts';
+
+const lengthMax = 60;
+
+/** The value of a change in the table of `kv history`. */
+export function valueCell({ key, value, purged }: Change<Uint8Array>, isHidden: boolean): string {
+  if (value === null) return purged ? '(purged)' : '(deleted)';
+  const encrypted = encryptedValueText(key, value);
+  if (encrypted !== null) return `(${encrypted})`;
+  if (isHidden) return '(secret; use --show-secrets)';
+  const json = jsonValue(value);
+  return 'value' in json ? shorten(json.value ?? '', lengthMax) : `(${value.length} bytes, not text)`;
+}
