@@ -8,6 +8,7 @@ import { DevProcess } from '../cli/dev-process.ts';
 import { ErrorNode } from '../errors/node.ts';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { inspect, openPage, takeScreenshot, watchFor } from './browser.ts';
+import { checkEncryptedKeys } from './encrypted-keys.ts';
 import { failureReason, forceRollout, planOf, settingsOf, startFleet } from './fleet.ts';
 import { fill, nasty, setSchema } from './keys.ts';
 import { putReports } from './records.ts';
@@ -287,6 +288,8 @@ describe.skipIf(chromiumPath === null)(
       await page.getByText('the register “from one”').waitFor();
       expect(await wasShown()).toBe(true);
     });
+
+    test('an encrypted file is described, and is neither shown nor editable', () => checkEncryptedKeys(page, db));
 
     test('traffic is shown without any other program', async () => {
       await view('Traffic');

@@ -1,4 +1,5 @@
 import { SkerryError, type Change, type Client, type HistoryPage } from '@skerry/client';
+import { encryptionOf } from '@skerry/protocol';
 import { secretKeys } from './validation.ts';
 
 export interface ChangeFilter {
@@ -19,6 +20,7 @@ export interface ListedChange {
   readonly change: Change<Uint8Array>;
   /** The key has no later change, not even one that the filter omits. */
   readonly isLatest: boolean;
+  /** False for an encrypted file, which the page only describes. */
   readonly isSecret: boolean;
 }
 
@@ -66,7 +68,10 @@ export async function readChanges(db: Client, query: ChangeQuery): Promise<Chang
   const shown = found.slice(0, count);
   const keys = shown.map(({ change }) => change.key);
   const secrets = await secretKeys(db, keys);
-  const entries = shown.map((entry) => ({ ...entry, isSecret: secrets.has(entry.change.key) }));
+  const entries = shown.map((entry) => ({
+    ...entry,
+    isSecret: secrets.has(entry.change.key) && encryptionOf(entry.change.key) === null,
+  }));
   return { entries, scanned, hasMore: before !== null || found.length > count, hasConflicts };
 }
 

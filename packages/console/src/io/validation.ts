@@ -1,4 +1,5 @@
 import { SkerryError, type Client, type Validation, type ValueToValidate } from '@skerry/client';
+import { plainTwinsOf } from '@skerry/delivery';
 
 const withoutSchema: Validation = { schemas: [], secret: false, violations: [] };
 
@@ -19,7 +20,8 @@ export async function validate(db: Client, values: readonly ValueToValidate[]): 
 export async function secretKeys(db: Client, keys: readonly string[]): Promise<ReadonlySet<string>> {
   const values = [...new Set(keys)].map((key) => ({ key, value: null }));
   const results = await validate(db, values).catch((): Validation[] => []);
-  return new Set(values.filter((_, at) => results[at]?.secret !== false).map(({ key }) => key));
+  const twins = plainTwinsOf(keys);
+  return new Set(values.filter(({ key }, at) => twins.has(key) || results[at]?.secret !== false).map(({ key }) => key));
 }
 
 export async function isSecretKey(db: Client, key: string): Promise<boolean> {

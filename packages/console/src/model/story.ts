@@ -1,5 +1,5 @@
 import type { Conflict, View } from '@skerry/client';
-import { lineOf, typeNameOf } from './views.ts';
+import { typeNameOf } from './views.ts';
 
 type Record = Conflict<Uint8Array>;
 
@@ -10,8 +10,11 @@ export interface Story {
   readonly why: string;
 }
 
-export function storyOf(record: Record): Story {
+/** `lineOf` puts a value of the record's key in one line. */
+export function storyOf(record: Record, lineOf: (view: View<Uint8Array>) => string): Story {
   const { reason, loser, winner, loserRegion, winnerRegion } = record;
+  const describe = (view: View<Uint8Array> | null, none: string): string =>
+    view === null ? none : `the ${typeNameOf(view)} “${lineOf(view).slice(0, 200)}”`;
   return {
     lost: `${describe(loser, 'a delete')}, written in ${loserRegion ?? 'an unknown region'}`,
     to:
@@ -20,10 +23,6 @@ export function storyOf(record: Record): Story {
         : `${describe(winner, winnerRegion === null ? 'the value of the key at that time' : 'a delete')}, written in ${winnerRegion ?? 'an unknown region'}`,
     why: whyOf(record),
   };
-}
-
-function describe(view: View<Uint8Array> | null, none: string): string {
-  return view === null ? none : `the ${typeNameOf(view)} “${lineOf(view).slice(0, 200)}”`;
 }
 
 function whyOf(record: Record): string {

@@ -1,4 +1,5 @@
 import type { View } from '@skerry/client';
+import { encryptionOf } from '@skerry/protocol';
 import { contentOf } from './value.ts';
 
 /** A value of any type, in one line. */
@@ -19,6 +20,14 @@ export function lineOf(view: View<Uint8Array> | null): string {
     case 'document':
       return `a document with ${view.operations} operations`;
   }
+}
+
+/** True if the page describes this value instead of showing it. The description is not secret, even if the value is. */
+export function isEncryptedFile(
+  key: string,
+  view: View<Uint8Array> | null,
+): view is View<Uint8Array> & { readonly type: 'register' } {
+  return view?.type === 'register' && encryptionOf(key) !== null;
 }
 
 function textOf(data: Uint8Array): string {

@@ -1,12 +1,23 @@
+import { encryptionOf } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Content, hexLines } from '../model/value.ts';
+import { type Content, contentOf, hexLines } from '../model/value.ts';
+import { EncryptedFile } from './encrypted.tsx';
 import { Shown } from './shown.tsx';
 import { bytesText } from '../model/text.ts';
 
 /** Longer text is truncated at first, because browsers render very long lines slowly. */
 const shownMax = 16_384;
 const hexBytesMax = 2_048;
+
+/** The value of a register. An encrypted file is described instead. */
+export function RegisterContent({ name, value }: { readonly name: string; readonly value: Uint8Array }): JSX.Element {
+  return encryptionOf(name) === null ? (
+    <ContentOf content={contentOf(value)} />
+  ) : (
+    <EncryptedFile name={name} value={value} />
+  );
+}
 
 /** Bytes as text, JSON in lines, or what binary data looks like. */
 export function ContentOf({ content }: { readonly content: Content }): JSX.Element {

@@ -5,8 +5,9 @@ import type { Databases } from '../../io/databases.ts';
 import { restore, whyNotRestored } from '../../io/restore.ts';
 import { linkTo } from '../../io/route.ts';
 import { storyOf } from '../../model/story.ts';
-import { lineOf } from '../../model/views.ts';
+import { isEncryptedFile } from '../../model/views.ts';
 import { whyOf } from '../../parts/asked.ts';
+import { useLineOf } from '../../parts/encrypted.tsx';
 import { InlineSecret, Secret } from '../../parts/secret.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { timeText } from '../../model/text.ts';
@@ -39,11 +40,12 @@ export function Records({ records, withKeys = false, ...rest }: RecordsProps): J
 
 function Line({ record, withKeys = false, ...rest }: ExplainedProps): JSX.Element {
   const [isOpen, setOpen] = useState(false);
+  const lineOf = useLineOf(record.key);
   const preview = (view: Record['loser']): JSX.Element | string =>
     view === null ? (
       'a delete'
     ) : (
-      <InlineSecret name={record.key} isSecret={rest.secrets.has(record.key)}>
+      <InlineSecret name={record.key} isSecret={rest.secrets.has(record.key) && !isEncryptedFile(record.key, view)}>
         <Preview text={lineOf(view)} lengthMax={40} />
       </InlineSecret>
     );
@@ -70,7 +72,8 @@ type ExplainedProps = Omit<RecordsProps, 'records'> & { readonly record: Record 
 
 function Explained({ record, secrets, region, databases, withKeys = false }: ExplainedProps): JSX.Element {
   const [said, setSaid] = useState('');
-  const { lost, to, why } = storyOf(record);
+  const { lost, to, why } = storyOf(record, useLineOf(record.key));
+  const hasValues = [record.loser, record.winner].some((view) => view !== null && !isEncryptedFile(record.key, view));
   const hindrance = whyNotRestored(record);
   const again = async (): Promise<void> => {
     try {
@@ -87,7 +90,7 @@ function Explained({ record, secrets, region, databases, withKeys = false }: Exp
   };
   return (
     <div class="explained">
-      <Secret name={record.key} isSecret={secrets.has(record.key)}>
+      <Secret name={record.key} isSecret={secrets.has(record.key) && hasValues}>
         <dl class="facts">
           <dt>Discarded</dt>
           <dd>

@@ -4,10 +4,9 @@ import { useState } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { linkTo } from '../../io/route.ts';
 import { timeText } from '../../model/text.ts';
-import { contentOf } from '../../model/value.ts';
-import { lineOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
-import { ContentOf } from '../../parts/content.tsx';
+import { RegisterContent } from '../../parts/content.tsx';
+import { useLineOf } from '../../parts/encrypted.tsx';
 import { InlineSecret, Secret } from '../../parts/secret.tsx';
 import { Preview, Shown } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
@@ -30,6 +29,7 @@ export function ChangeLine(props: ChangeProps): JSX.Element {
   const { change, showsKey, isSecret } = props;
   const { revision, time, key, value, author, region, message, baseline } = change;
   const [isOpen, setOpen] = useState(false);
+  const lineOf = useLineOf(key);
   const byline = [author === null ? '' : `by ${author}`, region === null ? '' : `in ${region}`].join(' ').trim();
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
@@ -87,11 +87,13 @@ function Details({ change, isLatest, isSecret, showsKey, region, databases, onWr
       {previous.state === 'failed' && <p role="alert">The previous value cannot be read: {previous.why}.</p>}
       {purged && <p class="hint">This value was purged.</p>}
       <Secret name={key} isSecret={isSecret && !purged}>
-        {!purged && known !== null && <Diff label={`Diff of revision ${revision}`} from={known.value} to={value} />}
+        {!purged && known !== null && (
+          <Diff name={key} label={`Diff of revision ${revision}`} from={known.value} to={value} />
+        )}
         {!purged && previous.state === 'here' && known === null && (
           <>
             <p class="hint">The previous value {baseline ? 'is not in the history' : 'was purged or has expired'}.</p>
-            {value !== null && <ContentOf content={contentOf(value)} />}
+            {value !== null && <RegisterContent name={key} value={value} />}
           </>
         )}
       </Secret>

@@ -1,9 +1,12 @@
 import type { JSX } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { diffOf } from '../../model/diff.ts';
+import { useEncryptedDiff } from '../../parts/encrypted.tsx';
 import { Shown } from '../../parts/shown.tsx';
 
 interface DiffProps {
+  /** The key. */
+  readonly name: string;
   readonly label: string;
   readonly from: Uint8Array | null;
   readonly to: Uint8Array | null;
@@ -13,8 +16,9 @@ interface DiffProps {
 
 const elements = { same: 'span', note: 'span', removed: 'del', added: 'ins' } as const;
 
-export function Diff({ label, from, to, isInHistory = true }: DiffProps): JSX.Element {
-  const lines = useMemo(() => diffOf(from, to, { isInHistory }), [from, to]);
+export function Diff({ name, label, from, to, isInHistory = true }: DiffProps): JSX.Element {
+  const encrypted = useEncryptedDiff(name, from, to);
+  const lines = useMemo(() => encrypted ?? diffOf(from, to, { isInHistory }), [encrypted, from, to]);
   return (
     <pre class="content diff" tabIndex={0} aria-label={label}>
       {lines.map(({ kind, text }, i) => {

@@ -65,7 +65,7 @@ export function Rollback(props: RollbackProps): JSX.Element {
           </p>
           <ManagedWarning name={name} database={() => databases.ofRegion(region)} />
           <Secret name={name} isSecret={isSecret}>
-            <Diff label="Effect of the rollback" from={plan.from} to={plan.to} />
+            <Diff name={name} label="Effect of the rollback" from={plan.from} to={plan.to} />
           </Secret>
           <p class="buttons">
             <button type="button" class="main" onClick={() => report(write(plan.version))}>

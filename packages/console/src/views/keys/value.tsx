@@ -1,11 +1,14 @@
 import type { View } from '@skerry/client';
+import { encryptionOf } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { contentOf } from '../../model/value.ts';
 import { viewOf } from '../../model/views.ts';
 import { useAsked } from '../../parts/asked.ts';
 import { ContentOf } from '../../parts/content.tsx';
+import { EncryptedFile } from '../../parts/encrypted.tsx';
 import { Secret } from '../../parts/secret.tsx';
 import { numberText } from '../../model/text.ts';
+import { encryptedAdvice } from './editor/check.ts';
 import type { OpenKey } from './open-key.ts';
 import { BoundedCounterEditor, CounterEditor, FlagEditor, MultiEditor, SetEditor } from './merging.tsx';
 import { RegisterEditor } from './register.tsx';
@@ -13,11 +16,22 @@ import { RegisterEditor } from './register.tsx';
 /** The value by its type, with what can be done to it. */
 export function Value(open: OpenKey): JSX.Element {
   const view = viewOf(open.entry);
-  if (view === null || view.type === 'register') return <RegisterEditor {...open} />;
+  if (view === null || view.type === 'register')
+    return encryptionOf(open.name) === null ? <RegisterEditor {...open} /> : <EncryptedValue {...open} />;
   return (
     <Secret name={open.name} isSecret={open.isSecret}>
       {mergingValue(open, view)}
     </Secret>
+  );
+}
+
+/** It has no editor, because any edit would damage the file, or store a secret unencrypted. */
+function EncryptedValue({ name, entry }: OpenKey): JSX.Element {
+  return (
+    <>
+      {entry?.value != null && <EncryptedFile name={name} value={entry.value} />}
+      <p class="hint">{encryptedAdvice}</p>
+    </>
   );
 }
 

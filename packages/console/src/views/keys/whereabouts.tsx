@@ -1,12 +1,13 @@
-import type { Client } from '@skerry/client';
+import type { Client, View } from '@skerry/client';
 import type { JSX } from 'preact';
 import { useId } from 'preact/hooks';
 import type { Databases } from '../../io/databases.ts';
 import { readKey } from '../../io/keys.ts';
 import { isSecretKey } from '../../io/validation.ts';
 import { answers, type Cluster, regionNames } from '../../model/cluster.ts';
-import { lineOf, viewOf } from '../../model/views.ts';
+import { isEncryptedFile, viewOf } from '../../model/views.ts';
 import { useAsked, whyOf } from '../../parts/asked.ts';
+import { useLineOf } from '../../parts/encrypted.tsx';
 import { InlineSecret } from '../../parts/secret.tsx';
 import { Preview } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
@@ -26,9 +27,10 @@ interface WhereaboutsProps {
 interface Sight {
   readonly where: string;
   readonly what: 'committed' | 'local view';
-  readonly line: string | null;
+  readonly view: View<Uint8Array> | null;
   readonly version: string | null;
   readonly isSecret: boolean;
+  /** Null if the key was read. */
   readonly problem: string | null;
 }
 
@@ -44,6 +46,7 @@ export function Whereabouts({
   writes = 0,
 }: WhereaboutsProps): JSX.Element {
   const id = useId();
+  const lineOf = useLineOf(name);
   const regions = regionNames(cluster).toSorted((a, b) => Number(b === region) - Number(a === region));
   const nodes = cluster.nodes.filter((node) => node.region === region && answers(node));
   const committed = async (where: string): Promise<Sight> =>
@@ -70,7 +73,7 @@ export function Whereabouts({
       {asked.state === 'here' ? (
         <Table
           caption={`${name} as each region and node sees it`}
-          columns={columnsOf(name, asked.value)}
+          columns={columnsOf(name, asked.value, lineOf)}
           rows={asked.value}
           keyOf={({ where, what }) => `${where} ${what}`}
         />
@@ -81,7 +84,7 @@ export function Whereabouts({
   );
 }
 
-function columnsOf(name: string, sights: readonly Sight[]): Column<Sight>[] {
+function columnsOf(name: string, sights: readonly Sight[], lineOf: (view: Sight['view']) => string): Column<Sight>[] {
   const [reference] = sights;
   // A region that is cut off may not know the schema yet.
   const isSecret = sights.some((sight) => sight.isSecret);
@@ -90,12 +93,12 @@ function columnsOf(name: string, sights: readonly Sight[]): Column<Sight>[] {
     { heading: 'View', cell: ({ what }) => what },
     {
       heading: 'Value',
-      cell: ({ line, version, problem }) =>
-        line === null ? (
+      cell: ({ view, version, problem }) =>
+        problem !== null ? (
           <State tone="soon">{problem}</State>
         ) : (
-          <InlineSecret name={name} isSecret={isSecret && version !== null}>
-            <Preview text={line} />
+          <InlineSecret name={name} isSecret={isSecret && version !== null && !isEncryptedFile(name, view)}>
+            <Preview text={lineOf(view)} />
           </InlineSecret>
         ),
     },
@@ -111,15 +114,15 @@ async function look(
   try {
     const db = await database();
     const [entry, isSecret] = await Promise.all([readKey(db, key, what === 'committed'), isSecretKey(db, key)]);
-    return { where, what, line: lineOf(viewOf(entry)), version: entry?.version ?? null, isSecret, problem: null };
+    return { where, what, view: viewOf(entry), version: entry?.version ?? null, isSecret, problem: null };
   } catch (error) {
-    return { where, what, line: null, version: null, isSecret: false, problem: whyOf(error) };
+    return { where, what, view: null, version: null, isSecret: false, problem: whyOf(error) };
   }
 }
 
 function sameness(sight: Sight, reference: Sight): JSX.Element | null {
-  if (sight.line === null) return null;
-  if (sight === reference || reference.line === null)
+  if (sight.problem !== null) return null;
+  if (sight === reference || reference.problem !== null)
     return <code class="version">{sight.version?.slice(0, 16) ?? 'none'}</code>;
   return sight.version === reference.version ? <State tone="well">matches</State> : <State tone="soon">differs</State>;
 }

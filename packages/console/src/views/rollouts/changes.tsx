@@ -1,4 +1,5 @@
 import type { ChangeStatus, OpenRollout, RolloutSummary } from '@skerry/delivery';
+import { encryptionOf } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useId, useMemo, useState } from 'preact/hooks';
 import { readChanges, type RolloutSource } from '../../io/rollouts.ts';
@@ -100,7 +101,7 @@ function KeyChange(props: ChangeProps & { readonly isSecret: boolean; readonly s
         <State tone={change.action === 'delete' ? 'wrong' : 'quiet'}>{change.action}</State>
       </summary>
       {isOpen && (
-        <Secret name={change.key} isSecret={isSecret && !change.omitted}>
+        <Secret name={change.key} isSecret={isSecret && !change.omitted && encryptionOf(change.key) === null}>
           {change.hidden && !change.omitted ? <RevealedDiff {...props} /> : <KeyDiff {...props} />}
         </Secret>
       )}
@@ -108,7 +109,7 @@ function KeyChange(props: ChangeProps & { readonly isSecret: boolean; readonly s
   );
 }
 
-/** Secret values are read only when the user asks for them. */
+/** Secret values are read only when the user asks for them, or to describe an encrypted file. */
 function RevealedDiff(props: ChangeProps): JSX.Element {
   const asked = useAsked(props.reveal, []);
   if (asked.state === 'waiting') return <p class="hint">Reading the value…</p>;
@@ -132,7 +133,7 @@ function KeyDiff({ change, label }: ChangeProps): JSX.Element {
           There is no diff: a value was purged, is a secret that was not kept, or has not reached this region.
         </p>
       ) : (
-        <Diff label={`${label} ${key}`} from={from} to={to} isInHistory={false} />
+        <Diff name={key} label={`${label} ${key}`} from={from} to={to} isInHistory={false} />
       ),
     [omitted],
   );

@@ -1,4 +1,5 @@
 import type { Client, Validation } from '@skerry/client';
+import { encryptionOf } from '@skerry/protocol';
 import { validate } from '../../../io/validation.ts';
 import { jsonExpectation, jsonProblem, type SyntaxProblem } from '../../../model/json-syntax.ts';
 import { useAsked, whyOf } from '../../../parts/asked.ts';
@@ -15,6 +16,9 @@ export interface Check extends Validation {
   readonly notJson: (SyntaxProblem & { readonly replacesJson: boolean }) | null;
 }
 
+export const encryptedAdvice =
+  'Encrypted files cannot be written here. Encrypt the file with age or sops, and run skerry apply, or: skerry kv set KEY - < FILE';
+
 /** Schemas can change during an edit. */
 const everyMs = 5_000;
 
@@ -29,6 +33,11 @@ async function check(database: () => Promise<Client>, draft: Draft): Promise<Che
   const { key } = draft;
   const value = valueOf(draft);
   const unchecked = { key, value, schemas: [], secret: true, violations: [], failure: null };
+  // The draft is probably a secret that is not encrypted, so it is not even sent for validation.
+  if (encryptionOf(key) !== null) {
+    const refusal = { schema: '', path: '', line: null, rule: 'encryption', message: encryptedAdvice };
+    return { ...unchecked, violations: [refusal], notJson: null };
+  }
   const result = await database()
     .then((db) => validate(db, [{ key, value }]))
     .then(

@@ -12,14 +12,14 @@ interface FindingsProps {
 /** The errors of a value, each with a button that goes to its line. */
 export function Findings({ check, onLine }: FindingsProps): JSX.Element {
   const { schemas, violations, notJson, failure } = check;
-  const item = ({ line, message, schema }: SyntaxProblem & { readonly schema?: string }, at = 0): JSX.Element => (
+  const item = ({ line, message, schema = '' }: SyntaxProblem & { readonly schema?: string }, at = 0): JSX.Element => (
     <li key={at}>
       {line !== null && (
         <button type="button" class="plain" onClick={() => onLine(line)}>
           Line {line}:
         </button>
       )}{' '}
-      <Shown text={schema === undefined ? message : `${message} (schema "${schema}")`} />
+      <Shown text={schema === '' ? message : `${message} (schema "${schema}")`} />
     </li>
   );
   return (

@@ -43,7 +43,7 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
       </h3>
       {/* The editor of an existing secret is open only while its value is shown. */}
       <Secret name={draft.key} isSecret={check.secret && draft.base === null}>
-        <Diff label="Effect of the edit" from={draft.base?.value ?? null} to={bytes} />
+        <Diff name={draft.key} label="Effect of the edit" from={draft.base?.value ?? null} to={bytes} />
       </Secret>
       {check.notJson !== null && (
         <div class="between">
