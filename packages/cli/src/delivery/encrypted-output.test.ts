@@ -104,6 +104,7 @@ describe.each([...texts, ...documents])('%s', (_, print) => {
 
 test.each([
   ['is unchanged', { unchanged: new Map([['db.sops.yaml', 'hash']]) }],
+  ['was refused', { problems: [{ key: 'p/db.sops.yaml', message: 'not encrypted' }] }],
   ['has no file', { unmanagedKeys: ['p/db.yaml.age'] }],
 ])('a plan hides a plain file whose encrypted twin %s', (_, rest) => {
   const { plan } = targetPlan('p/', [{ path: 'db.yaml', from: plaintext }], { plan: rest });

@@ -10,7 +10,7 @@ import { encryptionNames, plainTwinsOf } from './names.ts';
 export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = []): Plan {
   const { prefix, unchanged, unmanagedKeys = [] } = plan;
   const twins = plainTwinsOf([
-    ...plan.entries.map(({ key }) => key),
+    ...[...plan.entries, ...plan.problems].map(({ key }) => key),
     ...[...unchanged.keys()].map((path) => prefix + path),
     ...unmanagedKeys,
   ]);
