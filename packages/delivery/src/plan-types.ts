@@ -43,6 +43,8 @@ export interface PlanEntry {
   readonly secret: boolean;
   /** The format in which the values should be encrypted. Only `markEncrypted` sets it. */
   readonly encryption?: EncryptionFormat;
+  /** True if a problem of the plan says why the file is not encrypted. Only `markEncrypted` sets it. */
+  readonly isRefused?: boolean;
   /** For drift, the last change of the key. It is null if the history does not have that change. */
   readonly changedBy: Attribution | null;
 }

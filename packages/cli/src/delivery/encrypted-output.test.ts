@@ -141,8 +141,10 @@ test.each([
   const problems = [{ key: 'p/db', message: 'invalid', violation }];
   const { plan } = targetPlan('p/', [{ path: 'db', to, secret: true }], { plan: { problems } });
   const text = planText(plan, 'table', { showSecrets: true });
-  expect(text).toContain(`The new value is not encrypted with ${name}`);
-  expect(text).not.toMatch(ciphertextPattern);
+  expect(text).toContain('The new value is not encrypted as required');
+  const json = JSON.stringify(planJson(plan, { showSecrets: true }));
+  expect(json).toContain(`"format":"${format}"`);
+  expect(text + json).not.toMatch(ciphertextPattern);
 });
 
 test('the lists of names are bounded, and the recipients come first', () => {

@@ -34,7 +34,14 @@ export function diffOf(entry: PlanEntry): string {
   const { key, stored, file } = entry;
   const labels = { from: stored?.value === null ? 'stored as another type' : 'stored', to: 'file' };
   const difference = { key, from: stored?.value ?? null, to: file, version: null };
-  const diff = diffs.get(entry) ?? patchOf(difference, labels, { encrypted: encryptedChangeOf(entry) });
+  let encrypted = encryptedChangeOf(entry);
+  // The list of invalid files already gives the reason.
+  if (encrypted !== null && entry.isRefused === true)
+    encrypted = {
+      ...encrypted,
+      to: { encrypted: false, problem: 'is not encrypted as required; see the invalid files' },
+    };
+  const diff = diffs.get(entry) ?? patchOf(difference, labels, { encrypted });
   diffs.set(entry, diff);
   return diff;
 }

@@ -19,7 +19,7 @@ export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = [])
   const entries = plan.entries.map((entry) => {
     const { key } = entry;
     const encryption = entry.encryption ?? refused.get(key) ?? encryptionOf(key) ?? formatOf(key.slice(prefix.length));
-    if (encryption !== undefined) return { ...entry, encryption, secret: true };
+    if (encryption !== undefined) return { ...entry, encryption, secret: true, isRefused: refused.has(key) };
     return twins.has(key) ? { ...entry, secret: true } : entry;
   });
   return { ...plan, entries };
