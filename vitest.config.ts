@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { defaultExclude, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { compiledModules, compiledSources } from './test/setup/compiled-sources.ts';
 import { ReportWriter } from './test/setup/report-writer.ts';
 
 /*
@@ -15,6 +16,7 @@ import { ReportWriter } from './test/setup/report-writer.ts';
  *   *.compat.test.ts          npm run compat        slow etcd and Consul clients; it also runs the other tests in test/compat
  *
  * CI leaves out the tests with the option `tags: 'slow'`. The release tier runs every file that contains this text, whole.
+ * It does the same for the files that shorten their CI run with `test/lib/short-run.ts`.
  *
  * The projects within a tier differ only in how their files are scheduled.
  */
@@ -30,15 +32,25 @@ const workerFlags = [
   '--max-inlined-bytecode-size-cumulative=300',
 ];
 
+/** The tiers in `infra/lib` set this after they have built. Watch mode and `npm run planted` need the sources. */
+const isBuilt = process.env['SKERRY_TEST_BUILT'] === '1';
+
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
-function project(name: string, { exclude = [], setupFiles = [], ...options }: Options): TestProjectInlineConfiguration {
+function project(
+  name: string,
+  { exclude = [], setupFiles = [], ...options }: Options,
+  isCompiled = isBuilt,
+): TestProjectInlineConfiguration {
+  // This private export condition resolves every package to its `src`.
+  const conditions = isCompiled ? [] : ['skerry:source'];
   return {
-    // Tests run on the sources: this private export condition resolves every package to its `src`.
-    resolve: { conditions: ['skerry:source'] },
-    ssr: { resolve: { conditions: ['skerry:source', 'node', 'import', 'module', 'default'] } },
+    resolve: { conditions },
+    ssr: { resolve: { conditions: [...conditions, 'node', 'import', 'module', 'default'] } },
+    plugins: isCompiled ? [compiledSources()] : [],
     test: {
       name,
+      server: { deps: { external: [compiledModules] } },
       retry: 0,
       // The projects and tiers share the transformed sources, which each would otherwise produce again.
       experimental: { fsModuleCache: true },
@@ -49,7 +61,12 @@ function project(name: string, { exclude = [], setupFiles = [], ...options }: Op
       testTimeout: 120_000,
       hookTimeout: 120_000,
       exclude: [...defaultExclude, '**/dist/**', '.cache/**', ...exclude],
-      setupFiles: ['./test/setup/no-stray-output.ts', './test/setup/seeded-properties.ts', ...[setupFiles].flat()],
+      setupFiles: [
+        './test/setup/no-stray-output.ts',
+        './test/setup/seeded-properties.ts',
+        './test/setup/byte-equality.ts',
+        ...[setupFiles].flat(),
+      ],
       ...options,
     },
   };
@@ -69,9 +86,15 @@ const sharing = [
   // The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file.
   'packages/server/src/{*,!(http)/**/*}.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
-  'packages/cli/src/{*,{backup,dev,server}/*,commands/!(commands)}.system.test.ts',
-  'test/integration/{cli,link-nats,monitoring,region,schemas,secure,versions}/!(login).system.test.ts',
+  'packages/cli/src/{*,{agent,backup,dev,server}/*,commands/!(commands)}.system.test.ts',
+  'test/integration/{agent,chart,cli,deploy,faults,http,link-nats,monitoring,region,schemas,secure,versions}/!(login).system.test.ts',
   'packages/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
+];
+
+/** `vi.mock` cannot replace an import of a compiled module, so these files always run on the sources. */
+const mocking = [
+  'packages/sockets/src/dns/slow-dns.system.test.ts',
+  'packages/storage-lmdb/src/folder-lock.system.test.ts',
 ];
 
 /** The tiers in `infra/lib` set this, and count the tests in that file. */
@@ -88,9 +111,18 @@ export default defineConfig({
         // Files share a process, because loading and optimizing the modules for each would double the time.
         isolate: false,
       }),
-      project('fast:processes', { include: [`${integration}/*.test.ts`], exclude: [otherTiers] }),
+      project('fast:processes', {
+        include: [`${integration}/*.test.ts`],
+        exclude: [otherTiers],
+        setupFiles: './test/setup/system.ts',
+      }),
       project('check', { include: all('.check') }),
-      project('system', { ...system, include: all('.system'), exclude: [...all('.alone.system'), ...sharing] }),
+      project('system', {
+        ...system,
+        include: all('.system'),
+        exclude: [...all('.alone.system'), ...sharing, ...mocking],
+      }),
+      project('system:mocks', { ...system, include: mocking }, false),
       project('system:shared', { ...system, include: sharing, exclude: all('.alone.system'), isolate: false }),
       project('system:alone', { include: all('.alone.system'), setupFiles: './test/setup/system.ts', ...serially(5) }),
       project('release', { include: all('.release'), testTimeout: 600_000, sequence: { groupOrder: 2 } }),

@@ -53,7 +53,7 @@ const parts = {
     directory: '',
     run: runFiles,
   },
-  slow: { summary: 'the files of the fast and system tiers that have tests with the tag `slow`', run: withSlowTests },
+  slow: { summary: 'the files of the fast and system tiers of which CI runs only a part', run: withSlowTests },
   kubernetes: { summary: 'every row of the Kubernetes scenario on 1.34, with its time limits', run: onKubernetes },
 };
 
@@ -97,7 +97,7 @@ function testFiles(pattern) {
 /** Runs the files whole, because a slow test may continue from the state that an earlier test left. */
 async function withSlowTests() {
   const files = testFiles(/\.test\.ts$/).filter((file) =>
-    /\btags: .*'slow'/.test(readFileSync(join(root, file), 'utf8')),
+    /\btags: .*'slow'|\/short-run\.ts'/.test(readFileSync(join(root, file), 'utf8')),
   );
   const isSystem = (/** @type {string} */ file) => file.endsWith('.system.test.ts');
   return addCounts(

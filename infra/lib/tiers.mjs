@@ -17,12 +17,21 @@ import { extendPath, missingPrograms, programsOfTier } from './system-programs.m
  * @typedef {readonly [name: string, run: () => Promise<Counts>]} Step
  */
 
-/** The release tier runs these. */
-const withoutSlowTests = '--tags-filter=!slow';
+/** Tests import the compiled modules, which load faster. `runSteps` has just built them. */
+const compiled = { SKERRY_TEST_BUILT: '1' };
+
+/**
+ * Leaves out the tests and the cases that the release tier runs.
+ * @param {string} projects
+ * @param {readonly string[]} args
+ */
+function shortRun(projects, args) {
+  return vitest(projects, ['--tags-filter=!slow', ...args], { ...compiled, SKERRY_TEST_SHORT: '1' });
+}
 
 /** @param {readonly string[]} vitestArgs */
 export function fastTier(vitestArgs) {
-  return runSteps([['tests', () => vitest('fast*', [withoutSlowTests, ...vitestArgs])]]);
+  return runSteps([['tests', () => shortRun('fast*', vitestArgs)]]);
 }
 
 export function checkTier() {
@@ -31,7 +40,7 @@ export function checkTier() {
     ['lint', () => asOneTest(runTool('oxlint/bin/oxlint', ['--type-aware', '--deny-warnings']))],
     ['format', () => asOneTest(runTool('oxfmt/bin/oxfmt', ['--check', '.']))],
     ['generated pages', () => asOneTest(run(process.execPath, ['infra/generate/run.mjs', '--check']))],
-    ['repository rules', () => vitest('check', [])],
+    ['repository rules', () => vitest('check', [], compiled)],
   ]);
 }
 
@@ -44,7 +53,7 @@ export function systemTier(args) {
   // The list comes first so that the user can stop and install, and last so that it is not lost in the output.
   printMissing(missing);
   /** @type {Step[]} */
-  const steps = [['system tests', () => vitest('system*', [withoutSlowTests, ...vitestArgs])]];
+  const steps = [['system tests', () => shortRun('system*', vitestArgs)]];
   if (missing.length > 0)
     steps.push([
       'missing programs',
@@ -127,9 +136,10 @@ async function asOneTest(exitCode) {
 /**
  * @param {string} projects A pattern of project names.
  * @param {readonly string[]} args
+ * @param {Record<string, string>} [env]
  */
-export async function vitest(projects, args) {
-  return (await vitestReport(['--project', projects, ...args])).counts;
+export async function vitest(projects, args, env = {}) {
+  return (await vitestReport(['--project', projects, ...args], { env })).counts;
 }
 
 /**

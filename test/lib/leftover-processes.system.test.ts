@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from './directories.mjs';
 import { endProcessesIn } from './leftover-processes.ts';
 
+// Only Linux shows the working directory of another process.
 test.skipIf(!existsSync('/proc/self/cwd'))(
   'the processes in and below a directory are ended, and one in a sibling is not (skipped without /proc)',
   async () => {

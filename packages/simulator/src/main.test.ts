@@ -10,7 +10,7 @@ describe('the runner', () => {
       note: (line) => lines.push(line),
       elapsedMs: () => 0,
       processorMs: () => (usedMs += 50),
-      freshSeed: () => 77,
+      freshSeed: () => 2,
       commit: () => 'abc',
       readFile: () => 'no regression',
       writeFile: () => {},

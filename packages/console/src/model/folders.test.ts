@@ -5,14 +5,15 @@ const utf8 = (text: string): Buffer => Buffer.from(text);
 
 /** A node's listing: keys in order of their bytes, page by page. */
 function listing(all: readonly string[]): { readonly list: ListKeys; readonly calls: () => number } {
-  const sorted = all.toSorted((a, b) => Buffer.compare(utf8(a), utf8(b)));
+  const sorted = all.map((key) => ({ key, bytes: utf8(key) })).toSorted((a, b) => a.bytes.compare(b.bytes));
   let calls = 0;
   const list: ListKeys = async (prefix, { after, limit }) => {
     calls++;
+    const bound = after === null ? null : utf8(after);
     const found = sorted.filter(
-      (key) => key.startsWith(prefix) && (after === null || Buffer.compare(utf8(key), utf8(after)) > 0),
+      ({ key, bytes }) => key.startsWith(prefix) && (bound === null || bytes.compare(bound) > 0),
     );
-    const keys = found.slice(0, limit);
+    const keys = found.slice(0, limit).map(({ key }) => key);
     return { keys, next: found.length > limit ? (keys.at(-1) ?? null) : null };
   };
   return { list, calls: () => calls };

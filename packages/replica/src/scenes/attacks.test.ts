@@ -173,7 +173,7 @@ describe('attacks that worked once', () => {
       world.run(delay);
       world.call(other, set('j', 'v', false), { client: 'b' });
       const again = world.call(other, { ...set('k', 'v', false), w: 2 } as Operation, { sequence: 1, retry: true });
-      world.run(20_000);
+      for (let ms = 0; ms < 20_000 && again.answer === undefined; ms += 100) world.run(100);
       expect(again.answer, `delay ${delay}`).toBeDefined();
     }
   });
