@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { loadDocumentEngine, type DocumentEngine } from './index.ts';
 
 // oxlint-disable-next-line typescript/no-explicit-any -- drafts are of any shape here
@@ -158,7 +159,7 @@ describe('a document that begins with a content', () => {
     expect((engine.read([a.bytes, b.bytes]) as Draft).tags.toSorted()).toEqual([1, 2]);
   });
 
-  it('is written in few changes, however large it is', () => {
+  it('is written in few changes, however large it is', { tags: 'slow' }, () => {
     const row = { name: 'n', tags: ['a'], by: { id: 1 } };
     const rows = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`row ${i}`, row]));
     const large = { table: rows, few: { deep: { a: [rows] } }, ...rows };
@@ -205,7 +206,7 @@ describe('a document of any past', () => {
             for (const j of places.keys()) expect(text).toContain(`"new ${i}.${j}"`);
         },
       ),
-      { numRuns: 50 },
+      { numRuns: quarterInCi(50) },
     );
   });
 });
@@ -242,7 +243,7 @@ describe('a document that one editor changes after the other', () => {
         expect(engine.read(chunks)).toEqual(plain);
         expect(engine.read([engine.compact(chunks).bytes])).toEqual(plain);
       }),
-      { numRuns: 50 },
+      { numRuns: quarterInCi(50) },
     );
   });
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { apply } from './apply.ts';
 import { plan } from './plan.ts';
 import type { Action, Plan } from './plan-types.ts';
@@ -109,7 +110,7 @@ test('plans and applies agree with a model, over random files, hotfixes and inte
     }
     expect(store.texts(prefix)).toEqual(model.stored);
   });
-  await fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: quarterInCi(300) });
 });
 
 test('the result of two concurrent applies is one of them, whole', async () => {
@@ -125,5 +126,5 @@ test('the result of two concurrent applies is one of them, whole', async () => {
     expect(winners.length).toBe(plans.some(({ entries }) => entries.length > 0) ? 1 : 0);
     expect(store.texts(prefix)).toEqual(winners[0] ?? base);
   });
-  await fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: quarterInCi(100) });
 });

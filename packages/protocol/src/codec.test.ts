@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { Unpackr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
+import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { decodeClientFrame, decodeServerFrame, encodeFrame } from './codec.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { ClientMessage, RequestMessage } from './messages.ts';
@@ -81,7 +82,7 @@ describe('the checks of the codec', () => {
         if (typeof decoded === 'string') return;
         for (const each of decoded) if (each.kind !== 'refused') expect(clientMessageSchema.parse(each)).toEqual(each);
       }),
-      { numRuns: 2_000 },
+      { numRuns: quarterInCi(2_000) },
     );
     fc.assert(
       fc.property(serverMessages, fc.array(fc.nat(), { maxLength: 6 }), wires, (message, path, junk) => {
@@ -90,7 +91,7 @@ describe('the checks of the codec', () => {
         if (typeof decoded !== 'string')
           for (const each of decoded) expect(serverMessageSchema.parse(each)).toEqual(each);
       }),
-      { numRuns: 2_000 },
+      { numRuns: quarterInCi(2_000) },
     );
   });
 
@@ -102,7 +103,7 @@ describe('the checks of the codec', () => {
         if (!parsed.success) return;
         expect(decodeClientFrame(encodeFrame([parsed.data]))).toEqual([parsed.data]);
       }),
-      { numRuns: 2_000 },
+      { numRuns: quarterInCi(2_000) },
     );
   });
 });
@@ -288,13 +289,13 @@ describe('a frame of garbage', () => {
           outcome(() => decodeClientFrame(frame.subarray(0, cut % frame.length)));
         },
       ),
-      { numRuns: 1_000 },
+      { numRuns: quarterInCi(1_000) },
     );
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         outcome(() => decodeClientFrame(bytes));
       }),
-      { numRuns: 2_000 },
+      { numRuns: quarterInCi(2_000) },
     );
   });
 });

@@ -1,6 +1,7 @@
 import { ByteWriter } from '@skerry/base';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { encodeFrame } from './codec.ts';
 import { hotAnswer, hotRequest, isHot, readHot } from './hot-messages.ts';
 import { answerLayout, operationLayout, writeIdLayout } from './layouts.ts';
@@ -59,7 +60,7 @@ it('the generated codecs accept a changed message only if the layouts read the s
       expect(found.id ?? null).toEqual(sent[3] === null ? null : writeIdLayout.read(sent[3]));
       expect([found.requestId, found.timeoutMs, null]).toEqual([sent[1], sent[2], sent[5]]);
     }),
-    { numRuns: 2_000 },
+    { numRuns: quarterInCi(2_000) },
   );
 });
 

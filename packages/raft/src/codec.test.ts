@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, DecodeError, nodeId, type NodeId } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { decodeMessage, encodeMessage } from './codec-message.ts';
 import {
   decodeConfigState,
@@ -126,7 +127,7 @@ describe('codec', () => {
           ),
         ).toEqual(each);
       }),
-      { numRuns: 3000 },
+      { numRuns: quarterInCi(3000) },
     );
   });
 
@@ -158,7 +159,7 @@ describe('codec', () => {
           ),
         ).toEqual(aMeta);
       }),
-      { numRuns: 1000 },
+      { numRuns: quarterInCi(1000) },
     );
   });
 
@@ -179,7 +180,7 @@ describe('codec', () => {
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(11), (garbage, code) => {
         expect(outcomeOf(Uint8Array.from([code, 1, 97, 1, 98, ...garbage]))).not.toBe('another error');
       }),
-      { numRuns: 3000 },
+      { numRuns: quarterInCi(3000) },
     );
   });
 

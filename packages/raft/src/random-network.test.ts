@@ -1,11 +1,14 @@
 import { env } from 'node:process';
 import { expect, it } from 'vitest';
+import { quarterInCi } from '../../../test/lib/short-run.ts';
 import { RandomNetwork, type RunEvents } from './testing/random-network.ts';
 
 // RAFT_SEED reruns one seed; RAFT_SEEDS runs more than the usual number.
 const only = env['RAFT_SEED'];
 const seeds =
-  only === undefined ? Array.from({ length: Number(env['RAFT_SEEDS'] ?? 330) }, (_, i) => i) : [Number(only)];
+  only === undefined
+    ? Array.from({ length: Number(env['RAFT_SEEDS'] ?? quarterInCi(330)) }, (_, i) => i)
+    : [Number(only)];
 
 it('keeps I1, I2, log matching, leader completeness and linearizable reads under any faults, and converges when they end', () => {
   const total: Record<string, number> = {};
@@ -34,5 +37,6 @@ it('keeps I1, I2, log matching, leader completeness and linearizable reads under
     truncations: 100,
     committed: 10_000,
   };
-  for (const [name, count] of Object.entries(least)) expect(total[name], name).toBeGreaterThanOrEqual(count);
+  for (const [name, count] of Object.entries(least))
+    expect(total[name], name).toBeGreaterThanOrEqual(quarterInCi(count));
 });

@@ -112,7 +112,7 @@ test('a region with fewer nodes than copies says what is missing', async () => {
   );
 });
 
-test('a leader that dies is replaced, and the survivors go on', async () => {
+test('a leader that dies is replaced, and the survivors go on', { tags: 'slow' }, async () => {
   const region = await start();
   await region.set('a', 'k', 'before');
   const leader = await region.untilLeader();

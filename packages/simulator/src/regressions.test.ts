@@ -4,14 +4,17 @@ import { parseRegression, replay } from './shrink.ts';
 
 const folder = new URL('../../../regressions/', import.meta.url);
 const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
+/** These plans take seconds each. */
+const long = /^seed-(911041|920649|930678|85400608|1399100061)\./;
 
 describe('regressions/', () => {
   it('has files', () => {
     expect(files.length).toBeGreaterThan(0);
   });
 
-  it.each(files)('%s breaks nothing any more', async (file) => {
-    const { violations, unknown } = await replay(parseRegression(readFileSync(new URL(file, folder), 'utf8')));
-    expect({ violations, unknown }).toEqual({ violations: [], unknown: [] });
-  });
+  for (const file of files)
+    it(`${file} breaks nothing any more`, { tags: long.test(file) ? 'slow' : [] }, async () => {
+      const { violations, unknown } = await replay(parseRegression(readFileSync(new URL(file, folder), 'utf8')));
+      expect({ violations, unknown }).toEqual({ violations: [], unknown: [] });
+    });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { casesInCi } from '../../../test/lib/short-run.ts';
 import { withUsers } from './draw-users.ts';
 import { runSeed } from './run-seed.ts';
 import { expectNoViolation, testSeeds } from './testing/seeds.ts';
@@ -10,15 +11,20 @@ testSeeds({
   '--returns': [1],
   '--placement': [18],
   '--splits': [16],
-  '--placement --splits': [1_023],
-  '--bank --placement': [41_015],
-  '--bank --splits': [108],
   '--lasting': [1],
   '--voters': [1],
   '--history': [1],
   '--front-ends': [1_021_156_981],
   '--rollouts': [17],
-  '--history --splits': [250_372_311],
+});
+
+describe('in a combination of modes', { tags: 'slow' }, () => {
+  testSeeds({
+    '--placement --splits': [1_023],
+    '--bank --placement': [41_015],
+    '--bank --splits': [108],
+    '--history --splits': [250_372_311],
+  });
 });
 
 it('money moves between partitions, and the sum stays the same', async () => {
@@ -43,17 +49,22 @@ it('a cluster outlives its retention periods, and its leases still expire', asyn
     expect(sometimes[event], event).toBeGreaterThan(0);
 });
 
-it.each([
-  [
-    29,
+it.each(
+  casesInCi(
+    [0],
     [
-      'instance crashed on a candidate with a hotfix',
-      'delivery checked beside a partition without a quorum',
-      'cluster restored in place',
+      [
+        29,
+        [
+          'instance crashed on a candidate with a hotfix',
+          'delivery checked beside a partition without a quorum',
+          'cluster restored in place',
+        ],
+      ],
+      [10, ['cluster restored from a backup', 'client left its home', 'instance reported a lagging node']],
     ],
-  ],
-  [10, ['cluster restored from a backup', 'client left its home', 'instance reported a lagging node']],
-])('instances run whole versions in: npm run sim -- --seed %i --instances', async (seed, events) => {
+  ),
+)('instances run whole versions in: npm run sim -- --seed %i --instances', async (seed, events) => {
   const { sometimes } = await expectNoViolation(seed, '--instances');
   const common = [
     'transaction across partitions',
@@ -64,10 +75,15 @@ it.each([
 });
 
 describe('running a seed twice gives the same trace', () => {
-  it.each([
-    { seed: 1, regions: 1 },
-    { seed: 8, regions: 3 },
-  ])('with $regions regions', async ({ seed, regions }) => {
+  it.each(
+    casesInCi(
+      [1],
+      [
+        { seed: 1, regions: 1 },
+        { seed: 8, regions: 3 },
+      ],
+    ),
+  )('with $regions regions', async ({ seed, regions }) => {
     const trace = async (): Promise<{ traceHash: string; lines: string[] }> => {
       const lines: string[] = [];
       const { traceHash, plan } = await runSeed(seed, { sink: (line) => lines.push(line) });
@@ -80,7 +96,7 @@ describe('running a seed twice gives the same trace', () => {
     expect((await runSeed(5)).traceHash).not.toBe(first.traceHash);
   });
 
-  it('with real clients', async () => {
+  it('with real clients', { tags: 'slow' }, async () => {
     const trace = async (): Promise<string> => {
       const { traceHash, operations } = await runSeed(9, {
         adjust: (plan) => ({ ...withUsers(plan), safetyMs: 3_000 }),

@@ -363,7 +363,7 @@ test('--layers merges directories, and the home region of the first connection i
   expect(moved).toMatchObject({ code: 3, stdout: expect.stringContaining(`layered/${db.home}/`) as string });
 });
 
-test('--once keeps the files if the cluster has lost its data, and says so', async () => {
+test('--once keeps the files if the cluster has lost its data, and says so', { tags: 'slow' }, async () => {
   const host = new Host('replaced/');
   await db.set('replaced/main', 'A');
   expect((await host.agent(['--once']).ended).code).toBe(0);

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, test } from 'vitest';
 import { Sandbox } from '../../compat/lib/scenario.ts';
 import { Skerry } from '../../compat/lib/skerry.ts';
+import { casesInCi } from '../../lib/short-run.ts';
 import { expectToFollowEverySwitch, WatchedDirectory } from './watched-directory.ts';
 
 let skerry: Skerry;
@@ -29,10 +30,12 @@ test.concurrent(
   },
 );
 
-test.concurrent.for([
-  ['fs.watch on the directory', 'directory'],
-  ['fs.watch on the file', 'file'],
-  ['a reader of modification times', 'time'],
-] as const)('%s follows every switch and every return', async ([, method], context) => {
+test.concurrent.for(
+  casesInCi([0], [
+    ['fs.watch on the directory', 'directory'],
+    ['fs.watch on the file', 'file'],
+    ['a reader of modification times', 'time'],
+  ] as const),
+)('%s follows every switch and every return', async ([, method], context) => {
   await expectToFollowEverySwitch(await start(new Sandbox(context), 'files.mjs', method));
 });

@@ -171,7 +171,7 @@ test(
 
 test(
   'canaries that restart without Skerry keep a hotfix that was made during the rollout',
-  { timeout: 120_000 },
+  { tags: 'slow', timeout: 120_000 },
   async () => {
     const region = await startRegion(['a']);
     const endpoint = endpointOf(region, 'a');

@@ -68,22 +68,27 @@ test('a global lock fails clearly if the client may not look for other regions',
   });
 });
 
-test('when a region dies, a global leader moves by itself, and a regional lock waits for a new home', async () => {
-  const [first, second, survivor] = [await clientOf(1), await clientOf(2), await clientOf(1)];
-  const elect = (db: Client, name: string): ReturnType<typeof election> => election(db, 'e', name, { scope: 'global' });
-  const old = await elect(first, 'first').campaign({ ttlMs: 3_000 });
-  const waits: Waiting[] = [];
-  const campaign = elect(second, 'second').campaign({ onWait: (waiting) => waits.push(waiting) });
-  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'held', holder: 'first' });
-  await first.close();
-  await dev.skerry('chaos', 'kill', 'region-1-1');
-  const { token } = await campaign;
-  expect(token > old.token).toBe(true);
-  expect(await elect(survivor, 'observer').leader()).toEqual({ candidate: 'second', token });
+test(
+  'when a region dies, a global leader moves by itself, and a regional lock waits for a new home',
+  { tags: 'slow' },
+  async () => {
+    const [first, second, survivor] = [await clientOf(1), await clientOf(2), await clientOf(1)];
+    const elect = (db: Client, name: string): ReturnType<typeof election> =>
+      election(db, 'e', name, { scope: 'global' });
+    const old = await elect(first, 'first').campaign({ ttlMs: 3_000 });
+    const waits: Waiting[] = [];
+    const campaign = elect(second, 'second').campaign({ onWait: (waiting) => waits.push(waiting) });
+    await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'held', holder: 'first' });
+    await first.close();
+    await dev.skerry('chaos', 'kill', 'region-1-1');
+    const { token } = await campaign;
+    expect(token > old.token).toBe(true);
+    expect(await elect(survivor, 'observer').leader()).toEqual({ candidate: 'second', token });
 
-  const regional = lock(survivor, 'report', { onWait: (waiting) => waits.push(waiting) });
-  await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'unavailable', regions: ['region-1'] });
-  survivor.setHome('region-2');
-  expect((await regional).held).toBe(true);
-  expect(await lock(second, 'report', { wait: false })).toBeNull();
-});
+    const regional = lock(survivor, 'report', { onWait: (waiting) => waits.push(waiting) });
+    await expect.poll(() => waits.at(-1), eventually).toEqual({ reason: 'unavailable', regions: ['region-1'] });
+    survivor.setHome('region-2');
+    expect((await regional).held).toBe(true);
+    expect(await lock(second, 'report', { wait: false })).toBeNull();
+  },
+);

@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
+import { casesInCi } from '../../lib/short-run.ts';
 import { DevProcess, entry } from './dev-process.ts';
 
 let dev: DevProcess;
@@ -38,7 +39,7 @@ test('the next holder of a lock is alone if skerry is killed as the command star
   });
 });
 
-test.each(['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGKILL'] as const)(
+test.each(casesInCi([3, 4], ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGKILL'] as const))(
   'the next holder of a lock is alone after %s, though a shell stands before the command',
   { timeout: 60_000 },
   async (signal) => {

@@ -70,44 +70,48 @@ function renameField({ checkout }: Site): { readonly before: string; readonly af
 }
 
 // This test mostly waits for a lease of 15 s to expire, so it has its own node, and the others run meanwhile.
-test.concurrent('an apply that is killed and run again resumes the same rollout', async ({ onTestFinished }) => {
-  const site = await Site.start();
-  onTestFinished(() => site.stop());
-  expectExit(await site.apply(rights.schemas), 0);
-  const { checkout, db } = site;
-  const staging = await site.instance('staging/search/');
-  const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
-  const { before, after } = renameField(site);
-  await checkout.commit('rename pageSize');
+test.concurrent(
+  'an apply that is killed and run again resumes the same rollout',
+  { tags: 'slow' },
+  async ({ onTestFinished }) => {
+    const site = await Site.start();
+    onTestFinished(() => site.stop());
+    expectExit(await site.apply(rights.schemas), 0);
+    const { checkout, db } = site;
+    const staging = await site.instance('staging/search/');
+    const prod = [await site.instance('prod/search/'), await site.instance('prod/search/')];
+    const { before, after } = renameField(site);
+    await checkout.commit('rename pageSize');
 
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => (release = resolve));
-  onTestFinished(release);
-  for (const instance of prod) instance.checksWaitFor = released;
-  const env = { SKERRY_ENDPOINTS: site.endpoint, SKERRY_ACCESS_TOKEN: await site.token(rights.schemas) };
-  const flags = '--bake 50ms --deadline 2m';
-  const job = new Program([process.execPath, entry, 'apply', ...flags.split(' ')], { cwd: checkout.directory, env });
-  onTestFinished(() => job.kill());
-  await job.until('a canary in production', () => prod.some((one) => one.runs('app.yaml') === after));
-  await job.kill();
-  release();
-  expect(await job.ended).toMatchObject({
-    code: 'SIGKILL',
-    stderr: '',
-    stdout: expect.stringMatching(/staging\/search\/.*promoted/),
-  });
-  const { open } = await rolloutStatus(db, 'prod/search/');
-  expect(open).toMatchObject({ unattended: false, stages: [{ state: 'running', selected: 1 }, {}, {}] });
-  expect(await site.value('prod/search/default/app.yaml')).toBe(before);
+    let release = (): void => {};
+    const released = new Promise<void>((resolve) => (release = resolve));
+    onTestFinished(release);
+    for (const instance of prod) instance.checksWaitFor = released;
+    const env = { SKERRY_ENDPOINTS: site.endpoint, SKERRY_ACCESS_TOKEN: await site.token(rights.schemas) };
+    const flags = '--bake 50ms --deadline 2m';
+    const job = new Program([process.execPath, entry, 'apply', ...flags.split(' ')], { cwd: checkout.directory, env });
+    onTestFinished(() => job.kill());
+    await job.until('a canary in production', () => prod.some((one) => one.runs('app.yaml') === after));
+    await job.kill();
+    release();
+    expect(await job.ended).toMatchObject({
+      code: 'SIGKILL',
+      stderr: '',
+      stdout: expect.stringMatching(/staging\/search\/.*promoted/),
+    });
+    const { open } = await rolloutStatus(db, 'prod/search/');
+    expect(open).toMatchObject({ unattended: false, stages: [{ state: 'running', selected: 1 }, {}, {}] });
+    expect(await site.value('prod/search/default/app.yaml')).toBe(before);
 
-  const again = await site.runOn(checkout, `apply ${flags} -o json`, env.SKERRY_ACCESS_TOKEN);
-  expect(outcomesOf(again, 0)).toEqual({ 'prod/search/': 'promoted' });
-  expect((await rolloutStatus(db, 'prod/search/')).summaries).toMatchObject([{ id: open?.id, state: 'promoted' }]);
-  expect((await rolloutStatus(db, 'staging/search/')).summaries).toHaveLength(1);
-  for (const instance of [staging, ...prod]) expect(instance.ran('app.yaml')).toEqual([before, after]);
-  await untilEnforced(site, 'prod/search/default/app.yaml', { valid: after, invalid: before });
-  expectExit(await site.plan('--check'), 0);
-});
+    const again = await site.runOn(checkout, `apply ${flags} -o json`, env.SKERRY_ACCESS_TOKEN);
+    expect(outcomesOf(again, 0)).toEqual({ 'prod/search/': 'promoted' });
+    expect((await rolloutStatus(db, 'prod/search/')).summaries).toMatchObject([{ id: open?.id, state: 'promoted' }]);
+    expect((await rolloutStatus(db, 'staging/search/')).summaries).toHaveLength(1);
+    for (const instance of [staging, ...prod]) expect(instance.ran('app.yaml')).toEqual([before, after]);
+    await untilEnforced(site, 'prod/search/default/app.yaml', { valid: after, invalid: before });
+    expectExit(await site.plan('--check'), 0);
+  },
+);
 
 describe.concurrent('the example repository:', () => {
   const inTurn = { concurrent: false };
@@ -216,35 +220,39 @@ describe.concurrent('the example repository:', () => {
     expect(await accepts(site, key, before)).toBe(true);
   });
 
-  test('a bad shared file stops in staging, and its revert needs no rollout there', inTurn, async ({ site }) => {
-    const { checkout } = site;
-    const services = ['checkout', 'mailer', 'search'];
-    const start = (environment: string): Promise<Instance[]> =>
-      Promise.all(services.map((service) => site.instance(`${environment}/${service}/`)));
-    const [staging, prod] = await Promise.all([start('staging'), start('prod')]);
-    const good = checkout.read('common/default/http.yaml');
-    const bad = checkout.edit('common/default/http.yaml', 'connectTimeoutMs: 500', 'connectTimeoutMs: 1');
-    await checkout.commit('connect faster');
-    expectExit(await site.plan('-o markdown'), 0);
+  test(
+    'a bad shared file stops in staging, and its revert needs no rollout there',
+    { ...inTurn, tags: 'slow' },
+    async ({ site }) => {
+      const { checkout } = site;
+      const services = ['checkout', 'mailer', 'search'];
+      const start = (environment: string): Promise<Instance[]> =>
+        Promise.all(services.map((service) => site.instance(`${environment}/${service}/`)));
+      const [staging, prod] = await Promise.all([start('staging'), start('prod')]);
+      const good = checkout.read('common/default/http.yaml');
+      const bad = checkout.edit('common/default/http.yaml', 'connectTimeoutMs: 500', 'connectTimeoutMs: 1');
+      await checkout.commit('connect faster');
+      expectExit(await site.plan('-o markdown'), 0);
 
-    // The failure ends the bake, so its length costs nothing.
-    const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.staged));
-    expect(outcomesOf(applied, 2)).toEqual(
-      Object.fromEntries(
-        services.flatMap((service) => [
-          [`staging/${service}/`, 'failed instance-failed'],
-          [`prod/${service}/`, 'not-started earlier-failed'],
-        ]),
-      ),
-    );
-    for (const instance of staging) expect(instance.ran('http.yaml')).toEqual([good, bad, good]);
-    for (const instance of prod) expect(instance.ran('http.yaml')).toEqual([good]);
-    expectExit(await site.plan('--check'), 2);
+      // The failure ends the bake, so its length costs nothing.
+      const applied = await site.runOn(checkout, 'apply --bake 1m -o json', site.token(rights.staged));
+      expect(outcomesOf(applied, 2)).toEqual(
+        Object.fromEntries(
+          services.flatMap((service) => [
+            [`staging/${service}/`, 'failed instance-failed'],
+            [`prod/${service}/`, 'not-started earlier-failed'],
+          ]),
+        ),
+      );
+      for (const instance of staging) expect(instance.ran('http.yaml')).toEqual([good, bad, good]);
+      for (const instance of prod) expect(instance.ran('http.yaml')).toEqual([good]);
+      expectExit(await site.plan('--check'), 2);
 
-    await checkout.git('revert', 'HEAD');
-    expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({});
-    expectExit(await site.plan('--check'), 0);
-  });
+      await checkout.git('revert', 'HEAD');
+      expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({});
+      expectExit(await site.plan('--check'), 0);
+    },
+  );
 
   test('the abort of a bad change leaves the old schema', inTurn, async ({ site }) => {
     const { checkout } = site;
@@ -305,36 +313,40 @@ describe.concurrent('the example repository:', () => {
     },
   );
 
-  test('a pipeline that finishes late reverts nothing, with a full or a shallow clone', inTurn, async ({ site }) => {
-    const { checkout } = site;
-    const token = site.token(rights.schemas);
-    const mailer = await site.instance('prod/mailer/');
-    const original = checkout.read(mailerApp);
-    const older = checkout.edit(mailerApp, '600', '900');
-    await checkout.commit('send faster');
-    // These clones were made before the newer commits existed. The last one knows them.
-    const late = [await checkout.clone('full'), await checkout.clone('shallow', '--depth=1')];
-    checkout.edit(search.app, '800', '900');
-    await checkout.commit('search longer');
-    checkout.edit(mailerApp, '900', '600');
-    await checkout.commit('send as before');
-    const rerun = await checkout.clone('rerun');
-    await rerun.git('checkout', 'HEAD~2');
+  test(
+    'a pipeline that finishes late reverts nothing, with a full or a shallow clone',
+    { ...inTurn, tags: 'slow' },
+    async ({ site }) => {
+      const { checkout } = site;
+      const token = site.token(rights.schemas);
+      const mailer = await site.instance('prod/mailer/');
+      const original = checkout.read(mailerApp);
+      const older = checkout.edit(mailerApp, '600', '900');
+      await checkout.commit('send faster');
+      // These clones were made before the newer commits existed. The last one knows them.
+      const late = [await checkout.clone('full'), await checkout.clone('shallow', '--depth=1')];
+      checkout.edit(search.app, '800', '900');
+      await checkout.commit('search longer');
+      checkout.edit(mailerApp, '900', '600');
+      await checkout.commit('send as before');
+      const rerun = await checkout.clone('rerun');
+      await rerun.git('checkout', 'HEAD~2');
 
-    // No file of the mailer changes here, and its targets must still refuse the older commit.
-    expectExit(await site.apply(rights.staged), 0);
-    const versions = await site.versions();
-    for (const clone of [...late, rerun])
-      for (const line of ['apply', 'apply --only prod/mailer/'])
-        expect(expectExit(await site.runOn(clone, line, token), 2)).toContain('--allow-older');
-    expect(await site.versions()).toEqual(versions);
-    expect(mailer.ran('app.yaml')).toEqual([original]);
+      // No file of the mailer changes here, and its targets must still refuse the older commit.
+      expectExit(await site.apply(rights.staged), 0);
+      const versions = await site.versions();
+      for (const clone of [...late, rerun])
+        for (const line of ['apply', 'apply --only prod/mailer/'])
+          expect(expectExit(await site.runOn(clone, line, token), 2)).toContain('--allow-older');
+      expect(await site.versions()).toEqual(versions);
+      expect(mailer.ran('app.yaml')).toEqual([original]);
 
-    expectExit(await site.runOn(rerun, 'apply --allow-older --stages 1 --bake 50ms', token), 0);
-    expect(mailer.runs('app.yaml')).toBe(older);
-    expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --stages 1 --bake 50ms', token), 0);
-    expect(mailer.ran('app.yaml')).toEqual([original, older, original]);
-  });
+      expectExit(await site.runOn(rerun, 'apply --allow-older --stages 1 --bake 50ms', token), 0);
+      expect(mailer.runs('app.yaml')).toBe(older);
+      expectExit(await site.runOn(await checkout.clone('next', '--depth=1'), 'apply --stages 1 --bake 50ms', token), 0);
+      expect(mailer.ran('app.yaml')).toEqual([original, older, original]);
+    },
+  );
 
   test('a deleted service keeps its keys and fails the check, until --remove', inTurn, async ({ site }) => {
     const { checkout } = site;

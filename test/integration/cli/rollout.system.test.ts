@@ -193,7 +193,7 @@ test('a hotfix refuses even a forced promotion, and an abort ends the rollout', 
   await expect.poll(running).toEqual(['hotfix', 'hotfix', 'hotfix']);
 });
 
-test('the report that a restarted instance has left behind does not abort a rollout', async () => {
+test('the report that a restarted instance has left behind does not abort a rollout', { tags: 'slow' }, async () => {
   const prefix = 'shop/restarted/';
   const { applying } = await fleetOf(prefix);
   const { report } = rolloutKeys(prefix);
@@ -258,7 +258,7 @@ test('a promotion replaces an instance that stopped during the hold, and the gat
   );
 });
 
-test('a key whose instance joins after the gate is gated before its promotion', async () => {
+test('a key whose instance joins after the gate is gated before its promotion', { tags: 'slow' }, async () => {
   const prefix = 'shop/gated/';
   const applying = applier(prefix);
   await run(...applying({ 'north/t': '1', 'south/t': '1', 'west/t': '1' }));
@@ -309,22 +309,31 @@ test(
   },
 );
 
-test('a stage that adds no instance gives its gate the start of the stage that has baked', async () => {
-  const prefix = 'shop/small/';
-  await run(...applier(prefix)({ t: '1' }));
-  await instanceOf(prefix, 'only', ['']);
-  const settings = { stages: [{ count: 1 }, { percent: 100 }], bakeMs: 30, deadlineMs: 10_000, tolerate: { count: 0 } };
-  const planned = await plan(db, new Map([['t', Buffer.from('2')]]), { prefix });
-  await startRollout(db, planned, { settings: { ...settings, hasGate: true, hold: false } });
-  const starts: number[] = [];
-  const gate: Gate = ({ stageStartMs }) => {
-    starts.push(stageStartMs);
-    return Promise.resolve(null);
-  };
-  await runRollout(db, prefix, { gate });
-  expect(starts).toEqual([starts[0], starts[0]]);
-  expect(Date.now() - (starts[0] ?? 0)).toBeLessThan(60_000);
-});
+test(
+  'a stage that adds no instance gives its gate the start of the stage that has baked',
+  { tags: 'slow' },
+  async () => {
+    const prefix = 'shop/small/';
+    await run(...applier(prefix)({ t: '1' }));
+    await instanceOf(prefix, 'only', ['']);
+    const settings = {
+      stages: [{ count: 1 }, { percent: 100 }],
+      bakeMs: 30,
+      deadlineMs: 10_000,
+      tolerate: { count: 0 },
+    };
+    const planned = await plan(db, new Map([['t', Buffer.from('2')]]), { prefix });
+    await startRollout(db, planned, { settings: { ...settings, hasGate: true, hold: false } });
+    const starts: number[] = [];
+    const gate: Gate = ({ stageStartMs }) => {
+      starts.push(stageStartMs);
+      return Promise.resolve(null);
+    };
+    await runRollout(db, prefix, { gate });
+    expect(starts).toEqual([starts[0], starts[0]]);
+    expect(Date.now() - (starts[0] ?? 0)).toBeLessThan(60_000);
+  },
+);
 
 test('an apply aborts a rollout that its controller has left, once it has failed or in an emergency', async () => {
   const prefix = 'shop/cancelled/';

@@ -30,14 +30,18 @@ describe.skipIf(!canIsolate)('without /proc (skipped without root)', () => {
     expect(readdirSync(join(directory, 'north')).filter((name) => name.startsWith('LOCK.'))).toHaveLength(1);
   });
 
-  test("a lock of 0.2 is stale if it has the node's own process id, and otherwise the error names the remedy", async () => {
-    const directory = temporaryDirectory();
-    const lock = join(directory, 'north', 'LOCK');
-    const first = startNode(directory);
-    await first.prints('node started');
-    await first.kill();
-    writeFileSync(lock, JSON.stringify({ pid: 1, boot: '', started: '' }));
-    await startNode(directory, '"$@"; exit').prints(`If that process is not a Skerry node, delete ${lock}`);
-    await startNode(directory).prints('node started');
-  });
+  test(
+    "a lock of 0.2 is stale if it has the node's own process id, and otherwise the error names the remedy",
+    { tags: 'slow' },
+    async () => {
+      const directory = temporaryDirectory();
+      const lock = join(directory, 'north', 'LOCK');
+      const first = startNode(directory);
+      await first.prints('node started');
+      await first.kill();
+      writeFileSync(lock, JSON.stringify({ pid: 1, boot: '', started: '' }));
+      await startNode(directory, '"$@"; exit').prints(`If that process is not a Skerry node, delete ${lock}`);
+      await startNode(directory).prints('node started');
+    },
+  );
 });

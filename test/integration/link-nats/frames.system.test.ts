@@ -68,27 +68,31 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect(two.frames.every(({ bytes }) => bytes.length === 9000)).toBe(true);
   });
 
-  test('pass neither way between regions that were cut, and again once that is healed on both sides', async () => {
-    const [one, two] = await twoRegions({ servers: [server.url] });
-    const three = new Party('region-3', { servers: [server.url] });
-    three.knows(one);
-    one.knows(two, three);
-    await until('the third is up', () => one.news.includes('+region-3') && three.news.includes('+region-1'));
-    one.link.cut(two.region);
-    expect(one.news).not.toContain('-region-2');
-    await until('both know', () => one.news.includes('-region-2') && two.news.includes('-region-1'));
-    one.send(two, 'lost');
-    two.send(one, 'lost');
-    three.send(one, 'through');
-    await until('the third is not cut', () => one.texts.includes('through'));
-    expect([...one.texts, ...two.texts]).toEqual(['through']);
+  test(
+    'pass neither way between regions that were cut, and again once that is healed on both sides',
+    { tags: 'slow' },
+    async () => {
+      const [one, two] = await twoRegions({ servers: [server.url] });
+      const three = new Party('region-3', { servers: [server.url] });
+      three.knows(one);
+      one.knows(two, three);
+      await until('the third is up', () => one.news.includes('+region-3') && three.news.includes('+region-1'));
+      one.link.cut(two.region);
+      expect(one.news).not.toContain('-region-2');
+      await until('both know', () => one.news.includes('-region-2') && two.news.includes('-region-1'));
+      one.send(two, 'lost');
+      two.send(one, 'lost');
+      three.send(one, 'through');
+      await until('the third is not cut', () => one.texts.includes('through'));
+      expect([...one.texts, ...two.texts]).toEqual(['through']);
 
-    one.link.heal(two.region);
-    await until('both are up', () => one.news.at(-1) === '+region-2' && two.news.at(-1) === '+region-1');
-    one.send(two, 'found');
-    await until('it came', () => two.texts.includes('found'));
-    expect(two.texts).toEqual(['found']);
-  });
+      one.link.heal(two.region);
+      await until('both are up', () => one.news.at(-1) === '+region-2' && two.news.at(-1) === '+region-1');
+      one.send(two, 'found');
+      await until('it came', () => two.texts.includes('found'));
+      expect(two.texts).toEqual(['found']);
+    },
+  );
 
   test('of other clusters, and of regions that are not known, are not heard', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });

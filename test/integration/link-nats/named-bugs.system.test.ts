@@ -64,23 +64,27 @@ describe.skipIf(!hasNatsServer)('as others saw it (skipped without nats-server)'
     expect(two.metric('connects_total')).toBe(1);
   });
 
-  test('leaf nodes that do not catch up (nats-server #7530): logs written while the hub was away are read after', async () => {
-    const { hub, options } = await startLeafNodes(['region-1', 'region-2']);
-    const [one, two] = options.map((each, i) => new Party(`region-${i + 1}`, each)) as [Party, Party];
-    one.knows(two);
-    two.knows(one);
-    one.read(two, 1);
-    two.read(one, 1);
-    one.publishEach(1, 10);
-    two.publishEach(1, 10);
-    await until('both read', () => one.lastEntry === 10 && two.lastEntry === 10);
-    await hub.kill();
-    two.publishEach(11, 500);
-    one.publishEach(11, 500);
-    await until('one goes on alone', () => two.published === 500 && two.news.at(-1) === '-region-1');
-    await hub.start();
-    await until('both read on', () => one.lastEntry === 500 && two.lastEntry === 500, 30_000);
-    expect(one.entries).toEqual(range(1, 500));
-    expect(two.entries).toEqual(range(1, 500));
-  });
+  test(
+    'leaf nodes that do not catch up (nats-server #7530): logs written while the hub was away are read after',
+    { tags: 'slow' },
+    async () => {
+      const { hub, options } = await startLeafNodes(['region-1', 'region-2']);
+      const [one, two] = options.map((each, i) => new Party(`region-${i + 1}`, each)) as [Party, Party];
+      one.knows(two);
+      two.knows(one);
+      one.read(two, 1);
+      two.read(one, 1);
+      one.publishEach(1, 10);
+      two.publishEach(1, 10);
+      await until('both read', () => one.lastEntry === 10 && two.lastEntry === 10);
+      await hub.kill();
+      two.publishEach(11, 500);
+      one.publishEach(11, 500);
+      await until('one goes on alone', () => two.published === 500 && two.news.at(-1) === '-region-1');
+      await hub.start();
+      await until('both read on', () => one.lastEntry === 500 && two.lastEntry === 500, 30_000);
+      expect(one.entries).toEqual(range(1, 500));
+      expect(two.entries).toEqual(range(1, 500));
+    },
+  );
 });

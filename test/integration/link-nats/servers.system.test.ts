@@ -45,7 +45,7 @@ describe.skipIf(!hasNatsServer)('a link to NATS (skipped without nats-server)', 
     await until('it is in', () => one.metric('connected') === 1);
   });
 
-  test('makes its log in a cluster whose servers have less room than asked for', async () => {
+  test('makes its log in a cluster whose servers have less room than asked for', { tags: 'slow' }, async () => {
     const ports = await freePorts(3);
     const routes = ports.map((port) => `"nats-route://127.0.0.1:${port}"`).join(', ');
     const servers = await Promise.all(

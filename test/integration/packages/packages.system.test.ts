@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { chromiumPath, launch } from '../../lib/chromium.ts';
 import { freeBasePort } from '../../lib/ports.ts';
+import { casesInCi } from '../../lib/short-run.ts';
 import { openPage } from '../console/browser.ts';
 import { printed, program, readmeProgram } from './first-program.ts';
 import { Project, repository, tsc, vite } from './project.ts';
@@ -74,7 +75,7 @@ describe('in an empty folder outside the repository', { timeout: 180_000 }, () =
     expect(await project.run(process.execPath, 'app.mjs')).toBe('slow 3\n');
   });
 
-  test('so does the program of "Configuration from git", on the example repository', async () => {
+  test('so does the program of "Configuration from git", on the example repository', { tags: 'slow' }, async () => {
     const [, text = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(repository, 'docs', 'git.md'), 'utf8')) ?? [];
     cpSync(join(repository, 'examples', 'config-repo'), join(project.folder, 'config-repo'), { recursive: true });
     project.write('apply.mjs', text.replace('ws://127.0.0.1:7110', endpoint));
@@ -116,7 +117,7 @@ for (const [path, value] of files) console.log(path, check(path, value)[0].rule)
     },
   );
 
-  test.each(['nodenext', 'bundler'])(
+  test.each(casesInCi([0], ['nodenext', 'bundler']))(
     'types hold in strict TypeScript with module resolution %s',
     async (resolution) => {
       project.write('typed.ts', typed);

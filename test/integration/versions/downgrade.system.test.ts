@@ -40,7 +40,7 @@ describe('server --downgrade', { timeout: 120_000 }, () => {
     expect(await obstaclesOf(node, 1)).toEqual([]);
   });
 
-  test('finds an idempotency key that only the journal of a killed node has', async () => {
+  test('finds an idempotency key that only the journal of a killed node has', { tags: 'slow' }, async () => {
     const region = await startRegion({ nodes: 1, settings: { history: false, clusterVersion: '0.3' } });
     const node = region.node('n1');
     const url = `${node.clientUrl.replace('ws:', 'http:')}/v1/kv/k`;

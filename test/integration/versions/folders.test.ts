@@ -4,6 +4,7 @@ import { leaseProblems } from '../../faults/lib/kept-extras.ts';
 import { missing, type Kept } from '../../faults/lib/kept.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import type { Region, RegionOptions } from '../../faults/lib/region.ts';
+import { casesInCi } from '../../lib/short-run.ts';
 import { fixturePath, readJson, runCli, settings, unpack } from './folders.ts';
 import { startRegion } from './regions.ts';
 import { accessRegion, contentsOf, type Contents, type Tokens } from './releases.ts';
@@ -47,7 +48,7 @@ describe('stored data', { timeout: 120_000 }, () => {
     },
   );
 
-  test.each(['0.2', '0.3', '0.4'])(
+  test.each(casesInCi([0], ['0.2', '0.3', '0.4']))(
     'of version %s keeps its roles and tokens in force, and its backup restores every value',
     async (release) => {
       const fixture = `release-${release}-access`;

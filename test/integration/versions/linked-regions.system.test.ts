@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Cluster } from '../../faults/lib/cluster.ts';
 import { askOnce } from '../../faults/lib/kept-extras.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
+import { casesInCi } from '../../lib/short-run.ts';
 import { fixturePath, readJson, runCli, unpack } from './folders.ts';
 import { bootstrapToken, leases, linkedRegions, listingsOf, type Recorded } from './linked-regions.ts';
 import { cleanedUp, startRegion } from './regions.ts';
@@ -14,7 +15,7 @@ const eventually = { timeout: 30_000 };
 
 const fixtures = ['release-0.3-regions', 'format-9-finalized', 'release-0.4-regions'];
 
-for (const fixture of fixtures)
+for (const fixture of casesInCi([0, 2], fixtures))
   describe(`the three regions of ${fixture}`, () => {
     const { tokens, fencingToken, listings } = readJson<Recorded>(fixture, 'recorded.json');
 
@@ -28,7 +29,7 @@ for (const fixture of fixtures)
       return cluster;
     }
 
-    // CI opens every fixture, but continues only with the newest.
+    // CI opens the fixture of each release, but continues only with the newest.
     const isNewest = fixture === fixtures.at(-1);
     if (!isNewest)
       test('open with their recorded content', async () => {

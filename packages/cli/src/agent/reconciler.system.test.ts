@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { B, C, layouts } from '../testing/agent-host.ts';
 import { killAtEachOperation, runRandomTrials, type Scenario } from '../testing/agent-trial.ts';
 
@@ -12,7 +13,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     await expect(runRandomTrials(layout, 25)).resolves.toBeUndefined();
   });
 
-  test.each(Object.entries(scenarios))(
+  test.each(casesInCi([layouts.indexOf(layout)], Object.entries(scenarios)))(
     'a kill at any operation of %s shows no partial version, and ends on the stored files',
     async (_, scenario) => {
       expect(await killAtEachOperation(layout, scenario)).toBeGreaterThan(10);

@@ -162,7 +162,7 @@ describe('the id of a write', () => {
     expect(second).toMatchObject({ sequence: 1, retry: false });
   });
 
-  it('is born in the time of the node, however long ago that said welcome', async () => {
+  it('is born in the time of the node, however long ago that said welcome', { tags: 'slow' }, async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const dayMs = 24 * 3_600_000;

@@ -37,7 +37,7 @@ async function askedDuring(
 }
 
 describe('a client stays in its home region', () => {
-  it('when a busy moment makes that look far, and after it', async () => {
+  it('when a busy moment makes that look far, and after it', { tags: 'slow' }, async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       delay(cluster, 'region-1', 54);

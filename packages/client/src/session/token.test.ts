@@ -2,6 +2,7 @@ import { replicaId } from '@skerry/base';
 import type { SeenMessage } from '@skerry/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { quarterInCi } from '../../../../test/lib/short-run.ts';
 import { NodeSeen, SessionToken } from './token.ts';
 
 type Positions = Readonly<Record<number, number>>;
@@ -125,7 +126,7 @@ describe('what a session has seen', () => {
           }
         }
       }),
-      { numRuns: 300 },
+      { numRuns: quarterInCi(300) },
     );
   });
 

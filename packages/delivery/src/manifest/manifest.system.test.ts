@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { utf8Encode } from '@skerry/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { quarterInCi } from '../../../../test/lib/short-run.ts';
 import type { Repository } from '../repository/repository-types.ts';
 import { manifest, mistakesOf, read, services, writeTree } from '../testing/repositories.ts';
 import { LocalValidator } from './local-validator.ts';
@@ -246,7 +247,7 @@ targets:
       for (const mistake of mistakes) expect(mistake).toMatch(/^skerry.yaml:[1-9]\d*: \P{Cc}+$/u);
       outcomes.add(mistakes.length === 0);
     });
-    await fc.assert(property, { numRuns: 150 });
+    await fc.assert(property, { numRuns: quarterInCi(150) });
     expect(outcomes.size).toBe(2);
   });
 });

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { set } from '../testing/world.ts';
 import { RegionsWorld } from '../testing/regions-world.ts';
 
 /** A slow machine applies this many entries in about a third of the shortest election timeout. */
 const perTurnMax = 2_048;
 
-test.each([false, true])(
+test.each(casesInCi([1], [false, true]))(
   'a long log of another region is applied in steps that end well before an election timeout; link with a log: %s',
   (linkHasLog) => {
     const world = new RegionsWorld({ linkHasLog, nodes: [1, 3] });

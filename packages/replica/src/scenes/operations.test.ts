@@ -229,7 +229,7 @@ describe('watch', () => {
     expect(events[1]?.view).toEqual({ type: 'counter', total: '4' });
   });
 
-  it('tells of much that was missed page by page, and of what comes meanwhile behind it', () => {
+  it('tells of much that was missed page by page, and of what comes meanwhile behind it', { tags: 'slow' }, () => {
     const world = new World();
     world.awaitLeader();
     const first = world.call('n1', watch('', true));

@@ -98,7 +98,7 @@ describe('what a node wrote alone, to keys that nobody else wrote, is what all r
     });
   }
 
-  it('a set over its own delete of nothing, when a later tombstone has been forgotten', () => {
+  it('a set over its own delete of nothing, when a later tombstone has been forgotten', { tags: 'slow' }, () => {
     const world = new World({ timing: { tombstoneKeepMs: 0 } });
     const leader = world.awaitLeader();
     const alone = world.names.find((name) => name !== leader) as string;

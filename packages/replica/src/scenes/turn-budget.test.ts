@@ -117,7 +117,7 @@ describe('many large sets that change at once', () => {
     expect(entries('second')).toBeLessThan(5);
   });
 
-  it('and not in other regions either', () => {
+  it('and not in other regions either', { tags: 'slow' }, () => {
     const world = new RegionsWorld({ nodes: [1, 1] });
     world.awaitLeaders();
     const addAll = (element: string): void => {

@@ -1,6 +1,7 @@
 import { SeededRandom, randomInt } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { commandBytes } from '../state/command.ts';
 import { get, set, valueOf, World } from '../testing/world.ts';
 
@@ -170,42 +171,45 @@ describe('leases that end together', () => {
       expect(valueOf(world.settle(world.call('n1', get(key))))).toBe(anew.includes(key) ? 'anew' : null);
   });
 
-  it.each([1, 2, 3])('spare every one whose renewal was answered, also with a change of leaders (seed %i)', (seed) => {
-    const ttlMs = 1_000;
-    const world = new World({ seed });
-    const random = new SeededRandom(seed);
-    world.awaitLeader();
-    const leases = Array.from({ length: 500 }, (_, i) => `l${i}`);
-    all(
-      world,
-      leases.map((lease) => grant(lease, ttlMs)),
-    );
-    const grantedMs = world.nowMs;
-    all(
-      world,
-      leases.map((lease) => onLease(lease, lease)),
-    );
-    const renewals = leases
-      .slice(0, 250)
-      .map((lease) => ({ lease, atMs: grantedMs + ttlMs + randomInt(random, -200, 60) }));
-    const calls = new Map<string, { readonly sentMs: number; readonly call: ReturnType<World['call']> }>();
-    while (world.nowMs < grantedMs + ttlMs + 100) {
-      for (const { lease, atMs } of renewals)
-        if (atMs <= world.nowMs && !calls.has(lease))
-          calls.set(lease, { sentMs: world.nowMs, call: world.call('n2', keepAlive(lease), { client: lease }) });
-      if (world.nowMs === grantedMs + ttlMs + 20 && seed > 1)
-        world.call('n1', { kind: 'transferLeadership', partition: null, to: null });
-      world.step();
-    }
-    world.until(() => [...calls.values()].every(({ call }) => call.answer !== undefined));
-    const renewed = [...calls].filter(([, { call }]) => call.answer?.kind === 'lease');
-    expect(renewed.length).toBeGreaterThan(10);
-    expect(renewed.length).toBeLessThan(250);
-    for (const [lease, { sentMs }] of renewed) {
-      if (world.nowMs >= sentMs + ttlMs) continue;
-      const answer = world.call('n2', get(lease, false)).answer;
-      expect([lease, valueOf(answer ?? world.settle(world.call('n2', get(lease))))]).toEqual([lease, 'v']);
-    }
-    world.until(() => world.names.every((name) => left(world, name) === 0));
-  });
+  it.each(casesInCi([0], [1, 2, 3]))(
+    'spare every one whose renewal was answered, also with a change of leaders (seed %i)',
+    (seed) => {
+      const ttlMs = 1_000;
+      const world = new World({ seed });
+      const random = new SeededRandom(seed);
+      world.awaitLeader();
+      const leases = Array.from({ length: 500 }, (_, i) => `l${i}`);
+      all(
+        world,
+        leases.map((lease) => grant(lease, ttlMs)),
+      );
+      const grantedMs = world.nowMs;
+      all(
+        world,
+        leases.map((lease) => onLease(lease, lease)),
+      );
+      const renewals = leases
+        .slice(0, 250)
+        .map((lease) => ({ lease, atMs: grantedMs + ttlMs + randomInt(random, -200, 60) }));
+      const calls = new Map<string, { readonly sentMs: number; readonly call: ReturnType<World['call']> }>();
+      while (world.nowMs < grantedMs + ttlMs + 100) {
+        for (const { lease, atMs } of renewals)
+          if (atMs <= world.nowMs && !calls.has(lease))
+            calls.set(lease, { sentMs: world.nowMs, call: world.call('n2', keepAlive(lease), { client: lease }) });
+        if (world.nowMs === grantedMs + ttlMs + 20 && seed > 1)
+          world.call('n1', { kind: 'transferLeadership', partition: null, to: null });
+        world.step();
+      }
+      world.until(() => [...calls.values()].every(({ call }) => call.answer !== undefined));
+      const renewed = [...calls].filter(([, { call }]) => call.answer?.kind === 'lease');
+      expect(renewed.length).toBeGreaterThan(10);
+      expect(renewed.length).toBeLessThan(250);
+      for (const [lease, { sentMs }] of renewed) {
+        if (world.nowMs >= sentMs + ttlMs) continue;
+        const answer = world.call('n2', get(lease, false)).answer;
+        expect([lease, valueOf(answer ?? world.settle(world.call('n2', get(lease))))]).toEqual([lease, 'v']);
+      }
+      world.until(() => world.names.every((name) => left(world, name) === 0));
+    },
+  );
 });

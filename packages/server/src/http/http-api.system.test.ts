@@ -7,6 +7,7 @@ import {
 } from '@skerry/protocol';
 import { defaultTiming, type Answer, type ClientRequest, type KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { OpenRequests } from '../requests.ts';
 import { defaultClientLimits } from '../limits.ts';
 import { silentLog } from '../testing/logs.ts';
@@ -426,7 +427,7 @@ describe('over a socket', () => {
     expect(first).toMatch(/^data: .*"reset":"more"/);
   });
 
-  test.each(['state', 'missed'] as const)(
+  test.each(casesInCi([1], ['state', 'missed'] as const))(
     'the next page of a watch (%s) is asked for when the one before is taken',
     async (of) => {
       const page = (rest: number): Answer => ({

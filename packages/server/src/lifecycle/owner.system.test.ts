@@ -1,6 +1,7 @@
 import type { StorageEvents } from '@skerry/replica';
 import { openStorage } from '@skerry/storage-lmdb';
 import { afterEach, describe, expect, test } from 'vitest';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { loadConfig } from '../config.ts';
 import type { NodeStorage } from '../node-server.ts';
 import { startServer } from '../server.ts';
@@ -31,12 +32,17 @@ describe('a data folder', () => {
     );
   });
 
-  test.each([
-    ['partitions', 4, 'was created with --partitions 2, not 4: start with --partitions 2'],
-    ['region', 'south', 'contains the data of region region-1, not south: start with --region region-1'],
-    ['cluster', 'other', 'contains the data of cluster test, not other: start with --cluster test'],
-    ['node', 'b', 'contains the data of node a, not b: start with --node a'],
-  ])('is refused under another value of %s, and opens under its own as before', async (field, value, message) => {
+  test.each(
+    casesInCi(
+      [0],
+      [
+        ['partitions', 4, 'was created with --partitions 2, not 4: start with --partitions 2'],
+        ['region', 'south', 'contains the data of region region-1, not south: start with --region region-1'],
+        ['cluster', 'other', 'contains the data of cluster test, not other: start with --cluster test'],
+        ['node', 'b', 'contains the data of node a, not b: start with --node a'],
+      ],
+    ),
+  )('is refused under another value of %s, and opens under its own as before', async (field, value, message) => {
     const made = await stoppedNode();
     const bootstrap = [field === 'node' ? value : 'a'];
     await expect(made.startNode('a', { bootstrap, [field]: value })).rejects.toMatchObject({

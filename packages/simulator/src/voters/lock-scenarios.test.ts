@@ -1,5 +1,6 @@
 import { election, lock, type Hold, type Leader, type Waiting } from '@skerry/recipes';
 import { describe, expect, it } from 'vitest';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 
 const ttlMs = 3_000;
@@ -10,21 +11,24 @@ const clusterOf = (regionCount: number, seed = 1): ScriptedCluster =>
   new ScriptedCluster(regionCount, { seed, timing: { tickMs: 20, globalLockTtlMsMax: ttlMs } });
 
 describe('a global lock in three regions', () => {
-  it.each([1, 3])('moves to one of two contenders within its TTL and 2 s of a cut (seed %i)', async (seed) => {
-    const cluster = clusterOf(3, seed);
-    const [holder, ...contenders] = await cluster.clients([1, 2, 3]);
-    const old = await cluster.finish(lock(holder, 'l', global));
-    const won: { hold: Hold; wasOldLost: boolean }[] = [];
-    const waiting = contenders.map(async (db) =>
-      won.push({ hold: await lock(db, 'l', global), wasOldLost: old.lost.aborted }),
-    );
-    await cluster.run(1_000 + 250 * seed);
-    cluster.set(1, 'cut');
-    await cluster.finish(Promise.race(waiting), ttlMs + 2_000);
-    await cluster.run(2 * ttlMs);
-    expect(won).toMatchObject([{ hold: { held: true }, wasOldLost: true }]);
-    expect((won[0]?.hold.token ?? '') > old.token).toBe(true);
-  });
+  it.each(casesInCi([1], [1, 3]))(
+    'moves to one of two contenders within its TTL and 2 s of a cut (seed %i)',
+    async (seed) => {
+      const cluster = clusterOf(3, seed);
+      const [holder, ...contenders] = await cluster.clients([1, 2, 3]);
+      const old = await cluster.finish(lock(holder, 'l', global));
+      const won: { hold: Hold; wasOldLost: boolean }[] = [];
+      const waiting = contenders.map(async (db) =>
+        won.push({ hold: await lock(db, 'l', global), wasOldLost: old.lost.aborted }),
+      );
+      await cluster.run(1_000 + 250 * seed);
+      cluster.set(1, 'cut');
+      await cluster.finish(Promise.race(waiting), ttlMs + 2_000);
+      await cluster.run(2 * ttlMs);
+      expect(won).toMatchObject([{ hold: { held: true }, wasOldLost: true }]);
+      expect((won[0]?.hold.token ?? '') > old.token).toBe(true);
+    },
+  );
 
   it('is acquired and released without waiting for a silent region, and stays held when another one is cut off', async () => {
     const cluster = clusterOf(3);
@@ -46,7 +50,7 @@ describe('a global lock in three regions', () => {
     expect(holds.filter((hold) => hold !== null)).toHaveLength(1);
   });
 
-  it('stays held when a region that is cut off evicts the others and returns', async () => {
+  it('stays held when a region that is cut off evicts the others and returns', { tags: 'slow' }, async () => {
     const cluster = clusterOf(3);
     const [holder, operator] = await cluster.clients([1, 3]);
     const hold = await cluster.finish(lock(holder, 'l', global));

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '@skerry/base';
 import type { StorageReader, StorageWrite } from '@skerry/replica';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { openEnvironment, type Environment } from '../environment.ts';
 import { lockFileName } from '../folder-lock.ts';
 import { identityFileName, readIdentityFile, type StorageIdentity } from '../identity.ts';
@@ -76,7 +77,7 @@ describe('a folder', () => {
     expect([formatOf(folder), filesOf(folder)]).toEqual([7, []]);
   });
 
-  it.each([true, false])(
+  it.each(casesInCi([0], [true, false]))(
     'is whole wherever a crash cuts that off (journal: %s)',
     { timeout: 60_000 },
     async (journal) => {

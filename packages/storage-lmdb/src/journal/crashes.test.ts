@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { randomChance, randomInt, randomPick, SeededRandom, utf8Decode, utf8Encode } from '@skerry/base';
 import type { StorageReader, StorageWrite } from '@skerry/replica';
+import { casesInCi } from '../../../../test/lib/short-run.ts';
 import { defaultGroupCommitLimits } from '../group-commit.ts';
 import { MemoryDisk } from '../testing/memory-disk.ts';
 import { MemoryTree } from '../testing/memory-tree.ts';
@@ -91,23 +92,26 @@ async function live(start: Left, random: SeededRandom): Promise<readonly Left[]>
   return left;
 }
 
-it.each([1, 2, 3])('whatever step a crash comes at, all that was acknowledged is there (seed %i)', async (seed) => {
-  const random = new SeededRandom(seed);
-  let start: Left = { disk: new MemoryDisk(random), tree: new MemoryTree(random), acknowledged: 0 };
-  const state = { journal: seed, first: 1 };
-  await makeJournal({ disk: start.disk, state, fileBytes });
-  await start.tree.writeJournalState(state);
-  for (let life = 0; life < livesOfEach; life++) {
-    const left = await live(start, random);
-    const { disk, tree, acknowledged } = randomPick(random, left);
-    start = { disk: disk.copy(), tree: tree.copy(), acknowledged };
-    for (const one of left) {
-      const storage = await open(one.disk, one.tree);
-      lastOf(storage, one);
-      await storage.close();
+it.each(casesInCi([0], [1, 2, 3]))(
+  'whatever step a crash comes at, all that was acknowledged is there (seed %i)',
+  async (seed) => {
+    const random = new SeededRandom(seed);
+    let start: Left = { disk: new MemoryDisk(random), tree: new MemoryTree(random), acknowledged: 0 };
+    const state = { journal: seed, first: 1 };
+    await makeJournal({ disk: start.disk, state, fileBytes });
+    await start.tree.writeJournalState(state);
+    for (let life = 0; life < livesOfEach; life++) {
+      const left = await live(start, random);
+      const { disk, tree, acknowledged } = randomPick(random, left);
+      start = { disk: disk.copy(), tree: tree.copy(), acknowledged };
+      for (const one of left) {
+        const storage = await open(one.disk, one.tree);
+        lastOf(storage, one);
+        await storage.close();
+      }
     }
-  }
-});
+  },
+);
 
 it('a checkpoint that fails is told at once, and later submits are rejected', async () => {
   const random = new SeededRandom(4);

@@ -72,7 +72,7 @@ describe('a watch gets the state instead of a purged value', () => {
     expect(received(watch(world, cursor))).toEqual(['public', 'reset']);
   });
 
-  it('after the history has forgotten the purge', () => {
+  it('after the history has forgotten the purge', { tags: 'slow' }, () => {
     const { world, ask, cursor } = withSecret();
     ask(purge(goes));
     writeAll(

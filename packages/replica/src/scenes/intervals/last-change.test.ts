@@ -1,6 +1,7 @@
 import { prefixInterval } from '@skerry/api';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { answerOf } from '../../testing/history.ts';
 import { select, withRevisions, writeAll } from '../../testing/intervals.ts';
 import type { WorldOptions } from '../../testing/world.ts';
@@ -78,7 +79,7 @@ describe('the last change of a prefix', () => {
         if (live.size > 0) erase(...live);
         expect(markerCount()).toBe(1);
       }),
-      { numRuns: 20 },
+      { numRuns: quarterInCi(20) },
     );
   });
 });

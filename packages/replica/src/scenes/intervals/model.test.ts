@@ -2,6 +2,7 @@ import { compareBytes, utf8Encode } from '@skerry/base';
 import { sortTargets, type IntervalRead, type KeyInterval, type KeyState } from '@skerry/api';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { quarterInCi } from '../../../../../test/lib/short-run.ts';
 import { answerOf, textOf } from '../../testing/history.ts';
 import { changes, eventsOf, pagesOf, select, withRevisions, writeAll } from '../../testing/intervals.ts';
 
@@ -156,7 +157,7 @@ it('a range returns what a naive model had at its revision, while writes continu
         expect(lastChange).toBeLessThanOrEqual(revision);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: quarterInCi(40) },
   );
 });
 

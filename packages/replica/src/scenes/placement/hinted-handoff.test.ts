@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { nodeId, replicaId, utf8Encode } from '@skerry/base';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { k0, k1, partitionCount, region } from '../../testing/spanning.ts';
 import { get, set, swap, valueOf, type World, type WorldOptions } from '../../testing/world.ts';
 
@@ -44,20 +45,23 @@ function add(key: string, amount: number): Operation {
   return { kind: 'update', key, change: { type: 'counter', action: 'add', amount }, consistent: false };
 }
 
-describe.each(['crash', 'pause'] as const)('after a %s of every replica, a quorum-less write', (fault) => {
-  it.each([
-    ['says behind if its session has seen a write that the node may lack', 1, true],
-    ['does not say behind if its session has seen only other partitions', 2, undefined],
-  ])('%s', (_, seenIn, behind) => {
-    const { world, holders, rest } = placed();
-    for (const name of holders) world[fault](name);
-    const positions = [{ origin: replicaId(999), sequence: 1 }];
-    const after = { waitMs: 1_000, partitions: [{ partition: seenIn, positions, dots: [] }] };
-    const answer = world.settle(world.call(rest[0]!, set(k1, 'v', false), { after }), 1_000);
-    expect(answer).toMatchObject({ valid: true });
-    expect('behind' in answer ? answer.behind : undefined).toBe(behind);
-  });
-});
+describe.each(casesInCi([0], ['crash', 'pause'] as const))(
+  'after a %s of every replica, a quorum-less write',
+  (fault) => {
+    it.each([
+      ['says behind if its session has seen a write that the node may lack', 1, true],
+      ['does not say behind if its session has seen only other partitions', 2, undefined],
+    ])('%s', (_, seenIn, behind) => {
+      const { world, holders, rest } = placed();
+      for (const name of holders) world[fault](name);
+      const positions = [{ origin: replicaId(999), sequence: 1 }];
+      const after = { waitMs: 1_000, partitions: [{ partition: seenIn, positions, dots: [] }] };
+      const answer = world.settle(world.call(rest[0]!, set(k1, 'v', false), { after }), 1_000);
+      expect(answer).toMatchObject({ valid: true });
+      expect('behind' in answer ? answer.behind : undefined).toBe(behind);
+    });
+  },
+);
 
 describe('a region in which all holders of a partition are away', () => {
   it('takes writes without a quorum at every other node, shows them there, and promotes each once when the holders are back', () => {

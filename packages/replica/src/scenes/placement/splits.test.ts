@@ -205,20 +205,24 @@ describe('a split and what else goes wrong', () => {
     expect(ask(world, 'n1', txn([put(stays, 'x'), put(goes, 'x')]))).toMatchObject({ outcome: 'applied' });
   });
 
-  it('serves a client that is older than sessions are kept: leases, and transactions over both halves', () => {
-    const world = filled({ timing: { sessionIdleMs: 120_000 }, nodeCount: 1 });
-    split(world, 2);
-    for (let i = 0; i < 14; i++) {
-      ask(world, 'n1', set(stays, 'v'));
-      world.run(20_000);
-    }
-    const applied = { outcome: 'applied' };
-    expect(ask(world, 'n1', { kind: 'leaseGrant', lease: 'l', key: stays, ttlMs: 60_000 })).toMatchObject(applied);
-    const onLease = { kind: 'set', key: goes, value: utf8Encode('x'), lease: 'l' } as const;
-    expect(ask(world, 'n1', txn([put(stays, 'x'), onLease]))).toMatchObject({ ...applied, succeeded: true });
-    expect(ask(world, 'n1', { kind: 'leaseRevoke', lease: 'l', key: stays })).toMatchObject(applied);
-    expect(valueOf(ask(world, 'n1', get(goes)))).toBeNull();
-  });
+  it(
+    'serves a client that is older than sessions are kept: leases, and transactions over both halves',
+    { tags: 'slow' },
+    () => {
+      const world = filled({ timing: { sessionIdleMs: 120_000 }, nodeCount: 1 });
+      split(world, 2);
+      for (let i = 0; i < 14; i++) {
+        ask(world, 'n1', set(stays, 'v'));
+        world.run(20_000);
+      }
+      const applied = { outcome: 'applied' };
+      expect(ask(world, 'n1', { kind: 'leaseGrant', lease: 'l', key: stays, ttlMs: 60_000 })).toMatchObject(applied);
+      const onLease = { kind: 'set', key: goes, value: utf8Encode('x'), lease: 'l' } as const;
+      expect(ask(world, 'n1', txn([put(stays, 'x'), onLease]))).toMatchObject({ ...applied, succeeded: true });
+      expect(ask(world, 'n1', { kind: 'leaseRevoke', lease: 'l', key: stays })).toMatchObject(applied);
+      expect(valueOf(ask(world, 'n1', get(goes)))).toBeNull();
+    },
+  );
 });
 
 describe('a lease in a partition that has split', () => {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import type { PeerMessage } from '../../turn/peer-message.ts';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import { defaultLimits } from '../../turn/replica-api.ts';
@@ -81,7 +82,7 @@ it('I11: a region that returns does not bring back what a listed region had dele
 });
 
 // The delete refers to the increments as one sum, whose individual dots are unknown (state/values/unseen-removals.ts).
-it.each([1, 2])(
+it.each(casesInCi([1], [1, 2]))(
   'I11: a region that returns does not bring back a counter whose delete came without its %i increments',
   (count) => {
     const add = update('k', { type: 'counter', action: 'add', amount: 1 });

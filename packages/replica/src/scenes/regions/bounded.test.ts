@@ -1,6 +1,7 @@
 import { regionId, SeededRandom } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Answer, KeyAnswer, Operation } from '@skerry/api';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { del, evict, healed } from '../../testing/evictions.ts';
 import { RegionsWorld, type RegionsOptions } from '../../testing/regions-world.ts';
 
@@ -115,26 +116,29 @@ it('nobody else sells the share of an evicted region, and it is there again when
   expect(shop.world.regions.reduce((sum, region) => sum + shop.sell(region, 10), 0)).toBe(lost);
 });
 
-it.each([1, 2])('no unit vanishes or doubles while regions are cut, evicted and return (seed %i)', (seed) => {
-  const shop = new Shop({ nodes: [1, 1, 1], seed });
-  const { world } = shop;
-  const random = new SeededRandom(seed);
-  const pick = (): string => world.regions[random.uint32() % 3]!;
-  let stock = 0;
-  for (let step = 0; step < 60; step++) {
-    const [region, other, kind] = [pick(), pick(), random.uint32() % 10];
-    if (kind < 2 && shop.ask(region, change('add', 12)).outcome === 'applied') stock += 12;
-    else if (kind < 6) stock -= shop.sell(region, 3);
-    else if (kind === 9) world.heal();
-    else if (region !== other) {
-      world.cut(region, other);
-      if (kind > 6) evict(world, region, other);
+it.each(casesInCi([0], [1, 2]))(
+  'no unit vanishes or doubles while regions are cut, evicted and return (seed %i)',
+  (seed) => {
+    const shop = new Shop({ nodes: [1, 1, 1], seed });
+    const { world } = shop;
+    const random = new SeededRandom(seed);
+    const pick = (): string => world.regions[random.uint32() % 3]!;
+    let stock = 0;
+    for (let step = 0; step < 60; step++) {
+      const [region, other, kind] = [pick(), pick(), random.uint32() % 10];
+      if (kind < 2 && shop.ask(region, change('add', 12)).outcome === 'applied') stock += 12;
+      else if (kind < 6) stock -= shop.sell(region, 3);
+      else if (kind === 9) world.heal();
+      else if (region !== other) {
+        world.cut(region, other);
+        if (kind > 6) evict(world, region, other);
+      }
+      world.run(random.uint32() % 400);
     }
-    world.run(random.uint32() % 400);
-  }
-  healed(world);
-  expect(world.regions.map((region) => shop.left(region).total)).toEqual([stock, stock, stock]);
-});
+    healed(world);
+    expect(world.regions.map((region) => shop.left(region).total)).toEqual([stock, stock, stock]);
+  },
+);
 
 it('a counter that was deleted while a region was evicted stays deleted when it returns', () => {
   const shop = new Shop({ nodes: [1, 1] });

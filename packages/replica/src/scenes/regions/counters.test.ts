@@ -112,7 +112,7 @@ describe('a counter that is counted, deleted and reset again and again', () => {
   for (let seed = first; seed <= last; seed++)
     it(
       `holds what was counted, and was not seen by a delete, in all regions (I9, I11, I12): seed ${seed}`,
-      { tags: seed < first + 2 ? [] : 'slow' },
+      { tags: seed === first ? [] : 'slow' },
       () => {
         const { totals, expected } = countsThrough(seed);
         expect(totals).toEqual([expected, expected, expected]);

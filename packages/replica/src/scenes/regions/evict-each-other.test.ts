@@ -2,6 +2,7 @@ import { SeededRandom } from '@skerry/base';
 import { counterTotal } from '@skerry/crdt';
 import { describe, expect, it } from 'vitest';
 import type { Answer, Operation } from '@skerry/api';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { addElement, healed, header, update } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { get, set, valueOf, type World } from '../../testing/world.ts';
@@ -211,10 +212,13 @@ describe('regions that evict each other again and again', () => {
   // Set `EVICTIONS=first-last` or `EVICTIONS=seed` to run other seeds. `EVICTIONS=1-2000` takes several minutes.
   const [first = 1, last = first] = (process.env['EVICTIONS'] ?? '1-4').split('-').map(Number);
   const seeds = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-  it.each(seeds)('come together, lose nothing and bring nothing back (I9, I11, I12): seed %i', (seed) => {
-    expect(runRandomScenario(seed, ['register'])).toEqual([]);
-  });
-  it.each(seeds)('so they do with values of several types: seed %i', (seed) => {
+  it.each(casesInCi([0], seeds))(
+    'come together, lose nothing and bring nothing back (I9, I11, I12): seed %i',
+    (seed) => {
+      expect(runRandomScenario(seed, ['register'])).toEqual([]);
+    },
+  );
+  it.each(casesInCi([0], seeds))('so they do with values of several types: seed %i', (seed) => {
     expect(runRandomScenario(seed, types)).toEqual([]);
   });
 });

@@ -105,12 +105,16 @@ it('I13: a region that merges a half merged state passes on to its sessions how 
   expect(readAt('r3')).not.toHaveProperty('behind');
 });
 
-it('I13: new sessions are not behind for good if the region whose state was half merged is lost', () => {
-  const world = half();
-  world.passes = () => true;
-  world.stopRegion('r1');
-  connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
-  evict(world, 'r2', 'r1');
-  world.until(() => world.isConverged(), 30_000, 'the other regions agree');
-  expect(sessionAt(world, 'r2')('r4')).not.toHaveProperty('behind');
-});
+it(
+  'I13: new sessions are not behind for good if the region whose state was half merged is lost',
+  { tags: 'slow' },
+  () => {
+    const world = half();
+    world.passes = () => true;
+    world.stopRegion('r1');
+    connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
+    evict(world, 'r2', 'r1');
+    world.until(() => world.isConverged(), 30_000, 'the other regions agree');
+    expect(sessionAt(world, 'r2')('r4')).not.toHaveProperty('behind');
+  },
+);

@@ -324,7 +324,7 @@ describe('large values', () => {
     expect(world.replica('n1').metrics()['receipts_settled_total']).toBe(200);
   });
 
-  it('takes 100 consistent writes of 512 KiB at once through a follower', () => {
+  it('takes 100 consistent writes of 512 KiB at once through a follower', { tags: 'slow' }, () => {
     const world = new World();
     const leader = world.awaitLeader();
     const follower = world.names.find((name) => name !== leader) as string;

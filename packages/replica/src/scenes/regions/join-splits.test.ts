@@ -1,14 +1,20 @@
 import { expect, it } from 'vitest';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { del, evict, hasRecord, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { isSplit, manyKeys } from '../../testing/splits.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
 
-it.each([
-  ['r1', 'one', { linkHasLog: true }],
-  ['r2', 'one', {}],
-  ['r1', 'each', { limits: { regionLogBytesMax: 1 } }],
-  ['r2', 'each', { linkHasLog: true, nodes: [3, 3], lossPerMille: 100 }],
-])('I9, I11, I12: %s splits while they are apart, and %s evicts the other (%j)', (splits, who, options) => {
+it.each(
+  casesInCi(
+    [0, 2],
+    [
+      ['r1', 'one', { linkHasLog: true }],
+      ['r2', 'one', {}],
+      ['r1', 'each', { limits: { regionLogBytesMax: 1 } }],
+      ['r2', 'each', { linkHasLog: true, nodes: [3, 3], lossPerMille: 100 }],
+    ],
+  ),
+)('I9, I11, I12: %s splits while they are apart, and %s evicts the other (%j)', (splits, who, options) => {
   const world = started(2, options);
   world.run(2_000);
   for (const key of manyKeys) world.ask('r2', set(key, 'old'));

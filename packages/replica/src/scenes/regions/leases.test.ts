@@ -148,7 +148,7 @@ describe('what hangs on a lease of a region that is lost', () => {
 });
 
 describe('a region that is only silent', () => {
-  it('keeps its locks, however long it is silent', () => {
+  it('keeps its locks, however long it is silent', { tags: 'slow' }, () => {
     const world = started();
     grant(world, 200_000);
     world.ask('r1', onLease(set('lock', 'r1')));

@@ -309,7 +309,7 @@ describe('a lost region', () => {
     expect(acceptingLater(world, 'k', 5_000)).toEqual(['r1']);
   });
 
-  it('that is restored does not use a prefix that it has handed over since the backup', () => {
+  it('that is restored does not use a prefix that it has handed over since the backup', { tags: 'slow' }, () => {
     const world = withRule(['', 'r1'], 2);
     const r1 = world.world('r1');
     const backup = r1.backup('n1');

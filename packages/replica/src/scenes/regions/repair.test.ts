@@ -1,6 +1,7 @@
 import { utf8Encode } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import type { Operation, ValueChange } from '@skerry/api';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import type { Partition } from '../../partition.ts';
 import { defaultLimits } from '../../turn/replica-api.ts';
 import { get, set, valueOf } from '../../testing/world.ts';
@@ -47,7 +48,7 @@ describe('a region beyond the retention of the logs', () => {
     expect(exchanged).toBeLessThan(160);
   });
 
-  it('catches up over links on which an answer takes longer than the patience for it', () => {
+  it('catches up over links on which an answer takes longer than the patience for it', { tags: 'slow' }, () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const world = new RegionsWorld({
       nodes: [1, 1, 1],
@@ -272,7 +273,7 @@ function* partitionsOf(world: RegionsWorld, region: string): Generator<Partition
 describe('an evicted region', () => {
   const timing = { tombstoneKeepMs: 100 };
 
-  it.each([1, 2])(
+  it.each(casesInCi([1], [1, 2]))(
     'that comes back brings what it had not sent, and brings nothing deleted back (%i partitions)',
     (partitionCount) => {
       const world = new RegionsWorld({ nodes: [1, 1, 3], timing, partitionCount });

@@ -1,5 +1,6 @@
 import { partitionId, type RegionId } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import type { StateHeader } from '../../state/header.ts';
 import { addElement, del, elements, evict, hasRecord, connectOnly } from '../../testing/evictions.ts';
@@ -115,43 +116,45 @@ describe('a region whose nodes were all put back to a backup from before it bega
     return { world, first, restore };
   }
 
-  it.each([
-    [1, 1, 'among the others'],
-    [3, 1, 'among the others'],
-    [1, 2, 'among the others'],
-    [1, 1, 'while it is alone'],
-  ])(
-    '%i nodes, %i partitions: begins another one by itself, put back %s (I9, I11, I12)',
-    (nodes, partitions, where) => {
-      const { world, first, restore } = rebuiltAfterBackup(nodes, partitions);
-      const second = origins(world);
-      if (where === 'while it is alone') connectOnly(world, 'r2r3');
-      restore();
-      const isTaken = (key: string): boolean => {
-        const answer = world.ask('r1', set(key, 'mine'), { timeoutMs: 1_000 });
-        return answer.kind === 'key' && answer.outcome === 'applied';
-      };
-      world.until(() => isTaken('new'), 30_000, 'a write is taken');
-      world.ask('r1', addElement('set', 'x'));
-      world.heal();
-      world.until(() => isBackWithout(world, [...first, ...second]), 60_000, 'another log');
-      world.until(() => world.isConverged(), 60_000, 'convergence');
-      world.run(5_000);
-      for (const region of world.regions) {
-        expect([region, valueOf(world.ask(region, get('deleted')))]).toEqual([region, null]);
-        expect([region, valueOf(world.ask(region, get('kept')))]).toEqual([region, '1']);
-        expect([region, valueOf(world.ask(region, get('changed')))]).toEqual([region, '2']);
-        expect([region, valueOf(world.ask(region, get('later')))]).toEqual([region, '1']);
-        expect([region, valueOf(world.ask(region, get('new')))]).toEqual([region, 'mine']);
-        expect([region, elements(world, region, 'set')]).toEqual([region, ['x']]);
-      }
-      // r1 replicates normally again: other regions receive its writes and accept its positions.
-      world.ask('r1', set('again', '1'));
-      world.until(() => valueOf(world.ask('r2', get('again'))) === '1', 10_000, 'what it writes arrives');
-      world.ask('r2', del('kept'));
-      world.until(() => world.regions.every((region) => !hasRecord(world, region, 'kept')), 60_000, 'collection');
-    },
-  );
+  it.each(
+    casesInCi(
+      [0, 3],
+      [
+        [1, 1, 'among the others'],
+        [3, 1, 'among the others'],
+        [1, 2, 'among the others'],
+        [1, 1, 'while it is alone'],
+      ],
+    ),
+  )('%i nodes, %i partitions: begins another one by itself, put back %s (I9, I11, I12)', (nodes, partitions, where) => {
+    const { world, first, restore } = rebuiltAfterBackup(nodes, partitions);
+    const second = origins(world);
+    if (where === 'while it is alone') connectOnly(world, 'r2r3');
+    restore();
+    const isTaken = (key: string): boolean => {
+      const answer = world.ask('r1', set(key, 'mine'), { timeoutMs: 1_000 });
+      return answer.kind === 'key' && answer.outcome === 'applied';
+    };
+    world.until(() => isTaken('new'), 30_000, 'a write is taken');
+    world.ask('r1', addElement('set', 'x'));
+    world.heal();
+    world.until(() => isBackWithout(world, [...first, ...second]), 60_000, 'another log');
+    world.until(() => world.isConverged(), 60_000, 'convergence');
+    world.run(5_000);
+    for (const region of world.regions) {
+      expect([region, valueOf(world.ask(region, get('deleted')))]).toEqual([region, null]);
+      expect([region, valueOf(world.ask(region, get('kept')))]).toEqual([region, '1']);
+      expect([region, valueOf(world.ask(region, get('changed')))]).toEqual([region, '2']);
+      expect([region, valueOf(world.ask(region, get('later')))]).toEqual([region, '1']);
+      expect([region, valueOf(world.ask(region, get('new')))]).toEqual([region, 'mine']);
+      expect([region, elements(world, region, 'set')]).toEqual([region, ['x']]);
+    }
+    // r1 replicates normally again: other regions receive its writes and accept its positions.
+    world.ask('r1', set('again', '1'));
+    world.until(() => valueOf(world.ask('r2', get('again'))) === '1', 10_000, 'what it writes arrives');
+    world.ask('r2', del('kept'));
+    world.until(() => world.regions.every((region) => !hasRecord(world, region, 'kept')), 60_000, 'collection');
+  });
 
   it('is not taken for one that is long on another log and of which old frames come, one by one or in a row', () => {
     const { world, first } = rebuiltAfterBackup();

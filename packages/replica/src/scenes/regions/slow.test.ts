@@ -43,7 +43,7 @@ describe('nothing is sent twice to a region because its answer is slow', () => {
     expect(bytes / (keys * valueBytes)).toBeLessThan(1.1);
   });
 
-  it('of the state', () => {
+  it('of the state', { tags: 'slow' }, () => {
     const limits = { ...defaultLimits, regionLogBytesMax: 2_000 };
     const bytes = catchUp({ limits }, (message) =>
       message.kind === 'values' ? sum(message.values.map(({ value }) => value)) : 0,

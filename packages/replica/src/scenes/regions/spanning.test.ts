@@ -146,7 +146,7 @@ describe('where there are other regions, a transaction over several partitions',
     expect(valueOf(world.ask('r2', get(k0)))).toBe('x');
   });
 
-  it('is handed on by a third region', () => {
+  it('is handed on by a third region', { tags: 'slow' }, () => {
     const world = regions({ nodes: [1, 1, 1] });
     world.cut('r1', 'r2');
     world.ask('r1', txn([put(k0, 'x'), put(k1, 'x'), put(k2, 'x')]));

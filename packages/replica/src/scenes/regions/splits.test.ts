@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Causality } from '@skerry/api';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { put, read, txn, valuesOf } from '../../testing/spanning.ts';
 import { goes, isSplit, manyKeys, stays } from '../../testing/splits.ts';
@@ -26,23 +27,26 @@ function splitApart(all: RegionsWorld, count: number): void {
 }
 
 describe('regions whose partitions split', () => {
-  it.each([false, true])('follow each other, and go on with their logs (the link has one: %s)', (linkHasLog) => {
-    const all = regions(linkHasLog);
-    all.cut('r1', 'r2');
-    const write = (value: string): void => {
-      for (const region of ['r1', 'r2'])
-        for (const key of manyKeys) all.ask(region, set(`${key}/${region}/${value}`, value));
-    };
-    write('before');
-    splitApart(all, 4);
-    write('after');
-    all.heal();
-    all.until(() => isSplit(all.world('r2'), 4) && all.isConverged());
-    expect(all.states().get('r2/n1')!.split('\n')).toHaveLength(4 * manyKeys.length);
-    all.run(3_000);
-    // The digests of both halves are correct, so no region needed anti-entropy.
-    expect(mismatches(all)).toEqual([0, 0, 0, 0]);
-  });
+  it.each(casesInCi([1], [false, true]))(
+    'follow each other, and go on with their logs (the link has one: %s)',
+    (linkHasLog) => {
+      const all = regions(linkHasLog);
+      all.cut('r1', 'r2');
+      const write = (value: string): void => {
+        for (const region of ['r1', 'r2'])
+          for (const key of manyKeys) all.ask(region, set(`${key}/${region}/${value}`, value));
+      };
+      write('before');
+      splitApart(all, 4);
+      write('after');
+      all.heal();
+      all.until(() => isSplit(all.world('r2'), 4) && all.isConverged());
+      expect(all.states().get('r2/n1')!.split('\n')).toHaveLength(4 * manyKeys.length);
+      all.run(3_000);
+      // The digests of both halves are correct, so no region needed anti-entropy.
+      expect(mismatches(all)).toEqual([0, 0, 0, 0]);
+    },
+  );
 
   it('follow while one of their nodes is down', () => {
     const all = regions();

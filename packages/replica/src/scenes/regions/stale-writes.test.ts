@@ -1,6 +1,7 @@
 import type { Operation, ValueChange, ValueView } from '@skerry/api';
 import { nodeId, utf8Decode, utf8Encode } from '@skerry/base';
 import { expect, it } from 'vitest';
+import { casesInCi } from '../../../../../test/lib/short-run.ts';
 import { addElement, del, hasRecord, healed, connectOnly, started, update } from '../../testing/evictions.ts';
 import type { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
@@ -129,11 +130,13 @@ const overwrites = (world: RegionsWorld): Operation[] => [
 const untouched = { register: 'old', multiRegister: 'old', set: 'old', flag: true, document: 'old' };
 const others = (count: number): Operation[] => Array.from({ length: count }, (_, i) => set(`other${i}`, 'v'));
 
-it.each([
-  ['more', 'a crashed leader', 'n1', 3, 0],
-  ['as many', 'a follower', 'n5', 1, 0],
-  ['fewer', 'a crashed leader', 'n1', 1, 9],
-] as const)('%s uncommitted writes of %s do not displace acknowledged ones', (_count, _role, leader, rounds, more) => {
+it.each(
+  casesInCi([0], [
+    ['more', 'a crashed leader', 'n1', 3, 0],
+    ['as many', 'a follower', 'n5', 1, 0],
+    ['fewer', 'a crashed leader', 'n1', 1, 9],
+  ] as const),
+)('%s uncommitted writes of %s do not displace acknowledged ones', (_count, _role, leader, rounds, more) => {
   const world = prepared(leader);
   const round = (text: string, amount: number): Operation[] => [
     set('register', text),
@@ -165,7 +168,7 @@ it('uncommitted writes do not take the values that they replaced with them', () 
   expectEverywhere(world, { ...untouched, counter: 10_100 });
 });
 
-it('a region that has only the uncommitted writes does not spread their effect', () => {
+it('a region that has only the uncommitted writes does not spread their effect', { tags: 'slow' }, () => {
   const world = prepared('n1', [1, 1]);
   connectOnly(world, 'r1r2');
   fork(world, { stale: [add(1), ...overwrites(world)], real: [add(100), ...others(9)] });
