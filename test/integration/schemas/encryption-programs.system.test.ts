@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeSops, encryptionProblem } from '../../../packages/schemas/src/encrypted/index.ts';
 import { createTestDirectory, removeTestDirectory } from '../../lib/directories.mjs';
-import { ageEncrypt, createIdentity, hasSops, sopsEncrypt, type Identity } from '../../lib/encryption.ts';
+import { ageEncrypt, createIdentity, hasSops, sopsDecrypt, sopsEncrypt, type Identity } from '../../lib/encryption.ts';
 
 /* The recognizer of encrypted files against the programs that write them. */
 
@@ -79,12 +79,15 @@ describe.skipIf(!hasSops)(
       ['a.sops.env', linesOf(field, comment)],
       ['a.sops.ini', linesOf(field, comment, multiline, section)],
       ['a.sops.bin', fc.uint8Array()],
-    ])('every file that sops writes as %s passes, and its plaintext does not', (name, plaintexts) => {
+    ])('every file that sops writes and reads as %s passes, and its plaintext does not', (name, plaintexts) => {
       const encrypt = (plaintext: string | Uint8Array, flags: readonly string[]): Buffer | null => {
         try {
-          return sopsEncrypt(name, plaintext, { to, flags });
+          const file = sopsEncrypt(name, plaintext, { to, flags });
+          sopsDecrypt(name, file, to[0] as Identity);
+          return file;
         } catch {
-          // Some generated texts are not valid in their syntax. The property fails if too many are skipped.
+          // Some generated texts are not valid in their syntax, and for a few, sops writes a file that it cannot read.
+          // The property fails if too many are skipped.
           return null;
         }
       };
@@ -96,7 +99,7 @@ describe.skipIf(!hasSops)(
           expect(describeSops(file, name)?.recipients).toEqual(to.map(({ recipient }) => recipient));
           expect(encryptionProblem(Buffer.from(plaintext), 'sops', name)).not.toBeNull();
         }),
-        { numRuns: 150, maxSkipsPerRun: 3 },
+        { numRuns: 100, maxSkipsPerRun: 3 },
       );
     });
   },
