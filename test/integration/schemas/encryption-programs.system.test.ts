@@ -55,6 +55,7 @@ const rules = fc.oneof(
   ),
 );
 
+// Skipped where age or sops is not installed.
 describe.skipIf(!hasSops)(
   'the real programs (skipped without age and sops)',
   { tags: 'slow', timeout: 300_000 },
