@@ -23,7 +23,9 @@ const dataOf = ({ targets }: Repository): unknown =>
 const validator = new LocalValidator();
 const schema = validator.compile(readFileSync(new URL('../../../../manifest.schema.json', import.meta.url), 'utf8'));
 const fitsSchema = (text: string): boolean =>
-  validator.check(utf8Encode(text), [{ name: '', format: 'yaml', schema }], false).length === 0;
+  validator.check({ key: 'skerry.yaml', bytes: utf8Encode(text), secret: false }, [
+    { name: '', format: 'yaml', schema },
+  ]).length === 0;
 
 const edited = (from: string | RegExp, to: string): string => manifest.replace(from, to);
 const entry = (text: string): string => `targets:\n  - ${text.replaceAll('\n', '\n    ')}`;
