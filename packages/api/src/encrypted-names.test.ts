@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decryptedName, encryptionOf, equivalentNames, sopsTypeOf } from './encrypted-names.ts';
 
-it.each([
+it.each<readonly [string, string | null, string]>([
   ['tls.key.age', 'age', 'tls.key'],
   ['a/.env.age', 'age', 'a/.env'],
   ['a/db.sops.yaml', 'sops', 'a/db.yaml'],

@@ -28,7 +28,7 @@ let closables: { close(): Promise<void> }[];
 const decrypt: Decrypt = async (ciphertext, { name }) => {
   calls.push(name);
   if (service === 'hanging') await new Promise(() => {});
-  if (service === 'slow') await new Promise<void>((resolve) => void setTimeout(resolve, 5_000));
+  if (service === 'slow') await new Promise<void>((resolve) => void cluster.runtime.setTimer(5_000, resolve));
   if (service === 'down') throw new Error('the key hunter9 was refused');
   return reversed((utf8Decode(ciphertext) ?? '').replace(/^\d+:/, ''));
 };

@@ -11,7 +11,7 @@ export {
   type ValueChange,
 } from './encrypted/change.ts';
 export { markEncrypted } from './encrypted/mark-plan.ts';
-export { encryptionNames, plainTwinsOf } from './encrypted/names.ts';
+export { encryptionNames, encryptionOfValues, plainTwinsOf } from './encrypted/names.ts';
 export { encryptedLines, encryptedValueText, type EncryptedLine } from './encrypted/wording.ts';
 export { DeliveryError, type DeliveryErrorCode } from './errors.ts';
 export { excluding } from './exclude.ts';

@@ -27,7 +27,7 @@ test('an agent with --sops does not start without that program', async () => {
   expect(stderr).toContain('--sops needs the program sops, which is not on the PATH');
 });
 
-describe.skipIf(!hasSops)('an agent that decrypts (needs age and sops)', () => {
+describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)', () => {
   let skerry: Skerry;
   let db: Client;
 

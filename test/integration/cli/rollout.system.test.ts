@@ -176,6 +176,18 @@ test('the status and the undo of a rollout describe an encrypted file that is se
   expect(status.out + json.out + undone.out).not.toMatch(ciphertextPattern);
 });
 
+test('the status of a rollout hides a plain file whose encrypted twin was applied earlier', async () => {
+  const prefix = 'shop/twin/';
+  const applying = applier(prefix);
+  const encrypted = { 'all/db.sops.json': sopsFile(['password'], ['age1alice']) };
+  await run(...applying({ ...encrypted, 'all/db.json': '"hunter1"' }));
+  await instanceOf(prefix, 'web-1', ['all/']);
+  await run(...applying({ ...encrypted, 'all/db.json': '"hunter2"' }, '--stages 1 --bake 30ms --hold'));
+  const { out } = await run('rollout', 'status', prefix);
+  expect(out).toContain('all/db.json: the values are hidden');
+  expect(out).not.toContain('hunter');
+});
+
 test('a hotfix refuses even a forced promotion, and an abort ends the rollout', async () => {
   const prefix = 'shop/fixed/';
   const { applying, running } = await fleetOf(prefix);

@@ -18,7 +18,7 @@ import { decrypterOf } from './decryption.ts';
 const root = createTestDirectory('decryption');
 afterAll(() => removeTestDirectory(root));
 
-describe.skipIf(!hasSops)('decryption (needs age and sops)', () => {
+describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
   let own: Identity;
   let other: Identity;
   beforeAll(() => {

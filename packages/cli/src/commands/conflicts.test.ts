@@ -2,7 +2,7 @@ import { SkerryError } from '@skerry/client';
 import { describe, expect, test } from 'vitest';
 import type { ConflictRecord } from '../database.ts';
 import { runCli } from '../program.ts';
-import { ageFile, ciphertextPattern } from '../testing/encrypted-files.ts';
+import { ciphertextPattern, sopsFile } from '../testing/encrypted-files.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
 
@@ -28,14 +28,19 @@ const overwrote: Partial<ConflictRecord> = {
   winnerRegion: region('region-2'),
 };
 
-test.each(['ls', 'explain tls.age', 'watch --from-start --count 1', 'restore tls.age'])(
+test.each(['ls', 'explain db.sops.json', 'watch --from-start --count 1', 'restore db.sops.json'])(
   'conflicts %s describes the values of an encrypted key, and does not print them',
   async (line) => {
     const db = new MemoryDatabase();
-    await runCli(['kv', 'set', 'tls.age', 'hunter2'], testTerminal(), db.connect);
-    db.ledger.add({ ...overwrote, key: 'tls.age', loser: register(ageFile), winner: register('hunter2') });
+    await runCli(['kv', 'set', 'db.sops.json', 'hunter2'], testTerminal(), db.connect);
+    db.ledger.add({
+      ...overwrote,
+      key: 'db.sops.json',
+      loser: register(sopsFile(['password'], ['age1alice'])),
+      winner: register('hunter2'),
+    });
     const text = (await skerry(db, ...line.split(' '))).printed();
-    expect(text).toContain(`(encrypted with age, ${ageFile.length} bytes)`);
+    expect(text).toMatch(/\(encrypted with SOPS, \d+ bytes\)/);
     expect(text).not.toMatch(ciphertextPattern);
     expect(text).not.toContain('hunter2');
   },

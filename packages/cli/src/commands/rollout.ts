@@ -2,7 +2,6 @@ import {
   abortRollout,
   promoteRollout,
   rolloutPrefixes,
-  rolloutChanges,
   rolloutStatus,
   type RolloutOptions,
   type RolloutOutcome,
@@ -22,7 +21,6 @@ import { tokenName } from '../delivery/token-name.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
 import { formatJson } from '../output.ts';
 import { gateOption, untestedOption } from '../rollout/flags.ts';
-import { withEncryptedValues } from '../rollout/changes-text.ts';
 import { namesText } from '../rollout/outcome-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
 import { statusJson, statusText, summariesText } from '../rollout/status-text.ts';
@@ -112,14 +110,7 @@ async function list(session: Session, { options }: Call): Promise<ExitCode> {
 
 async function status(session: Session, { prefix, flags, options }: Call): Promise<ExitCode> {
   const db = clientOf(session);
-  let found = await rolloutStatus(db, prefix, { ...options, showSecrets: flags.showSecrets === true });
-  if (found.open !== null) {
-    const { id } = found.open;
-    const changes = await withEncryptedValues(found.open.changes, () =>
-      rolloutChanges(db, prefix, { ...options, id, showSecrets: true }),
-    );
-    found = { ...found, open: { ...found.open, changes } };
-  }
+  const found = await rolloutStatus(db, prefix, { ...options, showSecrets: flags.showSecrets === true });
   session.terminal.out(session.output === 'json' ? formatJson(statusJson(found, flags)) : statusText(found, flags));
   return exitCode.valid;
 }

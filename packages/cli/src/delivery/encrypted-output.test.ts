@@ -2,7 +2,7 @@ import type { ChangeStatus, TargetPlan } from '@skerry/delivery';
 import { describe, expect, test } from 'vitest';
 import { repositoryPlanJson } from '../repository/output/plan-json.ts';
 import { repositoryPlanText } from '../repository/output/plan-text.ts';
-import { changesJson, changesText, withEncryptedValues } from '../rollout/changes-text.ts';
+import { changesJson, changesText } from '../rollout/changes-text.ts';
 import { ageFile, ciphertextPattern, sopsFile } from '../testing/encrypted-files.ts';
 import { repositoryPlan, targetPlan, times, type ChangeInput } from '../testing/repository-plans.ts';
 import { planJson, planText } from './plan-output.ts';
@@ -78,7 +78,8 @@ describe.each([...texts, ...documents])('%s', (_, print) => {
       { path: 'db.sops.yaml', from: before, to: before.replace('{', '{"added": "hunter2",') },
       { path: 'db.sops.yaml', to: 'password: [hunter2' },
       { path: 'db.sops.env', action: 'drift', from: 'PASSWORD=hunter2', to: 'hunter2' },
-      { path: 'key.age', from: 'hunter2' },
+      { path: 'key.sops.pem', from: 'hunter2' },
+      { path: 'key.age', from: 'hunter2', to: ageFile },
       { path: 'key.age', from: ageFile, to: `${ageFile}hunter2` },
     ];
     for (const change of changes) {
@@ -122,14 +123,11 @@ test('a secret schema does not hide the description of an encrypted file', () =>
   expect(linesOf({ ...rotation, secret: true })).toContain('+field user');
 });
 
-test('a rollout reads the secret values of encrypted files to describe them, and keeps other secrets hidden', async () => {
-  const revealed = rolloutChangesOf(planOf(rotation, { path: 'password', to: 'hunter2' }));
-  const hidden = revealed.map((change) => ({ ...change, from: null, to: null, hidden: true }));
-  const changes = await withEncryptedValues(hidden, () => Promise.resolve(revealed));
-  const text = changesText(changes, labels, {}) + JSON.stringify(changesJson(changes, {}));
-  expect(text).toContain('+field user');
-  expect(text).not.toContain('hunter2');
-  expect(text).not.toMatch(ciphertextPattern);
+test('an ordinary key that ends with .age keeps its diff, and its values in JSON', () => {
+  const plan = planOf({ path: 'cache.max.age', from: '60', to: '3600' });
+  expect(planText(plan.plan, 'table', {})).toContain('+3600');
+  expect(planJson(plan.plan, {})).toMatchObject({ entries: [{ secret: false, from: '60', to: '3600' }] });
+  expect(changesText(rolloutChangesOf(plan), labels, {})).toContain('+3600');
 });
 
 test.each([

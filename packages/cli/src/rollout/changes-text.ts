@@ -1,25 +1,9 @@
 import { describeEncrypted, hasPlaintext, plainTwinsOf, type ChangeStatus } from '@skerry/delivery';
-import { encryptionOf } from '@skerry/protocol';
 import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { patchOf, reviewJson, type Labels } from '../history/patch.ts';
 import { visible } from '../output.ts';
 
 /* The changes of a rollout, or of its undo. */
-
-/**
- * Adds the values of the encrypted files that were left out as secret. The output needs them for its description, and does not print
- * them. `reveal` reads the changes with their secret values.
- */
-export async function withEncryptedValues(
-  changes: readonly ChangeStatus[],
-  reveal: () => Promise<readonly ChangeStatus[] | null>,
-): Promise<readonly ChangeStatus[]> {
-  const isMissing = ({ key, hidden, omitted }: ChangeStatus): boolean =>
-    hidden && !omitted && encryptionOf(key) !== null;
-  if (!changes.some(isMissing)) return changes;
-  const revealed = new Map((await reveal())?.map((change) => [change.key, change]));
-  return changes.map((change) => (isMissing(change) ? (revealed.get(change.key) ?? change) : change));
-}
 
 export function changesText(changes: readonly ChangeStatus[], labels: Labels, options: OutputOptions): string {
   const textOf = ({ key, action, from, to, hidden, omitted }: ChangeStatus): string => {

@@ -6,7 +6,7 @@ import { clientOf } from '../delivery/planning.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
 import { countOf } from '../files/report.ts';
 import { formatJson, visible } from '../output.ts';
-import { changesJson, changesText, withEncryptedValues } from './changes-text.ts';
+import { changesJson, changesText } from './changes-text.ts';
 import { namesText } from './outcome-text.ts';
 
 interface UndoCall {
@@ -20,10 +20,7 @@ interface UndoCall {
 export async function undo(session: Session, { prefix, id, flags, options }: UndoCall): Promise<ExitCode> {
   const { terminal, output } = session;
   const db = clientOf(session);
-  const read = await planUndo(db, prefix, { ...options, id, showSecrets: flags.showSecrets === true });
-  const reveal = async (): Promise<UndoPlan['changes']> =>
-    (await planUndo(db, prefix, { ...options, id: read.id, showSecrets: true })).changes;
-  const plan = { ...read, changes: await withEncryptedValues(read.changes, reveal) };
+  const plan = await planUndo(db, prefix, { ...options, id, showSecrets: flags.showSecrets === true });
   if (output !== 'json') terminal.out(planText(plan, flags));
   else if (terminal.errIsTty && flags.yes !== true) terminal.err(planText(plan, flags));
   const { changes, unreachable, hasLaterApply } = plan;

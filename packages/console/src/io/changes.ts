@@ -1,5 +1,5 @@
 import { SkerryError, type Change, type Client, type HistoryPage } from '@skerry/client';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOfValues } from '@skerry/delivery';
 import { secretKeys } from './validation.ts';
 
 export interface ChangeFilter {
@@ -70,7 +70,7 @@ export async function readChanges(db: Client, query: ChangeQuery): Promise<Chang
   const secrets = await secretKeys(db, keys);
   const entries = shown.map((entry) => ({
     ...entry,
-    isSecret: secrets.has(entry.change.key) && encryptionOf(entry.change.key) === null,
+    isSecret: secrets.has(entry.change.key) && encryptionOfValues(entry.change.key, [entry.change.value]) === null,
   }));
   return { entries, scanned, hasMore: before !== null || found.length > count, hasConflicts };
 }

@@ -1,5 +1,5 @@
 import type { View } from '@skerry/client';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOfValues } from '@skerry/delivery';
 import { contentOf } from './value.ts';
 
 /** A value of any type, in one line. */
@@ -27,7 +27,7 @@ export function isEncryptedFile(
   key: string,
   view: View<Uint8Array> | null,
 ): view is View<Uint8Array> & { readonly type: 'register' } {
-  return view?.type === 'register' && encryptionOf(key) !== null;
+  return view?.type === 'register' && encryptionOfValues(key, [view.value]) !== null;
 }
 
 function textOf(data: Uint8Array): string {

@@ -1,4 +1,4 @@
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOfValues } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type Content, contentOf, hexLines } from '../model/value.ts';
@@ -12,7 +12,7 @@ const hexBytesMax = 2_048;
 
 /** The value of a register. An encrypted file is described instead. */
 export function RegisterContent({ name, value }: { readonly name: string; readonly value: Uint8Array }): JSX.Element {
-  return encryptionOf(name) === null ? (
+  return encryptionOfValues(name, [value]) === null ? (
     <ContentOf content={contentOf(value)} />
   ) : (
     <EncryptedFile name={name} value={value} />

@@ -1,5 +1,5 @@
 import type { View } from '@skerry/client';
-import { encryptionNames } from '@skerry/delivery';
+import { encryptionNames, encryptionOfValues } from '@skerry/delivery';
 import { encryptionOf } from '@skerry/protocol';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
@@ -45,7 +45,7 @@ export function useLineOf(name: string): (view: View<Uint8Array> | null) => stri
 export function useEncryptedDiff(name: string, from: Uint8Array | null, to: Uint8Array | null): DiffLine[] | null {
   const asked = useDescriber(name);
   return useMemo(() => {
-    if (encryptionOf(name) === null) return null;
+    if (encryptionOfValues(name, [from, to]) === null) return null;
     if (asked.state !== 'here') return [{ kind: 'note', text: pendingText(asked) }];
     const change = asked.value.describeEncrypted({ key: name, from, to });
     return change && asked.value.encryptedLines(change);

@@ -1,5 +1,6 @@
-import { encryptionOf, sopsTypeOf, type EncryptionFormat } from '@skerry/protocol';
+import { sopsTypeOf, type EncryptionFormat } from '@skerry/protocol';
 import { describeSops, encryptionProblem } from '@skerry/schemas/encrypted';
+import { encryptionOfValues } from './names.ts';
 
 /* Decides what plans, diffs and the console say about an encrypted file. The results never contain a value or its ciphertext. */
 
@@ -51,10 +52,10 @@ const unnamed = { fields: [], recipients: [] };
 /** A plan describes a value several times, and the console does so whenever it draws the page. */
 const inspections = new WeakMap<Uint8Array, Inspection & { readonly syntax: string }>();
 
-/** Returns null for an ordinary key. The key's name gives the format, unless the caller knows it from a schema. */
+/** Returns null for an ordinary key. The key and its values give the format, unless the caller knows it from a schema. */
 export function describeEncrypted(
   { key, from, to }: ValueChange,
-  format: EncryptionFormat | null = encryptionOf(key),
+  format: EncryptionFormat | null = encryptionOfValues(key, [from, to]),
 ): EncryptedChange | null {
   if (format === null) return null;
   const [before, after] = [inspect(from, format, key), inspect(to, format, key)];

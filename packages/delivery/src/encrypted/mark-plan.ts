@@ -1,7 +1,7 @@
-import { encryptionFormats, encryptionOf, type EncryptionFormat, type PrefixSchema } from '@skerry/protocol';
+import { encryptionFormats, type EncryptionFormat, type PrefixSchema } from '@skerry/protocol';
 import { KeyPatterns } from '@skerry/schemas';
 import type { Plan } from '../plan-types.ts';
-import { encryptionNames, plainTwinsOf } from './names.ts';
+import { encryptionNames, encryptionOfValues, plainTwinsOf } from './names.ts';
 
 /**
  * Prepares a plan for printing. It sets `encryption` on the entries that are encrypted by their name or by a schema, and `secret` on
@@ -17,8 +17,9 @@ export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = [])
   const formatOf = formatFinder([...schemas, ...(plan.schemas?.stored ?? [])]);
   const refused = refusedFormats(plan);
   const entries = plan.entries.map((entry) => {
-    const { key } = entry;
-    const encryption = entry.encryption ?? refused.get(key) ?? encryptionOf(key) ?? formatOf(key.slice(prefix.length));
+    const { key, stored, file } = entry;
+    const own = encryptionOfValues(key, [stored?.value, file]);
+    const encryption = entry.encryption ?? refused.get(key) ?? own ?? formatOf(key.slice(prefix.length));
     if (encryption !== undefined) return { ...entry, encryption, secret: true, isRefused: refused.has(key) };
     return twins.has(key) ? { ...entry, secret: true } : entry;
   });

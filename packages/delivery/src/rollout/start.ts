@@ -2,6 +2,8 @@ import { randomHex, utf8Length } from '@skerry/base';
 import type { TxnAction } from '@skerry/client';
 import { candidateLimits, messageBytesMax, schemaKeys } from '@skerry/protocol';
 import { changeSetOf, type Decisions } from '../change-set.ts';
+import { describeEncrypted, hasPlaintext } from '../encrypted/change.ts';
+import { markEncrypted } from '../encrypted/mark-plan.ts';
 import type { KeyChange, Plan, SchemaChange, StoredValue } from '../plan-types.ts';
 import { applyRecordKey, encodeRecord, hashOf, type Attribution } from '../record.ts';
 import { makeWay, type TakeoverOptions } from './abandoned.ts';
@@ -80,10 +82,12 @@ function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Ca
   const changeSet = changeSetOf(plan, options, by);
   if (changeSet === null || changeSet.changes.length === 0)
     throw new RolloutRefusal('invalid', 'the plan changes no key, so there is nothing to roll out');
-  const entries = new Map(plan.entries.map((entry) => [entry.key, entry]));
+  const entries = new Map(markEncrypted(plan).entries.map((entry) => [entry.key, entry]));
   const changes = changeSet.changes.map((change) => {
     const { stored = null, secret = true } = entries.get(change.key) ?? {};
-    return { ...change, stored, secret };
+    // Ciphertext need not be hidden from the readers of the records, which describe the change from it.
+    const encrypted = describeEncrypted({ key: change.key, from: stored?.value ?? null, to: change.value });
+    return { ...change, stored, secret: secret && (encrypted === null || hasPlaintext(encrypted)) };
   });
   const { record, recordVersion } = changeSet;
   return { changes, schemas: plan.schemas, record: encodeRecord(record), recordVersion, message, by };

@@ -1,5 +1,5 @@
 import type { View } from '@skerry/client';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOfValues } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { contentOf } from '../../model/value.ts';
 import { viewOf } from '../../model/views.ts';
@@ -17,7 +17,11 @@ import { RegisterEditor } from './register.tsx';
 export function Value(open: OpenKey): JSX.Element {
   const view = viewOf(open.entry);
   if (view === null || view.type === 'register')
-    return encryptionOf(open.name) === null ? <RegisterEditor {...open} /> : <EncryptedValue {...open} />;
+    return encryptionOfValues(open.name, [view?.value]) === null ? (
+      <RegisterEditor {...open} />
+    ) : (
+      <EncryptedValue {...open} />
+    );
   return (
     <Secret name={open.name} isSecret={open.isSecret}>
       {mergingValue(open, view)}

@@ -1,5 +1,4 @@
-import type { ChangeStatus, OpenRollout, RolloutSummary } from '@skerry/delivery';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOfValues, type ChangeStatus, type OpenRollout, type RolloutSummary } from '@skerry/delivery';
 import type { JSX } from 'preact';
 import { useId, useMemo, useState } from 'preact/hooks';
 import { readChanges, type RolloutSource } from '../../io/rollouts.ts';
@@ -91,6 +90,7 @@ type ChangeProps = ListProps & { readonly change: ChangeStatus };
 
 function KeyChange(props: ChangeProps & { readonly isSecret: boolean; readonly startsOpen: boolean }): JSX.Element {
   const { change, isSecret, startsOpen } = props;
+  const isDescribed = encryptionOfValues(change.key, [change.from, change.to]) !== null;
   const [isOpen, setOpen] = useState(startsOpen);
   return (
     <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
@@ -101,7 +101,7 @@ function KeyChange(props: ChangeProps & { readonly isSecret: boolean; readonly s
         <State tone={change.action === 'delete' ? 'wrong' : 'quiet'}>{change.action}</State>
       </summary>
       {isOpen && (
-        <Secret name={change.key} isSecret={isSecret && !change.omitted && encryptionOf(change.key) === null}>
+        <Secret name={change.key} isSecret={isSecret && !change.omitted && !isDescribed}>
           {change.hidden && !change.omitted ? <RevealedDiff {...props} /> : <KeyDiff {...props} />}
         </Secret>
       )}

@@ -1,5 +1,5 @@
 import type { Client, Validation } from '@skerry/client';
-import { encryptionOf } from '@skerry/protocol';
+import { encryptionOfValues } from '@skerry/delivery';
 import { validate } from '../../../io/validation.ts';
 import { jsonExpectation, jsonProblem, type SyntaxProblem } from '../../../model/json-syntax.ts';
 import { useAsked, whyOf } from '../../../parts/asked.ts';
@@ -34,7 +34,7 @@ async function check(database: () => Promise<Client>, draft: Draft): Promise<Che
   const value = valueOf(draft);
   const unchecked = { key, value, schemas: [], secret: true, violations: [], failure: null };
   // The draft is probably a secret that is not encrypted, so it is not even sent for validation.
-  if (encryptionOf(key) !== null) {
+  if (encryptionOfValues(key, [draft.base?.value]) !== null) {
     const refusal = { schema: '', path: '', line: null, rule: 'encryption', message: encryptedAdvice };
     return { ...unchecked, violations: [refusal], notJson: null };
   }
