@@ -73,7 +73,7 @@ describe.skipIf(!hasSops)('a rollout aborts at its first instance (skipped witho
 
   test('if a SOPS file is truncated, and no manifest refuses it earlier', { tags: 'slow' }, async () => {
     const whole = database(rotated, identity);
-    const line = 'apply services/shop --prefix shop/ --stages 1,100%';
+    const line = 'apply services/shop --prefix shop/ --stages 1,100% --bake 200ms';
     expect(await reasonFor('db.sops.yaml', whole.slice(0, whole.indexOf('    mac:')), line)).toMatch(
       /^cannot decrypt "db.sops.yaml": /,
     );
