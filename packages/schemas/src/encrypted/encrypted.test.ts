@@ -51,7 +51,7 @@ const encrypted: [string, string, Content][] = [
   ['the empty lists of older releases', 'a.sops.json', json({ a: [null, '', value] }, { kms: null, pgp: [] })],
   ['binary', 'a.sops.pem', json()],
   ['comments and empty values', 'a.sops.env', dotenv(`#${comment}\nA=\nB_unencrypted=1\n`)],
-  ['CRLF', 'a.sops.env', crlf(dotenv())],
+  ['a plain value that ends with CR', 'a.sops.env', dotenv('A_unencrypted=1\r\n')],
   ['quoted keys', 'a.sops.ini', ini(`; ${comment}\n\`a=b\` = ${value}\n; one\n[s_unencrypted]\nc = """x\ny"""\n`)],
 ];
 
@@ -74,6 +74,10 @@ test.each<[string, string, Content, string]>([
   ['text inside the armor', 'a.age', armored.replace('-----END', 'hunter22\n$&'), '6: has damaged armor'],
   ['half of the armor', 'a.age', armored.slice(0, 100), '-: lacks the last line'],
   ['armor around plaintext', 'a.age', armoredSample(Buffer.from('hunter2')), '-: has a damaged'],
+  ['converted line endings', 'a.sops.env', crlf(dotenv()), '-: was damaged by a conversion'],
+  ['a line of blanks', 'a.sops.env', ` \n${dotenv()}`, '1: is not a valid dotenv file'],
+  ['a byte-order mark', 'a.sops.json', `\uFEFF${json()}`, '-: starts with a byte-order mark'],
+  ['a byte-order mark', 'a.sops.pem', `\uFEFF${json()}`, '-: starts with a byte-order mark'],
   ['a decrypted file', 'a.sops.yaml', 'hunter2: hunter2', '-: has no SOPS metadata'],
   ['only a comment', 'a.sops.yaml', '# hunter2', '-: has no SOPS metadata'],
   ['a password', 'a.sops.yaml', 'hunter2', '1: is not a YAML mapping'],

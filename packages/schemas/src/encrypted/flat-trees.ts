@@ -8,6 +8,8 @@ export function dotenvTree(text: string): Tree {
   const entries: Entry[] = [];
   const metadata: Entry[] = [];
   for (const { 0: written, index: offset } of text.matchAll(/[^\n]+/g)) {
+    if (written.startsWith(dotenvMetadataPrefix) && written.endsWith('\r'))
+      throw new ParseError('was damaged by a conversion of line endings; add "*.sops.* -text" to .gitattributes');
     const line = written.replace(/\r$/, '');
     const equals = line.indexOf('=');
     if (line.startsWith('#')) entries.push({ kind: 'comment', text: line.slice(1), offset });
@@ -15,7 +17,7 @@ export function dotenvTree(text: string): Tree {
       const leaf = { kind: 'leaf', key: line.slice(0, equals), text: line.slice(equals + 1), offset } as const;
       if (!leaf.key.startsWith(dotenvMetadataPrefix)) entries.push(leaf);
       else metadata.push({ ...leaf, key: leaf.key.slice(dotenvMetadataPrefix.length) });
-    } else if (line.trim() !== '') throw new ParseError('is not a valid dotenv file', { line: lineAt(text, offset) });
+    } else if (line !== '') throw new ParseError('is not a valid dotenv file', { line: lineAt(text, offset) });
   }
   return withMetadata(entries, metadata);
 }

@@ -52,6 +52,8 @@ const recipientFields = [
 /** Throws {@link ParseError} unless the bytes are a SOPS file of this type. */
 export function readSops(bytes: Uint8Array, type: SopsType): SopsDescription {
   const text = decodeValue(bytes, 'json');
+  if ((type === 'json' || type === 'binary') && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
+    throw new ParseError('starts with a byte-order mark, which sops cannot read; save it without one');
   const conflict = text.search(/^<{7} /m);
   const reader = new SopsReader(text);
   try {
