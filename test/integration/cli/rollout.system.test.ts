@@ -159,7 +159,7 @@ test('an interrupted rollout blocks other applies, hides its secrets, and is res
 
 test('the status and the undo of a rollout describe an encrypted file that is secret, without its ciphertext', async () => {
   const prefix = 'shop/sealed/';
-  await region.call('PUT /v1/schemas/sealed', { body: { keys: [`${prefix}*.sops.json`], secret: true } });
+  await region.call('PUT /v1/schemas/sealed', { body: { keys: [`${prefix}**.sops.json`], secret: true } });
   const applying = applier(prefix);
   await run(...applying({ 'all/db.sops.json': sopsFile(['old'], ['age1alice']) }));
   await instanceOf(prefix, 'web-1', ['all/']);

@@ -227,6 +227,6 @@ function schemaTable(schemas: readonly HttpSchemaSummary[]): string {
     { heading: 'KEYS', cell: ({ pattern }) => pattern },
     { heading: 'FORMAT', cell: ({ format }) => format ?? 'by extension' },
     { heading: 'CHECKS', cell: checksOf },
-    { heading: 'SECRET', cell: ({ secret }) => (secret ? 'yes' : 'no') },
+    { heading: 'SECRET', cell: ({ secret, format }) => (secret || isEncryptionFormat(format) ? 'yes' : 'no') },
   ]);
 }

@@ -112,6 +112,16 @@ test.each([
   expect(planText(plan, 'table', {})).toContain('The values are hidden');
 });
 
+test('a plan hides a deleted file that is encrypted into another directory, but not a namesake that stays', () => {
+  const { plan } = planOf(
+    { path: 'north/db.yaml', from: plaintext },
+    { path: 'default/db.sops.yaml', to: after },
+    { path: 'test/db.yaml', to: 'host: localhost' },
+  );
+  expect(planText(plan, 'table', {})).not.toContain('hunter2');
+  expect(planText(plan, 'table', {})).toContain('+host: localhost');
+});
+
 test('a new ciphertext with the same fields makes no claim about the values', () => {
   expect(linesOf({ ...rotation, to: before.replaceAll('data:AAAA', 'data:BBBBBBBB') })).toEqual([
     `Encrypted with SOPS: ${before.length} bytes, then ${before.length + 12} bytes`,

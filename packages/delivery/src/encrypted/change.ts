@@ -74,6 +74,12 @@ export function hasPlaintext({ from, to }: Pick<EncryptedChange, 'from' | 'to'>)
   return from?.encrypted === false || to?.encrypted === false;
 }
 
+/** True if both sides are really encrypted or absent. Such values need no hiding, because an output describes them and prints neither. */
+export function isCiphertextOnly(change: ValueChange): boolean {
+  const encrypted = describeEncrypted(change);
+  return encrypted !== null && !hasPlaintext(encrypted);
+}
+
 function inspect(value: Uint8Array | null, format: EncryptionFormat, key: string): Inspection {
   if (value === null) return { side: null, ...unnamed };
   const syntax = `${format} ${sopsTypeOf(key)}`;

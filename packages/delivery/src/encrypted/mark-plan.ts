@@ -14,6 +14,8 @@ export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = [])
     ...[...unchanged.keys()].map((path) => prefix + path),
     ...unmanagedKeys,
   ]);
+  // The change that encrypts a file may also move it to another directory, such as another layer.
+  const twinNames = new Set(Array.from(twins, baseNameOf));
   const formatOf = formatFinder([...schemas, ...(plan.schemas?.stored ?? [])]);
   const refused = refusedFormats(plan);
   const entries = plan.entries.map((entry) => {
@@ -21,9 +23,14 @@ export function markEncrypted(plan: Plan, schemas: readonly PrefixSchema[] = [])
     const own = encryptionOfValues(key, [stored?.value, file]);
     const encryption = entry.encryption ?? refused.get(key) ?? own ?? formatOf(key.slice(prefix.length));
     if (encryption !== undefined) return { ...entry, encryption, secret: true, isRefused: refused.has(key) };
-    return twins.has(key) ? { ...entry, secret: true } : entry;
+    const isTwin = twins.has(key) || (file === null && twinNames.has(baseNameOf(key)));
+    return isTwin ? { ...entry, secret: true } : entry;
   });
   return { ...plan, entries };
+}
+
+function baseNameOf(key: string): string {
+  return key.slice(key.lastIndexOf('/') + 1);
 }
 
 /** A plan does not know the operators' schemas, but a node's refusal of a file names the format that they require. */

@@ -77,10 +77,7 @@ test('a plan neither sends nor contains a refused file, prunes no key for it, an
   const plan = await planOf(tree);
   const sent = validate.mock.calls.flatMap(([values]) => values.filter(({ value }) => value !== null));
   expect(sent.map(({ key }) => key)).toEqual(['a/db.sops.yaml']);
-  expect(plan.entries.filter(({ action }) => action !== 'create')).toMatchObject([
-    { key: 'a/db.yaml', action: 'orphan', file: null, secret: true },
-    { key: 'a/key.age', action: 'orphan', file: null, secret: true },
-  ]);
+  expect(plan.entries.filter(({ action }) => action !== 'create')).toEqual([]);
   expect(plan.problems).toHaveLength(2);
   await expect(apply(store.db, plan, { skipSchema: true })).rejects.toMatchObject({ code: 'INVALID' });
 });

@@ -24,11 +24,14 @@ export async function planTarget(db: Store, target: Target, options: TargetOptio
     throw new DeliveryError(error.code, `${prefix}: ${error.message}`, error.details);
   });
   const pathOf = (key: string): string => key.slice(prefix.length);
-  const entries = withSecrets(target, planned.entries);
+  const unusable = new Set(target.problems.map(({ key }) => key));
+  // The key of a file that cannot be used is excluded, but its file is not gone.
+  const entries = withSecrets(target, planned.entries).filter(
+    ({ key, action }) => action !== 'orphan' || !unusable.has(key),
+  );
   const own = await checkWithSecrets(db, target, call);
   const unparsable = new Set(own.filter(isSyntaxError).map(({ key }) => key));
   const stored = planned.problems.filter((problem) => !isSyntaxError(problem) || !unparsable.has(problem.key));
-  const unusable = new Set(target.problems.map(({ key }) => key));
   const clashes = findClashes(planned).filter(({ key }) => !unusable.has(key));
   const problems = [...target.problems, ...own, ...stored, ...clashes];
   const applied = planned.record?.commit;

@@ -2,7 +2,7 @@ import { randomHex, utf8Length } from '@skerry/base';
 import type { TxnAction } from '@skerry/client';
 import { candidateLimits, messageBytesMax, schemaKeys } from '@skerry/protocol';
 import { changeSetOf, type Decisions } from '../change-set.ts';
-import { describeEncrypted, hasPlaintext } from '../encrypted/change.ts';
+import { isCiphertextOnly } from '../encrypted/change.ts';
 import { markEncrypted } from '../encrypted/mark-plan.ts';
 import type { KeyChange, Plan, SchemaChange, StoredValue } from '../plan-types.ts';
 import { applyRecordKey, encodeRecord, hashOf, type Attribution } from '../record.ts';
@@ -85,9 +85,8 @@ function candidateOf(store: RolloutStore, plan: Plan, options: StartOptions): Ca
   const entries = new Map(markEncrypted(plan).entries.map((entry) => [entry.key, entry]));
   const changes = changeSet.changes.map((change) => {
     const { stored = null, secret = true } = entries.get(change.key) ?? {};
-    // Ciphertext need not be hidden from the readers of the records, which describe the change from it.
-    const encrypted = describeEncrypted({ key: change.key, from: stored?.value ?? null, to: change.value });
-    return { ...change, stored, secret: secret && (encrypted === null || hasPlaintext(encrypted)) };
+    const values = { key: change.key, from: stored?.value ?? null, to: change.value };
+    return { ...change, stored, secret: secret && !isCiphertextOnly(values) };
   });
   const { record, recordVersion } = changeSet;
   return { changes, schemas: plan.schemas, record: encodeRecord(record), recordVersion, message, by };

@@ -1,5 +1,6 @@
 import type { TxnAction, TxnCompare } from '@skerry/client';
 import { schemaKeys, timeOfVersion } from '@skerry/protocol';
+import { isCiphertextOnly } from '../encrypted/change.ts';
 import { applyRecordKey, decodeRecord, encodeRecord, hashOf, type ApplyRecord } from '../record.ts';
 import { callOptionsOf } from '../store.ts';
 import { readUndo, type UndoEntry } from './formats.ts';
@@ -77,7 +78,7 @@ export async function planUndo(
           restorations.map(({ key }) => key),
         );
   const changes = restorations.map(({ key, stored, value }): ChangeStatus => {
-    const hidden = secrets.has(key);
+    const hidden = secrets.has(key) && !isCiphertextOnly({ key, from: stored?.value ?? null, to: value });
     const action = value === null ? 'delete' : stored === undefined ? 'create' : 'update';
     return {
       key,

@@ -150,7 +150,7 @@ function rolloutText(each: TargetPlan, { quote }: Markup): string {
 /** The result of `plan --offline`. */
 export function repositoryCheckText(checks: readonly TargetCheck[], format: string): string {
   const markup = markupOf(format);
-  const files = sumOf(checks, ({ target }) => target.files.size);
+  const files = sumOf(checks, ({ target }) => target.sources.size);
   const invalid = sumOf(checks, invalidCount);
   const sentences = [
     `Checked ${countOf(files, 'file')} of ${countOf(checks.length, 'target')} offline: ${invalid === 0 ? 'no problems' : `${invalid} invalid`}`,
