@@ -287,12 +287,15 @@ export class Config<T> {
   }
 
   #newInstance(options: RolloutOptions): Instance<Valid<T>> {
+    /** Why the latest candidate failed its check, until that failure has been passed on. */
+    let refusal: Invalid | null = null;
     const check = async (version: Version, known: readonly Valid<T>[], signal: AbortSignal): Promise<Valid<T>> => {
       const result = await this.#validator.validate(version, known, signal);
       if ('value' in result) return result;
       if (version.rollout === null && (result.isFinal || !signal.aborted)) this.#reportInvalid(result);
+      refusal = version.rollout === null || signal.aborted ? null : result;
       // The reason is shown on other people's screens, and the errors of JSON.parse quote the value.
-      const reason = problemOf(result).message.replace(/Unexpected token .*? is not valid JSON/gs, 'not valid JSON');
+      const reason = reasonOf(result).replace(/Unexpected token .*? is not valid JSON/gs, 'not valid JSON');
       throw result.isFinal ? new FinalFailure(reason) : new Error(reason);
     };
     const activate = async (version: Version, valid: Valid<T>): Promise<void> => {
@@ -306,7 +309,11 @@ export class Config<T> {
       if (this.#cache !== null) await this.#save(version);
     };
     const onProblem = ({ kind, ...problem }: InstanceProblem): void => {
-      if (kind !== 'check') this.#tell({ kind: kind === 'report' ? 'unreachable' : 'invalid', issues: [], ...problem });
+      const revealIssues = kind === 'candidate' ? refusal?.revealIssues : undefined;
+      refusal = null;
+      if (kind === 'check') return;
+      const details = revealIssues && { revealIssues, message: problem.message + revealHint };
+      this.#tell({ kind: kind === 'report' ? 'unreachable' : 'invalid', issues: [], ...problem, ...details });
     };
     return new Instance(
       { ...options, runtime: this.#runtime },
@@ -368,8 +375,15 @@ export class Config<T> {
 /** A check failed because of the values alone. */
 class FinalFailure extends Error {}
 
-function problemOf({ description, issues, revealIssues }: Invalid): ConfigProblem {
-  const message = `the configuration is invalid: ${description}`;
+const revealHint = '; revealIssues() returns the details';
+
+function reasonOf({ description }: Invalid): string {
+  return `the configuration is invalid: ${description}`;
+}
+
+function problemOf(invalid: Invalid): ConfigProblem {
+  const { issues, revealIssues } = invalid;
+  const message = reasonOf(invalid) + (revealIssues === undefined ? '' : revealHint);
   return { kind: 'invalid', message, issues, ...(revealIssues && { revealIssues }) };
 }
 

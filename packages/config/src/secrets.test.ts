@@ -95,7 +95,7 @@ describe.each([
     await pass(20_000);
     expect(changes).toEqual([]);
     expect(problems.map(({ message }) => message)).toEqual([
-      'the configuration is invalid: cannot decrypt "db.json.age"',
+      'the configuration is invalid: cannot decrypt "db.json.age"; revealIssues() returns the details',
     ]);
     expect(config.problem?.revealIssues?.()[0]?.message).toContain('hunter9');
     service = 'up';
@@ -146,7 +146,8 @@ describe('no plaintext leaves a binding', () => {
   ])('through the text of %s', async (_, plaintext, given) => {
     await bind({ rollout, schema: given });
     await cluster.deliver(...cluster.starting({ 'shop/default/db.json.age': sealed(plaintext) }));
-    expect(cluster.failure()?.reason).toContain('db.json: failed validation');
+    expect(cluster.failure()?.reason).toBe('the configuration is invalid: db.json: failed validation');
+    expect(JSON.stringify(problems.at(-1)?.revealIssues?.())).toContain('hunter2');
     await cluster.deliver(['shop/default/db.json.age', sealed(plaintext)]);
     expect(cluster.report?.state).toBe('unhealthy');
     expect(everythingShown()).not.toContain('hunter');

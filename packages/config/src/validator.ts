@@ -110,7 +110,7 @@ function concealed(all: readonly ConfigIssue[], entries: ReadonlyMap<string, Raw
   const names = new Set(all.map(({ path: [name = ''] }) => (entries.has(name) ? name : '')));
   const issues = Array.from(names, (name) => {
     const raw = entries.get(name);
-    const message = raw?.kind === 'unreadable' ? raw.why : 'failed validation; the details could quote a secret';
+    const message = raw?.kind === 'unreadable' ? raw.why : 'failed validation';
     return { path: name === '' ? [] : [name], message };
   });
   return { description: describeIssues(issues), issues, revealIssues: () => all, isFinal: true };

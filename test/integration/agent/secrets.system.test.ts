@@ -46,7 +46,8 @@ describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)
     const flags = ['--age-identity', 'own.key', '--sops', '--reload', 'cat files/token files/db.env | tee -a loaded'];
     await db.set('shop/token.age', ageEncrypt('first\n', [own]));
     await db.set('shop/db.sops.env', sopsEncrypt('db.sops.env', 'PASSWORD=one\n', { to: [own] }));
-    const agent = agentIn(root, flags, { SKERRY_ENDPOINTS: skerry.cluster.nodes[0]?.clientUrl ?? '' });
+    const env = { SKERRY_ENDPOINTS: skerry.cluster.nodes[0]?.clientUrl ?? '' };
+    const agent = agentIn(root, flags, env);
     await agent.prints(': healthy');
     expect(read('loaded')).toBe('first\nPASSWORD=one\n');
 
@@ -58,6 +59,11 @@ describe.skipIf(!hasSops)('an agent that decrypts (skipped without age and sops)
     agent.signal('SIGTERM');
     expect(await agent.ended).toMatchObject({ code: 0, stderr: '' });
     expect(read('loaded')).toBe('first\nPASSWORD=one\nsecond\nPASSWORD=one\n');
+
+    await db.set('shop/main', 'changed');
+    const checked = await agentIn(root, [...flags, '--once', '--check', 'cat files/token; exit 1'], env).ended;
+    expect(checked.stdout).toContain('--log-command-output logs it');
+    expect(checked.stdout + checked.stderr).not.toContain('second');
 
     const offline = agentIn(root, [...flags, '--age-identity', 'missing.key'], {
       SKERRY_ENDPOINTS: await deadEndpoint(),

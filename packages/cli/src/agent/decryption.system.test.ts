@@ -102,10 +102,10 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
       await reasonOf(edited(file, (text) => `added: hunter2\n${text}`)),
       await reasonOf(Buffer.from('password: hunter2\n')),
     ]).toEqual([
-      'sops exited with 128 (none of its keys is available to this instance)',
+      'sops exited with 128 (this instance has no usable key for any of the recipients)',
       'sops exited with 51 (it was changed after it was encrypted)',
       'sops exited with 25 (one of its values is damaged or not encrypted)',
-      'sops exited with 1 (it is not a complete SOPS file)',
+      'sops exited with 1 (it is not a valid SOPS file)',
     ]);
   });
 

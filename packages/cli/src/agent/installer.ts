@@ -1,4 +1,5 @@
 import type { FollowPrefixOptions, PrefixVersion } from '@skerry/config';
+import { decryptedName, encryptionOf } from '@skerry/protocol';
 import type { CommandOutput } from './command-output.ts';
 import { fileSetProblem, filesNaming, type FileSet } from './file-set.ts';
 import { runHook, type HookOptions } from './hooks.ts';
@@ -41,6 +42,8 @@ export class Installer {
   readonly #options: InstallerOptions;
   /** The files whose absolute paths the last check warned of. */
   #naming = new Set<string>();
+  /** The encrypted file that the last warning named. */
+  #ciphertextPath: string | null = null;
   #returnProblem: string | null = null;
   #hasReloadFailed = false;
 
@@ -104,6 +107,7 @@ export class Installer {
     const { rollout, decrypted } = version;
     output.hasSecrets ||= decrypted !== undefined;
     const path = await this.#directory.stage(this.#valid(version));
+    this.#warnOfCiphertext(filesOf(version));
     if (check === undefined) return;
     this.#warnOfAbsolutePaths(filesOf(version));
     try {
@@ -243,6 +247,17 @@ export class Installer {
     const problem = fileSetProblem(filesOf(content), prefixes, this.#directory.layout.name);
     if (problem !== null) throw new Error(problem);
     return content;
+  }
+
+  /** An agent that lacks the flag takes the file away from its application when the file is first encrypted. */
+  #warnOfCiphertext(files: FileSet): void {
+    const before = new Set(this.#directory.record?.paths);
+    const path = [...files.keys()].find((one) => before.has(decryptedName(one)) && !files.has(decryptedName(one)));
+    if (path === undefined || path === this.#ciphertextPath) return;
+    this.#ciphertextPath = path;
+    const flag = encryptionOf(path) === 'age' ? '--age-identity' : '--sops';
+    const message = `warning: ${JSON.stringify(path)} replaces ${JSON.stringify(decryptedName(path))}, but stays encrypted without ${flag}`;
+    this.#options.log('problem', message, { kind: 'ciphertext' });
   }
 
   #warnOfAbsolutePaths(files: FileSet): void {

@@ -76,6 +76,7 @@ class Agent {
   #follower: PrefixFollower | null = null;
   #isInStep = false;
   #hasProbeFailed = false;
+  #hasExplainedSilence = false;
   #repairs = 0;
   /**
    * The last problem of each kind since the status was last healthy. It keeps retries from logging the same problem
@@ -209,6 +210,17 @@ class Agent {
     if (eventKinds.has(kind) || this.#problems.get(kind)?.message !== message)
       this.#options.log('problem', message, problem);
     this.#problems.set(kind, problem);
+    this.#explainSilence(message);
+  }
+
+  #explainSilence(failure: string): void {
+    const { logCommandOutput, log } = this.#options;
+    const isDiscarded = / exited with \d/.test(failure) && (this.#output.hasSecrets || failure.includes('sops exited'));
+    if (!isDiscarded || logCommandOutput || this.#hasExplainedSilence) return;
+    this.#hasExplainedSilence = true;
+    log('problem', 'the output was discarded, because it could contain a secret; --log-command-output logs it', {
+      kind: 'output',
+    });
   }
 
   async #probe(probe: string, signal: AbortSignal): Promise<void> {

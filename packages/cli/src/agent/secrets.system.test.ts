@@ -110,6 +110,16 @@ describe.each(layouts)('with the layout %s', (layout) => {
   });
 });
 
+test('an agent without the flag warns when an encrypted file replaces a plain one', async () => {
+  const host = hostOf('volume', { decrypts: ['age'] });
+  await host.start();
+  await host.install({ 'db.yaml': 'plain', 'other.sops.yaml': 'sealed' });
+  await host.install({ 'db.sops.yaml': 'sealed', 'other.sops.yaml': 'sealed' });
+  expect(host.log.filter((line) => line.startsWith('warning'))).toEqual([
+    'warning: "db.sops.yaml" replaces "db.yaml", but stays encrypted without --sops',
+  ]);
+});
+
 describe('the output of a command', () => {
   const check = 'cat "$SKERRY_DIR/main" "$SKERRY_DIR/db"; test ! -e "$SKERRY_DIR/bad"';
   const bad = { main: 'shown', db: '', bad: '' };

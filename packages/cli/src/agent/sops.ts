@@ -10,12 +10,12 @@ export interface SopsOptions extends Pick<HookOptions, 'env'>, Pick<OutputPolicy
 
 /** What the exit codes of `sops` mean, because its output is usually discarded. */
 const meanings: Readonly<Record<string, string>> = {
-  1: 'it is not a complete SOPS file',
-  2: 'it is not a complete SOPS file',
+  1: 'it is not a valid SOPS file',
+  2: 'it is not a valid SOPS file',
   24: 'its metadata is damaged',
   25: 'one of its values is damaged or not encrypted',
   51: 'it was changed after it was encrypted',
-  128: 'none of its keys is available to this instance',
+  128: 'this instance has no usable key for any of the recipients',
 };
 
 /** Throws unless the program is installed. It is not run, because `sops --version` contacts the internet. */
