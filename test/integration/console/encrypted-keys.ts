@@ -43,9 +43,13 @@ export async function checkEncryptedKeys(page: Page, db: Client): Promise<void> 
   await page.getByLabel('Effect of the rollback').getByRole('deletion').getByText('recipient age1bob').waitFor();
 
   await page.getByText('New key').click();
-  await page.getByRole('textbox', { name: 'Name' }).fill('vault/tls.key.age');
+  await page.getByRole('textbox', { name: 'Name' }).fill('vault/new.sops.yaml');
   await page.getByText('Fix 1 error before you save.').waitFor();
   expect(await page.getByRole('button', { name: 'Review…' }).isDisabled()).toBe(true);
+
+  await db.set('vault/cache.max.age', '3600');
+  await page.goto(new URL(`#/keys/${encodeURIComponent('vault/cache.max.age')}`, page.url()).href);
+  await page.getByRole('region', { name: 'vault/cache.max.age' }).getByRole('button', { name: /^Edit/ }).waitFor();
 
   // The plan of a manifest marks encrypted files as secret.
   await putReports(db, 'sealed/', [{}]);
