@@ -44,7 +44,8 @@ export class WebServer {
     writeFileSync(join(directory, 'check.conf'), this.#mainConfig('checked.conf'));
     const nginx = `nginx -e stderr -p ${directory}`;
     const files = ['--prefix', 'shop/', '--dir', 'site', '--layout', 'volume'];
-    const agent = [process.execPath, skerryBin, 'agent', ...files, '--endpoint', endpoint];
+    // An agent that failed over would take part in a rollout during its region's outage, or not, depending on timing.
+    const agent = [process.execPath, skerryBin, 'agent', ...files, '--endpoint', endpoint, '--no-failover'];
     const once = new Program([...agent, '--once'], { cwd: directory });
     if ((await once.ended).code !== 0) throw new Error(once.describe());
     this.#nginx = new Program([...nginx.split(' '), '-c', 'nginx.conf'], { cwd: directory });

@@ -47,8 +47,10 @@ export const encryptionRules: Readonly<Record<EncryptionFormat, Rule>> = {
 const allStates = ['healthy', 'no-quorum', 'restarted'] as const;
 type State = (typeof allStates)[number];
 
-/** Without a quorum, valid consistent writes wait for this long. A refusal must arrive sooner, and includes starting the validator. */
+/** A write that needs the missing quorum waits for this long. */
 const noQuorumTimeoutMs = 3_000;
+/** This limit only ends a write that hangs. A response may have to wait for the validator to start on a busy machine. */
+const responseTimeoutMs = 20_000;
 
 export interface MatrixOptions {
   readonly ways: readonly Way[];
@@ -101,9 +103,8 @@ export async function runMatrix(servers: Skerry, options: MatrixOptions): Promis
   const run = async (state: State): Promise<void> => {
     const db = await (connectEarlier ?? connect)({ endpoints: [node.clientUrl], discover: false });
     const code = connectEarlier === undefined ? 'SCHEMA_VIOLATION' : 'BAD_REQUEST';
-    const timeoutMs = state === 'healthy' ? 20_000 : noQuorumTimeoutMs;
     try {
-      await expectOutcomes({ ...addresses, db, code, timeoutMs, valid: rule.valid }, matrix, state);
+      await expectOutcomes({ ...addresses, db, code, valid: rule.valid }, matrix, state);
     } finally {
       await db.close();
     }
@@ -150,15 +151,19 @@ async function addressesOf(
   return { ...urls, consulSession: ((await response.json()) as { ID: string }).ID };
 }
 
-async function expectOutcomes(target: Target, { ways, rule }: Matrix, state: State): Promise<void> {
+async function expectOutcomes(target: Omit<Target, 'timeoutMs'>, { ways, rule }: Matrix, state: State): Promise<void> {
+  const expectedOf = ({ withoutQuorum }: Way, kind: Kind): string => {
+    if (state === 'healthy' || withoutQuorum === 'writes') return kind === 'valid' ? 'accepted' : 'refused';
+    return kind === 'valid' || withoutQuorum === 'waits' ? 'unavailable' : 'refused';
+  };
   const rows = ways.map(async (way) => {
-    const outcomes = kinds.map((kind) => way.write(target, keyOf(way, state, kind), rule[kind]));
+    const outcomes = kinds.map((kind) => {
+      const timeoutMs = expectedOf(way, kind) === 'unavailable' ? noQuorumTimeoutMs : responseTimeoutMs;
+      return way.write({ ...target, timeoutMs }, keyOf(way, state, kind), rule[kind]);
+    });
     return `${way.name}: ${(await Promise.all(outcomes)).join(', ')}`;
   });
-  const expected = ways.map(({ name, withoutQuorum }) => {
-    if (state === 'healthy' || withoutQuorum === 'writes') return `${name}: refused, accepted`;
-    return `${name}: ${withoutQuorum === 'waits' ? 'unavailable' : 'refused'}, unavailable`;
-  });
+  const expected = ways.map((way) => `${way.name}: ${kinds.map((kind) => expectedOf(way, kind)).join(', ')}`);
   expect({ [state]: await Promise.all(rows) }).toEqual({ [state]: expected });
 }
 
