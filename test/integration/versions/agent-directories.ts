@@ -1,10 +1,11 @@
-// The fixture `agent-VERSION`: the directory of an agent in each layout, which was killed on a candidate.
-import { mkdirSync, readdirSync } from 'node:fs';
+// The fixture `agent-VERSION`: the directory of an agent in each layout, which was killed on a candidate, and one with a secret.
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Program } from '../../compat/lib/programs.ts';
+import { outputOf, Program } from '../../compat/lib/programs.ts';
 import { commandOf, runAs, writeRelease } from '../../faults/lib/delivery.ts';
 import { skerryBin } from '../../faults/lib/region-node.ts';
 import { withRegion } from '../../faults/lib/region.ts';
+import { ageEncrypt, createIdentity } from '../../lib/encryption.ts';
 import { deliveryRegion, packAgent } from './delivery.ts';
 import { fixturePath } from './folders.ts';
 import { bootstrapToken } from './linked-regions.ts';
@@ -35,4 +36,20 @@ export async function recordAgentDirectories(fixture: string): Promise<void> {
       packAgent(`${fixture}-${layout}`, root, readdirSync(root).toSorted().toReversed());
     });
   }
+  await recordSecretDirectory(`${fixture}-secrets`);
+}
+
+/** The directory holds `token`, decrypted from `shop/token.age`. The identity is not kept. */
+async function recordSecretDirectory(fixture: string): Promise<void> {
+  await withRegion(deliveryRegion, async (region) => {
+    const operator = { bin: skerryBin, accessToken: bootstrapToken };
+    const identity = createIdentity(region.folder);
+    writeRelease(region, 1);
+    writeFileSync(join(region.folder, 'config/token.age'), ageEncrypt('example', [identity], { armor: true }));
+    await runAs(region, operator, 'apply config --prefix shop/');
+    const line = 'agent --prefix shop/ --dir agent/files --layout volume --age-identity age.key --once --reload true';
+    await outputOf(new Program([process.execPath, ...commandOf(region, operator, line)], { cwd: region.folder }));
+    mkdirSync(fixturePath(fixture));
+    packAgent(fixture, join(region.folder, 'agent'), ['files']);
+  });
 }

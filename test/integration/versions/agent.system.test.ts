@@ -9,9 +9,9 @@ import { layouts } from './agent-directories.ts';
 import { unpackAgent } from './delivery.ts';
 
 /** Runs an agent once while Skerry is unreachable, and resolves to its log. */
-async function runOffline(root: string, dir: string): Promise<string> {
+async function runOffline(root: string, dir: string, flags = ''): Promise<string> {
   const env = { SKERRY_ENDPOINTS: `ws://127.0.0.1:${(await freePorts(1))[0]}` };
-  const line = `agent --prefix shop/ --dir ${dir} --once --timeout 100 --reload true`;
+  const line = `agent --prefix shop/ --dir ${dir} --once --timeout 100 --reload true ${flags}`.trim();
   return outputOf(new Program([process.execPath, skerryBin, ...line.split(' ')], { cwd: root, env }));
 }
 
@@ -36,4 +36,13 @@ test.each(layouts)('an agent leaves the candidate in a directory of version 0.5 
   expect(file()).toBe('{"release":2}');
   expect(await runOffline(root, dir)).toContain('reloaded');
   expect(file()).toBe('{"release":1}');
+});
+
+test('a directory of version 0.5 with a decrypted file is taken over without a key, a switch or a reload', async () => {
+  const root = temporaryDirectory();
+  const dir = unpackAgent('agent-0.5-secrets', root);
+  const log = await runOffline(root, dir, '--age-identity missing.key');
+  expect(log).toContain('keeping the version on disk');
+  expect(log).not.toMatch(/switched|reloaded/);
+  expect(readFileSync(join(root, dir, 'token'), 'utf8')).toBe('example');
 });
