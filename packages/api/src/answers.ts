@@ -202,8 +202,13 @@ export type ConflictReason = 'superseded' | 'overwrote' | 'otherType' | 'sibling
 export interface RegionStatus {
   /** The name of the region. */
   readonly region: RegionId;
-  /** `self` is the responding region. `up` and `down` give the state of the link to another region. */
+  /** `self` is the responding region. Another region is `up` while its heartbeats arrive, directly or through others. */
   readonly state: 'self' | 'up' | 'down' | 'evicted';
+  /**
+   * Present if the region is `up` but its direct link is broken. It lists the regions that relay its traffic, starting with the nearest.
+   * Absent before version 0.5.
+   */
+  readonly indirect?: { readonly via: readonly RegionId[] };
   /** The nodes of the region and their addresses. */
   readonly nodes: readonly {
     readonly node: NodeId;
