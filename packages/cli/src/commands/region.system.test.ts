@@ -123,6 +123,75 @@ describe('region ls', () => {
   });
 });
 
+describe('many regions, and a relayed one', () => {
+  const indirect = { via: [regionId('r2')] };
+  const changes: Record<string, Partial<RegionStatus>> = {
+    r1: { state: 'self' },
+    r3: { indirect },
+    r7: { state: 'down' },
+    r9: { unconfirmed: { writes: 40, oldestMs: 12_000 } },
+    r11: { state: 'evicted' },
+  };
+  const many = Array.from({ length: 24 }, (_, i) => region(`r${i + 1}`, 'up', changes[`r${i + 1}`]));
+  const voters = {
+    version: 1,
+    voters: many.slice(0, 3).map((one) => ({ region: one.region, counts: true })),
+    pending: null,
+  };
+
+  test('region ls marks each region, and ends with a summary', async () => {
+    const run = await skerry(['ls'], { regions: many, voters });
+    expect(run.printed()).toMatch(/^r3 +up \(indirect\) .* yes +r2$/m);
+    expect(run.printed()).toMatch(/^r9 +up \(lagging\) .* no +-$/m);
+    expect(run.errors().trim().split('\n')).toEqual([
+      '22 of 24 regions are up.',
+      '  1 down: r7',
+      '  1 indirect: r3 (via r2)',
+      '  1 lagging: r9',
+      '  1 evicted: r11',
+      '  3 voting: r1, r2, r3',
+    ]);
+    const json = await skerry(['ls', '-o', 'json'], { regions: many, voters });
+    expect(JSON.parse(json.printed())[2]).toMatchObject({ region: 'r3', state: 'up', indirect });
+  });
+
+  test('region ls --all prints a row for each region, not for each pair', async () => {
+    const run = await skerry(['ls', '--all'], { regions: many, voters });
+    const lines = run.printed().trimEnd().replaceAll(/ +/g, ' ').split('\n');
+    expect(lines.slice(0, 3)).toEqual([
+      'FROM VOTER UP DOWN INDIRECT LAGGING EVICTED',
+      'r1 yes 22/24 r7 r3 r9 r11',
+      'r2 yes ? ? ? ? ?',
+    ]);
+    expect(lines).toHaveLength(24);
+    expect(run.errors()).toContain('No view from r2: no known nodes');
+  });
+
+  test.each([
+    [[], null, false],
+    [[], 'n', false],
+    [[], 'y', true],
+    [['--yes'], null, true],
+  ])(
+    'region evict says that a relayed region is alive, and needs consent (%j, %s)',
+    async (flags, reply, isEvicted) => {
+      const run = await skerry(['evict', 'r3', ...flags], { regions: many.slice(0, 3) }, reply);
+      expect(run.errors()).toContain('r3 is alive, and reachable through r2');
+      expect(run.code).toBe(isEvicted ? exitCode.valid : exitCode.refused);
+      expect(JSON.stringify(run.db.calls).includes('evictRegion')).toBe(isEvicted);
+    },
+  );
+
+  test('region wait does not wait for the direct link of a relayed region', async () => {
+    const seen = [region('region-2', 'self'), region('r3', 'up', { indirect })];
+    const url = await admin(seen, 'n1', { links: [{ region: 'r3', up: false }] });
+    const run = await skerry(['wait', '--timeout', '2s'], {
+      regions: [region('region-2', 'self', { nodes: nodes(url) })],
+    });
+    expect(run.code).toBe(exitCode.valid);
+  });
+});
+
 describe('region add and evict', () => {
   test.each([
     [

@@ -18,15 +18,16 @@ import {
   type Session,
 } from '../command.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson, formatTable, visible } from '../output.ts';
+import { formatJson, visible } from '../output.ts';
 import { evictionPreview } from '../regions/eviction.ts';
-import { behind, seconds, unconfirmedWrites } from '../regions/figures.ts';
 import { lockPrefixesOf, reassignmentText } from '../regions/lock-rules.ts';
 import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
 import { readinessProblems } from '../regions/not-up.ts';
 import { requestOwnRegion } from '../regions/own-region.ts';
 import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
-import { forceWarning, reportVoterChange, voterCell, votersOf } from '../regions/voters.ts';
+import { fewRegionsMax, regionSummary } from '../regions/summary.ts';
+import { regionTable, type View, viewTable } from '../regions/table.ts';
+import { forceWarning, reportVoterChange, votersOf } from '../regions/voters.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { timeoutSignal } from '../timeout-signal.ts';
 
@@ -34,13 +35,6 @@ const pollMs = 500;
 const forceHelp = 'change the voting regions without a majority of them; use it only if that majority is lost for good';
 
 type CallFlags = ConnectionFlags & DeadlineFlags;
-
-/** The status of all regions as the region `from` sees it, or the reason why that view is unavailable. */
-interface View {
-  readonly from: RegionId;
-  readonly regions: readonly RegionStatus[];
-  readonly problem: string | null;
-}
 
 export function regionCommand(context: CliContext): Command {
   const region = new Command('region').addHelpText(
@@ -67,6 +61,8 @@ function listCommand(context: CliContext): Command {
       'after',
       `
 Columns:
+  STATE        self, up, down or evicted. A region that is up can also be indirect (its direct link is down, and other
+               regions relay its traffic) or lagging (LAG or OLDEST is above 5 seconds)
   BEHIND       known changes from the other region that this region has not applied yet;
                ? means that the other region is not up, so its latest changes are unknown
   LAG          how long this region has been behind
@@ -74,17 +70,28 @@ Columns:
   OLDEST       the age of the oldest of those writes
   CLOCK        how far the other region's clock is ahead
   VOTER        whether the region counts for --wait-regions and global locks, as the connected region knows it
+  VIA          the regions that relay the traffic of an indirect region, nearest first
   FROM         with --all: the region whose view the row shows
 
-A ? means that the figure is unknown.`,
+A ? means that the figure is unknown. With more than ${fewRegionsMax} regions, a summary follows the table, and --all
+prints one row for each region's view; -o json still has every pair.`,
     );
   return onSession<ConnectionFlags & { all?: boolean }>(context, command, async (session, { all }) => {
     const regions = await session.db.regions({ signal: session.terminal.interrupted });
     const views = all === true ? await fetchAllViews(regions, adminConnectionOf(context, session)) : [viewOf(regions)];
     const { terminal, output } = session;
     const voters = await votersOf(session);
-    if (output === 'table') terminal.out(regionTable(views, { isAll: all === true, voters }));
-    else terminal.out(formatJson(all === true ? views.map(jsonView) : withVoting(regions.map(withLagKnown), voters)));
+    if (output !== 'table')
+      terminal.out(formatJson(all === true ? views.map(jsonView) : withVoting(regions.map(withLagKnown), voters)));
+    else if (regions.length <= fewRegionsMax) terminal.out(regionTable(views, { isAll: all === true, voters }));
+    else if (all === true) {
+      terminal.out(viewTable(views, voters));
+      for (const { from, problem } of views)
+        if (problem !== null) terminal.err(`No view from ${from}: ${visible(problem)}\n`);
+    } else {
+      terminal.out(regionTable(views, { isAll: false, voters }));
+      terminal.err(`\n${regionSummary(regions, voters?.voters.map(({ region }) => region) ?? null)}`);
+    }
     if (voters?.pending != null)
       terminal.err(`Voting regions, version ${voters.version}: ${visible(voters.pending)}\n`);
     for (const { from, regions: seen } of views)
@@ -158,6 +165,9 @@ function evictCommand(context: CliContext): Command {
     }
     terminal.err(preview);
     const reply = target?.state === 'up' && flags.yes !== true ? await terminal.ask(`Evict ${region}? [y/N] `) : null;
+    // A script that reacts to a broken link must not free the locks of a running region.
+    if (reply === null && target?.indirect !== undefined && flags.yes !== true)
+      throw new CliError(`refused: ${region} is alive; pass --yes to evict it anyway`, exitCode.refused);
     if (reply !== null && !/^\s*y(es)?\s*$/i.test(reply))
       throw new CliError(`refused: ${region} was not evicted`, exitCode.refused);
     await db.evictRegion(region, callOptions(flags, terminal));
@@ -202,7 +212,7 @@ function syncCommand(context: CliContext): Command {
 
 function waitCommand(context: CliContext): Command {
   const command = withConnection(new Command('wait'))
-    .description('wait until all nodes and links of all regions are up, and every region is synchronized')
+    .description('wait until all nodes are up, and every region is synchronized and reaches all others')
     .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 2m', parseDuration);
   return onRetryingSession<ConnectionFlags & { timeout?: number }>(context, command, async (session, { timeout }) => {
     const { db, terminal } = session;
@@ -273,71 +283,6 @@ async function fetchAllViews(regions: readonly RegionStatus[], connection: Admin
     return { from: region, regions: [], problem };
   });
   return [viewOf(regions), ...(await Promise.all(views))];
-}
-
-interface Row {
-  readonly from: RegionId;
-  /** Null if only `problem` is known. */
-  readonly status: RegionStatus | null;
-  readonly problem: string | null;
-}
-
-function regionTable(
-  views: readonly View[],
-  { isAll, voters }: { readonly isAll: boolean; readonly voters: Voters | null },
-): string {
-  const rows = views.flatMap(({ from, regions, problem }): Row[] => {
-    if (problem !== null) return [{ from, status: null, problem }];
-    const shown = isAll ? regions.filter(({ state }) => state !== 'self') : regions;
-    return shown.map((status) => ({ from, status, problem }));
-  });
-  const ofOther = (row: Row, cell: (status: RegionStatus) => string | number | null): string | number | null =>
-    row.status === null || row.status.state === 'self' ? null : cell(row.status);
-  return formatTable(rows, [
-    ...(isAll ? [{ heading: 'FROM', cell: ({ from }: Row) => from }] : []),
-    { heading: 'REGION', cell: ({ status }) => status?.region ?? null },
-    { heading: 'STATE', cell: ({ status, problem }) => status?.state ?? problem },
-    { heading: 'NODES', cell: ({ status }) => status?.nodes.length ?? null, alignRight: true },
-    { heading: 'BEHIND', cell: (row) => ofOther(row, unlessUnknown(behind)), alignRight: true },
-    {
-      heading: 'LAG',
-      cell: (row) =>
-        ofOther(
-          row,
-          unlessUnknown((status) => seconds(lagMs(status))),
-        ),
-      alignRight: true,
-    },
-    {
-      heading: 'UNCONFIRMED',
-      cell: (row) => ofOther(row, (status) => unconfirmedWrites(status) ?? '?'),
-      alignRight: true,
-    },
-    { heading: 'OLDEST', cell: (row) => ofOther(row, oldest), alignRight: true },
-    { heading: 'CLOCK', cell: (row) => ofOther(row, clock), alignRight: true },
-    { heading: 'VOTER', cell: ({ status }) => (status === null ? null : voterCell(voters, status.region)) },
-  ]);
-}
-
-/**
- * Wraps a cell so that it shows `?` for a region that is not up and has no known backlog. That region may have written
- * more since the last contact.
- */
-function unlessUnknown(cell: (status: RegionStatus) => string | number): (status: RegionStatus) => string | number {
-  return (status) => (status.state !== 'up' && behind(status) === 0 ? '?' : cell(status));
-}
-
-function lagMs({ partitions }: RegionStatus): number {
-  return Math.max(0, ...partitions.map((partition) => partition.lagMs));
-}
-
-function oldest({ unconfirmed }: RegionStatus): string {
-  const oldestMs = unconfirmed?.oldestMs ?? null;
-  return oldestMs === null ? '?' : seconds(oldestMs);
-}
-
-function clock({ clockOffsetMs }: RegionStatus): string {
-  return clockOffsetMs === null ? '?' : `${clockOffsetMs > 0 ? '+' : ''}${seconds(clockOffsetMs)}`;
 }
 
 function withVoting(regions: readonly RegionStatus[], voters: Voters | null): readonly object[] {

@@ -1,15 +1,18 @@
-import type { Member, NodeStatus } from '@skerry/protocol';
+import type { Member, NodeStatus, RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
 import { locate } from '../admin.ts';
 import { onSession, withConnection, type CliContext } from '../command.ts';
 import { exitCode } from '../exit-code.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
+import { conditionsOf, fewRegionsMax, regionSummary } from '../regions/summary.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
 interface DetailedNodeStatus extends NodeStatus {
   readonly exposed?: string | null;
   readonly notReady?: string | null;
   readonly notSynchronized?: string | null;
+  readonly regions?: readonly RegionStatus[];
+  readonly votingRegions?: { readonly voters: readonly { readonly region: string }[] } | null;
   /** Warnings about the region: the problem (`what`) and its remedy (`todo`). */
   readonly warnings?: readonly { readonly what: string; readonly todo: string }[];
 }
@@ -42,6 +45,7 @@ export function statusCommand(context: CliContext): Command {
       terminal.out(formatJson(all));
     } else {
       terminal.out(statusTable(replies.flatMap(rowsOf)));
+      terminal.err(otherRegionsText(replies.map(({ reply }) => reply)));
     }
     if (members.length === 0)
       terminal.err(
@@ -60,6 +64,17 @@ export function statusCommand(context: CliContext): Command {
       terminal.err(`Warning: ${visible(warning)}\n`);
     return hasQuorum(replies.map(({ reply }) => reply)) ? exitCode.valid : exitCode.refused;
   });
+}
+
+/** Summarizes the regions if there are many, or if one needs attention. A node without a quorum cannot tell their state. */
+function otherRegionsText(replies: readonly Reply[]): string {
+  const statuses = replies.flatMap((reply) =>
+    'problem' in reply || !reply.partitions.every(({ quorum }) => quorum) ? [] : [reply],
+  );
+  const { regions = [], votingRegions } =
+    statuses.find(({ partitions }) => partitions[0]?.role === 'leader') ?? statuses[0] ?? {};
+  if (regions.length <= fewRegionsMax && regions.every((status) => conditionsOf(status).length === 0)) return '';
+  return `\n${regionSummary(regions, votingRegions?.voters.map(({ region }) => region) ?? null)}`;
 }
 
 function rowsOf({ member, reply }: { readonly member: Member; readonly reply: Reply }): Row[] {

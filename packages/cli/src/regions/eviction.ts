@@ -20,7 +20,7 @@ export async function evictionPreview(
   regions: readonly RegionStatus[],
   connection: AdminConnection,
 ): Promise<string> {
-  const { region, state } = target;
+  const { region, state, indirect } = target;
   const signal = AbortSignal.any([connection.signal, AbortSignal.timeout(previewMsMax)]);
   const leased = await requestOwnRegion(
     regions,
@@ -34,9 +34,13 @@ export async function evictionPreview(
     state === 'up'
       ? `${behind(target)}, which will still arrive`
       : `${behind(target)} known, and any that it made since it was last reachable. They are lost unless it returns with its data`;
+  const reach =
+    indirect === undefined
+      ? 'reachable'
+      : `alive, and reachable through ${indirect.via.join(', ')}; only the direct link is down`;
   return [
     state === 'up'
-      ? `${region} is reachable. It will rejoin by itself within seconds, and its lock holders may still be running.`
+      ? `${region} is ${reach}. It will rejoin by itself within seconds, and its lock holders may still be running.`
       : `${region} is ${state === 'down' ? 'unreachable' : 'already evicted'}.`,
     `  Its writes that have not arrived here: ${missing}.`,
     `  Its locks and other leased keys, which are deleted: ${leased}.`,

@@ -17,3 +17,8 @@ export function unconfirmedWrites({ unconfirmed, partitions }: RegionStatus): nu
 export function seconds(ms: number): string {
   return `${(ms / 1_000).toFixed(3)}s`;
 }
+
+/** How long this region has been behind the other region, in the partition that lags most. */
+export function lagMs({ partitions }: RegionStatus): number {
+  return Math.max(0, ...partitions.map((partition) => partition.lagMs));
+}

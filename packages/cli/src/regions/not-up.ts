@@ -15,14 +15,18 @@ export async function readinessProblems(
   regions: readonly RegionStatus[],
   connection: AdminConnection,
 ): Promise<string[]> {
-  const problems = regions.flatMap(({ region, state, nodes }) => {
+  const problems = regions.flatMap(({ region, state, indirect, nodes }) => {
     if (state === 'evicted') return [];
     if (nodes.length === 0) return [Promise.resolve([`${region}: no node is known yet`])];
     const members = nodes.map(({ node }) => node);
+    const hint =
+      indirect === undefined
+        ? ''
+        : `; the region is up, so run this command in ${indirect.via.at(-1)}, which is linked to it`;
     return nodes.map(async (node) => {
       const located = await locate({ region, ...node }, connection);
       const found =
-        'problem' in located ? [located.problem] : problemsOf(located.status as DetailedNodeStatus, members);
+        'problem' in located ? [located.problem + hint] : problemsOf(located.status as DetailedNodeStatus, members);
       return found.map((problem) => `${region}/${node.node}: ${problem}`);
     });
   });
@@ -32,10 +36,12 @@ export async function readinessProblems(
 function problemsOf(status: DetailedNodeStatus, members: readonly NodeStatus['node'][]): string[] {
   const { node, notReady, partitions = [], peers = [], regions, links = [], linkError = null } = status;
   if (typeof notReady === 'string') return [notReady];
-  const evicted = new Set<string>(regions.flatMap(({ region, state }) => (state === 'evicted' ? [region] : [])));
+  const needNoLink = new Set<string>(
+    regions.flatMap(({ region, state, indirect }) => (state === 'evicted' || indirect !== undefined ? [region] : [])),
+  );
   const down = new Set([
     ...regions.flatMap(({ region, state }) => (state === 'down' ? [region] : [])),
-    ...links.flatMap(({ region, up }) => (up || evicted.has(region) ? [] : [region])),
+    ...links.flatMap(({ region, up }) => (up || needNoLink.has(region) ? [] : [region])),
   ]);
   const expected = new Set([...members, ...partitions.flatMap(({ voters }) => voters)]);
   return [
