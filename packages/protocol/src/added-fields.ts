@@ -24,6 +24,9 @@ export const wholeFeature = 'whole';
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write, so that a client that only reads sends nothing. */
 export const schemasFeature = 'schemas';
 
+/** The client can read `indirect` in the status of a region. It announces this before it first requests the regions. */
+export const indirectFeature = 'indirect';
+
 /**
  * Tells a connection with a JWT that the node accepts the message `token`. The value is the node's wall clock, which decides when a token
  * expires. The time in the welcome is the region's own, and has another origin.
@@ -43,6 +46,12 @@ export const nodeFeatures: FeaturesMessage = {
   kind: 'features',
   features: [afterFeature, regionsFeature, historyFeature, wholeFeature],
 };
+
+/** Returns the response as a client that has not announced {@link indirectFeature} can read it. A relayed region stays `up`. */
+export function withoutIndirect<A extends Answer>(answer: A): A {
+  if (answer.kind !== 'regions') return answer;
+  return { ...answer, regions: answer.regions.map(({ indirect: _, ...known }) => known) };
+}
 
 /** Returns the response as a client of 0.1 or 0.2 can read it. */
 export function withoutAddedFields<A extends Answer>(answer: A): A {

@@ -53,8 +53,9 @@ export interface HttpConflictsResponse {
 }
 
 export interface HttpRegionsResponse {
-  readonly regions: readonly (Omit<RegionStatusWithLag, 'region' | 'nodes'> & {
+  readonly regions: readonly (Omit<RegionStatusWithLag, 'region' | 'nodes' | 'indirect'> & {
     readonly region: string;
+    readonly indirect?: { readonly via: readonly string[] };
     readonly nodes: readonly {
       readonly node: string;
       readonly clientUrl: string;
@@ -196,6 +197,7 @@ export const httpRegionsResponseSchema: z.ZodType<HttpRegionsResponse> = z.stric
         .strictObject({ writes: z.int().min(0).nullable(), oldestMs: z.int().min(0).nullable() })
         .exactOptional(),
       synchronized: z.boolean().exactOptional(),
+      indirect: z.strictObject({ via: z.array(z.string()) }).exactOptional(),
     }),
   ),
 });

@@ -28,6 +28,7 @@ export {
 export {
   afterFeature,
   historyFeature,
+  indirectFeature,
   regionsFeature,
   renewalField,
   renewalTimeIn,
@@ -36,6 +37,7 @@ export {
   knowsAddedFields,
   nodeFeatures,
   withoutAddedFields,
+  withoutIndirect,
 } from './added-fields.ts';
 export {
   isProtectedUrl,

@@ -276,6 +276,7 @@ const unconfirmed = record<NonNullable<RegionStatus['unconfirmed']>>('unconfirme
   writes: nullable(uint),
   oldestMs: nullable(uint),
 });
+const indirect = record<NonNullable<RegionStatus['indirect']>>('indirect route', { via: list(regionName) });
 const regionStatus: RecordField<RegionStatus> = record<RegionStatus>('region status', {
   region: regionName,
   state: oneOf('self', 'up', 'down', 'evicted'),
@@ -284,6 +285,7 @@ const regionStatus: RecordField<RegionStatus> = record<RegionStatus>('region sta
   clockOffsetMs: nullable(finite),
   unconfirmed: added(unconfirmed),
   synchronized: added(bool),
+  indirect: added(indirect),
 });
 const partitionStatus = record<NodeStatus['partitions'][number]>('partition status', {
   partition: uint,
@@ -428,6 +430,7 @@ export const recordLayouts: readonly Pick<RecordField<never>, 'name' | 'fields'>
   ...wholeWatchRecords,
   txnResult,
   conflictEntry,
+  indirect,
   regionStatus,
   regionNode,
   regionPartition,

@@ -2,6 +2,7 @@ import {
   decodeServerFrame,
   encodeFrame,
   ProtocolError,
+  indirectFeature,
   knowsAddedFields,
   knowsLaterTypes,
   protocolVersion,
@@ -182,9 +183,9 @@ export class Link {
   /** Queued until the end of the turn; all messages of a turn travel together, or in a few frames where that is better. */
   send(message: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
-    if (!this.#hasSentFeatures && this.announcesRelease && message.kind === 'request' && message.id !== undefined) {
+    if (!this.#hasSentFeatures && this.announcesRelease && needsClientFeatures(message)) {
       this.#hasSentFeatures = true;
-      this.#queue.push({ kind: 'features', features: [schemasFeature] });
+      this.#queue.push({ kind: 'features', features: [schemasFeature, indirectFeature] });
     }
     if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
     // One request may have as much as a frame: what came before it goes by itself.
@@ -365,4 +366,9 @@ function isLocalRead(message: ClientMessage): boolean {
   if (message.kind !== 'request') return false;
   const { operation } = message;
   return (operation.kind === 'get' || operation.kind === 'read') && !operation.consistent;
+}
+
+/** True if the response can depend on the client's features: a write can violate a schema, and a region can be indirect. */
+function needsClientFeatures(message: ClientMessage): boolean {
+  return message.kind === 'request' && (message.id !== undefined || message.operation.kind === 'regions');
 }

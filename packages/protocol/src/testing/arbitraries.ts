@@ -402,15 +402,18 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
   fc.record({
     kind: kind('regions'),
     regions: few(
-      fc.record({
-        region,
-        state: fc.constantFrom('self' as const, 'up' as const, 'down' as const, 'evicted' as const),
-        nodes: few(fc.record({ node, clientUrl: text, peerUrl: text, adminUrl: text })),
-        partitions: few(
-          fc.record({ partition: uint, head: uint, applied: uint, lagMs: milliseconds, unacknowledged: uint }),
-        ),
-        clockOffsetMs: nullable(milliseconds),
-      }),
+      record(
+        {
+          region,
+          state: fc.constantFrom('self' as const, 'up' as const, 'down' as const, 'evicted' as const),
+          nodes: few(fc.record({ node, clientUrl: text, peerUrl: text, adminUrl: text })),
+          partitions: few(
+            fc.record({ partition: uint, head: uint, applied: uint, lagMs: milliseconds, unacknowledged: uint }),
+          ),
+          clockOffsetMs: nullable(milliseconds),
+        },
+        { indirect: fc.record({ via: few(region) }) },
+      ),
     ),
   }),
 );

@@ -316,6 +316,7 @@ const regionStatus = z.strictObject({
   clockOffsetMs: z.number().nullable(),
   unconfirmed: z.strictObject({ writes: uint.nullable(), oldestMs: uint.nullable() }).exactOptional(),
   synchronized: z.boolean().exactOptional(),
+  indirect: z.strictObject({ via: z.array(region) }).exactOptional(),
 });
 const ticket = text.exactOptional();
 const replicatedTo = z.array(region).exactOptional();

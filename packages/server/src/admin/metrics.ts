@@ -96,9 +96,10 @@ export class Metrics {
     }
   }
 
-  #setRegion({ region, state, partitions, clockOffsetMs, unconfirmed }: RegionStatus): void {
+  #setRegion({ region, state, indirect, partitions, clockOffsetMs, unconfirmed }: RegionStatus): void {
     const regionLabels = { remote_region: region };
     this.#set('region_up', state === 'up' ? 1 : 0, regionLabels);
+    this.#set('region_indirect', indirect === undefined ? 0 : 1, regionLabels);
     if (clockOffsetMs !== null) this.#set('region_clock_offset_seconds', clockOffsetMs / 1_000, regionLabels);
     else
       (this.#registry.getSingleMetric(`${prefix}region_clock_offset_seconds`) as Gauge | undefined)?.remove(

@@ -6,6 +6,8 @@ import type { RegionStatus } from '@skerry/replica';
 export interface RegionHealth {
   readonly region: RegionId;
   readonly state: RegionStatus['state'];
+  /** Present if the region is up, but other regions relay its traffic. */
+  readonly indirect?: NonNullable<RegionStatus['indirect']>;
   /** The known entries of the other region's log that this region has not applied. */
   readonly lagEntries: number;
   /** How long the oldest of those entries has been waiting to be applied. */
@@ -45,9 +47,10 @@ export function notSynchronized(regions: readonly RegionStatus[]): string | null
 export function regionHealth(regions: readonly RegionStatus[]): RegionHealth[] {
   return regions
     .filter(({ state }) => state !== 'self')
-    .map(({ region, state, partitions, clockOffsetMs, unconfirmed: { writes, oldestMs } = unknown }) => ({
+    .map(({ region, state, indirect, partitions, clockOffsetMs, unconfirmed: { writes, oldestMs } = unknown }) => ({
       region,
       state,
+      ...(indirect !== undefined && { indirect }),
       lagEntries: partitions.reduce((sum, { head, applied }) => sum + Math.max(0, head - applied), 0),
       lagSeconds: Math.max(0, ...partitions.map(({ lagMs }) => lagMs)) / 1_000,
       lagKnown: partitions.some((one) => isLagKnown(state, one)),
@@ -61,8 +64,9 @@ export function regionHealth(regions: readonly RegionStatus[]): RegionHealth[] {
 /** Warnings that need an operator's attention, but do not affect readiness. */
 export function healthWarnings(regions: readonly RegionHealth[], maxClockSkewMs: number): string[] {
   const warnings: string[] = [];
-  for (const { region, state, clockOffsetSeconds } of regions) {
+  for (const { region, state, indirect, clockOffsetSeconds } of regions) {
     if (state === 'down') warnings.push(`region ${region} is unreachable`);
+    if (indirect !== undefined) warnings.push(`region ${region} is reachable only through ${indirect.via.join(', ')}`);
     if (state === 'evicted' || clockOffsetSeconds === null) continue;
     if (Math.abs(clockOffsetSeconds) * 1_000 > maxClockSkewMs) {
       const direction = clockOffsetSeconds > 0 ? 'ahead' : 'behind';

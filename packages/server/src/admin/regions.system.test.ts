@@ -1,7 +1,16 @@
 import { nodeId, regionId } from '@skerry/base';
+import {
+  type ClientMessage,
+  indirectFeature,
+  knowsAddedFields,
+  protocolVersion,
+  schemasFeature,
+} from '@skerry/protocol';
 import type { RegionStatus } from '@skerry/replica';
 import { afterEach, expect, test } from 'vitest';
+import { TestClient } from '../testing/test-client.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
+import { until } from '../testing/until.ts';
 
 const servers: TestServer[] = [];
 afterEach(async () => {
@@ -106,6 +115,40 @@ test('metrics show lag by region and partition, and conflicts by reason and pair
   });
   expect(Object.keys(values).filter((name) => name.includes('remote_region="region-1"'))).toEqual([]);
   expect(values).not.toHaveProperty(['skerry_region_clock_offset_seconds{remote_region="region-3"}']);
+});
+
+test('a relayed region is up with its lag in every API, and only clients that can decode the mark receive it', async () => {
+  const indirect = { via: [regionId('region-2')] };
+  const regions = [own, region('region-2'), region('region-3', { indirect })];
+  const server = await start(...regions);
+  server.replica.onRequest = () => ({ kind: 'regions', regions });
+  expect((await call(server, '/status')).body).toMatchObject({ regions });
+  expect(await (await fetch(`${server.clientUrl.replace('ws:', 'http:')}/v1/regions`)).json()).toMatchObject({
+    regions,
+  });
+  expect((await call(server, '/readyz?mode=local')).body).toMatchObject({
+    regions: [{}, { state: 'up', indirect, lagSeconds: 1.5, lagKnown: true }],
+    warnings: ['region region-3 is reachable only through region-2'],
+  });
+  const metrics = await (await fetch(`${server.adminUrl}/metrics`)).text();
+  expect(metrics).toMatch(/^skerry_region_up\{.*"region-3".* 1$/m);
+  expect(metrics).toMatch(/^skerry_region_indirect\{.*"region-3".* 1$/m);
+  expect(metrics).toMatch(/^skerry_region_indirect\{.*"region-2".* 0$/m);
+  // These are the announcements of 0.2, 0.3, 0.4 and 0.5.
+  const announcements: ClientMessage[][] = [
+    [],
+    [knowsAddedFields],
+    [{ kind: 'features', features: [schemasFeature] }],
+    [{ kind: 'features', features: [schemasFeature, indirectFeature] }],
+  ];
+  for (const announcement of announcements) {
+    const client = await TestClient.open(server.clientUrl);
+    client.send({ kind: 'hello', protocolVersion, cluster: null }, ...announcement);
+    client.request(1, { kind: 'regions' });
+    await until('the regions', () => client.of('answer').length === 1);
+    const third = announcement === announcements.at(-1) ? regions[2] : region('region-3');
+    expect(client.of('answer')[0]?.answer).toEqual({ kind: 'regions', regions: [own, regions[1], third] });
+  }
 });
 
 test('orders to add and to evict a region reach the replica, and the regions are answered', async () => {

@@ -1,3 +1,4 @@
+import { regionId } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
 import { statusChanges } from './status-changes.ts';
 
@@ -99,6 +100,22 @@ describe('the log tells', () => {
   test('who is a member', () => {
     const joined = facts({ partitions: [partition({ learners: ['d'] })] });
     expect(told(facts(), joined)).toEqual(['info: region members: a, b, c; learners: d']);
+  });
+
+  test('that a region is relayed, and how that ends', () => {
+    const of = (r2: string) => facts({ regions: { r1: 'self', r2 } });
+    const relayed = {
+      ...of('up'),
+      regions: of('up').regions.map((one) =>
+        one.state === 'up' ? { ...one, indirect: { via: [regionId('r3')] } } : one,
+      ),
+    };
+    const text = 'region r2 is reachable only through r3; replication continues';
+    expect(told(of('up'), relayed)).toEqual([`warn: ${text}`]);
+    expect(told(of('down'), relayed)).toEqual([`info: ${text}`]);
+    expect(told(relayed, relayed)).toEqual([]);
+    expect(told(relayed, of('up'))).toEqual(['info: region r2 is connected directly']);
+    expect(told(relayed, of('down'))).toEqual(['warn: region r2 is unreachable; both regions continue independently']);
   });
 
   test('which regions come and go, and not that none was heard of at the start', () => {

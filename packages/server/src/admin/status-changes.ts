@@ -107,15 +107,23 @@ function memberChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
 }
 
 function regionChanges(before: readonly RegionStatus[], now: readonly RegionStatus[]): StatusChange[] {
-  return now.flatMap(({ region, state }): StatusChange[] => {
-    const previous = before.find((one) => one.region === region)?.state ?? null;
+  const states = new Map(before.map((status) => [status.region, routeStateOf(status)]));
+  return now.flatMap((status): StatusChange[] => {
+    const { region } = status;
+    const state = routeStateOf(status);
+    const previous = states.get(region) ?? null;
     if (previous === state || state === 'self') return [];
     switch (state) {
       case 'up':
-        return [{ level: 'info', text: `region ${region} is connected` }];
+        return [{ level: 'info', text: `region ${region} is connected${previous === 'indirect' ? ' directly' : ''}` }];
+      case 'indirect': {
+        // Only the loss of a direct link is a warning, because some regions never have one.
+        const text = `region ${region} is reachable only through ${status.indirect?.via.join(', ')}; replication continues`;
+        return [{ level: previous === 'up' ? 'warn' : 'info', text }];
+      }
       case 'down':
         // Every region is down at startup, so report only a region that was up.
-        return previous === 'up'
+        return previous === 'up' || previous === 'indirect'
           ? [{ level: 'warn', text: `region ${region} is unreachable; both regions continue independently` }]
           : [];
       case 'evicted':
@@ -124,6 +132,10 @@ function regionChanges(before: readonly RegionStatus[], now: readonly RegionStat
           : [{ level: 'warn', text: `region ${region} was evicted: writes are no longer retained for it` }];
     }
   });
+}
+
+function routeStateOf({ state, indirect }: RegionStatus): RegionStatus['state'] | 'indirect' {
+  return indirect === undefined ? state : 'indirect';
 }
 
 function partitionsText(partitions: readonly number[]): string {

@@ -6,6 +6,7 @@ import {
   type HelloMessage,
   isRenewal,
   ProtocolError,
+  indirectFeature,
   knowsAddedFields,
   knowsLaterTypes,
   protocolVersion,
@@ -17,6 +18,7 @@ import {
   type SeenMessage,
   type ServerMessage,
   withoutAddedFields,
+  withoutIndirect,
 } from '@skerry/protocol';
 import { closeReason } from '@skerry/sockets';
 import type { NodeAnswer, WatchPage } from '@skerry/replica';
@@ -89,6 +91,7 @@ export class ClientConnection implements RequestOwner {
   /** True once the client has announced that it can read the response fields that were added after 0.2. */
   #knowsAddedFields = false;
   #knowsSchemas = false;
+  #knowsIndirect = false;
   #sentFeatures: ServerMessage | null = null;
   #ended = false;
   /** While true, new requests fail with `STOPPING`, and the goodbye message follows the last response. */
@@ -163,7 +166,8 @@ export class ClientConnection implements RequestOwner {
   #forClientVersion(answer: NodeAnswer): NodeAnswer {
     if (answer.kind === 'error' && answer.code === 'SCHEMA_VIOLATION' && !this.#knowsSchemas)
       return { ...answer, code: 'BAD_REQUEST', detail: `${answer.code}: ${answer.detail}` };
-    return this.#knowsAddedFields ? answer : withoutAddedFields(answer);
+    const known = this.#knowsIndirect ? answer : withoutIndirect(answer);
+    return this.#knowsAddedFields ? known : withoutAddedFields(known);
   }
 
   /**
@@ -306,6 +310,7 @@ export class ClientConnection implements RequestOwner {
         // This message replaces the two special `cancel` messages above, with which earlier clients announce their
         // capabilities.
         this.#knowsSchemas = message.features.includes(schemasFeature);
+        this.#knowsIndirect = message.features.includes(indirectFeature);
         this.#outbox.isLegacyClient = false;
         this.#announceFeatures();
         return;

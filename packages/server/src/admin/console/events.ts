@@ -13,7 +13,15 @@ export interface Observation {
   readonly storagePendingMs: number;
 }
 
-type Fault = 'nodeDown' | 'regionDown' | 'evicted' | 'noQuorum' | 'natsDown' | 'diskFull' | 'diskStalled';
+type Fault =
+  | 'nodeDown'
+  | 'regionDown'
+  | 'regionIndirect'
+  | 'evicted'
+  | 'noQuorum'
+  | 'natsDown'
+  | 'diskFull'
+  | 'diskStalled';
 
 /**
  * `subject` names a node or a region. It is empty if the change concerns the observing node or the voting regions.
@@ -134,10 +142,12 @@ function* faultsOf(observation: Observation): Generator<readonly [kind: Fault, s
   const hosted = status.partitions.filter(({ role }) => role !== 'elsewhere');
   if (hosted.length > 0) yield ['noQuorum', '', hosted.some(({ quorum }) => !quorum)];
   if (isNatsConnected !== null) yield ['natsDown', '', !isNatsConnected];
-  for (const { region, state } of regions) {
+  for (const { region, state, indirect } of regions) {
     if (state === 'self') continue;
     yield ['evicted', region, state === 'evicted'];
     if (state !== 'evicted') yield ['regionDown', region, state === 'down'];
+    // A relayed region that goes down has not regained its direct link.
+    if (state === 'up') yield ['regionIndirect', region, indirect !== undefined];
   }
   yield ['diskFull', '', status.storageFull];
   yield ['diskStalled', '', storagePendingMs >= slowDiskMs];
