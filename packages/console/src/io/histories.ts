@@ -24,11 +24,12 @@ class Histories {
     this.#nodes = nodes;
   }
 
-  async read(): Promise<NodeHistory[]> {
-    const { nodes } = this.#nodes.cluster.value;
+  /** Reads the nodes of one region, or all nodes if `regionName` is null. */
+  async read(regionName: string | null): Promise<NodeHistory[]> {
+    const nodes = this.#nodes.cluster.value.nodes.filter(({ region }) => (regionName ?? region) === region);
     const asked = Promise.all(nodes.filter(answers).map((node) => this.#ask(node)));
     await Promise.race([asked, new Promise((resolve) => setTimeout(resolve, patienceMs))]);
-    if (this.#samples.size === 0) await asked;
+    if (!nodes.some(({ id }) => this.#samples.has(id))) await asked;
     return nodes.map(({ id, name, region }) => ({ node: name, region, samples: this.#samples.get(id) ?? [] }));
   }
 

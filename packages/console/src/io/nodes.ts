@@ -1,5 +1,6 @@
 import { type Cluster, type ClusterEvent, emptyCluster, idOf, type NodeFact, told } from '../model/cluster.ts';
 import { type Incidents, noIncidents, track } from '../model/incidents/tracker.ts';
+import { isNews, nodesOfRound } from '../model/polling.ts';
 import type { NodeEvent, NodeStatus } from '../model/status.ts';
 import { access } from './access.ts';
 import { pageUrl } from './page-url.ts';
@@ -7,6 +8,8 @@ import { Store } from './store.ts';
 
 const everyMs = 1_000;
 const timeoutMs = 3_000;
+/** Polls that time out are news too, so without this gap an overloaded browser would keep polling every node. */
+const refreshGapRounds = 3;
 /** Validating a page of stored values can take seconds. */
 const clientApiTimeoutMs = 30_000;
 /** Responses that arrive within this time cause one redraw. */
@@ -28,7 +31,7 @@ interface EventPage {
   readonly events: readonly (Omit<NodeEvent, 'atMs'> & { readonly id: number; readonly ageMs: number })[];
 }
 
-/** Polls every node of the cluster while the page is visible. It contacts only addresses that the cluster's nodes advertise. */
+/** Polls the nodes of the cluster while the page is visible. It contacts only addresses that the cluster's nodes advertise. */
 export class Nodes {
   readonly cluster: Store<Cluster> = new Store(emptyCluster);
   readonly incidents: Store<Incidents> = new Store(noIncidents);
@@ -36,18 +39,32 @@ export class Nodes {
   /** The last event that was fetched, by node id. */
   readonly #lastEvents = new Map<string, NonNullable<NodeStatus['lastEvent']>>();
   #batch: ClusterEvent[] = [];
+  #round = 0;
+  #refreshedRound = 0;
+  /** True if a change was seen since every node was last polled. */
+  #hasNews = false;
 
   start(): void {
     this.refresh();
-    const refreshIfVisible = (): void => {
+    setInterval(() => {
+      if (!document.hidden) this.#pollRound();
+    }, everyMs);
+    document.addEventListener('visibilitychange', () => {
       if (!document.hidden) this.refresh();
-    };
-    setInterval(refreshIfVisible, everyMs);
-    document.addEventListener('visibilitychange', refreshIfVisible);
+    });
   }
 
-  /** Polls immediately. */
+  #pollRound(): void {
+    const cluster = this.cluster.value;
+    const isRefreshDue = ++this.#round >= this.#refreshedRound + refreshGapRounds && this.#hasNews;
+    if (isRefreshDue || cluster.host === null) this.refresh();
+    else for (const node of nodesOfRound(cluster, this.#round)) void this.#poll(node);
+  }
+
+  /** Polls every node immediately. */
   refresh(): void {
+    this.#refreshedRound = this.#round;
+    this.#hasNews = false;
     const { nodes, host } = this.cluster.value;
     if (host === null) void this.#poll(null);
     for (const node of nodes) void this.#poll(node);
@@ -117,6 +134,7 @@ export class Nodes {
   }
 
   #record(event: ClusterEvent): void {
+    this.#hasNews ||= isNews(this.cluster.value, event);
     this.#batch.push(event);
     if (this.cluster.value.host === null) {
       this.#publish();

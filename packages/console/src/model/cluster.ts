@@ -69,7 +69,9 @@ function answered(
     events: events.length === 0 ? (own?.events ?? []) : [...(own?.events ?? []), ...events].slice(-eventsPerNodeMax),
   });
   const all = [...known.values()];
-  const evicted = evictedRegions(all);
+  // The search reads every node's report, so it runs only while a silent node may belong to an evicted region.
+  const notEvicted = new Set(status.regions.flatMap(({ region, state }) => (state === 'evicted' ? [] : region)));
+  const evicted = all.every((node) => answers(node) || notEvicted.has(node.region)) ? [] : evictedRegions(all);
   const nodes = all
     .filter((node) => answers(node) || !evicted.includes(node.region))
     .toSorted((a, b) => compareNames(a.region, b.region) || compareNames(a.name, b.name));
@@ -79,11 +81,11 @@ function answered(
 /** A node is the authority on its own region's members. Its lists of other regions may be older, and count only if those are silent. */
 function withMembers(nodes: readonly NodeFact[], status: NodeStatus): Map<string, NodeFact> {
   const known = new Map(nodes.map((node) => [node.id, node]));
+  const responding = new Set(nodes.filter(answers).map(({ region }) => region));
   for (const { region, state, nodes: members } of status.regions) {
     if (state === 'evicted' || members.length === 0) continue;
-    const ofRegion = nodes.filter((node) => node.region === region);
-    if (state !== 'self' && ofRegion.some(answers)) continue;
-    for (const { id, name } of state === 'self' ? ofRegion : []) {
+    if (state !== 'self' && responding.has(region)) continue;
+    for (const { id, name } of state === 'self' ? nodes.filter((node) => node.region === region) : []) {
       if (name !== status.node && !members.some(({ node }) => node === name)) known.delete(id);
     }
     for (const { node: name, adminUrl, clientUrl } of members) {

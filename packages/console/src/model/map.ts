@@ -37,8 +37,12 @@ export interface RegionView {
 export interface LinkView {
   readonly from: string;
   readonly to: string;
-  /** `cut` is caused by fault injection. */
-  readonly state: 'up' | 'down' | 'cut' | 'evicted' | 'unknown';
+  /** `indirect`: other regions relay the traffic. `cut`: fault injection has broken the link, and nothing relays it. */
+  readonly state: 'up' | 'indirect' | 'down' | 'cut' | 'evicted' | 'unknown';
+  /** The relays of an indirect link, starting at `from`. */
+  readonly via: readonly string[];
+  /** True if fault injection has broken the direct link. */
+  readonly isInjected: boolean;
   /** The writes of `from` that `to` has not confirmed, and the age of the oldest. */
   readonly unconfirmed: number | null;
   readonly oldestSeconds: number | null;
@@ -48,11 +52,10 @@ export interface LinkView {
 
 /** Includes configured regions whose nodes are not known yet, and leaves out evicted regions that do not respond. */
 export function regionsOf(cluster: Cluster): RegionView[] {
-  const reports = statusesOf(cluster.nodes).flatMap(({ regions }) => regions);
-  const named = reports.filter(({ state }) => state !== 'evicted').map(({ region }) => region);
-  return [...new Set([...regionNames(cluster), ...named])]
-    .toSorted(compareNames)
-    .map((name) => regionOf(cluster, name));
+  const names = new Set(regionNames(cluster));
+  for (const { regions } of statusesOf(cluster.nodes))
+    for (const { region, state } of regions) if (state !== 'evicted') names.add(region);
+  return [...names].toSorted(compareNames).map((name) => regionOf(cluster, name));
 }
 
 function regionOf(cluster: Cluster, name: string): RegionView {
@@ -99,8 +102,14 @@ export function reporterOf(nodes: readonly NodeFact[]): NodeStatus | undefined {
   return withQuorum.find(({ partitions }) => partitions[0]?.role === 'leader') ?? withQuorum[0] ?? statuses[0];
 }
 
+/** The reports of each status by region, because the links look up every pair of regions. */
+const reportsByStatus = new WeakMap<NodeStatus, ReadonlyMap<string, RegionStatus>>();
+
 function reportOf(status: NodeStatus | undefined, region: string): RegionStatus | undefined {
-  return status?.regions.find((report) => report.region === region);
+  if (status === undefined) return undefined;
+  const reports = reportsByStatus.get(status) ?? new Map(status.regions.map((report) => [report.region, report]));
+  reportsByStatus.set(status, reports);
+  return reports.get(region);
 }
 
 function partitionsOf(nodes: readonly NodeStatus[]): PartitionView[] {
@@ -174,35 +183,51 @@ export function toleratedFailures(region: RegionView): number | null {
   return Math.max(0, spare);
 }
 
-export function linksOf(regions: readonly RegionView[]): LinkView[] {
-  return regions.flatMap((from) => regions.filter((to) => to !== from).map((to) => linkOf(from, to)));
+/** A region, with what its nodes report about its links. */
+interface LinkEnd extends RegionView {
+  readonly reporter: NodeStatus | undefined;
+  readonly cutRegions: ReadonlySet<string>;
 }
 
-function linkOf(from: RegionView, to: RegionView): LinkView {
-  const outbound = reportOf(reporterOf(from.nodes), to.name);
-  const inbound = reportOf(reporterOf(to.nodes), from.name);
-  const isCut =
-    statusesOf(to.nodes).some(({ cutRegions }) => cutRegions.includes(from.name)) ||
-    statusesOf(from.nodes).some(({ cutRegions }) => cutRegions.includes(to.name));
-  const reported = (inbound ?? outbound)?.state ?? 'self';
+export function linksOf(regions: readonly RegionView[]): LinkView[] {
+  const ends = regions.map((region): LinkEnd => ({
+    ...region,
+    reporter: reporterOf(region.nodes),
+    cutRegions: new Set(statusesOf(region.nodes).flatMap(({ cutRegions }) => cutRegions)),
+  }));
+  return ends.flatMap((from) => ends.filter((to) => to !== from).map((to) => linkOf(from, to)));
+}
+
+function linkOf(from: LinkEnd, to: LinkEnd): LinkView {
+  const outbound = reportOf(from.reporter, to.name);
+  const inbound = reportOf(to.reporter, from.name);
   const isDead = from.state === 'down' || to.state === 'down';
-  const state = reported === 'self' ? 'unknown' : reported !== 'evicted' && isCut && !isDead ? 'cut' : reported;
+  const isInjected = !isDead && (to.cutRegions.has(from.name) || from.cutRegions.has(to.name));
+  const via = outbound?.indirect?.via ?? inbound?.indirect?.via.toReversed();
+  const state = linkState((inbound ?? outbound)?.state ?? 'self', { isInjected, isRelayed: via !== undefined });
   const seconds = (ms: number | null = null): number | null => (ms === null ? null : ms / 1_000);
   return {
     from: from.name,
     to: to.name,
     state,
+    via: state === 'indirect' ? (via ?? []) : [],
+    isInjected,
     unconfirmed: outbound?.unconfirmed?.writes ?? null,
     oldestSeconds: seconds(outbound?.unconfirmed?.oldestMs),
-    clockSeconds: state === 'up' ? seconds(inbound?.clockOffsetMs) : null,
+    clockSeconds: state === 'up' || state === 'indirect' ? seconds(inbound?.clockOffsetMs) : null,
   };
 }
 
-export function isBroken({ state }: LinkView): boolean {
-  return state === 'down' || state === 'cut' || state === 'evicted';
+function linkState(
+  reported: RegionStatus['state'],
+  { isInjected, isRelayed }: { readonly isInjected: boolean; readonly isRelayed: boolean },
+): LinkView['state'] {
+  if (reported === 'self') return 'unknown';
+  if (reported === 'up' && isRelayed) return 'indirect';
+  return reported !== 'evicted' && isInjected ? 'cut' : reported;
 }
 
-/** Both directions between two regions. */
-export function linksBetween(links: readonly LinkView[], a: string, b: string): LinkView[] {
-  return links.filter(({ from, to }) => (from === a && to === b) || (from === b && to === a));
+/** True if nothing replicates over the link, directly or through relays. */
+export function isBroken({ state }: LinkView): boolean {
+  return state === 'down' || state === 'cut' || state === 'evicted';
 }

@@ -1,33 +1,46 @@
 import { type Cluster, evictedRegions, statusesOf } from './cluster.ts';
-import {
-  hasQuorum,
-  isBroken,
-  linksBetween,
-  linksOf,
-  type LinkView,
-  majorityOf,
-  regionsOf,
-  type RegionView,
-} from './map.ts';
+import { hasQuorum, isBroken, linksOf, type LinkView, majorityOf, regionsOf, type RegionView } from './map.ts';
 import type { VotingRegions } from './status.ts';
 
 /** The state of the whole cluster, as the map, the tiles and the incidents need it. */
 export interface Overview {
   readonly regions: readonly RegionView[];
   readonly links: readonly LinkView[];
+  /** The same links, by source and then by destination. */
+  readonly linksFrom: ReadonlyMap<string, ReadonlyMap<string, LinkView>>;
   readonly evicted: readonly string[];
   /** Null if no responding node reports them, as with version 0.2. */
   readonly voting: VotingRegions | null;
 }
 
+/** The incidents and the views need the overview of the same cluster, and the views are drawn more often than it changes. */
+const overviews = new WeakMap<Cluster, Overview>();
+
 export function overviewOf(cluster: Cluster): Overview {
+  const overview = overviews.get(cluster) ?? buildOverview(cluster);
+  overviews.set(cluster, overview);
+  return overview;
+}
+
+function buildOverview(cluster: Cluster): Overview {
   const regions = regionsOf(cluster);
   const statuses = statusesOf(cluster.nodes).toSorted((a, b) => Number(hasQuorum(b)) - Number(hasQuorum(a)));
   const [voting = null] = statuses
     .flatMap(({ votingRegions }) => votingRegions ?? [])
     .toSorted((a, b) => b.version - a.version);
-  return { regions, links: linksOf(regions), evicted: evictedRegions(cluster.nodes), voting };
+  const links = linksOf(regions);
+  const linksFrom = new Map(regions.map(({ name }) => [name, new Map<string, LinkView>()]));
+  for (const link of links) linksFrom.get(link.from)?.set(link.to, link);
+  return { regions, links, linksFrom, evicted: evictedRegions(cluster.nodes), voting };
 }
+
+/** Both directions between two regions. */
+export function linksBetween({ linksFrom }: Overview, a: string, b: string): LinkView[] {
+  return [linksFrom.get(a)?.get(b), linksFrom.get(b)?.get(a)].filter((link) => link !== undefined);
+}
+
+/** With more regions than this, their circles overlap on the map, and a table or chart of all pairs is too long to read. */
+export const fewRegionsMax = 4;
 
 /** True if the region has a quorum, as far as the console can tell. */
 export function isServing({ state }: RegionView): boolean {
@@ -35,13 +48,14 @@ export function isServing({ state }: RegionView): boolean {
 }
 
 /** The voting regions that a call in `region` can count on, its own included. */
-export function votersReachedFrom({ regions, links, voting }: Overview, region: string): string[] {
-  const serving = regions.filter(isServing).map(({ name }) => name);
-  if (!serving.includes(region)) return [];
+export function votersReachedFrom(overview: Overview, region: string): string[] {
+  const { regions, voting } = overview;
+  const serving = new Set(regions.filter(isServing).map(({ name }) => name));
+  if (!serving.has(region)) return [];
   return (voting?.voters ?? [])
     .filter(
       (voter) =>
-        voter.counts && serving.includes(voter.region) && !linksBetween(links, region, voter.region).some(isBroken),
+        voter.counts && serving.has(voter.region) && !linksBetween(overview, region, voter.region).some(isBroken),
     )
     .map((voter) => voter.region);
 }

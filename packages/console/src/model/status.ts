@@ -52,6 +52,7 @@ export interface NodeEvent {
     | 'voters'
     | 'nodeDown'
     | 'regionDown'
+    | 'regionIndirect'
     | 'evicted'
     | 'noQuorum'
     | 'natsDown'
@@ -84,6 +85,8 @@ export interface PartitionStatus {
 export interface RegionStatus {
   readonly region: string;
   readonly state: 'self' | 'up' | 'down' | 'evicted';
+  /** Present if the region is up, but other regions relay its traffic. The nearest relay comes first. */
+  readonly indirect?: { readonly via: readonly string[] };
   readonly nodes: readonly NodeAddress[];
   readonly clockOffsetMs: number | null;
   /** The reporting region's writes that this region has not confirmed. Null means unknown. */

@@ -1,6 +1,6 @@
 import { majorityOf, toleratedFailures } from './map.ts';
 import { isServing, type Overview, votersReachedFrom } from './overview.ts';
-import { countText, listText, numberText, orUnknown, secondsText } from './text.ts';
+import { countText, numberText, orUnknown, secondsText, shortListText } from './text.ts';
 
 export interface Tile {
   readonly label: string;
@@ -11,6 +11,8 @@ export interface Tile {
 
 /** An unconfirmed write that is older than this suggests a problem, because replication normally takes one round trip. */
 export const lagSecondsMax = 5;
+
+const namesMax = 3;
 
 export function tilesOf(overview: Overview): Tile[] {
   const local = [nodesTile(overview), toleranceTile(overview), regionsTile(overview)];
@@ -43,7 +45,10 @@ function toleranceTile({ regions }: Overview): Tile {
   if (known.length === 0) return { label, value: 'unknown', detail: 'no region reports a quorum', tone: 'quiet' };
   const least = Math.min(...known.map(({ count }) => count));
   const weakest = known.filter(({ count }) => count === least).map(({ region }) => region.name);
-  const detail = regions.length > 1 && weakest.length === regions.length ? 'in each region' : `in ${listText(weakest)}`;
+  const detail =
+    regions.length > 1 && weakest.length === regions.length
+      ? 'in each region'
+      : `in ${shortListText(weakest, namesMax)}`;
   // A region of one node, such as a witness, is not meant to tolerate a failure.
   const isAtRisk = known.some(({ region, count }) => count === 0 && region.nodes.length > 1);
   return { label, value: numberText(least), detail, tone: isAtRisk ? 'soon' : 'well' };
@@ -51,7 +56,7 @@ function toleranceTile({ regions }: Overview): Tile {
 
 function regionsTile({ regions, evicted }: Overview): Tile {
   const named = (names: readonly string[], state: string): string[] =>
-    names.length === 0 ? [] : [`${listText(names)} ${state}`];
+    names.length === 0 ? [] : [`${shortListText(names, namesMax)} ${state}`];
   const inState = (state: string): string[] =>
     regions.filter((region) => region.state === state).map(({ name }) => name);
   const details = [
@@ -85,17 +90,22 @@ function votingTile(overview: Overview): Tile {
 }
 
 /** Each region counts once, with the writes that its slowest peer has not confirmed. */
-function unconfirmedTile({ regions, links }: Overview): Tile {
+function unconfirmedTile({ regions, links, linksFrom }: Overview): Tile {
   const label = 'Unconfirmed writes';
   const active = links.filter(({ state }) => state !== 'evicted');
   const unknown = [...new Set(active.filter(({ unconfirmed }) => unconfirmed === null).map(({ from }) => from))];
-  const most = regions.map(({ name }) =>
-    Math.max(0, ...active.filter(({ from }) => from === name).map((link) => link.unconfirmed ?? 0)),
+  const most = Array.from(linksFrom.values(), (outbound) =>
+    Math.max(0, ...Array.from(outbound.values(), (link) => (link.state === 'evicted' ? 0 : (link.unconfirmed ?? 0)))),
   );
   const writes = most.reduce((sum, count) => sum + count, 0);
   if (unknown.length > 0) {
     const value = writes === 0 ? 'unknown' : `≥ ${numberText(writes)}`;
-    return { label, value, detail: `no figure from ${listText(unknown)}`, tone: writes === 0 ? 'quiet' : 'soon' };
+    return {
+      label,
+      value,
+      detail: `no figure from ${shortListText(unknown, namesMax)}`,
+      tone: writes === 0 ? 'quiet' : 'soon',
+    };
   }
   if (writes === 0)
     return { label, value: '0', detail: `${countText(regions.length, 'region')} in sync`, tone: 'well' };

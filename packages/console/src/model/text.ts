@@ -40,6 +40,11 @@ export function listText(names: readonly string[]): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
+/** Like {@link listText}, but a list of more than `max` names ends in a count, as in `a, b and 20 others`. */
+export function shortListText(names: readonly string[], max = 5): string {
+  return listText(names.length <= max ? names : [...names.slice(0, max - 1), `${names.length - max + 1} others`]);
+}
+
 /** Formats a figure that may not have been measured. */
 export function orUnknown(value: number | null, format: (value: number) => string): string {
   return value === null ? 'unknown' : format(value);

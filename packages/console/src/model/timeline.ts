@@ -1,6 +1,6 @@
 import { compareNames, type NodeFact } from './cluster.ts';
 import type { NodeEvent } from './status.ts';
-import { listText } from './text.ts';
+import { listText, shortListText } from './text.ts';
 
 export const topics = ['elections', 'nodes', 'links', 'regions'] as const;
 export type Topic = (typeof topics)[number];
@@ -57,7 +57,7 @@ export function timelineOf(nodes: readonly NodeFact[]): TimelineEntry[] {
 }
 
 function keyOf({ node, event }: Sighting): string {
-  const isClusterWide = ['regionDown', 'evicted', 'natsDown', 'voters'].includes(event.kind);
+  const isClusterWide = ['regionDown', 'regionIndirect', 'evicted', 'natsDown', 'voters'].includes(event.kind);
   return JSON.stringify([isClusterWide ? '' : node.region, event.kind, event.subject, event.active, event.regions]);
 }
 
@@ -86,7 +86,7 @@ function describe(group: Group): readonly [Topic, TimelineEntry['tone'], string]
   const listed = (names: readonly string[]): string => listText([...new Set(names)].toSorted(compareNames));
   const observers = [...new Set(group.map((each) => each.node))];
   const nodes = observers.length > namesMax ? `${observers.length} nodes` : listed(observers.map(({ name }) => name));
-  const regions = listed(group.map((each) => each.node.region));
+  const regions = shortListText([...new Set(group.map((each) => each.node.region))].toSorted(compareNames));
   const fault = (topic: Topic, began: string, ended: string): ReturnType<typeof describe> =>
     active === true ? [topic, 'wrong', began] : [topic, 'well', ended];
   switch (event.kind) {
@@ -106,6 +106,10 @@ function describe(group: Group): readonly [Topic, TimelineEntry['tone'], string]
       return ['elections', 'quiet', `${subject} was elected leader of ${partitionsText(group)} in ${node.region}.`];
     case 'regionDown':
       return fault('links', `${subject} became unreachable from ${regions}.`, `${subject} reconnected to ${regions}.`);
+    case 'regionIndirect':
+      return active === true
+        ? ['links', 'soon', `${regions} lost the direct link to ${subject}, and switched to a relay.`]
+        : ['links', 'well', `${regions} regained the direct link to ${subject}.`];
     case 'natsDown':
       return fault('links', `${nodes} lost the connection to NATS.`, `${nodes} reconnected to NATS.`);
     case 'evicted':
@@ -113,7 +117,11 @@ function describe(group: Group): readonly [Topic, TimelineEntry['tone'], string]
         ? ['regions', 'soon', `${subject} was evicted.`]
         : ['regions', 'well', `${subject} rejoined after its eviction.`];
     case 'voters':
-      return ['regions', 'quiet', `The voting regions changed to ${listed(event.regions ?? [])}.`];
+      return [
+        'regions',
+        'quiet',
+        `The voting regions changed to ${shortListText((event.regions ?? []).toSorted(compareNames), 7)}.`,
+      ];
     default:
       return null;
   }

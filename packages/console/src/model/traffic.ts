@@ -1,4 +1,5 @@
 import { compareNames } from './cluster.ts';
+import { fewRegionsMax } from './overview.ts';
 
 /** What the console reads of a node's `/admin/history`; totals count from the node's start. */
 export interface Sample {
@@ -31,10 +32,15 @@ export interface ChartData {
   /** Seconds since 1970, evenly apart. */
   readonly times: readonly number[];
   readonly series: readonly Series[];
+  /** How many further series were left out, because their peaks are lower. */
+  readonly omitted: number;
 }
 
 const stepMs = 5_000;
 const steps = 180;
+/** A chart with more series shows only the highest, as many as there are colours. */
+const seriesMax = 12;
+const highestSeries = 8;
 
 /** The chart's names for protocol operations. All others count as "other". */
 const calls: Readonly<Record<string, string>> = {
@@ -83,9 +89,16 @@ function chart(
       }
     });
   }
+  const all = Array.from(lines, ([label, values]) => ({
+    label,
+    values,
+    peak: Math.max(...values.map((value) => value ?? 0)),
+  }));
+  const shown = all.length <= seriesMax ? all : all.toSorted((a, b) => b.peak - a.peak).slice(0, highestSeries);
   return {
+    omitted: all.length - shown.length,
     times: Array.from({ length: steps }, (_, i) => ((last - steps + 1 + i) * stepMs) / 1_000),
-    series: [...lines].map(([label, values]) => ({ label, values })).toSorted((a, b) => compareNames(a.label, b.label)),
+    series: shown.map(({ label, values }) => ({ label, values })).toSorted((a, b) => compareNames(a.label, b.label)),
   };
 }
 
@@ -140,13 +153,16 @@ export function elections(nodes: readonly NodeHistory[], nowMs: number): ChartDa
   return chart(nodes, nowMs, { of, join: sum });
 }
 
-/** The number of unconfirmed writes, or the age of the oldest, by pair of regions. */
+/** The number of unconfirmed writes, or the age of the oldest, by pair of regions. Many sources show only their slowest destination. */
 export function unconfirmed(figure: 'writes' | 'seconds'): (nodes: readonly NodeHistory[], nowMs: number) => ChartData {
-  const of: Of = ({ sample, from }) =>
-    Object.entries(sample.unconfirmed ?? {}).map(
-      ([to, figures]) => [`${from.region} → ${to}`, figures[figure]] as const,
-    );
-  return (nodes, nowMs) => chart(nodes, nowMs, { of, join: Math.max });
+  return (nodes, nowMs) => {
+    const isByPair = new Set(nodes.map(({ region }) => region)).size <= fewRegionsMax;
+    const of: Of = ({ sample, from }) =>
+      Object.entries(sample.unconfirmed ?? {}).map(
+        ([to, figures]) => [`${from.region} → ${isByPair ? to : 'slowest'}`, figures[figure]] as const,
+      );
+    return chart(nodes, nowMs, { of, join: Math.max });
+  };
 }
 
 /** Quorum-less writes that were settled, and those that are pending. */

@@ -11,6 +11,10 @@ export interface Faults {
   readonly hidden?: readonly string[];
   /** Pairs of regions, such as `a b`. */
   readonly cutLinks?: readonly string[];
+  /** Pairs of regions whose link is down, with the region that relays their traffic. */
+  readonly relays?: Readonly<Record<string, string>>;
+  /** How long a write has been unconfirmed, by source and destination, such as `a b`. */
+  readonly lagMs?: Readonly<Record<string, number>>;
   readonly evicted?: readonly string[];
   /** The NATS server of each region. Without it, the links are direct. */
   readonly nats?: Readonly<Record<string, string>>;
@@ -35,10 +39,10 @@ export function clusterWith(shape: Shape, faults: Faults): Cluster {
   return silence(responding.reduce(report, before), ...silent);
 }
 
-function statusWith(shape: Shape, node: string, faults: Faults): NodeStatus {
+export function statusWith(shape: Shape, node: string, faults: Faults): NodeStatus {
   const { dead = [], isolated = [], cutLinks = [], evicted = [], nats, deadNats = [], backlog = 0 } = faults;
   const own = regionNameOf(node);
-  const membersOf = (region: string): string[] => nodesOf(shape).filter((name) => regionNameOf(name) === region);
+  const membersOf = (region: string): string[] => nodesOf({ [region]: shape[region] ?? 0 });
   const quorumOf = (region: string): string[] => {
     const connected = membersOf(region).filter((name) => !dead.includes(name) && !isolated.includes(name));
     return connected.length * 2 > membersOf(region).length ? connected : [];
@@ -53,7 +57,17 @@ function statusWith(shape: Shape, node: string, faults: Faults): NodeStatus {
     const isUp = quorum && quorumOf(region).length > 0 && hasNats(own) && hasNats(region) && !isCut;
     const writes = quorum && !evicted.includes(region) ? (isUp ? 0 : backlog) : null;
     const state = evicted.includes(region) ? 'evicted' : isUp ? 'up' : 'down';
-    return { ...report, state, unconfirmed: { writes, oldestMs: writes === null ? null : writes * 1_000 } };
+    const relay = faults.relays?.[[own, region].toSorted().join(' ')];
+    const lagMs = faults.lagMs?.[`${own} ${region}`];
+    return {
+      ...report,
+      state,
+      ...(state === 'up' && relay !== undefined && { indirect: { via: [relay] } }),
+      unconfirmed:
+        lagMs === undefined
+          ? { writes, oldestMs: writes === null ? null : writes * 1_000 }
+          : { writes: 40, oldestMs: lagMs },
+    };
   };
   const linkError = hasNats(own) ? null : `cannot connect to ${nats?.[own]}: connection refused`;
   const healthy = statusOf(shape, node);

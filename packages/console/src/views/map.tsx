@@ -1,42 +1,67 @@
 import type { JSX } from 'preact';
 import { linkTo } from '../io/route.ts';
+import { guideOf } from '../model/cluster.ts';
 import { verdictOf } from '../model/fleet.ts';
-import { overviewOf } from '../model/overview.ts';
+import { fewRegionsMax, type Overview, overviewOf } from '../model/overview.ts';
+import { rosterOf } from '../model/roster.ts';
 import { type Tile, tilesOf } from '../model/summary.ts';
 import { countText } from '../model/text.ts';
 import { timelineOf } from '../model/timeline.ts';
 import { IncidentList } from '../parts/incidents.tsx';
 import { Timeline } from '../parts/timeline.tsx';
 import { Chart } from './map/chart.tsx';
+import { RegionGrid } from './map/grid.tsx';
 import { Legend } from './map/legend.tsx';
-import { Links } from './map/links.tsx';
+import { Links, LinksOfRegion } from './map/links.tsx';
 import { Region } from './map/region.tsx';
 import type { ViewProps } from './props.ts';
 
 const recentEntries = 7;
 
 /** The overview: summary tiles, open incidents, the map, recent events, and the tables of regions and links. */
-export function MapView({ cluster, incidents, fleet }: ViewProps): JSX.Element {
+export function MapView({ cluster, incidents, fleet, rest }: ViewProps): JSX.Element {
   const overview = overviewOf(cluster);
-  const { regions, links, voting } = overview;
   // Without any response, the page cannot tell whether a node is down.
   const isBlind = cluster.lostSinceMs !== null;
+  const health = <Health incidents={incidents} fleet={fleet} />;
+  const recent = (
+    <section class="card" aria-labelledby="recent">
+      <h2 id="recent">Recent events</h2>
+      <Timeline entries={timelineOf(cluster.nodes).slice(0, recentEntries)} />
+      <a href={linkTo('events')}>All events</a>
+    </section>
+  );
+  const parts = { overview, health, recent };
   return (
     <>
       <h1>Map</h1>
       {!isBlind && <Tiles tiles={tilesOf(overview)} />}
-      <Health incidents={incidents} fleet={fleet} />
+      {overview.regions.length + overview.evicted.length <= fewRegionsMax ? (
+        <FewRegions {...parts} />
+      ) : (
+        <ManyRegions {...parts} wanted={[rest, guideOf(cluster)?.region]} />
+      )}
+    </>
+  );
+}
+
+interface Parts {
+  readonly overview: Overview;
+  readonly health: JSX.Element;
+  readonly recent: JSX.Element;
+}
+
+function FewRegions({ overview: { regions, links, voting }, health, recent }: Parts): JSX.Element {
+  return (
+    <>
+      {health}
       <div class="columns">
         <section class="card" aria-labelledby="topology">
           <h2 id="topology">Regions and links</h2>
           <Chart regions={regions} links={links} />
-          <Legend />
+          <Legend hasLinks />
         </section>
-        <section class="card" aria-labelledby="recent">
-          <h2 id="recent">Recent events</h2>
-          <Timeline entries={timelineOf(cluster.nodes).slice(0, recentEntries)} />
-          <a href={linkTo('events')}>All events</a>
-        </section>
+        {recent}
       </div>
       <div class="regions">
         {regions.map((region) => (
@@ -44,6 +69,27 @@ export function MapView({ cluster, incidents, fleet }: ViewProps): JSX.Element {
         ))}
       </div>
       {links.length > 0 && <Links links={links} />}
+    </>
+  );
+}
+
+/** Shows all regions in a grid, and the tables of the first `wanted` region that exists. */
+function ManyRegions({
+  overview,
+  health,
+  recent,
+  wanted,
+}: Parts & { readonly wanted: readonly (string | undefined)[] }): JSX.Element {
+  const [selected] = wanted.flatMap((name) => overview.regions.filter((region) => region.name === name));
+  return (
+    <>
+      <RegionGrid roster={rosterOf(overview)} selected={selected?.name} />
+      {health}
+      <div class="columns">
+        {selected !== undefined && <Region region={selected} voting={overview.voting} />}
+        {recent}
+      </div>
+      {selected !== undefined && <LinksOfRegion name={selected.name} overview={overview} />}
     </>
   );
 }

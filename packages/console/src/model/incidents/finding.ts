@@ -2,7 +2,7 @@ import { answers, type NodeFact } from '../cluster.ts';
 import { type LinkView, majorityOf } from '../map.ts';
 import { isServing, type Overview, regionsWithMajority } from '../overview.ts';
 import type { NodeEvent } from '../status.ts';
-import { countText, listText } from '../text.ts';
+import { countText, shortListText } from '../text.ts';
 
 /** One root cause, as the current reports show it. In its texts, backticks enclose code. */
 export interface Finding {
@@ -47,7 +47,7 @@ export function downSince(nodes: readonly NodeFact[], recorded: readonly number[
 }
 
 export function namesOf(named: readonly { readonly name: string }[]): string {
-  return listText(named.map(({ name }) => name));
+  return shortListText(named.map(({ name }) => name));
 }
 
 /** Joins the sentences that apply. */
@@ -63,7 +63,7 @@ export function majorityEffect(overview: Overview): string {
   const working = regionsWithMajority(overview);
   if (working.length === 0) return `${subject} are blocked everywhere.`;
   const blocked = serving.filter(({ name }) => !working.includes(name));
-  return `${subject} work in ${listText(working)}${blocked.length === 0 ? '' : `, and are blocked in ${namesOf(blocked)}`}.`;
+  return `${subject} work in ${shortListText(working)}${blocked.length === 0 ? '' : `, and are blocked in ${namesOf(blocked)}`}.`;
 }
 
 /** Clients collect votes directly from each region, so global locks depend on the regions and not on the links between them. */
@@ -82,5 +82,5 @@ export function backlogEffect(links: readonly LinkView[]): string {
   const waiting = [...most]
     .filter(([, count]) => count > 0)
     .map(([from, count]) => `${countText(count, 'write')} of ${from}`);
-  return waiting.length === 0 ? '' : `Unconfirmed: ${listText(waiting)}.`;
+  return waiting.length === 0 ? '' : `Unconfirmed: ${shortListText(waiting)}.`;
 }

@@ -1,6 +1,6 @@
 import { isBroken, type NodeView, type RegionView } from '../map.ts';
 import type { Overview } from '../overview.ts';
-import { listText } from '../text.ts';
+import { listText, shortListText } from '../text.ts';
 import { backlogEffect, faultStarts, type Finding, latest, majorityEffect, namesOf, sentences } from './finding.ts';
 
 function hasNatsFault({ presence, status }: NodeView): boolean {
@@ -52,7 +52,7 @@ function natsFinding(servers: string, users: readonly NodeView[], overview: Over
       regions.length === 0
         ? 'Replication to other regions can stop for the partitions that an affected node leads.'
         : sentences(
-            `Calls within a region are not affected, but replication to and from ${listText(regions)} has stopped.`,
+            `Calls within a region are not affected, but replication to and from ${shortListText(regions)} has stopped.`,
             majorityEffect(overview),
             backlogEffect(overview.links.filter(({ from, to }) => regions.includes(from) || regions.includes(to))),
           ),

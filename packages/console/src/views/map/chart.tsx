@@ -3,6 +3,7 @@ import { around, between, type Point } from '../../model/chart.ts';
 import { isBroken, ledBy, type LinkView, type NodeView, type RegionView } from '../../model/map.ts';
 import { numberText } from '../../model/text.ts';
 import { useWidth } from '../../parts/width.ts';
+import { linkStates } from './links.tsx';
 
 const islandRadius = 44;
 const heightOf = (width: number, count: number): number => (count < 3 ? 150 : width < 480 ? 290 : 270);
@@ -68,7 +69,7 @@ function Way({ link, back, ends: [a, b] }: WayProps): JSX.Element {
   const [from, to] = between(a, b, islandRadius + 6);
   const both = [link, back];
   const worst = both.find(isBroken) ?? both.find(({ state }) => state !== 'up') ?? link;
-  const text = worst.state === 'up' ? backlogText(both) : worst.state === 'cut' ? 'partitioned' : worst.state;
+  const text = worst.state === 'up' ? backlogText(both) : linkStates[worst.state].word;
   return (
     <g class={`way ${worst.state}`}>
       <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
@@ -85,9 +86,9 @@ function backlogText(links: readonly LinkView[]): string {
   return writes === 0 ? 'in sync' : `${numberText(writes)} unconfirmed`;
 }
 
-const nodeTitles = { leads: 'leader', follows: 'follower', down: 'down', unknown: 'unknown' } as const;
+export const nodeTitles = { leads: 'leader', follows: 'follower', down: 'down', unknown: 'unknown' } as const;
 
-function kindOf(node: NodeView, region: RegionView): keyof typeof nodeTitles {
+export function kindOf(node: NodeView, region: RegionView): keyof typeof nodeTitles {
   if (node.presence === 'up') return ledBy(region, node.name) > 0 ? 'leads' : 'follows';
   return node.presence === 'down' ? 'down' : 'unknown';
 }

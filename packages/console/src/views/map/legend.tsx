@@ -9,12 +9,13 @@ const nodes = [
 
 const links = [
   ['up', 'link up'],
+  ['indirect', 'relayed'],
   ['down', 'link down'],
   ['cut', 'injected fault'],
 ] as const;
 
 /** Uses the map's own classes, so that the two cannot differ. */
-export function Legend(): JSX.Element {
+export function Legend({ hasLinks }: { readonly hasLinks: boolean }): JSX.Element {
   return (
     <>
       <ul class="map-legend hint" aria-label="Legend of nodes">
@@ -27,16 +28,18 @@ export function Legend(): JSX.Element {
           </li>
         ))}
       </ul>
-      <ul class="map-legend hint" aria-label="Legend of links">
-        {links.map(([kind, text]) => (
-          <li key={text}>
-            <svg width="24" height="18" aria-hidden="true" class={`way ${kind}`}>
-              <line x1="0" y1="9" x2="24" y2="9" />
-            </svg>
-            {text}
-          </li>
-        ))}
-      </ul>
+      {hasLinks && (
+        <ul class="map-legend hint" aria-label="Legend of links">
+          {links.map(([kind, text]) => (
+            <li key={text}>
+              <svg width="24" height="18" aria-hidden="true" class={`way ${kind}`}>
+                <line x1="0" y1="9" x2="24" y2="9" />
+              </svg>
+              {text}
+            </li>
+          ))}
+        </ul>
+      )}
     </>
   );
 }

@@ -73,7 +73,7 @@ export function Region({
 
 function VoterState({ name, voting }: { readonly name: string; readonly voting: VotingRegions }): JSX.Element {
   const voter = voting.voters.find(({ region }) => region === name);
-  if (voter === undefined) return <State tone="soon">not voting</State>;
+  if (voter === undefined) return <State tone="quiet">not voting</State>;
   return voter.counts ? (
     <State tone="quiet">voting region</State>
   ) : (

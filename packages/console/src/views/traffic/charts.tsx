@@ -50,7 +50,7 @@ interface ChartsProps {
 /** The last 15 minutes, from the samples that the nodes keep. */
 export function Charts({ nodes, region, node }: ChartsProps): JSX.Element {
   const histories = historiesOf(nodes);
-  const asked = useAsked(() => histories.read(), [histories], { everyMs });
+  const asked = useAsked(() => histories.read(region), [histories, region], { everyMs });
   // The charts are redrawn when samples arrive, and not after every status poll.
   const charts = useMemo(() => {
     const all = asked.state === 'here' ? asked.value : [];

@@ -84,6 +84,7 @@ export function Lines({ title, unit, none, data }: LinesProps): JSX.Element {
           </tbody>
         </table>
       )}
+      {data.omitted > 0 && <p class="hint">The chart omits {data.omitted} series whose peaks are no higher.</p>}
     </section>
   );
 }

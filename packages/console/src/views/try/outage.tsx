@@ -84,7 +84,11 @@ export function Outage({ cluster, databases, chaos }: DemonstrationProps): JSX.E
 
 function isReady({ regions, links, voting }: Overview): boolean {
   const voters = voting?.voters.filter(({ counts }) => counts) ?? [];
-  return regions.every(({ state }) => state === 'up') && !links.some(isBroken) && voters.length >= 3;
+  return (
+    regions.every(({ state }) => state === 'up') &&
+    !links.some((link) => isBroken(link) || link.isInjected) &&
+    voters.length >= 3
+  );
 }
 
 function statusText(

@@ -23,7 +23,7 @@ const words: Readonly<Record<Part, string>> = {
 /** The placement of partitions on nodes, and each node's disk load. */
 export function Shares({ region, nodes }: { readonly region: RegionView; readonly nodes: Nodes }): JSX.Element {
   const histories = historiesOf(nodes);
-  const asked = useAsked(() => histories.read(), [histories], { everyMs });
+  const asked = useAsked(() => histories.read(region.name), [histories, region.name], { everyMs });
   const told = asked.state === 'here' ? asked.value.filter((node) => node.region === region.name) : [];
   const disk = new Map(diskWrites(told, Date.now()).series.map((line) => [line.label, latestOf(line)]));
   const most = Math.max(1, ...[...disk.values()].map((value) => value ?? 0));
