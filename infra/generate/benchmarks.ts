@@ -18,6 +18,8 @@ import { fleetFigures, fleetReport, fleetTable, legendOf, workloadOf } from '../
 import { isBusy, type Circumstances } from '../../test/bench/lib/machine.ts';
 import type { Measurement } from '../../test/bench/lib/measured-system.ts';
 import { pageOf, subtitleOf, type Results, type SystemDescription } from '../../test/bench/lib/results.ts';
+import type { RegionsData } from '../../test/bench/regions/measure.ts';
+import { regionsFigures, regionsReport } from '../../test/bench/regions/report.ts';
 import * as reports from '../../test/bench/reports.ts';
 import type { Throughput } from '../../test/bench/scaling/throughput.ts';
 import type { Files, Page } from './page.ts';
@@ -39,7 +41,7 @@ function publishedVerdictOf({ id, verdict }: Figure<string>): PublishedVerdict {
 /** A saved run that has targets. */
 interface Run {
   /** Of its files in {@link directory}. */
-  readonly name: 'fleet' | 'paging' | 'figures';
+  readonly name: 'fleet' | 'paging' | 'regions' | 'figures';
   readonly saved: Saved;
   readonly figures: readonly Figure<string>[];
 }
@@ -56,11 +58,13 @@ function loadPublished(files: Files): Published {
     files.read(`${directory}/${name}.json`) === null ? null : load(files, name);
   const fleet = optional('fleet') as Saved<FleetData> | null;
   const paging = optional('paging') as Saved<PagingData> | null;
+  const regions = optional('regions') as Saved<RegionsData> | null;
   const quick = loadFigures(files);
   const runs: Run[] = [];
   if (fleet !== null)
     runs.push({ name: 'fleet', saved: fleet, figures: withBaselineVersion(fleetFigures(fleet), fleet.systems) });
   if (paging !== null) runs.push({ name: 'paging', saved: paging, figures: pagingFigures(paging) });
+  if (regions !== null) runs.push({ name: 'regions', saved: regions, figures: regionsFigures(regions) });
   runs.push({ name: 'figures', saved: quick, figures: quick.figures });
   return { fleet, quick, runs };
 }
@@ -107,6 +111,8 @@ const introductions: Readonly<Record<Run['name'], string>> = {
     '## A fleet\n\n[These results](benchmarks/fleet.md) compare the cost of many instances that load and watch a prefix.',
   paging:
     '## The etcd API\n\n[These results](benchmarks/paging.md) compare ranges and paging with etcd. The next section covers throughput.',
+  regions:
+    '## Many regions\n\n[These results](benchmarks/regions.md) show what idle regions cost as their number grows, and how long a write takes to reach all of them.',
   figures:
     '## Throughput and latency\n\n[These results](benchmarks/figures.md) compare the native protocol and the etcd port with etcd, NATS KV, Redis and an earlier release.',
 };
@@ -187,6 +193,8 @@ function reportOf(name: string, saved: Saved, files: Files): Results {
       return fleetReport(saved as Saved<FleetData>);
     case 'paging':
       return pagingReport(saved as Saved<PagingData>);
+    case 'regions':
+      return regionsReport(saved as Saved<RegionsData>);
     case 'allocation':
       return reports.allocationReport((saved as Saved<{ allocations: Allocation[] }>).allocations);
     case 'ramp':

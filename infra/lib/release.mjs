@@ -38,7 +38,8 @@ const parts = {
     run: runFiles,
   },
   fleet: {
-    summary: '10,000 instances that join a region and lose its leader, with the time limits; a rollout to 2,000',
+    summary:
+      '10,000 instances that join a region and lose its leader, with the time limits; a rollout to 2,000; 24 regions',
     directory: 'test/integration/fleet/',
     run: runFiles,
   },

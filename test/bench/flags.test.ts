@@ -27,6 +27,13 @@ test('each mode has times of its own, and what is given wins', () => {
     instances: 2_000,
     json: true,
   });
+  expect(readFlags(['--experiment', 'regions'])).toMatchObject({
+    only: ['skerry', 'baseline'],
+    regionCounts: [3, 12, 24],
+    links: ['direct', 'nats'],
+    rounds: 1,
+    writes: 100,
+  });
   expect(readFlags(['--experiment', 'paging'])).toMatchObject({ keys: [20_000], pageSize: 500 });
   expect(readFlags(['--experiment', 'ramp'])).toMatchObject({ seconds: 30, only: ['skerry', 'etcd'] });
   expect(readFlags(['--quick', '--seconds', '1', '--part', 'size'])).toMatchObject({ seconds: 1, parts: ['size'] });

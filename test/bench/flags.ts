@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import type { LinkKind } from '../faults/lib/scenario.ts';
 import type { Distribution } from './lib/keys.ts';
 import { quickParts, type QuickPart } from './quick/part.ts';
 import { workloadNames, workloads, type WorkloadName } from './lib/workloads.ts';
@@ -10,6 +11,11 @@ export const usage = `usage: npm run bench -- [--only skerry,redis-always,…] [
                         --against adds a baseline; --profile writes a profile for each round, process and phase
   --experiment paging   time etcd ranges of --keys (20000) with and without a limit, and page through three times as
                         many keys with --page-size (500); accepts --nodes, --rounds and --against
+  --experiment regions  run --regions (3,12,24) regions of one node over each --link (direct,nats): rest for --warm-up (8),
+                        measure idle CPU and bytes for --seconds (8), time --writes (100) to the last region at five a
+                        second, and check a majority write, a global lock and a rollout; takes about ten minutes;
+                        --only defaults to skerry,baseline (the previous release); accepts --rounds (1), --against and
+                        --profile
   --quick               measure the main figures within twelve minutes, beside the previous release; accepts --only,
                         --against, --rounds, --seconds and --ramp-seconds
   --part NAMES          with --quick: peers (other systems), ramp, allocation, size (and idle CPU), regions, restart;
@@ -71,6 +77,7 @@ ${workloadNames.map((name) => `  ${name.padEnd(12)} ${workloads[name].summary}`)
 const experiments = [
   'fleet',
   'paging',
+  'regions',
   'allocation',
   'ramp',
   'election',
@@ -92,6 +99,7 @@ const defaultTimes = {
   allocation: { ...usual, primeSeconds: 8 },
   ramp: { ...usual, seconds: 30 },
   start: { ...usual, seconds: 20 },
+  regions: { ...usual, rounds: 1, seconds: 8, warmUpSeconds: 8 },
 };
 
 export interface Flags {
@@ -132,6 +140,8 @@ export interface Flags {
   readonly starting: number;
   readonly writes: number;
   readonly pageSize: number;
+  readonly regionCounts: readonly number[];
+  readonly links: readonly LinkKind[];
   readonly trials: number;
   readonly realTrials: number;
   readonly save: string | null;
@@ -158,7 +168,9 @@ const options = {
   keys: { type: 'string' },
   instances: { type: 'string', default: '2000' },
   starting: { type: 'string', default: '200' },
-  writes: { type: 'string', default: '40' },
+  writes: { type: 'string' },
+  regions: { type: 'string', default: '3,12,24' },
+  link: { type: 'string', default: 'direct,nats' },
   'page-size': { type: 'string', default: '500' },
   distribution: { type: 'string', default: 'uniform' },
   nodes: { type: 'string', default: '3' },
@@ -209,7 +221,9 @@ export function readFlags(args: readonly string[]): Flags {
     warmUpSeconds: secondsOf('--warm-up', values['warm-up'] ?? String(times.warmUpSeconds)),
     primeSeconds: secondsOf('--prime', values.prime ?? String(times.primeSeconds)),
     rampSeconds: countOf('--ramp-seconds', values['ramp-seconds'] ?? String(times.rampSeconds)),
-    ...fleetFlagsOf(values),
+    ...fleetFlagsOf({ writes: experiment === 'regions' ? '100' : '40', ...values }),
+    regionCounts: listOf(values.regions).map(regionCountOf),
+    links: listOf(values.link).map((name) => oneOf('--link', name, ['direct', 'nats'] as const)),
     trials: countOf('--trials', values.trials),
     realTrials: secondsOf('--real-trials', values['real-trials']),
     save: values.save ?? null,
@@ -260,7 +274,8 @@ interface ModeFlags {
 
 function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['experiment']): keyof typeof defaultTimes {
   if (full) return long ? 'other' : 'full';
-  if (experiment === 'allocation' || experiment === 'ramp' || experiment === 'start') return experiment;
+  if (experiment === 'allocation' || experiment === 'ramp' || experiment === 'start' || experiment === 'regions')
+    return experiment;
   if (experiment !== null) return 'other';
   if (quick) return 'quick';
   return against === undefined ? 'other' : 'against';
@@ -269,7 +284,7 @@ function modeOf({ quick, full, long, against }: ModeFlags, experiment: Flags['ex
 /** null: all. */
 function defaultSystems({ quick, full, against }: ModeFlags, experiment: Flags['experiment']): string[] | null {
   if (experiment === 'fleet' || experiment === 'paging') return null;
-  if (against !== undefined && !quick && !full) return ['skerry', 'baseline'];
+  if (experiment === 'regions' || (against !== undefined && !quick && !full)) return ['skerry', 'baseline'];
   if (experiment === 'ramp') return ['skerry', 'etcd'];
   return experiment === null ? null : ['skerry'];
 }
@@ -281,6 +296,12 @@ function listOf(text: string): string[] {
 function countOf(flag: string, text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new Error(`${flag} takes a number above 0, not "${text}"`);
   return Number(text);
+}
+
+function regionCountOf(text: string): number {
+  const count = countOf('--regions', text);
+  if (count === 1) throw new Error('--regions takes numbers above 1, not "1"');
+  return count;
 }
 
 function lengthOf(flag: string, text: string): number {

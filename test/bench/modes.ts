@@ -1,3 +1,4 @@
+import { hasNatsServer } from '../faults/lib/nats-broker.ts';
 import type { SystemUnderTest } from './clusters/cluster.ts';
 import { measureAllocations, type Allocation } from './experiments/allocation.ts';
 import { measureElections } from './experiments/election.ts';
@@ -19,6 +20,8 @@ import type { WorkloadName } from './lib/workloads.ts';
 import { measureMatrix, type Gate } from './matrix.ts';
 import { measureScaling } from './scaling/measure.ts';
 import { measureParts, partNamed } from './quick/quick.ts';
+import { measureManyRegions } from './regions/measure.ts';
+import { regionsReport } from './regions/report.ts';
 import * as reports from './reports.ts';
 
 export interface ModeContext {
@@ -78,6 +81,14 @@ export async function paging(flags: Flags, { systems, folder, say }: ModeContext
   if (systems.length === 0) throw new Error('--experiment paging needs Go, and skerry-etcd or etcd in --only');
   requireGo(systems);
   return pagingReport(await measurePaging(systems, { ...flags, keys: flags.keys[0] as number, folder, say }));
+}
+
+export async function regions(flags: Flags, { systems, folder, say }: ModeContext): Promise<Results> {
+  const other = systems.find(({ binOf, goGenerator }) => binOf === undefined || goGenerator !== undefined);
+  if (other !== undefined) throw new Error(`--experiment regions measures skerry and baseline, not ${other.id}`);
+  if (flags.links.includes('nats') && !hasNatsServer)
+    throw new Error('nats-server is not on PATH. Install it, or pass --link direct');
+  return regionsReport(await measureManyRegions(systems, { ...flags, folder, say }));
 }
 
 function requireGo(systems: readonly SystemUnderTest[]): void {

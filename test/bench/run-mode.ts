@@ -11,6 +11,7 @@ import {
   paging,
   quick,
   ramp,
+  regions,
   scaling,
   secure,
   start,
@@ -34,6 +35,7 @@ export async function* runMode(flags: Flags, context: ModeContext): AsyncGenerat
   if (flags.full) yield* full(flags, context);
   else if (flags.experiment === 'fleet') yield await fleet(flags, context);
   else if (flags.experiment === 'paging') yield await paging(flags, context);
+  else if (flags.experiment === 'regions') yield await regions(flags, context);
   else if (flags.experiment === 'allocation') yield await allocation(flags, context);
   else if (flags.experiment === 'ramp') yield await ramp(flags, context);
   else if (flags.experiment === 'election') yield await election(flags, context);

@@ -17,6 +17,8 @@ export interface SystemUnderTest {
   readonly goGenerator?: string;
   /** The servers are Skerry nodes, which need a warm-up even if Go drives them, and can write CPU profiles. */
   readonly runsOnNode?: boolean;
+  /** Only for Skerry: the program that runs a node with these arguments for Node. */
+  readonly binOf?: (nodeArgs: readonly string[]) => string;
   readonly start: (options: StartOptions) => Promise<RunningCluster>;
 }
 

@@ -23,6 +23,9 @@ export function skerrySystem(
   if (absent !== undefined)
     throw new Error(`${directory} is not a built checkout of Skerry: ${absent} is missing. Run npm run build there`);
   const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as { version: string };
+  // Profiles name source files only when the nodes run unbundled.
+  const binOf = (nodeArgs: readonly string[]): string =>
+    nodeArgs.length > 0 ? join(directory, 'packages', 'cli', 'bin', 'skerry.mjs') : bundle;
   return {
     id,
     label: 'Skerry',
@@ -30,16 +33,15 @@ export function skerrySystem(
     durability: 'synced on a majority',
     settings: partitions === null ? 'defaults' : `${partitions} partitions`,
     runsOnNode: true,
+    binOf,
     ...(goGenerator === undefined ? {} : { goGenerator, settings: 'etcd port; Go client, connected to the leader' }),
     start: async ({ nodes, folder, nodeArgs }) => {
-      // Profiles name source files only when the nodes run unbundled.
-      const bin = nodeArgs.length > 0 ? join(directory, 'packages', 'cli', 'bin', 'skerry.mjs') : bundle;
       const settings = { ...more, unsafeFaultInjection: false, ...(partitions === null ? {} : { partitions }) };
       const etcdPorts = await freePorts(goGenerator === undefined ? 0 : nodes);
       // The nodes are named n1, n2 and so on.
       const env = (node: string): Record<string, string> =>
         goGenerator === undefined ? {} : { SKERRY_ETCD_PORT: String(etcdPorts[Number(node.slice(1)) - 1]) };
-      const region = await Region.start({ nodes, folder, nodeArgs, bin, settings, env });
+      const region = await Region.start({ nodes, folder, nodeArgs, bin: binOf(nodeArgs), settings, env });
       return {
         target:
           goGenerator === undefined

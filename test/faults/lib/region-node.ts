@@ -39,6 +39,7 @@ export interface Status {
   readonly storageFull: boolean;
   readonly storagePendingMs: number;
   readonly connectedPeers: readonly string[];
+  readonly upgrade?: { readonly state: string };
   readonly etcdUrl?: string;
   readonly consulUrl?: string;
   readonly partitions: readonly {
