@@ -88,9 +88,11 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     unsentBytesMax: 'Send buffer per region. Further frames are dropped. Must be at least twice `frameBytesMax`.',
     acceptedMax: 'Maximum incoming connections from one region.',
     pingMs: 'Idle time before a ping.',
-    deadMs: 'A connection closes after receiving nothing for this long. Must be at least three times `pingMs`.',
+    deadMs:
+      'A connection closes after receiving nothing for this long. Must be at least twice `pingMs`, in every region.',
     handshakeMs: 'Initial timeout for connecting to one address.',
     redialMsMin: 'Initial reconnect backoff.',
-    redialMsMax: 'Maximum reconnect backoff.',
+    redialMsMax:
+      'Maximum reconnect backoff. During a long outage, it is multiplied by the number of unreachable regions.',
   },
 };

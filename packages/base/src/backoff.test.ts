@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Backoff, backoffMs } from './backoff.ts';
+import { Backoff, backoffMs, outageRetryMs } from './backoff.ts';
 import { SeededRandom } from './random.ts';
 
 const range = { minMs: 20, maxMs: 500 };
@@ -16,6 +16,11 @@ test.each([
   expect(Math.min(...drawn)).toBeGreaterThanOrEqual(min);
   expect(Math.max(...drawn)).toBeLessThanOrEqual(max);
   expect(Math.max(...drawn) - Math.min(...drawn)).toBeGreaterThan((max - min) / 2);
+});
+
+test('retries slow down only in a long outage of several peers, until together they cost as much as one', () => {
+  expect([5_000, 60_000, 3_600_000].map((outageMs) => outageRetryMs(500, outageMs, 22))).toEqual([500, 3_000, 11_000]);
+  expect(outageRetryMs(500, 3_600_000, 1)).toBe(500);
 });
 
 test('a backoff doubles with each retry, and starts over after a reset', () => {

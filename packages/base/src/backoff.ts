@@ -15,6 +15,15 @@ export function backoffMs(retry: number, { minMs, maxMs, jitter = 0.5 }: Backoff
   return Math.min(maxMs, minMs * 2 ** Math.min(retry, 30)) * (1 - randomFloat(random) * jitter);
 }
 
+/**
+ * The interval between attempts to reach one of `unreachableCount` peers, after `outageMs` without success. It grows from `usualMs`,
+ * and stays below a twentieth of the outage, so that a short outage ends promptly. In a lasting outage, all those peers together
+ * cost as many attempts as a single one.
+ */
+export function outageRetryMs(usualMs: number, outageMs: number, unreachableCount: number): number {
+  return Math.max(usualMs, Math.min(outageMs / 20, usualMs * unreachableCount));
+}
+
 /** Counts consecutive retries for {@link backoffMs}. */
 export class Backoff {
   readonly #range: BackoffRange;

@@ -1,5 +1,5 @@
 export { addressLengthMax, isEndpoint, isHttpUrl, isSocketUrl } from './address.ts';
-export { Backoff, backoffMs, type BackoffRange } from './backoff.ts';
+export { Backoff, backoffMs, outageRetryMs, type BackoffRange } from './backoff.ts';
 export { assert, assertPresent, InvariantError, unreachable, type AssertDetails } from './assert.ts';
 export {
   clientId,

@@ -1,6 +1,6 @@
 import { DecodeError } from '@skerry/base';
-import { closeWithReason, Keepalive } from '@skerry/sockets';
-import type { RawData, WebSocket } from 'ws';
+import { closeWithReason, Keepalive, nodeCloseCode } from '@skerry/sockets';
+import { WebSocket, type RawData } from 'ws';
 import type { LinkCounters } from './counters.ts';
 import { checkMessage, encodeMessage, frameHeaderBytes, framesOf } from './framing.ts';
 import type { LinkHello } from './hello.ts';
@@ -8,6 +8,9 @@ import type { DirectLinkLimits } from './limits.ts';
 
 /** Frames are put together up to this size: what is behind a message on a slow line waits for all of it. */
 const messageBytes = 32 * 1_024;
+
+/** The close code of a second connection between the same two nodes. */
+const duplicateCode = 'DUPLICATE';
 
 export interface LinkConnectionOptions {
   /** Of the other side. */
@@ -22,8 +25,8 @@ export interface LinkConnectionOptions {
 }
 
 /**
- * A WebSocket between nodes of two regions, after the handshake. Small frames of one turn share a message. Both sides ping and neither
- * responds, because a pong behind megabytes of entries on a slow link would come too late.
+ * A WebSocket between nodes of two regions, after the handshake. Small frames of one turn share a message. A side that has nothing
+ * to send pings, and the other does not respond, because a pong behind megabytes of entries on a slow link would come too late.
  */
 export class LinkConnection {
   readonly hello: LinkHello;
@@ -37,6 +40,8 @@ export class LinkConnection {
   #frameBytes = 0;
   #flushScheduled = false;
   #ended = false;
+  /** Either side has closed it because the two nodes have another connection, so its end is no loss. */
+  isRetired = false;
   #closed: () => void = () => {};
   /** Resolves when the socket is closed. */
   readonly closed: Promise<void>;
@@ -44,7 +49,7 @@ export class LinkConnection {
   constructor(socket: WebSocket, options: LinkConnectionOptions) {
     this.#socket = socket;
     const onDead = (silentMs: number): void => this.terminate(`nothing was received for ${Math.round(silentMs)} ms`);
-    this.#keepalive = new Keepalive(socket, { limits: options.limits, onDead });
+    this.#keepalive = new Keepalive(socket, { limits: options.limits, expectsPongs: false, onDead });
     this.#options = options;
     this.hello = options.hello;
     this.url = options.url;
@@ -53,8 +58,8 @@ export class LinkConnection {
       this.#closed = resolve;
     });
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
-    socket.on('ping', () => this.#keepalive.received());
     socket.on('close', (code, reason) => {
+      this.isRetired ||= reason.toString().startsWith(duplicateCode);
       this.#end(reason.length > 0 ? `reported by the peer: ${reason.toString()}` : `the connection closed (${code})`);
       this.#closed();
     });
@@ -64,6 +69,11 @@ export class LinkConnection {
       this.#end(error.message);
       socket.terminate();
     });
+  }
+
+  /** False from the moment that either side starts to close it. */
+  get isOpen(): boolean {
+    return this.#socket.readyState === WebSocket.OPEN;
   }
 
   /** Bytes taken and not yet taken by the socket. */
@@ -96,6 +106,13 @@ export class LinkConnection {
     closeWithReason(this.#socket, code, detail);
   }
 
+  /** Closes a duplicate connection. It delivers frames until the other side confirms the close, so none are lost. */
+  retire(): void {
+    this.#flush();
+    this.isRetired = true;
+    this.#socket.close(nodeCloseCode, `${duplicateCode}: the two nodes have another connection`);
+  }
+
   /** Closes without telling the other side why. */
   terminate(reason: string): void {
     this.#end(reason);
@@ -112,11 +129,11 @@ export class LinkConnection {
     this.#frames = [];
     this.#frameBytes = 0;
     this.#socket.send(message);
+    this.#keepalive.sent();
   }
 
   #receive(data: RawData, isBinary: boolean): void {
     if (this.#ended) return;
-    this.#keepalive.received();
     const { counters, onFrame } = this.#options;
     try {
       if (!isBinary || !Buffer.isBuffer(data)) throw new DecodeError('messages between regions must be binary');

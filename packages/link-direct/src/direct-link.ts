@@ -37,8 +37,8 @@ export interface DirectLinkOptions {
 const strangersToldMax = 100;
 
 /**
- * Implements `RegionLink` over WebSockets. Each node dials the peer port of one node in every other region, and accepts
- * connections from any region that it knows. The link keeps no log, so the node pulls any entries that were lost.
+ * Implements `RegionLink` over WebSockets. Each node accepts connections from any region that it knows, and dials the peer
+ * port of one node in every region to which it has none. The link keeps no log, so the node pulls any entries that were lost.
  */
 export class DirectLink implements RegionLink {
   readonly log: null = null;
@@ -171,6 +171,7 @@ export class DirectLink implements RegionLink {
       random,
       certificates,
       counters: this.#counters,
+      unreachableCount: () => this.#regions.size - this.#toldUp.size,
       onFrame: (from, frame) => events.receive(from, frame),
       onChange: () => this.#tellSoon(),
       note,

@@ -10,11 +10,14 @@ export interface DirectLinkLimits {
   readonly acceptedMax: number;
   /** A side that has said nothing for this long pings. */
   readonly pingMs: number;
-  /** A connection on which nothing came for this long is dead. At least three times `pingMs`. */
+  /** A connection on which nothing came for this long is dead. At least twice `pingMs`. */
   readonly deadMs: number;
   /** How long one contact may take to connect and greet. It doubles each time that it expires, up to eight times this value. */
   readonly handshakeMs: number;
-  /** First and longest pause after all contacts of a region were tried; each is drawn at random from its upper half. */
+  /**
+   * First and longest pause after all contacts of a region were tried; each is drawn at random from its upper half. During a long
+   * outage of several regions, the longest pause is multiplied by their number.
+   */
   readonly redialMsMin: number;
   readonly redialMsMax: number;
 }
@@ -23,7 +26,7 @@ export const defaultDirectLinkLimits: DirectLinkLimits = {
   frameBytesMax: 8 * 1_024 * 1_024,
   unsentBytesMax: 16 * 1_024 * 1_024,
   acceptedMax: 64,
-  pingMs: 300,
+  pingMs: 500,
   deadMs: 1_000,
   handshakeMs: 1_000,
   redialMsMin: 20,
@@ -38,7 +41,7 @@ export function directLinkLimits(changes: Partial<DirectLinkLimits> = {}): Direc
     frameBytesMax,
     unsentBytesMax,
   });
-  assert(deadMs >= 3 * pingMs, 'deadMs must be at least three times pingMs', { pingMs, deadMs });
+  assert(deadMs >= 2 * pingMs, 'deadMs must be at least twice pingMs', { pingMs, deadMs });
   assert(redialMsMax >= redialMsMin, 'redialMsMax must be at least redialMsMin', { redialMsMin, redialMsMax });
   return limits;
 }

@@ -17,6 +17,9 @@ import {
 } from './hello.ts';
 import type { DirectLinkLimits } from './limits.ts';
 
+/** A duplicate connection is closed only after this time, when the first exchange on it is over and the other has proven to work. */
+const duplicateKeepMs = 3_000;
+
 export interface RemoteRegionOptions {
   readonly region: RegionId;
   readonly own: LinkHello;
@@ -25,6 +28,8 @@ export interface RemoteRegionOptions {
   /** null: connections are plain. */
   readonly certificates: LiveCertificates | null;
   readonly counters: LinkCounters;
+  /** The number of regions to which this node has no connection. */
+  readonly unreachableCount: () => number;
   readonly onFrame: (from: RegionId, frame: Uint8Array) => void;
   /** {@link RemoteRegion.up} may have changed. */
   readonly onChange: (region: RemoteRegion) => void;
@@ -33,8 +38,8 @@ export interface RemoteRegionOptions {
 }
 
 /**
- * What one node has to do with one other region: the connection to whichever of its nodes greeted first, and those
- * that its nodes made. All frames go out on one of them as long as that lasts, for two would not keep their order.
+ * One node's connections to one other region. The node dials only while it has none, because each idle connection costs
+ * pings. All frames go out on one connection as long as that lasts, since two would not keep their order.
  */
 export class RemoteRegion {
   readonly region: RegionId;
@@ -44,6 +49,7 @@ export class RemoteRegion {
   /** By the name of the node that dialled, which has one connection at a time: a second one replaces the first. */
   readonly #accepted: Map<string, LinkConnection> = new Map();
   #sender: LinkConnection | null = null;
+  #duplicateTimer: NodeJS.Timeout | undefined;
   #isEstablished = false;
   #cut = false;
   #stopped = false;
@@ -57,6 +63,7 @@ export class RemoteRegion {
     this.#dialer = new Dialer({
       ...options,
       path: linkPath,
+      slowdownMax: options.unreachableCount,
       socketOptions: () => ({
         headers: this.#isEstablished ? { ...headers, [establishedHeader]: 'true' } : headers,
         maxPayload: options.limits.frameBytesMax + frameHeaderBytes,
@@ -98,6 +105,7 @@ export class RemoteRegion {
 
   send(frame: Uint8Array): void {
     const { counters } = this.#options;
+    if (this.#sender?.isOpen === false) this.#sender = this.#openConnection() ?? this.#sender;
     if (this.#cut) counters.droppedCut++;
     else if (this.#sender === null) counters.droppedUnreachable++;
     else if (frame.length > this.#sender.frameBytesMax) counters.droppedOversized++;
@@ -120,8 +128,8 @@ export class RemoteRegion {
     const before = this.#accepted.get(hello.node);
     this.#accepted.set(hello.node, connection);
     before?.close('REPLACED', 'replaced by a newer connection');
-    this.#sender ??= connection;
-    this.#options.onChange(this);
+    this.#dialer.connected();
+    this.#connected(connection);
   }
 
   cut(): void {
@@ -182,20 +190,42 @@ export class RemoteRegion {
       this.#refused(url, hello);
       return false;
     }
-    this.#noted.clear();
     this.#dialled = this.#connect(socket, hello, url);
-    this.#sender ??= this.#dialled;
-    this.#options.note({ region: this.region, node: hello.node, url }, 'connected to a region');
-    this.#options.onChange(this);
+    this.#connected(this.#dialled);
     return true;
+  }
+
+  #connected(connection: LinkConnection): void {
+    const { own, note, onChange } = this.#options;
+    this.#noted.clear();
+    if (this.#sender === null)
+      note({ region: this.region, node: connection.hello.node, url: connection.url }, 'connected to a region');
+    this.#sender ??= connection;
+    onChange(this);
+    // If two nodes have dialed each other at the same time, the node of the region with the greater name gives way.
+    if (own.region < this.region || this.#dialled === null || !this.#accepted.has(this.#dialled.hello.node)) return;
+    clearTimeout(this.#duplicateTimer);
+    this.#duplicateTimer = setTimeout(() => this.#retireDuplicate(), duplicateKeepMs).unref();
+  }
+
+  #retireDuplicate(): void {
+    const dialled = this.#dialled;
+    if (dialled === null || this.#accepted.get(dialled.hello.node)?.isOpen !== true) return;
+    // Frames on the other connection would overtake a backlog.
+    if (dialled.unsentBytes > 0) this.#duplicateTimer?.refresh();
+    else dialled.retire();
+  }
+
+  #openConnection(): LinkConnection | undefined {
+    return this.connections.find(({ isOpen }) => isOpen);
   }
 
   #ended(connection: LinkConnection, reason: string): void {
     if (this.#dialled === connection) this.#dialled = null;
     if (this.#accepted.get(connection.hello.node) === connection) this.#accepted.delete(connection.hello.node);
-    if (this.#sender === connection) this.#sender = this.connections[0] ?? null;
+    if (this.#sender === connection) this.#sender = this.#openConnection() ?? this.connections[0] ?? null;
     this.#options.onChange(this);
-    if (this.#stopped) return;
+    if (this.#stopped || (connection.isRetired && this.up)) return;
     this.#options.counters.connectionsLost++;
     const { region } = this;
     this.#options.note(
@@ -206,7 +236,7 @@ export class RemoteRegion {
   }
 
   #resume(): void {
-    if (this.#dialled === null && !this.#cut && !this.#stopped) this.#dialer.resume();
+    if (!this.up && !this.#cut && !this.#stopped) this.#dialer.resume();
   }
 
   #refused(url: string, { code, detail }: LinkRefusal): void {

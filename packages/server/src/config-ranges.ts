@@ -99,7 +99,7 @@ export function effectiveConfig(config: ServerConfig): ServerConfig {
       ...linkLimits,
       frameBytesMax: linkFrameBytes,
       unsentBytesMax: Math.max(linkLimits.unsentBytesMax, 2 * linkFrameBytes),
-      pingMs: Math.min(linkLimits.pingMs, Math.floor(linkLimits.deadMs / 3)),
+      pingMs: Math.min(linkLimits.pingMs, Math.floor(linkLimits.deadMs / 2)),
     },
   };
 }

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { backoffMs, randomInt, type Random } from '@skerry/base';
+import { backoffMs, outageRetryMs, randomInt, type Random } from '@skerry/base';
 import { WebSocket } from 'ws';
 import { dialNode, type DialOptions } from './dial.ts';
 import { dialFailure } from './failure.ts';
@@ -39,6 +39,8 @@ export interface DialerOptions {
   readonly random: Random;
   /** Replaces the path of each address. */
   readonly path?: string;
+  /** A long outage extends `redialMsMax` by up to this factor (see `outageRetryMs`). The default is 1. */
+  readonly slowdownMax?: () => number;
   readonly socketOptions: () => Pick<DialOptions, 'headers' | 'maxPayload'>;
   /** Takes over the socket. Returning true pauses the dialer; false counts as a failed attempt. */
   readonly onOpen: (dialed: Dialed) => boolean | Promise<boolean>;
@@ -62,6 +64,8 @@ export class Dialer {
   #next = 0;
   /** Attempts since the last connection that settled. */
   #attempts = 0;
+  /** When the first of those attempts started. */
+  #failingSinceMs = 0;
   #connectedAtMs = Number.NEGATIVE_INFINITY;
   /** By address: the timeout that earlier attempts have led to, and the failure that was last reported. */
   readonly #history: Map<string, { timeoutMs: number; failure: string | null }> = new Map();
@@ -101,6 +105,12 @@ export class Dialer {
     this.#history.clear();
   }
 
+  /** Pauses, because a connection exists. Call it also for a connection that the other side has made. */
+  connected(): void {
+    this.#connectedAtMs = performance.now();
+    this.pause();
+  }
+
   /** Lets the attempt in progress finish, because the other side may already prefer it to its own connection. */
   pause(): void {
     this.#isPaused = true;
@@ -116,11 +126,12 @@ export class Dialer {
   }
 
   #dialNext(): void {
-    const { limits, random } = this.#options;
+    const { limits, random, slowdownMax } = this.#options;
     if (this.#isPaused || this.#addresses.length === 0) return;
     const rounds = this.#attempts / this.#addresses.length;
     if (rounds === 0 || !Number.isInteger(rounds)) return this.#dial();
-    const delayMs = backoffMs(rounds - 1, { minMs: limits.redialMsMin, maxMs: limits.redialMsMax }, random);
+    const maxMs = outageRetryMs(limits.redialMsMax, performance.now() - this.#failingSinceMs, slowdownMax?.() ?? 1);
+    const delayMs = backoffMs(rounds - 1, { minMs: limits.redialMsMin, maxMs }, random);
     this.#timer = setTimeout(() => this.#dial(), delayMs);
   }
 
@@ -129,7 +140,7 @@ export class Dialer {
     const url = this.#addresses[this.#next++ % this.#addresses.length] as string;
     const history = this.#history.get(url) ?? { timeoutMs: 0, failure: null };
     this.#history.set(url, history);
-    this.#attempts++;
+    if (this.#attempts++ === 0) this.#failingSinceMs = performance.now();
     const timeoutMs = Math.max(history.timeoutMs, limits.handshakeMs);
     const startMs = performance.now();
     let timeoutMsMax = Math.min(handshakeMsMax(limits), Math.max(limits.handshakeMs, connectMsMax));
@@ -146,10 +157,7 @@ export class Dialer {
     const finish = (isConnected: boolean): void => {
       if (this.#current?.socket !== socket) return;
       this.#current = null;
-      if (isConnected) {
-        this.#connectedAtMs = performance.now();
-        return this.pause();
-      }
+      if (isConnected) return this.connected();
       // Timers can fire slightly early.
       if (performance.now() - startMs > 0.9 * timeoutMs) history.timeoutMs = Math.min(2 * timeoutMs, timeoutMsMax);
       this.#dialNext();

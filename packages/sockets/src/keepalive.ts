@@ -4,51 +4,67 @@ import type { WebSocket } from 'ws';
 
 export interface KeepaliveOptions {
   /**
-   * A ping is sent when nothing was received, or nothing was sent, for `pingMs`. The connection is dead when nothing was received for
-   * `deadMs`. Both are read at each use, because a reload can change them.
+   * A ping is sent when nothing was sent for `pingMs`. The connection is dead when nothing was received for `deadMs`. Both are read at
+   * each use, because a reload can change them.
    */
   readonly limits: { readonly pingMs: number; readonly deadMs: number };
+  /** The other side responds to pings, so a ping is also sent when nothing was received for `pingMs`. */
+  readonly expectsPongs: boolean;
   /** Extends the wait for the first bytes, which are a whole round trip away. */
   readonly graceMs?: number;
   /** Called at most once. The owner must close the socket. */
   readonly onDead: (silentMs: number) => void;
 }
 
-const checkMsMax = 250;
+/**
+ * A ping may be early or late by this share of `pingMs`. Idle connections then share one wake-up, and an owner that sends once per
+ * `pingMs` needs no pings.
+ */
+const pingTolerance = 0.1;
+/**
+ * A silent connection gets this much more time once a check has noticed it. Node.js runs overdue timers before it reads the sockets,
+ * so after a pause of this process, the bytes that arrived meanwhile are still unread.
+ */
+const confirmMs = 100;
+/** A reload that shortens the limits takes effect within this time. */
+const sleepMsMax = 1_000;
 
-/** Pings an idle connection and detects a dead one. It counts bytes, not messages: on a slow link, a large message arrives for seconds. */
+/**
+ * Pings an idle connection and detects a dead one. It counts bytes, not messages: on a slow link, a large message arrives for seconds.
+ * All connections of the process share one timer, which sleeps until the first of them needs a ping or may be dead.
+ */
 export class Keepalive {
+  static readonly #running: Set<Keepalive> = new Set();
+  static #timer: NodeJS.Timeout | undefined;
+  /** When the timer fires; infinite if there is none. */
+  static #wakeAtMs: number = Number.POSITIVE_INFINITY;
+
   /** Fault injection: no ping is sent, and received bytes do not count. */
   isMuted = false;
   readonly #socket: WebSocket;
-  readonly #tcp: Socket;
   readonly #options: KeepaliveOptions;
-  #bytesRead: number;
-  #bytesWritten: number;
   #receivedAtMs: number = performance.now();
   #sentAtMs: number = this.#receivedAtMs;
   #pingedAtMs: number = this.#receivedAtMs;
   #deadAtMs: number;
-  #timer: NodeJS.Timeout | undefined;
+  /** A check has found the connection silent, and has extended {@link #deadAtMs} by {@link confirmMs}. */
+  #isSuspected = false;
 
   constructor(socket: WebSocket, options: KeepaliveOptions) {
     // ws has no public name for it.
     const tcp = (socket as unknown as { readonly _socket?: Socket })._socket;
-    assert(typeof tcp?.bytesRead === 'number', 'an open WebSocket has a socket that counts its bytes');
+    assert(typeof tcp?.on === 'function', 'an open WebSocket has a socket');
     this.#socket = socket;
-    this.#tcp = tcp;
     this.#options = options;
-    this.#bytesRead = tcp.bytesRead;
-    this.#bytesWritten = tcp.bytesWritten;
     this.#deadAtMs = this.#receivedAtMs + options.limits.deadMs + (options.graceMs ?? 0);
-    this.#schedule();
+    tcp.on('data', () => this.#received());
+    Keepalive.#running.add(this);
+    Keepalive.#wakeBy(this.#dueMs());
   }
 
-  /** Call it for each message, ping and pong. Without it, bytes count only from the next check. */
-  received(): void {
-    this.#receivedAtMs = performance.now();
-    this.#deadAtMs = this.#receivedAtMs + this.#options.limits.deadMs;
-    this.#bytesRead = this.#tcp.bytesRead;
+  /** Call it for each message that is written to the socket, because the message replaces a ping. */
+  sent(): void {
+    this.#sentAtMs = performance.now();
   }
 
   /** Pings now, and treats the connection as dead unless something arrives within `withinMs`. */
@@ -56,33 +72,61 @@ export class Keepalive {
     if (this.isMuted) return;
     this.#deadAtMs = Math.min(this.#deadAtMs, performance.now() + withinMs);
     this.#socket.ping();
+    if (Keepalive.#running.has(this)) Keepalive.#wakeBy(this.#deadAtMs);
   }
 
   stop(): void {
-    clearTimeout(this.#timer);
+    Keepalive.#running.delete(this);
+    if (Keepalive.#running.size > 0) return;
+    clearTimeout(Keepalive.#timer);
+    Keepalive.#wakeAtMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Checks are aligned to the clock, so that all connections of an idle process share one wake-up. */
-  #schedule(): void {
-    const everyMs = Math.min(checkMsMax, this.#options.limits.pingMs / 2);
+  static #wakeBy(dueMs: number): void {
+    if (dueMs >= Keepalive.#wakeAtMs) return;
     const nowMs = performance.now();
-    const dueMs = (Math.round(nowMs / everyMs) + 1) * everyMs;
-    // After a pause of this process, the bytes that arrived meanwhile have not been read yet.
-    this.#timer = setTimeout(() => this.#check(performance.now() - dueMs > checkMsMax), Math.ceil(dueMs - nowMs));
+    Keepalive.#wakeAtMs = Math.min(dueMs, nowMs + sleepMsMax);
+    clearTimeout(Keepalive.#timer);
+    Keepalive.#timer = setTimeout(() => Keepalive.#checkAll(), Math.max(1, Math.ceil(Keepalive.#wakeAtMs - nowMs)));
   }
 
-  #check(wasPaused: boolean): void {
+  static #checkAll(): void {
+    Keepalive.#wakeAtMs = Number.POSITIVE_INFINITY;
+    const nowMs = performance.now();
+    for (const keepalive of Keepalive.#running) keepalive.#check(nowMs);
+    let firstDueMs = Number.POSITIVE_INFINITY;
+    for (const keepalive of Keepalive.#running) firstDueMs = Math.min(firstDueMs, keepalive.#dueMs());
+    Keepalive.#wakeBy(firstDueMs);
+  }
+
+  #received(): void {
+    if (this.isMuted) return;
+    this.#receivedAtMs = performance.now();
+    this.#deadAtMs = this.#receivedAtMs + this.#options.limits.deadMs;
+    this.#isSuspected = false;
+  }
+
+  #idleSinceMs(): number {
+    const activeMs = this.#options.expectsPongs ? Math.min(this.#receivedAtMs, this.#sentAtMs) : this.#sentAtMs;
+    return Math.max(this.#pingedAtMs, activeMs);
+  }
+
+  #dueMs(): number {
+    return Math.min(this.#deadAtMs, this.#idleSinceMs() + (1 + pingTolerance) * this.#options.limits.pingMs);
+  }
+
+  #check(nowMs: number): void {
     const { limits, onDead } = this.#options;
-    if (this.#tcp.bytesRead !== this.#bytesRead && !this.isMuted) this.received();
-    const nowMs = performance.now();
-    if (nowMs > this.#deadAtMs && !wasPaused) return onDead(nowMs - this.#receivedAtMs);
-    if (this.#tcp.bytesWritten !== this.#bytesWritten) this.#sentAtMs = nowMs;
-    const idleSinceMs = Math.max(this.#pingedAtMs, Math.min(this.#receivedAtMs, this.#sentAtMs));
-    if (nowMs - idleSinceMs > 0.9 * limits.pingMs && !this.isMuted) {
-      this.#pingedAtMs = nowMs;
-      this.#socket.ping();
+    if (nowMs >= this.#deadAtMs) {
+      if (this.#isSuspected) {
+        this.stop();
+        return onDead(nowMs - this.#receivedAtMs);
+      }
+      this.#isSuspected = true;
+      this.#deadAtMs = nowMs + confirmMs;
     }
-    this.#bytesWritten = this.#tcp.bytesWritten;
-    this.#schedule();
+    if (nowMs - this.#idleSinceMs() < (1 - pingTolerance) * limits.pingMs) return;
+    this.#pingedAtMs = nowMs;
+    if (!this.isMuted) this.#socket.ping();
   }
 }

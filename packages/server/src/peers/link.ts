@@ -48,11 +48,17 @@ export class PeerLink {
     this.#socket = socket;
     this.#options = options;
     const onDead = (): void => (this.isCut ? this.#end(false) : this.terminate());
-    this.#keepalive = new Keepalive(socket, { limits: options.limits, graceMs: durationMs, onDead });
+    this.#keepalive = new Keepalive(socket, {
+      limits: options.limits,
+      expectsPongs: true,
+      graceMs: durationMs,
+      onDead,
+    });
     this.#sendQueue = new PeerSendQueue({
       write: (frame) => {
         options.counters.bytesSent += frame.length;
         sendFragmented(socket, frame);
+        this.#keepalive.sent();
       },
       requestAck: (text) => socket.ping(text),
     });
@@ -64,13 +70,12 @@ export class PeerLink {
     socket.on('message', (data, isBinary) => this.#receive(data, isBinary));
     socket.on('ping', (data: Buffer) => {
       if (this.isCut) return;
-      this.#keepalive.received();
       socket.pong(data);
+      this.#keepalive.sent();
       this.#readStatusText(data.toString());
     });
     socket.on('pong', (data: Buffer) => {
       if (this.isCut || this.#ended) return;
-      this.#keepalive.received();
       this.#sendQueue.onAcknowledged(data.toString());
     });
     socket.on('close', (code, reason) => {
@@ -144,7 +149,6 @@ export class PeerLink {
 
   #receive(data: RawData, isBinary: boolean): void {
     if (this.isCut || this.#ended) return;
-    this.#keepalive.received();
     if (!isBinary || !(data instanceof Uint8Array)) {
       this.close('MALFORMED_FRAME', 'frames between nodes must be binary');
       return;
