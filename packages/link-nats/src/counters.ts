@@ -18,6 +18,7 @@ export interface LinkCounters {
   frames_unwelcome_total: number;
   /** Parts and headers that made no sense. */
   frames_malformed_total: number;
+  pings_sent_total: number;
   pings_missed_total: number;
   log_batches_published_total: number;
   /** Acknowledged as known already. */
@@ -49,6 +50,7 @@ export function newCounters(): LinkCounters {
     frames_dropped_oversized_total: 0,
     frames_unwelcome_total: 0,
     frames_malformed_total: 0,
+    pings_sent_total: 0,
     pings_missed_total: 0,
     log_batches_published_total: 0,
     log_duplicates_total: 0,

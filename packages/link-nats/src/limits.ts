@@ -44,7 +44,7 @@ export const defaultNatsLinkLimits: NatsLinkLimits = {
 };
 
 export interface NatsLinkTiming {
-  /** Between two pings of a region. */
+  /** Between two pings of a region that sends no frames. */
   readonly pingMs: number;
   /** A ping counts as missed after this time. Pauses of this process do not count. */
   readonly pingTimeoutMs: number;
@@ -71,6 +71,8 @@ export const defaultNatsLinkTiming: NatsLinkTiming = {
 
 /** Fewer messages would leave the reader waiting for each. */
 const readWindowMin = 4;
+/** Idle checks of a log are at most this many times rarer than usual. */
+const idleSlowdownMax = 10;
 /** Subject and headers count as payload, too. */
 const partOverheadBytes = 2048;
 
@@ -87,6 +89,14 @@ export function readWindowOf(
 ): number {
   const share = limits.readWindowBytesMax / Math.max(1, logs.count);
   return Math.min(limits.readWindowMax, Math.max(readWindowMin, Math.floor(share / Math.max(1, logs.messageBytes))));
+}
+
+/**
+ * The factor by which heartbeats and audits of an idle log become rarer, so that the checks of many logs together cost about
+ * as much as those of two. The replica does not wait for them: it pulls entries that a stalled reader fails to deliver.
+ */
+export function idleSlowdownOf(logCount: number): number {
+  return Math.min(idleSlowdownMax, Math.max(1, Math.floor(logCount / 2)));
 }
 
 export function checkLimits(limits: NatsLinkLimits): void {

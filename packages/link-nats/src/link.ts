@@ -172,7 +172,9 @@ export class NatsLink implements RegionLink {
     if (known !== undefined) return known.reader.seek(from);
     const { region } = address;
     const domain = (): string | null => this.#domains[region] ?? this.#channel.domainOf(region);
-    const reader = new LogReader(this.#context, { address, from, domain, readerCount: () => this.#readers.size });
+    // Readers start one by one, so the first already counts one log for each region.
+    const readerCount = (): number => Math.max(this.#readers.size, this.#channel.regionCount);
+    const reader = new LogReader(this.#context, { address, from, domain, readerCount });
     this.#readers.set(key, { address, reader });
     if (this.#connection !== null && !this.#channel.isCut(region)) reader.attach(this.#connection);
   }

@@ -47,6 +47,18 @@ describe.skipIf(!hasNatsServer)('frames over NATS (skipped without nats-server)'
     expect(one.news).toEqual(['+region-2']);
   });
 
+  test('take the place of pings', async () => {
+    const [one, two] = await twoRegions({ servers: [server.url], timing: { pingMs: 200 } });
+    const [before, startMs] = [one.metric('pings_sent_total'), performance.now()];
+    await until('six ping intervals have passed', () => {
+      one.send(two, 'frame');
+      two.send(one, 'frame');
+      return performance.now() - startMs > 1_300;
+    });
+    expect(one.metric('pings_sent_total') - before).toBeLessThan(3);
+    expect(one.news).toEqual(['+region-2']);
+  });
+
   test('larger than a message go in parts, and come whole', async () => {
     const [one, two] = await twoRegions({ servers: [server.url] });
     const bytes = Uint8Array.from({ length: 3_000_000 }, (_, i) => (i * 7) % 251);

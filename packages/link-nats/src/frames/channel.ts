@@ -8,7 +8,7 @@ import { partBytesOf } from '../limits.ts';
 import { token } from '../names.ts';
 import { PartJoiner, splitParts, type Part } from '../parts.ts';
 import { watchSilence } from '../silence.ts';
-import { newContact, parsePong, type Contact, type Pong } from './contact.ts';
+import { needsPing, newContact, parsePong, type Contact, type Pong } from './contact.ts';
 
 const fromHeader = 'Skerry-From';
 /** Of a frame in parts: `number/offset/total`, with the sender's node so that parts of two senders never mix. */
@@ -16,6 +16,10 @@ const partHeader = 'Skerry-Part';
 const senderHeader = 'Skerry-Node';
 /** On a ping: the region that it is sent to has been part of the sender's cluster. */
 const establishedHeader = 'Skerry-Established';
+/** On a frame: the last token of the sending node's subject. It is present while that node hears the receiving region. */
+const aliveHeader = 'Skerry-Alive';
+/** A node hears a region if it has received a frame or a pong within this many ping intervals. */
+const hearingIntervals = 1.5;
 const queueGroup = 'skerry';
 /** The library forgets a request after this time, which includes pauses of this process. `pingTimeoutMs` normally ends a ping long before. */
 const requestLifetimeMs = 60_000;
@@ -25,7 +29,6 @@ interface Attached {
   readonly connection: NatsConnection;
   /** This node's JetStream domain, for those who read its region's log. */
   domain: string | null;
-  readonly bounceInbox: string;
   /** Handed to the connection and not yet known to have left. */
   unsentBytes: number;
   flushing: boolean;
@@ -47,11 +50,12 @@ export interface ChannelEvents {
  * Sends and receives frames over core NATS. A region's nodes subscribe to the region's subject in one queue group, and
  * pings go to that subject. The node that responds becomes the contact. It receives all frames on its own subject, so
  * that they stay in order and a large frame can be sent in parts. If the contact stops responding, or the server
- * reports that it is gone, the next ping finds another node.
+ * reports that it is gone, the next ping finds another node. Frames from the contact take the place of pings.
  */
 export class FrameChannel {
   readonly #context: LinkContext;
   readonly #events: ChannelEvents;
+  readonly #id: string = randomBytes(8).toString('hex');
   readonly #self: string;
   readonly #contacts = new Map<RegionId, Contact>();
   readonly #cut = new Set<RegionId>();
@@ -64,8 +68,8 @@ export class FrameChannel {
   constructor(context: LinkContext, events: ChannelEvents) {
     this.#context = context;
     this.#events = events;
-    this.#self = context.names.node(context.region, randomBytes(8).toString('hex'));
-    this.#timer = setInterval(() => this.#pingAll(), context.timing.pingMs);
+    this.#self = context.names.node(context.region, this.#id);
+    this.#timer = setInterval(() => this.#pingSilent(), context.timing.pingMs);
   }
 
   attach(connection: NatsConnection, domain: string | null): void {
@@ -73,7 +77,6 @@ export class FrameChannel {
     const attached: Attached = {
       connection,
       domain,
-      bounceInbox: `${this.#self}.bounce`,
       unsentBytes: 0,
       flushing: false,
     };
@@ -91,10 +94,10 @@ export class FrameChannel {
     connection.subscribe(names.frames(region), { queue: queueGroup, callback: frame });
     connection.subscribe(`${this.#self}.frame`, { callback: frame });
     connection.subscribe(`${this.#self}.ping`, { callback: ping });
-    connection.subscribe(`${attached.bounceInbox}.*`, { callback: guarded((message) => this.#bounced(message)) });
+    connection.subscribe(`${this.#self}.bounce.*`, { callback: guarded((message) => this.#bounced(message)) });
     // This one is last, so that a denial of the others arrives before the first ping.
     connection.subscribe(names.ping(region), { queue: queueGroup, callback: ping });
-    this.#pingAll();
+    for (const other of this.#contacts.keys()) this.#ping(other);
   }
 
   /** Sets the domain when it becomes known after {@link attach}. */
@@ -131,7 +134,7 @@ export class FrameChannel {
     for (const { region, isEstablished } of regions) {
       if (region === this.#context.region) continue;
       const known = this.#contacts.get(region);
-      const contact = known ?? newContact();
+      const contact = known ?? newContact(`${this.#self}.bounce.${token(region)}`);
       contact.isEstablished = isEstablished === true;
       this.#contacts.set(region, contact);
       if (known === undefined) this.#ping(region);
@@ -163,6 +166,10 @@ export class FrameChannel {
     return contact === undefined || contact.node === null || !contact.up ? null : contact.name;
   }
 
+  get regionCount(): number {
+    return this.#contacts.size;
+  }
+
   /** Frames handed to the connection that may not have left it. */
   unsentBytes(): number {
     return this.#attached?.unsentBytes ?? 0;
@@ -192,16 +199,19 @@ export class FrameChannel {
     counters.frames_sent_total++;
     const subject = contact.node === null ? names.frames(region) : `${contact.node}.frame`;
     this.#frameNumber++;
-    const reply = `${attached.bounceInbox}.${token(region)}`;
     for (const part of splitParts(frame, size)) {
-      attached.connection.publish(subject, part.bytes, { headers: this.#headers(part), reply });
+      attached.connection.publish(subject, part.bytes, {
+        headers: this.#headers(part, contact),
+        reply: contact.bounceSubject,
+      });
     }
     this.#countUnsent(attached, frame.length);
   }
 
-  #headers(part: Part): MsgHdrs {
+  #headers(part: Part, { heardAtMs }: Contact): MsgHdrs {
     const made = headers();
     made.set(fromHeader, this.#context.region);
+    if (performance.now() - heardAtMs < hearingIntervals * this.#context.timing.pingMs) made.set(aliveHeader, this.#id);
     if (part.bytes.length !== part.total) {
       made.set(senderHeader, this.#self);
       made.set(partHeader, `${this.#frameNumber}/${part.offset}/${part.total}`);
@@ -234,11 +244,14 @@ export class FrameChannel {
       counters.frames_malformed_total++;
       return;
     }
-    if (!this.#contacts.has(from) || this.#cut.has(from)) {
+    const contact = this.#contacts.get(from);
+    if (contact === undefined || this.#cut.has(from)) {
       counters.frames_unwelcome_total++;
       return;
     }
     const found = message.headers;
+    contact.heardAtMs = performance.now();
+    if (contact.node?.endsWith(`.${found?.get(aliveHeader)}`) === true) contact.vouchedAtMs = contact.heardAtMs;
     let frame: Uint8Array | string = message.data;
     if (found?.has(partHeader) === true) {
       const [number = '', offset, total] = found.get(partHeader).split('/');
@@ -272,8 +285,10 @@ export class FrameChannel {
     this.#ping(from);
   }
 
-  #pingAll(): void {
-    for (const region of this.#contacts.keys()) this.#ping(region);
+  #pingSilent(): void {
+    const round = { nowMs: performance.now(), pingMs: this.#context.timing.pingMs, downCount: 0 };
+    for (const { up } of this.#contacts.values()) if (!up) round.downCount++;
+    for (const [region, contact] of this.#contacts) if (needsPing(contact, round)) this.#ping(region);
   }
 
   #ping(region: RegionId): void {
@@ -281,6 +296,7 @@ export class FrameChannel {
     const attached = this.#attached;
     if (attached === null || contact === undefined || contact.pinging !== null || this.#cut.has(region)) return;
     if (contact.deniedSubject !== null) return this.#retryDenied(attached, contact, contact.deniedSubject);
+    this.#context.counters.pings_sent_total++;
     contact.pingedAtMs = performance.now();
     const pinging = (contact.pinging = Symbol('ping'));
     const made = headers();
@@ -330,6 +346,7 @@ export class FrameChannel {
     if (pong === null) return this.#missed(region, contact);
     const news = !contact.up || contact.domain !== pong.domain;
     contact.pingsMissed = 0;
+    contact.heardAtMs = performance.now();
     contact.node = pong.node;
     contact.name = pong.name;
     contact.domain = pong.domain;
@@ -345,10 +362,11 @@ export class FrameChannel {
     counters.pings_missed_total++;
     contact.pingsMissed++;
     const hadNode = contact.node !== null;
+    const hasTimedOut = performance.now() - contact.pingedAtMs >= timing.pingMs;
     contact.node = null;
     if (contact.pingsMissed >= timing.pingsMissedMax) this.#lose(region, contact);
-    // That node is gone or hangs; any other of its region will do.
-    else if (hadNode) this.#ping(region);
+    // That node is gone or hangs, and any other of its region will do. After a timeout, the next ping is already due.
+    else if (hadNode || (contact.up && hasTimedOut)) this.#ping(region);
   }
 
   /** Pings under way are forgotten. */
@@ -359,18 +377,18 @@ export class FrameChannel {
     contact.pingsMissed = 0;
     if (!contact.up) return;
     contact.up = false;
+    contact.downSinceMs = performance.now();
     this.#context.events.regionDown(region);
   }
 
   /** Nobody listened where the frame went: the contact is gone. */
   #bounced(message: Msg): void {
     if (message.headers?.code !== 503) return;
-    const last = message.subject.split('.').at(-1);
-    const region = [...this.#contacts.keys()].find((candidate) => token(candidate) === last);
-    const contact = region === undefined ? undefined : this.#contacts.get(region);
-    if (region === undefined || contact === undefined || contact.node === null) return;
-    contact.node = null;
-    this.#ping(region);
+    for (const [region, contact] of this.#contacts) {
+      if (contact.bounceSubject !== message.subject || contact.node === null) continue;
+      contact.node = null;
+      this.#ping(region);
+    }
   }
 }
 

@@ -1,3 +1,5 @@
+import { outageRetryMs } from '@skerry/base';
+
 /** Where frames for one other region go. */
 export interface Contact {
   /** The one node that gets them, by its own subject; null: any node, by the region's subject. */
@@ -15,11 +17,19 @@ export interface Contact {
   /** The ping that is waited for. */
   pinging: symbol | null;
   pingedAtMs: number;
+  /** When any node of the region was last heard, by a frame or a pong. */
+  heardAtMs: number;
+  /** When a frame last showed that {@link node} is alive and hears this region. */
+  vouchedAtMs: number;
+  /** When the region was added or last lost. */
+  downSinceMs: number;
+  /** Where the server reports a frame for the region that nobody took. */
+  readonly bounceSubject: string;
   /** Incremented when the region is lost, so that responses to earlier pings are ignored. */
   era: number;
 }
 
-export function newContact(): Contact {
+export function newContact(bounceSubject: string): Contact {
   return {
     node: null,
     name: null,
@@ -30,8 +40,31 @@ export function newContact(): Contact {
     pingsMissed: 0,
     pinging: null,
     pingedAtMs: -Infinity,
+    heardAtMs: -Infinity,
+    vouchedAtMs: -Infinity,
+    downSinceMs: performance.now(),
+    bounceSubject,
     era: 0,
   };
+}
+
+/** A frame counts in place of pings for this many ping intervals. The excess over 1 allows for a sender of one frame per interval. */
+const vouchIntervals = 1.1;
+/** Only a pong tells of a changed JetStream domain, so every contact is pinged at least once in this many intervals. */
+const pingIntervalsMax = 20;
+
+/** Whether a region needs a ping in the round of `nowMs`. `downCount` is the number of regions that are down. */
+export function needsPing(
+  contact: Contact,
+  { nowMs, pingMs, downCount }: { readonly nowMs: number; readonly pingMs: number; readonly downCount: number },
+): boolean {
+  const sincePingMs = nowMs - contact.pingedAtMs;
+  if (!contact.up) {
+    const intervalMs = outageRetryMs(pingMs, nowMs - contact.downSinceMs, downCount);
+    return intervalMs === pingMs || sincePingMs > intervalMs - pingMs / 2;
+  }
+  const isVouchedFor = contact.node !== null && nowMs - contact.vouchedAtMs <= vouchIntervals * pingMs;
+  return !isVouchedFor || sincePingMs >= pingIntervalsMax * pingMs;
 }
 
 /** The response to a ping, sent as JSON. */

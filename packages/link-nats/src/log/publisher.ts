@@ -7,7 +7,7 @@ import { reasonOf, type LinkContext } from '../context.ts';
 import { partBytesOf } from '../limits.ts';
 import { splitParts, type Part } from '../parts.ts';
 import { addressKey, logHeaders, messageId } from './message.ts';
-import { ensureStream, isTooLarge } from './stream.ts';
+import { ensureStream, isStreamMissing, isTooLarge } from './stream.ts';
 
 interface PartAddress {
   readonly subject: string;
@@ -93,6 +93,7 @@ export class LogPublisher {
       flow: new CongestionWindow().newFlow(),
     };
     this.#pause.end();
+    if (this.#queue.length === 0) void this.#createEarly(connection);
     this.#pump();
   }
 
@@ -111,6 +112,21 @@ export class LogPublisher {
     for (const item of this.#queue) {
       if (this.#inFlight >= this.#context.limits.publishWindowMax || !this.#attached.flow.hasRoom) return;
       if (item.state === 'waiting') void this.#send(this.#attached, item);
+    }
+  }
+
+  /**
+   * Creates a missing stream before the first write. Otherwise other regions would poll for it, and get that write late. A failure
+   * is ignored, because {@link #prepare} repeats and reports it when there is something to publish.
+   */
+  async #createEarly(connection: NatsConnection): Promise<void> {
+    const { names, region, timing } = this.#context;
+    try {
+      const manager = await jetstreamManager(connection, { checkAPI: false, timeout: timing.requestTimeoutMs });
+      const isMissing = await manager.streams.info(names.stream(region)).then(() => false, isStreamMissing);
+      if (isMissing) await ensureStream(manager, this.#context);
+    } catch {
+      // See above.
     }
   }
 

@@ -9,7 +9,7 @@ import {
 import type { NatsConnection } from '@nats-io/transport-node';
 import { Pause, retryBackoff } from '../retry.ts';
 import { reasonOf, type LinkContext } from '../context.ts';
-import { readWindowOf } from '../limits.ts';
+import { idleSlowdownOf, readWindowOf } from '../limits.ts';
 import { PartJoiner } from '../parts.ts';
 import { readLogHeader, type LogAddress } from './message.ts';
 import { findStart, type Peek, type PeekableLog } from './search.ts';
@@ -139,16 +139,23 @@ export class LogReader {
     });
     const messageBytes = Math.max(limits.partBytesMax, log.messageBytesMost);
     const progress: Progress = { sequence: 0, joiner: new PartJoiner(limits.bytesMax), from, begun: false };
+    const slowdown = idleSlowdownOf(this.#options.readerCount());
     const messages = await consumer.consume({
       max_messages: readWindowOf(limits, { count: this.#options.readerCount(), messageBytes }),
-      expires: pullExpiresMs,
-      idle_heartbeat: idleHeartbeatMs,
+      expires: slowdown * pullExpiresMs,
+      idle_heartbeat: slowdown * idleHeartbeatMs,
       callback: (message) => {
         if (interrupted === null) this.#deliver(message, progress);
       },
     });
     void this.#watch(messages);
-    const audit = setInterval(() => void this.#audit(log, progress), timing.auditMs);
+    let [rounds, auditedSequence] = [0, 0];
+    const audit = setInterval(() => {
+      const isIdle = progress.sequence === auditedSequence && (progress.behindAt ?? null) === null;
+      if (isIdle && ++rounds % slowdown !== 0) return;
+      auditedSequence = progress.sequence;
+      void this.#audit(log, progress);
+    }, timing.auditMs);
     const why = await ended;
     clearInterval(audit);
     await messages.close();
@@ -275,12 +282,12 @@ class StreamLog implements PeekableLog {
   }
 
   /**
-   * Asks how far the stream is before it asks for messages, and fails if it has never had one: nats-server 2.9.10 dies
-   * (nil pointer in `jsMsgGetRequest`) of a question for a message of a stream that is just being made.
+   * Asks how far the stream is before it asks for messages, because a request for a message of a stream that is being created
+   * crashes nats-server 2.9.10. Fails if the stream was recreated after sequence `beyond` was read, and is still empty.
    */
   async tail(beyond: number = 0): Promise<Peek | null> {
     const { state } = await this.#manager.streams.info(this.#options.stream);
-    if (state.last_seq === 0) throw new Error('stream is empty');
+    if (state.last_seq === 0 && beyond > 0) throw new Error('stream is empty');
     if (state.messages === 0 || state.last_seq === beyond) return null;
     return this.#peek({ last_by_subj: this.#options.subject });
   }

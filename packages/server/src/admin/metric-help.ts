@@ -182,6 +182,7 @@ export const metricGroups: readonly MetricGroup[] = [
       link_connects_total: 'Successful connection attempts.',
       link_connect_failures_total: 'Failed connection attempts.',
       link_permission_errors_total: 'Messages and subscriptions that NATS denied.',
+      link_pings_sent_total: 'Pings to other regions.',
       link_pings_missed_total: 'Pings without a response.',
       link_frames_unwelcome_total: 'Frames ignored from unknown or blocked regions.',
       link_frames_malformed_total: 'Malformed frames received.',
