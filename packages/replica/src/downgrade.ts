@@ -124,6 +124,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   voterRecord: null,
   removeRemote: null,
   nextLogKeepingLeases: null,
+  stable: null,
   exactDelete: null,
   expireLagging: null,
 };

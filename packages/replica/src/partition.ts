@@ -257,6 +257,7 @@ export class Partition implements OfflineCore {
 
   peerUp(node: NodeId): void {
     this.promotions.peerUp(node);
+    this.links.peerUp();
     // Messages that were in flight on the previous connection are lost.
     if (node === this.leader) this.#resendToLeader();
   }

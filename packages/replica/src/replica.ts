@@ -39,6 +39,7 @@ import { isVoterFrame } from './regions/link-message.ts';
 import { VotingRegions } from './voters/voting-regions.ts';
 import type { PartitionEvents, PartitionHost } from './group/events.ts';
 import { RegionState } from './group/region-state.ts';
+import { isParcelsFrame } from './turn/parcel.ts';
 import { PeerRequests } from './turn/peer-requests.ts';
 import { releaseOf } from './turn/announcement.ts';
 import type { HousekeepingStall } from './writes/housekeeping-monitor.ts';
@@ -365,6 +366,11 @@ export class Replica {
   /** Accepts a frame from another region, and routes it to the leader of its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array, now: Now): void {
     this.#turn.now = now;
+    if (!isParcelsFrame(frame)) return this.#deliverFrame(from, frame);
+    for (const parcel of this.#regions.receiveParcels(frame)) this.#deliverFrame(parcel.from, parcel.frame);
+  }
+
+  #deliverFrame(from: RegionId, frame: Uint8Array): void {
     if (isVoterFrame(frame)) this.#voters.messenger.receive(from, frame, false);
     else this.#regions.receiveFrame(from, frame);
   }
@@ -384,12 +390,14 @@ export class Replica {
   regionUp(region: RegionId, now: Now): void {
     this.#turn.now = now;
     this.#turn.schedule.keepAllAwake();
+    this.#turn.routes.setConnected(region, true);
     for (const { links } of this.#partitions) links.regionUp(region);
   }
 
   regionDown(region: RegionId, now: Now): void {
     this.#turn.now = now;
     this.#turn.schedule.keepAllAwake();
+    this.#turn.routes.setConnected(region, false);
     for (const { links } of this.#partitions) links.regionDown(region);
   }
 

@@ -10,7 +10,8 @@ import type { ControlOperation, LockRegionOperation, RegionStatus } from '@skerr
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
-import { partitionOfFrame } from '../regions/link-message.ts';
+import type { Parcel } from '../turn/parcel.ts';
+import { partitionOfFrame, tryDecodeLinkFrame } from '../regions/link-message.ts';
 import { partitionCountMax, rankOf, toClientForm, sliceOf } from '../state/slice.ts';
 import { ReplicationProgress } from './progress.ts';
 import { Synchronization } from './synchronization.ts';
@@ -192,6 +193,17 @@ export class RegionDirectory {
       this.#turn.send(leader, { kind: 'relay', partition: partition.id, region: from, frame, note: false });
   }
 
+  /** Forwards the parcels for other regions, and returns those for this one. As on a direct link, their sender must be known. */
+  receiveParcels(frame: Uint8Array): Parcel[] {
+    const message = tryDecodeLinkFrame(frame);
+    if (message?.kind !== 'parcels') {
+      this.malformedCount++;
+      return [];
+    }
+    for (const parcel of message.parcels) if (parcel.path.length > 0) this.#turn.link.forward(parcel);
+    return message.parcels.filter(({ from, path }) => path.length === 0 && this.#records().has(from));
+  }
+
   receiveEntries(batch: LogBatch): void {
     this.#partitionOf(batch.partition)?.links.onLogBatch(batch);
   }
@@ -268,9 +280,11 @@ export class RegionDirectory {
   #statusOf(record: RegionRecord): RegionStatus {
     const { region, evicted, nodes } = record;
     const isUp = this.#places.hosted.every(({ links }) => links.heartbeats.isFresh(region));
+    const via = isUp && !evicted ? this.#turn.routes.relaysTo(region) : [];
     return {
       region,
       state: evicted ? 'evicted' : isUp ? 'up' : 'down',
+      ...(via.length > 0 && { indirect: { via } }),
       nodes,
       clockOffsetMs: this.progress.clockOffsetMs(region),
       unconfirmed: this.progress.unconfirmed(region),

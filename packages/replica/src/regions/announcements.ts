@@ -4,6 +4,7 @@ import { isAtLeast } from '../state/cluster-version.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import { featuresPull, readsAnnouncements } from '../state/legacy/features-log.ts';
 import type { Announcement } from '../turn/announcement.ts';
+import type { Beats } from './beats.ts';
 import type { LinkMessage } from './link-message.ts';
 
 const announceEveryMs = 1_000;
@@ -12,17 +13,23 @@ const checkEveryMs = 20;
 
 export type AnnouncementMessage = Extract<LinkMessage, { kind: 'announcement' | 'pull' }>;
 
+/** What this leader last announced to a region, and whether that region was known to read announcements. */
+interface SentAnnouncement {
+  readonly fingerprint: string;
+  readonly isRead: boolean | undefined;
+  readonly atMs: number;
+}
+
 /**
  * Runs on a partition's leader. It announces this region's versions to the other regions, and passes theirs on to all
- * nodes of this region.
+ * nodes of this region. A change is announced at once. The regular repetition is left to the beats, where they arrive.
  */
 export class Announcements {
   readonly #partition: PartitionCore;
   readonly #send: (to: RegionId, message: LinkMessage) => void;
   /** Regions that have announced that they use causal-context merge. */
   readonly #causalMergeRegions: Set<RegionId> = new Set();
-  /** By region: the state of what this leader last announced there, and when. */
-  readonly #sent: Map<RegionId, { readonly state: string; readonly atMs: number }> = new Map();
+  readonly #sent: Map<RegionId, SentAnnouncement> = new Map();
 
   constructor(partition: PartitionCore, send: (to: RegionId, message: LinkMessage) => void) {
     this.#partition = partition;
@@ -43,29 +50,33 @@ export class Announcements {
       this.#causalMergeRegions.add(from);
   }
 
-  tick(): void {
+  tick(beats: Beats): void {
     const { turn, state } = this.#partition;
+    if (state.header.regions.size === 0) return;
+    const fingerprint = this.#fingerprint();
     for (const region of state.header.regions.keys()) {
       const sent = this.#sent.get(region);
       const elapsedMs = turn.now.monoMs - (sent?.atMs ?? -Infinity);
-      if (elapsedMs >= announceEveryMs || (elapsedMs >= checkEveryMs && sent?.state !== this.#fingerprintFor(region)))
-        this.announce(region);
+      const isChanged =
+        sent?.fingerprint !== fingerprint || sent.isRead !== turn.regionVersions.of(region)?.readsAnnouncements;
+      const isDue = elapsedMs >= announceEveryMs && !beats.isAcknowledgedBy(region);
+      if (isDue || (isChanged && elapsedMs >= checkEveryMs)) this.announce(region);
     }
   }
 
   /** The other region holds back this region's traffic until the first announcement, so one precedes the first heartbeat. */
   announce(region: RegionId): void {
     const { turn, state, regionState } = this.#partition;
-    this.#sent.set(region, { state: this.#fingerprintFor(region), atMs: turn.now.monoMs });
     const other = turn.regionVersions.of(region);
+    const isRead = other?.readsAnnouncements;
+    this.#sent.set(region, { fingerprint: this.#fingerprint(), isRead, atMs: turn.now.monoMs });
     const isFinal = isAtLeast(regionState.header.clusterVersion, 4);
     const isCurrent = other?.roster?.members.every(({ release }) => (release ?? 0) >= 4) === true;
-    if (isFinal || other?.readsAnnouncements === true)
-      this.#send(region, { kind: 'announcement', fields: this.#ownAnnouncement() });
+    if (isFinal || other?.readsAnnouncements === true) this.#send(region, { kind: 'announcement', fields: this.own() });
     if (!isFinal && !isCurrent) this.#send(region, featuresPull(usesCausalMerge(state.header)));
   }
 
-  #ownAnnouncement(): Announcement {
+  own(): Announcement {
     const { id, turn, state, regionState } = this.#partition;
     const { clusterVersion, config } = regionState.header;
     const lineage = turn.versions.lineageOfRegion(config.voters);
@@ -79,11 +90,10 @@ export class Announcements {
   }
 
   /** Changes when the other region should not have to wait for the next regular announcement. */
-  #fingerprintFor(region: RegionId): string {
+  #fingerprint(): string {
     const { turn, regionState } = this.#partition;
     const { clusterVersion, config } = regionState.header;
-    const other = turn.regionVersions.of(region);
     const lineage = turn.versions.lineageOfRegion(config.voters);
-    return `${clusterVersion.release} ${clusterVersion.isOrdered} ${lineage} ${other?.readsAnnouncements}`;
+    return `${clusterVersion.release} ${clusterVersion.isOrdered} ${lineage}`;
   }
 }

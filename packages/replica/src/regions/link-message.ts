@@ -38,14 +38,14 @@ import { unseenRemovalsLayout, type UnseenRemovals } from '../state/values/unsee
 import { featuresLog } from '../state/legacy/features-log.ts';
 import { tagged } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
-
-/** The sender's record of a region, as carried in its heartbeats. */
-export interface ReportedRegion {
-  readonly region: RegionId;
-  readonly urls: readonly string[];
-  readonly evicted: boolean;
-  readonly changedAt: Stamp;
-}
+import { linkFrameVersion as version, parcelsCode, parcelsLayout, type Parcel } from '../turn/parcel.ts';
+import {
+  beatFields,
+  digestLayout as digest,
+  reportedRegionsLayout,
+  type Beat,
+  type ReportedRegion,
+} from './beat-message.ts';
 
 /** A position in a region log. Entries between `applied` and `received` may be held back for the rest of a transaction. */
 export interface LogPosition {
@@ -79,6 +79,20 @@ export type VoterMessage =
       readonly positions: readonly LogPosition[];
     });
 
+/** A region's whole report on one partition. From cluster version 0.5, it travels as {@link Beat}s. */
+export interface Heartbeat {
+  readonly kind: 'heartbeat';
+  /** The sender's own log. Its entry in `positions` gives its length. */
+  readonly origin: ReplicaId;
+  readonly positions: readonly OriginPosition[];
+  /** The digest of the sender's state at these positions. */
+  readonly digest: Digest;
+  readonly wallMs: number;
+  /** The sender's nodes and the regions that it knows. Only partition 0 fills these two lists. */
+  readonly nodes: RegionDirectoryEntry['nodes'];
+  readonly regions: readonly ReportedRegion[];
+}
+
 /**
  * Messages between the leaders of one partition in two regions (docs/internals/replication.md). They may be lost,
  * duplicated, reordered or delayed.
@@ -86,18 +100,12 @@ export type VoterMessage =
 export type LinkMessage =
   | VoterMessage
   | { readonly kind: 'announcement'; readonly fields: Announcement }
-  | {
-      readonly kind: 'heartbeat';
-      /** The sender's own log. Its entry in `positions` gives its length. */
-      readonly origin: ReplicaId;
-      readonly positions: readonly OriginPosition[];
-      /** The digest of the sender's state at these positions. */
-      readonly digest: Digest;
-      readonly wallMs: number;
-      /** The sender's nodes and the regions that it knows. Only partition 0 fills these two lists. */
-      readonly nodes: RegionDirectoryEntry['nodes'];
-      readonly regions: readonly ReportedRegion[];
-    }
+  | Heartbeat
+  /** This message and the next two need cluster version 0.5. */
+  | ({ readonly kind: 'beat' } & Beat)
+  /** A follower asks its own leader for a complete beat of the region that the relayed frame names. */
+  | { readonly kind: 'beatAsk' }
+  | { readonly kind: 'parcels'; readonly parcels: readonly Parcel[] }
   /**
    * Acknowledges all entries before `from`, and requests the rest, including future entries. With `again`, the receiver
    * resends from `from`, whatever it has already sent.
@@ -173,10 +181,6 @@ export interface PageFields {
   readonly ahead?: Positions;
 }
 
-const digest: Field<Digest> = {
-  write: (w, { high, low }) => w.u32(high).u32(low),
-  read: (r) => ({ high: r.u32(), low: r.u32() }),
-};
 const exchange = count;
 const next = optional(text);
 const roundFields = { node, round: count, purpose: oneOf('purpose of a round', roundPurposes), version: count };
@@ -228,7 +232,7 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
         reserved(list(record({ region, stage: stageLayout })), []),
       ),
       nodes: nodesLayout,
-      regions: list(record<ReportedRegion>({ region, urls: list(text), evicted: bool, changedAt: stamp })),
+      regions: reportedRegionsLayout,
     },
   ],
   pull: [1, { origin: replica, from: count, again: bool }],
@@ -277,12 +281,13 @@ const layout: Field<LinkMessage> = union<LinkMessage>('kind of link message', {
   purgesAsk: [30, { exchange, after: text }],
   purges: [31, { exchange, after: text, purges: purgedKeysLayout }],
   announcement: [32, { fields: announcementLayout }],
+  beat: [33, beatFields],
+  parcels: [parcelsCode, { parcels: parcelsLayout }],
+  beatAsk: [35, {}],
   voters: [voterCodes.first, { record: voterRecordLayout }],
   positionsAsk: [17, { ...roundFields, after: logPositions }],
   positions: [voterCodes.last, { ...roundFields, counts: bool, positions: logPositions }],
 });
-
-const version = 5;
 
 export function encodeLinkFrame(partition: PartitionId, message: LinkMessage): Uint8Array {
   const writer = new ByteWriter(256);
@@ -308,6 +313,16 @@ export function isAnnouncement(message: LinkMessage): boolean {
 export function isVoterFrame(frame: Uint8Array): boolean {
   const code = frame[3] ?? 0;
   return frame[0] === version && code >= voterCodes.first && code <= voterCodes.last;
+}
+
+/** Like {@link decodeLinkFrame}, but returns null for a malformed frame. */
+export function tryDecodeLinkFrame(frame: Uint8Array): LinkMessage | null {
+  try {
+    return decodeLinkFrame(frame);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+    return null;
+  }
 }
 
 /**

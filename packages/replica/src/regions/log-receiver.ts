@@ -3,7 +3,7 @@ import type { PartitionCore } from '../group/core.ts';
 import { commandBytes } from '../state/command.ts';
 import { DecodeBudget, regionEntryKeysToDecode } from '../state/decode-budget.ts';
 import { decodeEntryList, decodeRegionEntry } from '../state/regions/region-entry.ts';
-import type { LogBatch } from '../ports/link.ts';
+import type { LogBatch, LogOrigin } from '../ports/link.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
 import type { LinkMessage } from './link-message.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
@@ -31,7 +31,10 @@ const commandCountMax = 256;
 const commandBytesMax = 256 * 1_024;
 /** Fewer entries are not worth a command that trims them from the log. */
 const trimCountMin = 64;
+/** A pull is repeated at this interval, unless beats confirm that its stream is open. */
 const keepAliveMs = 1_000;
+/** A region that stepped in for the preferred source is used for at least this long. */
+const standInMsMin = 10_000;
 /**
  * A region that still sends heartbeats may take this many times `linkRetryMs` to respond to a pull, because its link
  * may be slow and congested.
@@ -59,6 +62,9 @@ interface Source {
   isSubscribed: boolean;
   /** The region from which entries are pulled. Null if they come from the link's log, or no region is chosen yet. */
   from: RegionId | null;
+  chosenMs: number;
+  /** The region from which new entries arrive soonest, as of the last tick. Null if none is expected to send any. */
+  preferred: RegionId | null;
   /** The last entry received. `proposed` is the last entry proposed. */
   received: number;
   proposed: number;
@@ -72,6 +78,8 @@ interface Source {
   /** The last time that proposed entries were applied, or that none were outstanding. */
   appliedMs: number;
   pulledMs: number;
+  /** The last time that `from` reported the stream as open. */
+  confirmedMs: number;
   /** An acknowledgement is due. */
   needsAck: boolean;
   /**
@@ -82,9 +90,9 @@ interface Source {
 }
 
 /**
- * Receives other regions' logs on the leader. It pulls each log from the region that writes it, or from another region
- * that has it if the writer is silent, and proposes the entries in order. Only the state machine's position is
- * authoritative.
+ * Receives other regions' logs on the leader. It pulls each log from the region that writes it, and proposes the entries
+ * in order. If the writer is indirect, it pulls from the first relay's own copy, so each entry crosses each link once. If
+ * the writer is silent, it pulls from any region that has the entries. Only the state machine's position is authoritative.
  */
 export class LogReceiver {
   readonly #partition: PartitionCore;
@@ -121,19 +129,26 @@ export class LogReceiver {
     this.#sources.clear();
   }
 
-  /** Starts receiving the logs that other regions have reported. Call it after a heartbeat. */
-  openSources(): void {
+  /** Starts receiving the logs that other regions have reported. Call it with the logs of each heartbeat. */
+  openSources(logs: readonly LogOrigin[] = this.#heartbeats.origins()): void {
     const {
       turn,
       state: { header },
     } = this.#partition;
-    for (const { origin, region } of this.#heartbeats.origins()) {
+    for (const { origin, region } of logs) {
       const record = header.regions.get(region);
       if (origin === header.origin) continue;
       if (region !== turn.options.region && record === undefined) this.#sources.delete(origin);
       else if (!this.#sources.has(origin)) this.#open(origin, region);
       else this.#subscribe(origin);
     }
+  }
+
+  /** Handles a region's report of how many logs it streams to this one. */
+  onStreamCount(from: RegionId, count: number): void {
+    const sources: Source[] = [];
+    for (const source of this.#sources.values()) if (source.from === from) sources.push(source);
+    if (count >= sources.length) for (const source of sources) source.confirmedMs = this.#partition.turn.now.monoMs;
   }
 
   /** Queues received entries for proposal. `from` is null if they come from the link's durable log. */
@@ -254,13 +269,13 @@ export class LogReceiver {
       if (source.proposed <= applied) source.appliedMs = monoMs;
       // The proposal was lost, or another leader has truncated this leader's Raft log.
       else if (monoMs - source.appliedMs > 2 * linkRetryMs) this.#open(source.origin, source.region);
+      this.#followRoute(source);
       if (this.#heartbeats.head(source.origin) <= source.received) {
         source.progressMs = monoMs;
         // Nothing is missing. Keep a pull open, so that new entries arrive without delay.
-        if (source.from === null && !turn.options.linkHasLog && this.#heartbeats.isFresh(source.region)) {
-          source.from = source.region;
-          this.#pull(source, true);
-        } else if (source.from !== null && monoMs - source.pulledMs > keepAliveMs) this.#pull(source, false);
+        const mayChange = source.from === null || monoMs - source.chosenMs > standInMsMin;
+        if (source.from !== source.preferred && mayChange) this.#pullFrom(source, source.preferred);
+        else if (monoMs - Math.max(source.pulledMs, source.confirmedMs) > keepAliveMs) this.#pull(source, false);
         continue;
       }
       // The sender is paused by backpressure, which does not count as silence.
@@ -269,10 +284,20 @@ export class LogReceiver {
       const isSilent = monoMs - source.progressMs > linkRetryMs * (isSlow ? slowLinkFactor : 1);
       // The link's durable log gets some time to deliver the entries before they are pulled.
       const awaitsLinkLog = turn.options.linkHasLog && monoMs - source.progressMs <= 2 * linkRetryMs;
-      if (awaitsLinkLog && source.from === null) continue;
+      if (awaitsLinkLog && source.from === null && source.preferred === null) continue;
       if (source.from === null || isSilent) this.#chooseRegion(source);
       else if (monoMs - source.pulledMs > keepAliveMs && !isFull(source)) this.#pull(source, false);
     }
+  }
+
+  /** Updates the preferred source, and leaves the current one if there is a new preferred source. */
+  #followRoute(source: Source): void {
+    const { routes, options } = this.#partition.turn;
+    const { region, origin } = source;
+    const isWritten = this.#heartbeats.isFresh(region) && this.#heartbeats.of(region)?.heartbeat.origin === origin;
+    const preferred = isWritten ? (routes.relaysTo(region)[0] ?? (options.linkHasLog ? null : region)) : null;
+    if (preferred !== source.preferred && preferred !== null && preferred !== source.from) source.from = null;
+    source.preferred = preferred;
   }
 
   /**
@@ -287,11 +312,8 @@ export class LogReceiver {
       if (source.from === null && now.monoMs - source.progressMs > options.timing.linkHeartbeatMs / 2)
         this.#chooseRegion(source);
       if (isResponsive(source.from ?? source.region)) continue;
-      const other = this.#heartbeats.regionsWith(source.origin, source.received + 1).find(isResponsive);
-      if (other === undefined) continue;
-      source.from = other;
-      source.progressMs = now.monoMs;
-      this.#pull(source, true);
+      const other = this.#regionsWithNext(source).find(isResponsive);
+      if (other !== undefined) this.#pullFrom(source, other);
     }
   }
 
@@ -323,6 +345,8 @@ export class LogReceiver {
       region,
       isSubscribed: false,
       from: null,
+      chosenMs: monoMs,
+      preferred: null,
       received: applied,
       proposed: applied,
       waiting: [],
@@ -332,6 +356,7 @@ export class LogReceiver {
       progressMs: monoMs,
       appliedMs: monoMs,
       pulledMs: Number.NEGATIVE_INFINITY,
+      confirmedMs: Number.NEGATIVE_INFINITY,
       needsAck: false,
       gap: null,
     });
@@ -352,17 +377,28 @@ export class LogReceiver {
     turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: received + 1 });
   }
 
-  /** Chooses a region to pull from. The log's own region is preferred, unless it is silent or has made no progress. */
+  /** Chooses a region to pull from. The log's own region or its relay comes first, unless it is silent or has made no progress. */
   #chooseRegion(source: Source): void {
-    const candidates = this.#heartbeats.regionsWith(source.origin, source.received + 1);
+    const candidates = this.#regionsWithNext(source);
     if (candidates.length === 0) return;
+    const first = source.preferred ?? source.region;
+    // A relay passes entries on as they arrive, so it need not have reported them.
+    if (first !== source.region && !candidates.includes(first)) candidates.unshift(first);
     const at = source.from === null ? -1 : candidates.indexOf(source.from);
-    const next =
-      candidates.includes(source.region) && source.from !== source.region
-        ? source.region
-        : (candidates[(at + 1) % candidates.length] as RegionId);
-    source.from = next;
-    source.progressMs = this.#partition.turn.now.monoMs;
+    const isFirst = candidates.includes(first) && source.from !== first;
+    this.#pullFrom(source, isFirst ? first : (candidates[(at + 1) % candidates.length] as RegionId));
+  }
+
+  /** The regions that have the next entry, those with a direct link first. */
+  #regionsWithNext({ origin, received }: Source): RegionId[] {
+    const { routes } = this.#partition.turn;
+    const regions = this.#heartbeats.regionsWith(origin, received + 1);
+    return regions.sort((a, b) => routes.relaysTo(a).length - routes.relaysTo(b).length);
+  }
+
+  #pullFrom(source: Source, region: RegionId | null): void {
+    source.from = region;
+    source.chosenMs = source.progressMs = this.#partition.turn.now.monoMs;
     this.#pull(source, true);
   }
 

@@ -4,13 +4,14 @@ import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/congestion-window.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 
-/** A region that has not pulled for this long gets no more entries until it pulls again. */
+/** A region that acknowledges nothing for this long gets no more entries until it pulls again. An idle stream stays open. */
 const streamIdleMsMax = 5_000;
 
 /** The progress of sending one log to one region. `next` is the next entry to send. */
 interface LogStream {
   next: number;
   readonly batcher: Batcher;
+  /** The last time that the region pulled, or had acknowledged everything. */
   pulledMs: number;
   /** Tracks the entries in flight. */
   readonly flow: Flow;
@@ -32,8 +33,9 @@ export class LogSender {
 
   onPull(from: RegionId, { origin, from: next, again }: Extract<LinkMessage, { kind: 'pull' }>): void {
     const state = this.#partition.state.header.origins.get(origin);
-    if (state === undefined) return;
-    if (next < state.first) return this.#send(from, { kind: 'trimmed', origin, first: state.first });
+    // A relay may be asked for a log before its first entry has arrived.
+    if (state !== undefined && next < state.first)
+      return this.#send(from, { kind: 'trimmed', origin, first: state.first });
     const streams = this.#byRegion.get(from) ?? new Map<ReplicaId, LogStream>();
     this.#byRegion.set(from, streams);
     const { monoMs } = this.#partition.turn.now;
@@ -46,6 +48,14 @@ export class LogSender {
       streams.set(origin, stream);
     }
     stream.pulledMs = monoMs;
+  }
+
+  /** The number of logs that are streamed to the region, and need no further pull. */
+  streamCount(region: RegionId): number {
+    const { monoMs } = this.#partition.turn.now;
+    let count = 0;
+    for (const { flow } of this.#byRegion.get(region)?.values() ?? []) if (!flow.isLost(monoMs)) count++;
+    return count;
   }
 
   /** True while entries wait for their batch, or for room in a window that all partitions share. */
@@ -63,14 +73,19 @@ export class LogSender {
   flush(isAwaited: boolean): void {
     const { state, turn } = this.#partition;
     for (const [region, streams] of this.#byRegion) {
-      const { pieceBytes } = turn.link.windowOf(region);
+      if (state.header.regions.get(region)?.outSince !== null) {
+        this.regionGone(region);
+        continue;
+      }
       for (const [origin, stream] of streams) {
         const log = state.header.origins.get(origin);
-        if (log === undefined || turn.now.monoMs - stream.pulledMs > streamIdleMsMax) {
+        if (stream.flow.bytes === 0) stream.pulledMs = turn.now.monoMs;
+        else if (turn.now.monoMs - stream.pulledMs > streamIdleMsMax) {
           stream.flow.end();
           streams.delete(origin);
           continue;
         }
+        if (log === undefined) continue;
         if (!isAwaited && stream.batcher.shouldWait(turn.now.monoMs, { count: log.applied - stream.next + 1 }))
           continue;
         while (stream.next <= log.applied && stream.flow.hasRoom) {
@@ -80,7 +95,7 @@ export class LogSender {
             streams.delete(origin);
             break;
           }
-          const entries = state.values.log.read(origin, stream.next, pieceBytes);
+          const entries = state.values.log.read(origin, stream.next, turn.link.windowOf(region).pieceBytes);
           if (entries.length === 0) break;
           this.#send(region, { kind: 'entries', origin, region: log.region, first: stream.next, entries });
           const bytes = entries.reduce((sum, entry) => sum + entry.length, 0);

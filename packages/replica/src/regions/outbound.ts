@@ -2,6 +2,8 @@ import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { RegionProgress } from '../turn/progress-message.ts';
+import type { Beat } from './beat-message.ts';
+import type { Beats } from './beats.ts';
 import { ClockOffsets } from './clock-offsets.ts';
 import { CommitTimes } from './commit-times.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
@@ -9,6 +11,7 @@ import type { LinkMessage } from './link-message.ts';
 
 interface OutboundParts {
   readonly heartbeats: RegionHeartbeats;
+  readonly beats: Beats;
   readonly send: (to: RegionId, message: LinkMessage) => void;
 }
 
@@ -42,6 +45,7 @@ export class Outbound {
       const shouldSample = monoMs - (this.#clockRequestedMs.get(region) ?? Number.NEGATIVE_INFINITY) >= askClockEveryMs;
       if (!shouldSample) continue;
       this.#clockRequestedMs.set(region, monoMs);
+      if (this.#parts.beats.isUsedFor(region)) continue;
       this.#parts.send(region, { kind: 'clockAsk', requester: turn.options.replica, sentMs: Math.floor(monoMs) });
     }
   }
@@ -51,6 +55,12 @@ export class Outbound {
     if (message.kind === 'clockAsk')
       this.#parts.send(from, { ...message, kind: 'clock', wallMs: Math.max(0, Math.floor(clocks.wallMs())) });
     else if (message.requester === options.replica) this.#clocks.recordSample(from, message, now.monoMs);
+  }
+
+  /** A beat that acknowledges one of this leader's completes a round trip. */
+  onBeat(from: RegionId, beat: Beat): void {
+    if (beat.ack === null || this.#partition.id !== 0 || !this.#parts.beats.isOwnAck(beat)) return;
+    this.#clocks.recordSample(from, { sentMs: beat.ack.sentMs, wallMs: beat.wallMs }, this.#partition.turn.now.monoMs);
   }
 
   /** The last entry of this region's log that the other region has confirmed. */

@@ -1,49 +1,57 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
+import { takenPositions } from '../state/regions/region-log.ts';
+import { covers } from '../state/regions/region-record.ts';
+import { regionDownAfterMs } from '../turn/region-routes.ts';
 import type { Now } from '../turn/replica-api.ts';
-import type { LinkMessage } from './link-message.ts';
-
-type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
+import type { Heartbeat } from './link-message.ts';
 
 /** A region's latest heartbeat, which arrived at `atMs`. */
-interface ReceivedHeartbeat {
+export interface ReceivedHeartbeat {
   readonly heartbeat: Heartbeat;
   readonly positions: ReadonlyMap<ReplicaId, number>;
-  readonly atMs: number;
+  /** Like `positions`, but includes the entries that were accepted as legacy offers. */
+  readonly taken: ReadonlyMap<ReplicaId, number>;
+  atMs: number;
   /** The positions in the first heartbeat of the region's current log. Under load, the latest positions may never be reached. */
   readonly firstPositions: ReadonlyMap<ReplicaId, number>;
 }
-
-/** A region that has sent no heartbeat for this long is not used as a source. */
-const freshMs = 3_000;
 
 /** The latest heartbeat that this node has received from each other region, for one partition. */
 export class RegionHeartbeats {
   readonly #byRegion: Map<RegionId, ReceivedHeartbeat> = new Map();
   /** By origin, the reported log lengths and when each was first reported. They measure the replication lag. */
   readonly #lagMarks: Map<ReplicaId, { head: number; sinceMs: number }[]> = new Map();
+  /** The highest reported position in each log. Null after a position has fallen, until it is needed again. */
+  #heads: Map<ReplicaId, number> | null = null;
   readonly #turn: { readonly now: Now };
 
   constructor(turn: { readonly now: Now }) {
     this.#turn = turn;
   }
 
-  record(from: RegionId, heartbeat: Heartbeat): void {
+  record(from: RegionId, heartbeat: Heartbeat): ReceivedHeartbeat {
     const { now } = this.#turn;
     const known = this.#byRegion.get(from);
+    if (known?.heartbeat === heartbeat) return Object.assign(known, { atMs: now.monoMs });
     const positions = new Map(heartbeat.positions.map(({ origin, applied }) => [origin, applied] as const));
-    this.#byRegion.set(from, {
+    const received = {
       heartbeat,
       positions,
+      taken: heartbeat.positions.some(({ offered }) => offered > 0) ? takenPositions(heartbeat.positions) : positions,
       atMs: now.monoMs,
       firstPositions: known?.heartbeat.origin === heartbeat.origin ? known.firstPositions : positions,
-    });
+    };
+    this.#byRegion.set(from, received);
+    if (known !== undefined && !covers(positions, known.positions)) this.#heads = null;
     for (const { origin, applied } of heartbeat.positions) {
+      if (applied > (this.#heads?.get(origin) ?? 0)) this.#heads?.set(origin, applied);
       const marks = this.#lagMarks.get(origin) ?? [];
       this.#lagMarks.set(origin, marks);
       if (applied <= (marks.at(-1)?.head ?? 0)) continue;
       marks.push({ head: applied, sinceMs: now.monoMs });
       if (marks.length > 64) marks.splice(1, 1);
     }
+    return received;
   }
 
   of(region: RegionId): ReceivedHeartbeat | null {
@@ -51,7 +59,7 @@ export class RegionHeartbeats {
   }
 
   forget(region: RegionId): void {
-    this.#byRegion.delete(region);
+    if (this.#byRegion.delete(region)) this.#heads = null;
   }
 
   lastReceivedMs(region: RegionId): number {
@@ -59,7 +67,7 @@ export class RegionHeartbeats {
   }
 
   isFresh(region: RegionId): boolean {
-    return this.#turn.now.monoMs - this.lastReceivedMs(region) <= freshMs;
+    return this.#turn.now.monoMs - this.lastReceivedMs(region) <= regionDownAfterMs;
   }
 
   /** Every origin (region log) that any region has reported. */
@@ -72,9 +80,12 @@ export class RegionHeartbeats {
 
   /** The length of an origin's log: the highest position that any region has reported. */
   head(origin: ReplicaId): number {
-    let head = 0;
-    for (const { positions } of this.#byRegion.values()) head = Math.max(head, positions.get(origin) ?? 0);
-    return head;
+    if (this.#heads === null) {
+      const heads = (this.#heads = new Map<ReplicaId, number>());
+      for (const { positions } of this.#byRegion.values())
+        for (const [log, applied] of positions) if (applied > (heads.get(log) ?? 0)) heads.set(log, applied);
+    }
+    return this.#heads.get(origin) ?? 0;
   }
 
   /** The regions with a recent heartbeat that have applied entry `sequence`, most advanced first. */

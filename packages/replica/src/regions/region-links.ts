@@ -1,24 +1,27 @@
-import { DecodeError, type RegionId, type ReplicaId } from '@skerry/base';
+import type { RegionId, ReplicaId } from '@skerry/base';
 import { compareStamps, stampZero, type Stamp } from '@skerry/crdt';
 import type { PartitionCore } from '../group/core.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
-import type { Command } from '../state/command.ts';
-import { takenPositions } from '../state/regions/region-log.ts';
-import type { RegionRecord, RegionReport } from '../state/regions/region-record.ts';
+import type { RegionRecord } from '../state/regions/region-record.ts';
 import { Announcements, type AnnouncementMessage } from './announcements.ts';
 import { Comparisons } from './comparisons.ts';
 import { ReturningRegions } from './returning-regions.ts';
 import { AntiEntropyResponder } from './anti-entropy-responder.ts';
 import { EarlierIncarnations } from './earlier-incarnations.ts';
 import { AntiEntropy } from './anti-entropy.ts';
-import { RegionHeartbeats } from './region-heartbeats.ts';
+import { completeBeat } from './beat-copies.ts';
+import type { Beat } from './beat-message.ts';
+import { Beats, heartbeatOf } from './beats.ts';
+import { RegionHeartbeats, type ReceivedHeartbeat } from './region-heartbeats.ts';
+import { ReportCollector } from './reports.ts';
 import { LogReceiver } from './log-receiver.ts';
 import {
-  decodeLinkFrame,
   encodeLinkFrame,
   isAnnouncement,
   partitionOfFrame,
+  tryDecodeLinkFrame,
+  type Heartbeat,
   type LinkMessage,
 } from './link-message.ts';
 import { needsCausalMergeSwitch, startsOnCausalMerge } from './merge-rule.ts';
@@ -29,7 +32,6 @@ import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
 import { unversionedRelease, type Release } from '../state/cluster-version.ts';
 
-const trimEveryMs = 500;
 const reconcileEveryMs = 200;
 /** How long `hurry` lasts. This is longer than the interval at which a waiting call repeats its request. */
 const hurryMs = 500;
@@ -42,6 +44,7 @@ const configuredAt: Stamp = { ...stampZero, counter: 1 };
  */
 export class RegionLinks {
   readonly heartbeats: RegionHeartbeats;
+  readonly beats: Beats;
   readonly logReceiver: LogReceiver;
   readonly antiEntropy: AntiEntropy;
   readonly announcements: Announcements;
@@ -53,17 +56,14 @@ export class RegionLinks {
   readonly #returning: ReturningRegions;
   readonly #earlierIncarnations: EarlierIncarnations;
   readonly #lostLogs: LostLogs;
-  /**
-   * Reports that wait until this region has applied all that the reporting region had written. At most two are kept per
-   * region, oldest first.
-   */
-  readonly #reports: Map<RegionId, RegionReport[]> = new Map();
+  readonly #reports: ReportCollector;
+  /** The regions whose next beat the followers must get complete, because one of them has no copy to apply it to. */
+  readonly #incompleteAtFollowers: Set<RegionId> = new Set();
   /** How many times in a row a region's digest has differed at equal positions. */
   readonly #mismatchCounts: Map<RegionId, number> = new Map();
   readonly #publisher: LogPublisher;
   #heartbeatMs = Number.NEGATIVE_INFINITY;
   #hurryUntilMs = Number.NEGATIVE_INFINITY;
-  #trimmedMs = 0;
   #reconciledMs = 0;
 
   constructor(partition: PartitionCore) {
@@ -80,7 +80,12 @@ export class RegionLinks {
     this.#responder = new AntiEntropyResponder(partition, send);
     this.#logSender = new LogSender(partition, send);
     this.announcements = new Announcements(partition, send);
-    this.outbound = new Outbound(partition, { heartbeats: this.heartbeats, send });
+    this.beats = new Beats(partition, {
+      items: () => ({ announcement: this.announcements.own() }),
+      streamCount: (to) => this.#logSender.streamCount(to),
+    });
+    this.#reports = new ReportCollector(partition);
+    this.outbound = new Outbound(partition, { heartbeats: this.heartbeats, beats: this.beats, send });
     this.#lostLogs = new LostLogs(partition, this.heartbeats, send);
     this.#returning = new ReturningRegions(partition, this.announcements, send);
     this.#publisher = new LogPublisher(partition, () => this.#returning.markLogSent());
@@ -104,6 +109,7 @@ export class RegionLinks {
     this.#comparisons.clear();
     this.#responder.clear();
     this.#logSender.clear();
+    this.beats.clear();
     this.#reports.clear();
     this.#returning.clear();
     this.#lostLogs.clear();
@@ -117,11 +123,17 @@ export class RegionLinks {
     this.logReceiver.openSources();
   }
 
+  /** A node of this region has connected, and may have missed beats. */
+  peerUp(): void {
+    for (const region of this.#partition.state.header.regions.keys()) this.#incompleteAtFollowers.add(region);
+  }
+
   regionUp(region: RegionId): void {
     this.logReceiver.regionChanged(region);
     if (!this.#partition.isLeader || this.#partition.state.header.regions.get(region)?.outSince !== null) return;
     this.announcements.announce(region);
-    this.#sendHeartbeat(region);
+    if (this.beats.isUsedFor(region)) this.beats.sendNow(region);
+    else this.#sendHeartbeats([region]);
   }
 
   regionDown(region: RegionId): void {
@@ -138,14 +150,8 @@ export class RegionLinks {
    */
   receive(from: RegionId, frame: Uint8Array): void {
     this.#wake();
-    let message: LinkMessage;
-    try {
-      message = decodeLinkFrame(frame);
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      this.#partition.linkCounters.malformed++;
-      return;
-    }
+    const message = tryDecodeLinkFrame(frame);
+    if (message === null) return void this.#partition.linkCounters.malformed++;
     const { state, isLeader, turn } = this.#partition;
     if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
     if (isAnnouncement(message)) {
@@ -153,10 +159,15 @@ export class RegionLinks {
       if (isLeader) this.#relayToFollowers(from, frame, message.kind === 'announcement' ? 4 : unversionedRelease);
       return;
     }
+    if (message.kind === 'beat') return this.#onBeat(from, message, frame);
     if (message.kind === 'announcement' || !turn.regionVersions.isLinked(from)) return;
-    if (message.kind === 'heartbeat') return this.#onHeartbeat(from, message, frame);
+    if (message.kind === 'heartbeat') {
+      if (isLeader) this.#relayToFollowers(from, frame);
+      return this.#onHeartbeat(from, message);
+    }
     const record = state.header.regions.get(from);
     if (!isLeader || record === undefined) return;
+    if (message.kind === 'beatAsk') return void this.#incompleteAtFollowers.add(from);
     if (message.kind === 'back') return this.#returning.readmit(record, message.evictedAt);
     // `outSince` is set while the region is evicted.
     if (record.outSince !== null) return;
@@ -185,7 +196,8 @@ export class RegionLinks {
       case 'voters':
       case 'positionsAsk':
       case 'positions':
-        // The node routes these to `VotingRegions`.
+      case 'parcels':
+        // The node handles these before they reach a partition.
         return;
       case 'digests':
       case 'purges':
@@ -216,21 +228,19 @@ export class RegionLinks {
     this.logReceiver.tick();
     if (this.#isAwaited) this.logReceiver.bypassLateSources();
     this.antiEntropy.tick();
-    this.announcements.tick();
+    this.announcements.tick(this.beats);
     this.#lostLogs.tick();
+    this.beats.tick(this.#isAwaited);
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
       // Evicted regions get heartbeats too, so that they learn of the eviction and can reply `back`.
-      for (const region of this.#partition.state.header.regions.keys()) this.#sendHeartbeat(region);
+      this.#sendHeartbeats(this.#partition.state.header.regions.keys());
     }
     if (monoMs - this.#reconciledMs >= reconcileEveryMs) {
       this.#reconciledMs = monoMs;
       this.#reconcileRegions();
     }
-    if (monoMs - this.#trimmedMs >= trimEveryMs) {
-      this.#trimmedMs = monoMs;
-      this.#commitReportsAndTrim();
-    }
+    this.#reports.tick();
     this.#publisher.tick();
   }
 
@@ -304,49 +314,65 @@ export class RegionLinks {
   #send(to: RegionId, message: LinkMessage): void {
     if (!this.#partition.turn.regionVersions.isLinked(to) && !isAnnouncement(message)) return;
     if (message.kind === 'entries' || message.kind === 'digests') this.#returning.markLogSent();
-    this.#partition.turn.link.send(to, encodeLinkFrame(linkNumberOf(this.#partition), message));
+    this.#partition.turn.link.send(to, this.#encode(message));
   }
 
-  #sendHeartbeat(to: RegionId): void {
-    const { state, id, turn } = this.#partition;
-    const { header } = state;
-    if (header.origin === 0) return;
-    this.#send(to, {
-      kind: 'heartbeat',
-      origin: state.regions.advertisedOrigin(),
-      positions: state.regions.list(),
-      digest: state.values.digests.root,
-      wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())),
-      nodes: id === 0 ? turn.nodes : [],
-      regions:
-        id === 0
-          ? Array.from(header.regions.values(), ({ region, urls, evicted, changedAt }) => ({
-              region,
-              urls,
-              evicted,
-              changedAt,
-            }))
-          : [],
-    });
+  #encode(message: LinkMessage): Uint8Array {
+    return encodeLinkFrame(linkNumberOf(this.#partition), message);
   }
 
-  #onHeartbeat(from: RegionId, message: Extract<LinkMessage, { kind: 'heartbeat' }>, frame: Uint8Array): void {
+  /** Sends the whole heartbeat to those of `regions` that get no beats. */
+  #sendHeartbeats(regions: Iterable<RegionId>): void {
+    const { state, turn } = this.#partition;
+    if (state.header.origin === 0) return;
+    let frame: Uint8Array | undefined;
+    for (const region of regions) {
+      if (this.beats.isUsedFor(region) || !turn.regionVersions.isLinked(region)) continue;
+      frame ??= this.#encode(heartbeatOf(this.#partition));
+      turn.link.send(region, frame);
+    }
+  }
+
+  #onBeat(from: RegionId, beat: Beat, frame: Uint8Array): void {
+    const { id, isLeader, leader, state, turn } = this.#partition;
+    const copy = this.beats.receive(from, beat);
+    const hasNews = copy !== 'outdated' && copy !== 'incomplete';
+    if (isLeader) {
+      const mustComplete = hasNews && this.#incompleteAtFollowers.delete(from);
+      this.#relayToFollowers(from, mustComplete ? this.#encode({ ...completeBeat(copy), kind: 'beat' }) : frame, 5);
+    } else if (copy === 'incomplete' && leader !== null) {
+      const ask = this.#encode({ kind: 'beatAsk' });
+      turn.send(leader, { kind: 'relay', partition: id, region: from, frame: ask, note: false });
+    }
+    const fields = hasNews ? copy.items.announcement : undefined;
+    if (fields !== undefined) this.announcements.receive(from, { kind: 'announcement', fields });
+    if (!turn.regionVersions.isLinked(from)) return;
+    const isRoutable = id === 0 && state.header.regions.has(from);
+    if (isRoutable && !beat.isRelayed) turn.routes.recordDirectBeat(from);
+    if (!hasNews) return;
+    if (isRoutable && copy.items.neighbors !== undefined) turn.routes.recordNeighbors(from, copy.items.neighbors);
+    this.outbound.onBeat(from, beat);
+    this.logReceiver.onStreamCount(from, beat.streamCount);
+    this.#onHeartbeat(from, copy.heartbeat);
+  }
+
+  #onHeartbeat(from: RegionId, message: Heartbeat): void {
     const { state, isLeader, id } = this.#partition;
-    if (state.regions.isEvicted(from)) this.heartbeats.forget(from);
-    else this.heartbeats.record(from, message);
+    const received = state.regions.isEvicted(from) ? null : this.heartbeats.record(from, message);
+    if (received === null) this.heartbeats.forget(from);
     this.#earlierIncarnations.onPositions(message.positions);
-    if (!isLeader) return;
-    this.#relayToFollowers(from, frame);
     const record = state.header.regions.get(from);
-    if (record === undefined) return;
+    if (!isLeader || record === undefined) return;
     this.#returning.replyIfEvicted(from, message);
-    if (record.outSince !== null) return;
+    if (received === null) return;
     if (id === 0) this.#updateRegions(record, message);
     const { origin } = state.header;
-    if (this.#returning.detectRestore(origin, takenPositions(message.positions).get(origin) ?? 0)) return;
-    this.logReceiver.openSources();
-    if (this.#returning.checkCurrentLog(record, message)) this.#queueReport(from, message);
-    this.#compareDigests(from, message);
+    const { positions, taken } = received;
+    if (this.#returning.detectRestore(origin, taken.get(origin) ?? 0)) return;
+    this.logReceiver.openSources(message.positions);
+    if (this.#returning.checkCurrentLog(record, message))
+      this.#reports.add(from, { origin: message.origin, head: positions.get(message.origin) ?? 0, positions: taken });
+    this.#compareDigests(from, received);
   }
 
   #beginExchange(region: RegionId): void {
@@ -366,7 +392,7 @@ export class RegionLinks {
   }
 
   /** Records the other region's nodes, and any regions for which its heartbeat has newer information. */
-  #updateRegions(record: RegionRecord, { nodes, regions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
+  #updateRegions(record: RegionRecord, { nodes, regions }: Heartbeat): void {
     const { state, proposals, turn } = this.#partition;
     const { region, urls, evicted, changedAt } = record;
     if (JSON.stringify(nodes) !== JSON.stringify(record.nodes))
@@ -385,38 +411,20 @@ export class RegionLinks {
     }
   }
 
-  #queueReport(from: RegionId, { origin, positions }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
-    const report: RegionReport = {
-      origin,
-      head: positions.find((one) => one.origin === origin)?.applied ?? 0,
-      positions: takenPositions(positions),
-    };
-    const waiting = this.#reports.get(from) ?? [];
-    // Keep the oldest report, because under steady load this region never catches up with the newest.
-    this.#reports.set(from, waiting.length === 0 ? [report] : [waiting[0] as RegionReport, report]);
-  }
-
   /**
    * Starts anti-entropy if the digests differ at equal positions twice in a row. One mismatch is not enough, because
    * entries that are being applied change both the positions and the digest.
    */
-  #compareDigests(from: RegionId, { positions, digest }: Extract<LinkMessage, { kind: 'heartbeat' }>): void {
+  #compareDigests(from: RegionId, { heartbeat: { digest }, positions, taken }: ReceivedHeartbeat): void {
     const { state } = this.#partition;
-    const own = state.regions.positions();
-    const hasEqualPositions =
-      positions.every(({ origin, applied }) => (own.get(origin) ?? 0) === applied) &&
-      Array.from(own).every(
-        ([origin, applied]) =>
-          applied === 0 || positions.some((one) => one.origin === origin && one.applied === applied),
-      );
+    const hasEqualPositions = state.regions.isAt(positions);
     const { root } = state.values.digests;
     // An entry that has overtaken a held-back entry is in the state, but not reflected in the position.
     const hasNoHeldEntries = state.regions.arrivals.isEmpty;
     const isComparable = hasEqualPositions && hasNoHeldEntries && state.header.reseeding === null;
     const isEqual = root.high === digest.high && root.low === digest.low;
     if (isComparable && isEqual) this.#comparisons.onEqualDigest(from);
-    else if (!isComparable && state.header.uncompared !== undefined)
-      this.#comparisons.onPositions(from, takenPositions(positions));
+    else if (!isComparable && state.header.uncompared !== undefined) this.#comparisons.onPositions(from, taken);
     if (!isComparable || isEqual) {
       this.#mismatchCounts.delete(from);
       return;
@@ -448,35 +456,4 @@ export class RegionLinks {
       if (region !== turn.options.region && !state.header.regions.has(region))
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: configuredAt });
   }
-
-  /**
-   * Commits the other regions' reports, and trims the region logs: the entries that all regions have, and the oldest
-   * entries of a log above `regionLogBytesMax`.
-   */
-  #commitReportsAndTrim(): void {
-    const { state, proposals, turn } = this.#partition;
-    const reports: Extract<Command, { kind: 'retain' }>['reports'][number][] = [];
-    for (const [region, waiting] of this.#reports) {
-      const ready = waiting.filter(({ origin, head }) => state.regions.applied(origin) >= head).at(-1);
-      if (ready === undefined) continue;
-      const rest = waiting.slice(waiting.indexOf(ready) + 1);
-      if (rest.length > 0) this.#reports.set(region, rest);
-      else this.#reports.delete(region);
-      if (isNewerReport(state.header.regions.get(region)?.report ?? null, ready))
-        reports.push({ region, report: ready });
-    }
-    const { regionLogBytesMax } = turn.options.limits;
-    const cuts = Array.from(state.header.origins).flatMap(([origin, { bytes, first, applied }]) =>
-      bytes > regionLogBytesMax
-        ? [{ origin, until: first + Math.ceil((applied + 1 - first) * (1 - (0.8 * regionLogBytesMax) / bytes)) }]
-        : [],
-    );
-    if (reports.length > 0 || cuts.length > 0 || state.regions.firstTrimmable() !== null)
-      proposals.proposeOwn({ kind: 'retain', reports, cuts });
-  }
-}
-
-function isNewerReport(known: RegionReport | null, report: RegionReport): boolean {
-  if (known === null || known.origin !== report.origin || report.head > known.head) return true;
-  return Array.from(report.positions).some(([origin, sequence]) => sequence > (known.positions.get(origin) ?? 0));
 }

@@ -6,10 +6,8 @@ import { usesCausalMerge } from '../state/features.ts';
 import { takenPositions } from '../state/regions/region-log.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
 import type { Announcements } from './announcements.ts';
-import type { LinkMessage } from './link-message.ts';
+import type { Heartbeat, LinkMessage } from './link-message.ts';
 import { needsCausalMergeSwitch } from './merge-rule.ts';
-
-type Heartbeat = Extract<LinkMessage, { kind: 'heartbeat' }>;
 
 /**
  * A live region stays evicted for at least this long, so that the caller of the eviction gets its response and all
@@ -101,7 +99,7 @@ export class ReturningRegions {
 
   #trackRegression(region: RegionId, { positions }: Heartbeat): void {
     const { state, turn } = this.#partition;
-    if (state.regions.coversReportOf(region, takenPositions(positions)))
+    if (this.#announcements.usesCausalMerge(region) || state.regions.coversReportOf(region, takenPositions(positions)))
       return void this.#regressedSinceMs.delete(region);
     if (!this.#regressedSinceMs.has(region)) this.#regressedSinceMs.set(region, turn.now.monoMs);
   }

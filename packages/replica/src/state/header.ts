@@ -49,7 +49,7 @@ import {
 import { voterRecordLayout, type VoterRecord } from './regions/voter-record.ts';
 import { tagged } from './tagged.ts';
 
-/** The metadata of a partition's applied state. It is stored as one record, atomically with the data. */
+/** The metadata of a partition's applied state. It is stored atomically with the data (`stored-header.ts`). */
 export interface StateHeader {
   /** Index and term of the last entry that the state contains. */
   applied: number;
@@ -115,6 +115,11 @@ export interface StateHeader {
   uncompared?: ReadonlyMap<RegionId, number> | undefined;
   /** The Raft term that `lastDot` belongs to (`regions/skipped-dots.ts`). Only from cluster version 0.4, in a partition that knows other regions. */
   dotTerm?: number | undefined;
+  /**
+   * The position in each log that every active region has reported under its current log. Only from cluster version 0.5,
+   * where the reports in `regions` cover only this region's own log.
+   */
+  stable?: Positions | undefined;
 }
 
 /** Anti-entropy has merged values that the state's own log positions may not cover yet (I13). */
@@ -197,7 +202,7 @@ export function emptyHeader(config: ConfigState, applied: number, term: number):
 
 type TaggedFields = Pick<
   StateHeader,
-  'clusterVersion' | 'voters' | 'revisionBeforeRestore' | 'ahead' | 'uncompared' | 'dotTerm'
+  'clusterVersion' | 'voters' | 'revisionBeforeRestore' | 'ahead' | 'uncompared' | 'dotTerm' | 'stable'
 >;
 
 const taggedFields = tagged<TaggedFields>({
@@ -207,6 +212,7 @@ const taggedFields = tagged<TaggedFields>({
   uncompared: [9, map(region, count)],
   revisionBeforeRestore: [6, count],
   dotTerm: [10, count],
+  stable: [15, positionsLayout],
 });
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });

@@ -2,7 +2,7 @@ import type { StorageRecord } from '../ports/storage.ts';
 import { stateKeys, type StateKeys } from '../store/keys.ts';
 import { Digests } from './values/digests.ts';
 import { requestScrub } from './history/meta.ts';
-import { encodeHeader } from './header.ts';
+import { HeaderWriter } from './stored-header.ts';
 import { decodeKeyRecord } from './values/key-record.ts';
 import { halvesOf, hasKey, type Slice } from './slice.ts';
 import type { StateMachine } from './state-machine.ts';
@@ -116,7 +116,7 @@ export class SplitCopy {
     header.split = { ...header.split, modulus: this.#newSlice.modulus, stage: 'none', cuts };
     // Each half drops the other one's changes from its copy of the history.
     if (header.history.isEnabled) requestScrub(header.history);
-    store.defer(keys.header, encodeHeader(header));
+    new HeaderWriter(store, keys).write(header);
     store.defer(keys.splitCleanup, new Uint8Array(0));
     if (!this.#storesCopy) return;
     digests.save({ isNew: true });
@@ -126,7 +126,7 @@ export class SplitCopy {
       feedFirst: header.applied + 1,
       voters: undefined,
     };
-    store.defer(this.#targetKeys.header, encodeHeader({ ...header, ...overrides }));
+    new HeaderWriter(store, this.#targetKeys).write({ ...header, ...overrides });
   }
 
   #copyChanged(): void {

@@ -23,7 +23,8 @@ import {
 import { DuplicateWrites } from './promotion/duplicate-writes.ts';
 import type { ScannedRecord } from './values/deleted-ranges.ts';
 import { encodeChanges, type AppliedChange } from './values/feed.ts';
-import { decodeHeader, emptyHeader, encodeHeader, keyFilterOf, type StateHeader } from './header.ts';
+import { emptyHeader, keyFilterOf, type StateHeader } from './header.ts';
+import { HeaderWriter, readHeader } from './stored-header.ts';
 import { IdempotencyRecords } from './idempotency.ts';
 import type { KeyRecord } from './values/key-record.ts';
 import { Leases } from './leases/leases.ts';
@@ -83,6 +84,7 @@ export class StateMachine implements Machine {
   readonly owns: (key: string) => boolean;
   /** The outcome of the log entry that is being applied. */
   outcome: EntryOutcome = emptyOutcome();
+  readonly #headerWriter: HeaderWriter;
   #headerDirty = false;
 
   /** Opens the state of `generation`, or starts an empty one from `initial`. */
@@ -90,8 +92,8 @@ export class StateMachine implements Machine {
     this.store = store;
     this.partition = partition;
     this.keys = stateKeys(partition, generation);
-    const record = store.get(this.keys.header);
-    const stored = record === undefined ? null : decodeHeader(record);
+    this.#headerWriter = new HeaderWriter(store, this.keys);
+    const stored = readHeader(store, this.keys);
     // A node that never managed to join may have stored an empty state, and may now be started to bootstrap a region.
     const isNew = stored === null || stored.applied < initial.applied;
     this.header = isNew ? emptyHeader(initial.config, initial.applied, initial.term) : stored;
@@ -193,7 +195,7 @@ export class StateMachine implements Machine {
     this.receipts.save();
     this.values.digests.save();
     if (!this.#headerDirty) return;
-    this.store.defer(this.keys.header, encodeHeader(this.header));
+    this.#headerWriter.write(this.header);
     this.#headerDirty = false;
   }
 

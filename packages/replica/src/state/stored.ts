@@ -2,7 +2,8 @@ import { partitionId, compareText } from '@skerry/base';
 import { prefixEnd } from '@skerry/api';
 import type { StorageReader, StorageRange } from '../ports/storage.ts';
 import { raftKeys, stateKeys, type StateKeys } from '../store/keys.ts';
-import { decodeHeader, type StateHeader } from './header.ts';
+import type { StateHeader } from './header.ts';
+import { readHeader } from './stored-header.ts';
 
 type Source = Pick<StorageReader, 'get'>;
 
@@ -31,8 +32,8 @@ export function userRange(keys: StateKeys, prefix: string, after = ''): Pick<Sto
 export function storedHeaders(storage: Source): StateHeader[] {
   const headers: StateHeader[] = [];
   for (;;) {
-    const record = storage.get(activeKeys(storage, headers.length).header);
-    if (record === undefined) return headers;
-    headers.push(decodeHeader(record));
+    const header = readHeader(storage, activeKeys(storage, headers.length));
+    if (header === null) return headers;
+    headers.push(header);
   }
 }

@@ -27,7 +27,7 @@ import type { ClientId, NodeId, PartitionId, ReplicaId } from '@skerry/base';
  * - `j/NUMBER`: changes of the applied state that are not yet under their own keys (storage format 7 only)
  *
  * The applied state, under `s/P/G/`, where G is the generation:
- * - `h`: the header
+ * - `h`: the header, with its parts `h/d` and `h/r`
  * - `k/KEY`: a value
  * - `c/CLIENT`, `c/CLIENT/SEQ`: a session, and the result of one of its commands
  * - `x/TIME/CLIENT`, `z/TIME/CLIENT`: sessions by last activity
@@ -133,6 +133,9 @@ export interface StateKeys {
   readonly from: string;
   readonly to: string;
   readonly header: string;
+  /** Parts of the header (`state/stored-header.ts`). */
+  readonly directory: string;
+  readonly reports: string;
   readonly splitCleanup: string;
   readonly userFrom: string;
   readonly userTo: string;
@@ -174,6 +177,8 @@ export function stateKeys(partition: PartitionId, generation: number): StateKeys
     from: base,
     to: `s/${hex(partition, 4)}/${generation}0`,
     header: `${base}h`,
+    directory: `${base}h/d`,
+    reports: `${base}h/r`,
     splitCleanup: `${base}m`,
     userFrom: `${base}k/`,
     userTo: `${base}k0`,

@@ -5,6 +5,7 @@ import type { Answer, ControlOperation, Operation } from '@skerry/api';
 import { decodeLinkFrame, partitionOfFrame, type LinkMessage } from '../regions/link-message.ts';
 import { currentRelease, unversionedRelease, type Release } from '../state/cluster-version.ts';
 import { handshakeFeatures } from '../turn/announcement.ts';
+import { encodeParcels } from '../turn/parcel.ts';
 import { World, type Call } from './world.ts';
 
 export interface RegionsOptions {
@@ -65,7 +66,9 @@ export class RegionsWorld {
     string,
     { readonly region: RegionId; readonly node: NodeId; readonly log: string; at: number }
   > = new Map();
-  /** A message filter. A frame is dropped if it returns false. */
+  /** What each region has sent, lost frames included. */
+  readonly sent: Map<RegionId, { frames: number; bytes: number }> = new Map();
+  /** A message filter. A frame is dropped if it returns false, also if it comes through other regions. */
   passes: (from: RegionId, to: RegionId, message: LinkMessage, partition: number) => boolean = () => true;
   /** If true, the link's logs deliver nothing and report no error (nats-server #8630). */
   logsStall = false;
@@ -160,6 +163,11 @@ export class RegionsWorld {
       this.#tell(one, (replica, now) => replica.regionDown(regionId(other), now));
   }
 
+  /** Drops all frames in one direction of a link until {@link heal}, and tells neither region. */
+  blackhole(from: string, to: string): void {
+    this.#cuts.add(`${from}|${to}`);
+  }
+
   heal(): void {
     const cuts = [...this.#cuts];
     this.#cuts.clear();
@@ -239,9 +247,14 @@ export class RegionsWorld {
   #carry(from: RegionId, node: NodeId, { frames, batches, subscriptions }: LinkEffects): void {
     const { lossPerMille = 0, duplicatesPerMille = 0, delayMsMax = 5, frameDelayMs = 0 } = this.#options;
     const happens = (perMille: number): boolean => this.#random.uint32() % 1_000 < perMille;
-    for (const { region: to, frame } of frames) {
-      if (this.isCut(from, to) || !this.#worlds.has(to)) continue;
-      if (happens(lossPerMille) || !this.#passes(from, to, frame)) continue;
+    const sent = this.sent.get(from) ?? { frames: 0, bytes: 0 };
+    this.sent.set(from, sent);
+    for (const { region: to, frame: whole } of frames) {
+      sent.frames++;
+      sent.bytes += whole.length;
+      if (this.isCut(from, to) || !this.#worlds.has(to) || happens(lossPerMille)) continue;
+      const frame = this.#filtered(from, to, whole);
+      if (frame === null) continue;
       const copies = happens(duplicatesPerMille) ? 2 : 1;
       for (let i = 0; i < copies; i++)
         this.#inFlight.push({
@@ -266,8 +279,14 @@ export class RegionsWorld {
     }
   }
 
-  #passes(from: RegionId, to: RegionId, frame: Uint8Array): boolean {
-    return this.passes(from, to, decodeLinkFrame(frame), partitionOfFrame(frame) ?? -1);
+  /** Applies {@link passes} to a frame, and to the parcels that it brings to their destination. */
+  #filtered(from: RegionId, to: RegionId, frame: Uint8Array): Uint8Array | null {
+    const message = decodeLinkFrame(frame);
+    if (!this.passes(from, to, message, partitionOfFrame(frame) ?? -1)) return null;
+    if (message.kind !== 'parcels') return frame;
+    return encodeParcels(
+      message.parcels.filter((one) => one.path.length > 0 || this.#filtered(one.from, to, one.frame) !== null),
+    );
   }
 
   #deliverLogs(): void {

@@ -123,6 +123,8 @@ export class World {
   delayMs: (from: NodeId, to: NodeId) => number = () => 1;
   /** Disks complete their batches at multiples of this time. */
   syncEveryMs: number = 2;
+  /** The size of all keys and values that the nodes have written to storage. */
+  storedBytes = 0;
   #nowMs = 0;
   #skippedMs = 0;
   #nextHandle = 1;
@@ -449,6 +451,7 @@ export class World {
     const now = this.#now(machine);
     if (effects.batch !== null) {
       machine.storage.enqueue(effects.batch.writes);
+      for (const { key, value } of effects.batch.writes) this.storedBytes += key.length + (value?.length ?? 0);
       machine.batches.push(effects.batch.id);
     }
     for (const [to, messages] of effects.messages) {

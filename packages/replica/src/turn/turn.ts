@@ -13,6 +13,7 @@ import { RecoveryRecord } from './restored.ts';
 import { RoundTrips } from './round-trips.ts';
 import { Schedule } from './schedule.ts';
 import { HashRanges } from './hash-ranges.ts';
+import { RegionRoutes } from './region-routes.ts';
 import { RegionVersions } from './region-versions.ts';
 import { Versions } from './versions.ts';
 
@@ -91,7 +92,9 @@ export class Turn {
   /** When this node last applied writes of other nodes' clients, which admission control must not delay. */
   readonly otherWriters: OtherWriters = new OtherWriters(this);
   /** The effects for other regions. {@link send} reaches only the nodes of this region. */
-  readonly link: LinkOutbox = new LinkOutbox();
+  readonly link: LinkOutbox = new LinkOutbox(this);
+  /** The paths to the regions that this node cannot reach directly. */
+  readonly routes: RegionRoutes = new RegionRoutes(this);
   /** The members of this region with their addresses, as announced to other regions. */
   nodes: RegionDirectoryEntry['nodes'] = [];
   #responseBytes = 0;

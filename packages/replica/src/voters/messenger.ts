@@ -1,6 +1,6 @@
-import { DecodeError, partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
+import { partitionId, type NodeId, type PartitionId, type RegionId } from '@skerry/base';
 import type { Places } from '../placement/places.ts';
-import { decodeLinkFrame, encodeLinkFrame, partitionOfFrame, type VoterMessage } from '../regions/link-message.ts';
+import { encodeLinkFrame, partitionOfFrame, tryDecodeLinkFrame, type VoterMessage } from '../regions/link-message.ts';
 import type { Turn } from '../turn/turn.ts';
 
 /** A message with its sender, and the number of the hash range that it is about (see `numberOf`). */
@@ -41,14 +41,8 @@ export class VoterMessenger {
    */
   receive(from: RegionId, frame: Uint8Array, isRelayed: boolean): void {
     if (!this.#turn.regionVersions.isLinked(from)) return;
-    let message: VoterMessage;
-    try {
-      message = decodeLinkFrame(frame) as VoterMessage;
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      this.#malformedCount++;
-      return;
-    }
+    const message = tryDecodeLinkFrame(frame) as VoterMessage | null;
+    if (message === null) return void this.#malformedCount++;
     const delivery = { from, slice: partitionOfFrame(frame) as PartitionId, message };
     if (isRelayed) this.#deliver(delivery);
     else this.#route(delivery);

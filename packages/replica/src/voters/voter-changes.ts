@@ -213,9 +213,15 @@ export class VoterChanges {
     if (recipients.length === 0) return;
     const record = own.set.version > 0 ? own : { ...own, set: { version: 0, voters: own.accepted?.voters ?? [] } };
     const text = JSON.stringify([record, recipients]);
-    if (text === leader.sentRecord && now.monoMs - leader.sentMs < options.timing.linkRetryMs) return;
+    const isChanged = text !== leader.sentRecord;
+    if (!isChanged && now.monoMs - leader.sentMs < options.timing.linkRetryMs) return;
     leader.sentRecord = text;
     leader.sentMs = now.monoMs;
-    for (const region of recipients) messenger.send(region, partitionId(0), { kind: 'voters', record });
+    // Beats repeat the record, for the regions that receive them.
+    const { beats } = view.firstPartition.links;
+    beats.voterRecord = record;
+    for (const region of recipients)
+      if (isChanged || !beats.isAcknowledgedBy(region))
+        messenger.send(region, partitionId(0), { kind: 'voters', record });
   }
 }

@@ -10,6 +10,11 @@ import { voterRecordInSlot } from '../state/legacy/voter-slot.ts';
 const missedRecordsMax = 3;
 const unknownIncarnation = replicaId(0);
 
+interface ReceivedRecord {
+  readonly record: VoterRecord;
+  readonly atMs: number;
+}
+
 /**
  * The voting regions as one node sees them: the record that its region has committed, and what the other regions have
  * sent. An *incarnation* identifies a region's disks, and changes when the region is rebuilt or restored.
@@ -17,7 +22,7 @@ const unknownIncarnation = replicaId(0);
 export class VoterView {
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
-  readonly #received: Map<RegionId, { readonly record: VoterRecord; readonly atMs: number }> = new Map();
+  readonly #received: Map<RegionId, ReceivedRecord> = new Map();
   #announced: VoterView['announced'] | null = null;
   #cache: { readonly state: object; readonly applied: number; readonly record: VoterRecord } | null = null;
 
@@ -81,8 +86,21 @@ export class VoterView {
   recentRecords(): Map<RegionId, VoterRecord> {
     const { now, options } = this.#turn;
     const sinceMs = now.monoMs - missedRecordsMax * options.timing.linkRetryMs;
-    const recent = [...this.#received].filter(([, { atMs }]) => atMs >= sinceMs);
-    return new Map(recent.map(([region, { record }]) => [region, record]));
+    const recent: Map<RegionId, VoterRecord> = new Map();
+    for (const region of this.firstPartition.state.header.regions.keys()) {
+      const latest = this.#latestOf(region);
+      if (latest !== undefined && latest.atMs >= sinceMs) recent.set(region, latest.record);
+    }
+    return recent;
+  }
+
+  /** The record that arrived last from the region, in a message of its own or with a beat. */
+  #latestOf(region: RegionId): ReceivedRecord | undefined {
+    const sent = this.#received.get(region);
+    const copy = this.firstPartition.links.beats.copies.of(region);
+    const record = copy?.items.voters;
+    if (copy === null || record === undefined || copy.atMs <= (sent?.atMs ?? -Infinity)) return sent;
+    return this.#turn.regionVersions.isLinked(region) ? { record, atMs: copy.atMs } : sent;
   }
 
   /** The incarnation of a reachable region, or null if it is unknown. */
@@ -155,7 +173,7 @@ export class VoterView {
     const { own, set } = this;
     const { region: self, timing } = this.#turn.options;
     const counts = ({ region, since }: Voter): boolean => {
-      const record = region === self ? own : this.#received.get(region)?.record;
+      const record = region === self ? own : this.#latestOf(region)?.record;
       return record === undefined ? since === 0 : countsAsVoter(region, record, set);
     };
     const voters = set.voters.map((voter) => ({ region: voter.region, counts: counts(voter) }));

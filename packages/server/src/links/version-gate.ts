@@ -152,10 +152,16 @@ function takeHeld(remote: RemoteRegion): RemoteRegion['held'] {
 const frameVersion = 5;
 const headerBytes = 4;
 const originBytes = 6;
-const kinds = { heartbeat: 0, pull: 1, voters: 16, clockAsk: 24, announcement: 32 } as const;
+const kinds = { heartbeat: 0, pull: 1, voters: 16, clockAsk: 24, announcement: 32, beat: 33, parcels: 34 } as const;
 const announcementOrigin = 1;
 /** A 0.3 region announces the features of 0.2 while one of its members has never connected, but it also sends the first two of these. */
-const laterKinds: ReadonlySet<number | undefined> = new Set([kinds.voters, kinds.clockAsk, kinds.announcement]);
+const laterKinds: ReadonlySet<number | undefined> = new Set([
+  kinds.voters,
+  kinds.clockAsk,
+  kinds.announcement,
+  kinds.beat,
+  kinds.parcels,
+]);
 
 function kindOf(frame: Uint8Array): 'supported' | 'featuresOf02' | 'heartbeat' | 'other' | 'malformed' {
   if (frame.length < headerBytes || frame[0] !== frameVersion) return 'malformed';

@@ -2,8 +2,8 @@ import type { ReplicaId } from '@skerry/base';
 import { recordFeature, safeEvictionFeature } from '../features.ts';
 import type { ChangeDefinitions } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text } from '../record.ts';
-import type { LogSegment, NextLog, RegionChange, Reports } from '../regions/region-changes.ts';
-import { nodesLayout, reportLayout } from '../regions/region-record.ts';
+import type { LogSegment, NextLog, RegionChange, Reports, StablePositions } from '../regions/region-changes.ts';
+import { nodesLayout, positionsLayout, reportLayout } from '../regions/region-record.ts';
 import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 
 /** The commands of cross-region replication. `Regions` applies most of them. */
@@ -12,6 +12,8 @@ export type RegionCommand =
   | ({ readonly kind: 'remote' } & LogSegment)
   | ({ readonly kind: 'regionSet' } & RegionChange)
   | ({ readonly kind: 'retain' } & Reports)
+  /** Needs cluster version 0.5. */
+  | ({ readonly kind: 'stable' } & StablePositions)
   | { readonly kind: 'enableCausalMerge' }
   | { readonly kind: 'safeEviction' }
   /** Discards the held-back transactions of this log, because their missing parts will never arrive. */
@@ -50,6 +52,11 @@ export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
       cuts: list(record<Reports['cuts'][number]>({ origin: replica, until: count })),
     },
     apply: ({ regions: replication }, reports) => replication.recordReports(reports),
+  },
+  stable: {
+    code: 126,
+    fields: { logs: list(replica), positions: positionsLayout },
+    apply: ({ regions: replication }, stable) => replication.raiseStable(stable),
   },
   enableCausalMerge: {
     code: 46,

@@ -40,6 +40,14 @@ export interface Reports {
   readonly cuts: readonly { readonly origin: ReplicaId; readonly until: number }[];
 }
 
+/** Positions that all active regions have reached, according to their reports under the logs `logs`. */
+export interface StablePositions {
+  /** The ID of each active region's log, which identifies both the region and its life. */
+  readonly logs: readonly ReplicaId[];
+  /** Only the logs whose stable position has risen. */
+  readonly positions: Positions;
+}
+
 /**
  * The last step of anti-entropy: the positions and causal context of another region whose values have all been merged
  * here. Only 0.1 acts on the last three fields (see `legacy/`).

@@ -19,7 +19,10 @@ export interface RegionReport {
   /** The reporting region's own log, and the number of its last entry. */
   readonly origin: ReplicaId;
   readonly head: number;
-  /** The reporting region's applied position in each log, including its own. */
+  /**
+   * The reporting region's applied position in each log, including its own. From cluster version 0.5, a recorded report has
+   * only the position in this region's log.
+   */
   readonly positions: Positions;
 }
 
@@ -54,6 +57,12 @@ export const unknownOrigin: ReplicaId = replicaId(0);
 /** Keeps only the log ID of a report, and resets its positions. */
 export function withoutPositions(report: RegionReport | null): RegionReport | null {
   return report === null ? null : { ...report, head: 0, positions: new Map() };
+}
+
+/** Keeps only the position in one log. */
+export function withPositionIn(report: RegionReport, log: ReplicaId): RegionReport {
+  const position = report.positions.get(log) ?? 0;
+  return { ...report, positions: new Map(position === 0 ? [] : [[log, position]]) };
 }
 
 /** Sorted by origin, so that equal positions have the same encoding. */

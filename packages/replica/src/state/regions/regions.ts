@@ -7,12 +7,13 @@ import { isAtLeast } from '../cluster-version.ts';
 import { remoteTxnFeature, usesCausalMerge, causalMergeFeature, recordFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import type { MachineParts } from '../machine-parts.ts';
-import type { AdoptedState, LogSegment, NextLog, RegionChange, Reports } from './region-changes.ts';
+import type { AdoptedState, LogSegment, NextLog, RegionChange, Reports, StablePositions } from './region-changes.ts';
 import { encodeEntryList } from './region-entry.ts';
 import { originState, type OriginPosition, type OriginState } from './region-log.ts';
 import {
   unknownOrigin,
   withoutPositions,
+  withPositionIn,
   type Positions,
   type EvictedRegion,
   type RegionRecord,
@@ -56,6 +57,14 @@ export class Regions {
   /** This region's applied position in each log. */
   positions(): Map<ReplicaId, number> {
     return new Map(Array.from(this.#header.origins.keys(), (origin) => [origin, this.applied(origin)] as const));
+  }
+
+  /** True if this region has applied each log exactly up to `positions`. */
+  isAt(positions: Positions): boolean {
+    for (const [origin, sequence] of positions) if (this.applied(origin) !== sequence) return false;
+    for (const origin of this.#header.origins.keys())
+      if (!positions.has(origin) && this.applied(origin) > 0) return false;
+    return true;
   }
 
   /** Like {@link positions}, with the region that each log belongs to. */
@@ -120,6 +129,21 @@ export class Regions {
     return [...this.#header.regions.values()].filter(
       ({ region, outSince }) => outSince === null || this.isSeeding(region),
     );
+  }
+
+  isActive(region: RegionId): boolean {
+    return this.#header.regions.get(region)?.outSince === null || this.isSeeding(region);
+  }
+
+  /** The log under which each active region has last reported. */
+  reportedLogs(): ReplicaId[] {
+    return this.activeRegions().map(({ report }) => report?.origin ?? unknownOrigin);
+  }
+
+  /** True if this region has reached the positions of the values that it merged, so that their record can be dropped. */
+  get hasReachedAhead(): boolean {
+    const { ahead } = this.#header;
+    return ahead !== undefined && this.unreached(ahead.positions).size === 0;
   }
 
   /** The regions that were evicted and have not been readmitted. */
@@ -212,6 +236,8 @@ export class Regions {
     // not ensure that, because a readmission after re-seeding sets `changedAt` without advancing the clock.
     const at = changedAt ?? stampAfter(stampMax(header.clock, known?.changedAt ?? stampZero), 0, header.origin);
     header.clock = stampMax(header.clock, at);
+    // The stable positions do not account for a region that is added or readmitted.
+    if (!evicted && !this.isActive(region)) header.stable = undefined;
     header.regions.set(region, {
       region,
       urls: urls.length > 0 ? urls : (known?.urls ?? []),
@@ -231,8 +257,7 @@ export class Regions {
    * `cuts` names.
    */
   recordReports({ reports, cuts }: Reports): void {
-    const { ahead } = this.#header;
-    if (ahead !== undefined && this.unreached(ahead.positions).size === 0) this.#header.ahead = undefined;
+    if (this.hasReachedAhead) this.#header.ahead = undefined;
     for (const { region, report } of reports) {
       const known = this.#header.regions.get(region);
       if (known === undefined || known.outSince !== null || this.#isObsoleteLog(report.origin)) continue;
@@ -240,6 +265,8 @@ export class Regions {
       this.#header.regions.set(region, { ...known, report: mergeReports(known.report, report) });
       if (!usesCausalMerge(this.#header)) this.#endEarlierLogs(region, report);
       else if (known.report?.origin !== report.origin) {
+        // A region with a new log may have lost what it had reported.
+        this.#header.stable = undefined;
         this.#endEarlierLogs(region, report);
         const before = known.report?.origin ?? unknownOrigin;
         const state = this.#header.origins.get(before) ?? originState(region);
@@ -248,6 +275,18 @@ export class Regions {
     }
     this.#releaseEndedLogs();
     this.#trim(cuts);
+  }
+
+  /** Raises the stable positions and trims the logs, unless the regions or their logs have changed since they were computed. */
+  raiseStable({ logs, positions }: StablePositions): void {
+    const header = this.#header;
+    if (logs.join() !== this.reportedLogs().join()) return;
+    header.stable = laterPositions(header.stable ?? new Map(), positions);
+    // Shorten the reports that were recorded before the cluster version 0.5, or under an earlier log of this region.
+    for (const { report, ...record } of this.activeRegions())
+      if (report !== null && report.positions.size > 1)
+        header.regions.set(record.region, { ...record, report: withPositionIn(report, header.origin) });
+    this.#trim([]);
   }
 
   /**
@@ -358,8 +397,7 @@ export class Regions {
     const stable = new Map(
       Array.from(
         this.positions(),
-        ([origin, applied]) =>
-          [origin, Math.min(applied, ...regions.map(({ report }) => report?.positions.get(origin) ?? 0))] as const,
+        ([origin, applied]) => [origin, Math.min(applied, this.#reachedByAll(origin, regions))] as const,
       ),
     );
     if (usesCausalMerge(this.#header)) {
@@ -407,8 +445,9 @@ export class Regions {
 
   /** Identifies the first entries that every region has, and that {@link recordReports} would drop; null if there are none. */
   firstTrimmable(): string | null {
+    const regions = this.activeRegions();
     for (const [origin, state] of this.#header.origins)
-      if (this.#values.log.canTrim(origin, state, this.#firstUnacknowledged(origin, state)))
+      if (state.bytes > 0 && this.#values.log.canTrim(origin, state, this.#firstUnacknowledged(origin, state, regions)))
         return `${origin}/${state.first}`;
     return null;
   }
@@ -459,19 +498,31 @@ export class Regions {
   }
 
   #trim(cuts: readonly { readonly origin: ReplicaId; readonly until: number }[]): void {
+    const regions = this.activeRegions();
     for (const [origin, state] of this.#header.origins) {
       const cut = cuts.find((one) => one.origin === origin)?.until ?? 0;
-      const until = Math.max(cut, this.#firstUnacknowledged(origin, state));
+      const until = Math.max(cut, this.#firstUnacknowledged(origin, state, regions));
       if (until > state.first) this.#values.log.trim(origin, state, until, trimCountMax);
     }
   }
 
   /** The first entry that must be retained, because some region has not applied it. */
-  #firstUnacknowledged(origin: ReplicaId, { applied, first }: OriginState): number {
+  #firstUnacknowledged(origin: ReplicaId, { applied, first }: OriginState, regions: readonly RegionRecord[]): number {
     // Keep all entries. An evicted region may itself have evicted this region and all others, and this region must then
     // offer their later writes.
     if (this.#retainsForEvicted()) return first;
-    return Math.min(applied, ...this.activeRegions().map(({ report }) => report?.positions.get(origin) ?? 0)) + 1;
+    return Math.min(applied, this.#reachedByAll(origin, regions)) + 1;
+  }
+
+  /** The position in a log that all active `regions` have reported, or infinity if there are none. */
+  #reachedByAll(origin: ReplicaId, regions: readonly RegionRecord[]): number {
+    const stable = this.#header.stable?.get(origin) ?? 0;
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const { report } of regions) {
+      lowest = Math.min(lowest, report?.positions.get(origin) ?? 0);
+      if (lowest <= stable) return stable;
+    }
+    return lowest;
   }
 }
 

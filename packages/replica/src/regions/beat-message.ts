@@ -1,0 +1,109 @@
+import type { RegionId, ReplicaId } from '@skerry/base';
+import type { Digest, Stamp } from '@skerry/crdt';
+import type { RegionDirectoryEntry } from '../ports/link.ts';
+import {
+  bool,
+  count,
+  list,
+  optional,
+  record,
+  region,
+  replica,
+  stamp,
+  text,
+  uint48,
+  type Field,
+  type Fields,
+} from '../state/record.ts';
+import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
+import { nodesLayout } from '../state/regions/region-record.ts';
+import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
+import { tagged, type Tags } from '../state/tagged.ts';
+import { announcementLayout, type Announcement } from '../turn/announcement.ts';
+
+/** The sender's record of a region, as carried in its heartbeats. */
+export interface ReportedRegion {
+  readonly region: RegionId;
+  readonly urls: readonly string[];
+  readonly evicted: boolean;
+  readonly changedAt: Stamp;
+}
+
+/** What a partition's leader reports to all regions, apart from its positions. An item is sent whole whenever it changes. */
+export interface BeatItems {
+  /** The sender's own log. */
+  readonly origin?: ReplicaId | undefined;
+  /** The digest of the sender's state at its positions. */
+  readonly digest?: Digest | undefined;
+  readonly announcement?: Announcement | undefined;
+  /** Only partition 0 has this item and all that follow. */
+  readonly nodes?: RegionDirectoryEntry['nodes'] | undefined;
+  readonly regions?: readonly ReportedRegion[] | undefined;
+  readonly voters?: VoterRecord | undefined;
+  /** The regions whose beats the sender receives directly. */
+  readonly neighbors?: readonly RegionId[] | undefined;
+}
+
+/** How much of the receiver's beats the sender has. */
+export interface BeatAck {
+  readonly series: ReplicaId;
+  readonly version: number;
+  /** The `sentMs` of the latest beat, plus the time since it arrived. The receiver derives a round trip from it. */
+  readonly sentMs: number;
+}
+
+/**
+ * The heartbeat of cluster version 0.5. It has only the positions and items that changed after `base`, the version that the
+ * receiver has acknowledged. An idle beat therefore has a constant size, and a lost beat needs no repair.
+ */
+export interface Beat {
+  /** A random ID. Each leader starts a new series, in which `sequence` counts its beats and `version` its changes. */
+  readonly series: ReplicaId;
+  readonly sequence: number;
+  readonly version: number;
+  /** 0 if the beat is complete. */
+  readonly base: number;
+  /** True if the beat travels through other regions, and so says nothing about the direct link. */
+  readonly isRelayed: boolean;
+  /** The sender's monotonic clock and wall clock. */
+  readonly sentMs: number;
+  readonly wallMs: number;
+  readonly ack: BeatAck | null;
+  /** The number of logs that the sender streams to the receiver, which repeats its pulls if that is too few. */
+  readonly streamCount: number;
+  readonly positions: readonly OriginPosition[];
+  readonly items: BeatItems;
+}
+
+export const digestLayout: Field<Digest> = {
+  write: (w, { high, low }) => w.u32(high).u32(low),
+  read: (r) => ({ high: r.u32(), low: r.u32() }),
+};
+
+export const reportedRegionsLayout: Field<readonly ReportedRegion[]> = list(
+  record<ReportedRegion>({ region, urls: list(text), evicted: bool, changedAt: stamp }),
+);
+
+export const beatItemTags: Tags<BeatItems> = {
+  origin: [1, replica],
+  digest: [2, digestLayout],
+  announcement: [3, announcementLayout],
+  nodes: [4, nodesLayout],
+  regions: [5, reportedRegionsLayout],
+  voters: [6, voterRecordLayout],
+  neighbors: [7, list(region)],
+};
+
+export const beatFields: Fields<Beat> = {
+  series: replica,
+  sequence: count,
+  version: count,
+  base: count,
+  isRelayed: bool,
+  sentMs: count,
+  wallMs: uint48,
+  ack: optional(record<BeatAck>({ series: replica, version: count, sentMs: count })),
+  streamCount: count,
+  positions: positionListLayout,
+  items: tagged<BeatItems>(beatItemTags),
+};

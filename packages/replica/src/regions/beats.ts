@@ -1,0 +1,194 @@
+import type { RegionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
+import type { VoterRecord } from '../state/regions/voter-record.ts';
+import { idleBeatMs, linkSilenceMs, regionDownAfterMs } from '../turn/region-routes.ts';
+import { randomWriter } from '../turn/restored.ts';
+import { BeatCopies, type BeatCopy } from './beat-copies.ts';
+import type { Beat, BeatItems } from './beat-message.ts';
+import { BeatSeries } from './beat-series.ts';
+import { encodeLinkFrame, type Heartbeat } from './link-message.ts';
+import { linkNumberOf } from './link-number.ts';
+
+/** Relays may hold idle beats, which blurs the clock measurement. One in this many is therefore never held. */
+const promptBeatEvery = 32;
+
+interface BeatsParts {
+  /** The items that the partition's other components contribute. */
+  readonly items: () => BeatItems;
+  readonly streamCount: (to: RegionId) => number;
+}
+
+/** The leader's progress in sending its series to one region. */
+interface Recipient {
+  sentVersion: number;
+  acknowledgedVersion: number;
+  acknowledgedMs: number;
+}
+
+/** The partition's whole report, in the form that releases before 0.5 exchange. */
+export function heartbeatOf({ id, state, turn }: PartitionCore): Heartbeat {
+  const records = id === 0 ? [...state.header.regions.values()] : [];
+  return {
+    kind: 'heartbeat',
+    origin: state.regions.advertisedOrigin(),
+    positions: state.regions.list(),
+    digest: state.values.digests.root,
+    wallMs: Math.max(0, Math.floor(turn.clocks.wallMs())),
+    nodes: id === 0 ? turn.nodes : [],
+    regions: records.map(({ region, urls, evicted, changedAt }) => ({ region, urls, evicted, changedAt })),
+  };
+}
+
+/**
+ * Exchanges {@link Beat}s with the regions that have cluster version 0.5. The leader sends one to each region every
+ * `idleBeatMs`, and every `linkHeartbeatMs` while it has news. Both intervals are aligned to the node's clock, so the
+ * beats of all its partitions share a packet.
+ */
+export class Beats {
+  readonly copies: BeatCopies = new BeatCopies();
+  /** The committed voter record, which the leader of partition 0 sets. */
+  voterRecord: VoterRecord | undefined;
+  readonly #partition: PartitionCore;
+  readonly #parts: BeatsParts;
+  readonly #recipients: Map<RegionId, Recipient> = new Map();
+  /** Regions that should not wait for the next idle beat, because one side lacks the other's report. */
+  readonly #owed: Set<RegionId> = new Set();
+  #series: BeatSeries | null = null;
+  #sequence = 0;
+  /** The numbers of the intervals of both kinds in which the last beats were sent. */
+  #idleInterval = -1;
+  #newsInterval = -1;
+
+  constructor(partition: PartitionCore, parts: BeatsParts) {
+    this.#partition = partition;
+    this.#parts = parts;
+  }
+
+  clear(): void {
+    this.voterRecord = undefined;
+    this.#series = null;
+    this.#recipients.clear();
+    this.#owed.clear();
+    this.#idleInterval = this.#newsInterval = -1;
+  }
+
+  /**
+   * True if the region gets beats instead of whole heartbeats. Two regions that were both created by 0.5 do not wait for that
+   * cluster version: it needs the announcements of all regions, which may reach them only through relays.
+   */
+  isUsedFor(region: RegionId): boolean {
+    const { state, turn, regionState } = this.#partition;
+    if ((turn.regionVersions.of(region)?.lineage ?? 0) < 5) return false;
+    if (isAtLeast(state.header.clusterVersion, 5)) return true;
+    return (turn.versions.lineageOfRegion(regionState.header.config.voters) ?? 0) >= 5;
+  }
+
+  /** True if the region is known to receive the beats, and so needs no separate announcements and voter records. */
+  isAcknowledgedBy(region: RegionId): boolean {
+    const { now, options } = this.#partition.turn;
+    const acknowledgedMs = this.#recipients.get(region)?.acknowledgedMs ?? Number.NEGATIVE_INFINITY;
+    return now.monoMs - acknowledgedMs <= linkSilenceMs(options.timing) && this.isUsedFor(region);
+  }
+
+  /** True if the beat responds to one that this leader has sent. */
+  isOwnAck({ ack }: Beat): boolean {
+    return ack !== null && ack.series === this.#series?.id;
+  }
+
+  receive(from: RegionId, beat: Beat): BeatCopy | 'outdated' | 'incomplete' {
+    const { isLeader, turn } = this.#partition;
+    const copy = this.copies.apply(from, beat, turn.now.monoMs);
+    if (!isLeader || copy === 'outdated') return copy;
+    // An incomplete beat's acknowledgement counts too. Otherwise two regions could wait for each other forever.
+    const recipient = this.#recipientOf(from);
+    const version = this.isOwnAck(beat) ? (beat.ack?.version ?? 0) : 0;
+    if (copy === 'incomplete' || version < recipient.acknowledgedVersion) this.#owed.add(from);
+    recipient.acknowledgedVersion = version;
+    recipient.acknowledgedMs = version > 0 ? turn.now.monoMs : Number.NEGATIVE_INFINITY;
+    return copy;
+  }
+
+  sendNow(region: RegionId): void {
+    this.#send([region], false);
+  }
+
+  /** With `isAwaited`, a call waits for replication, so every change counts as news. */
+  tick(isAwaited: boolean): void {
+    const { now, options } = this.#partition.turn;
+    const idleInterval = Math.floor(now.monoMs / idleBeatMs(options.timing));
+    const newsInterval = Math.floor(now.monoMs / options.timing.linkHeartbeatMs);
+    const isIdleBeatDue = idleInterval !== this.#idleInterval;
+    if (!isIdleBeatDue && newsInterval === this.#newsInterval) return;
+    this.#idleInterval = idleInterval;
+    this.#newsInterval = newsInterval;
+    // Evicted regions get beats too, so that they learn of the eviction and can reply `back`.
+    const regions = [...this.#partition.state.header.regions.keys()].filter((region) => this.isUsedFor(region));
+    if (isIdleBeatDue) return this.#send(regions, idleInterval % promptBeatEvery !== 0);
+    const series = regions.length === 0 ? null : this.#updatedSeries();
+    if (series === null) return;
+    for (const region of regions) {
+      const { sentVersion } = this.#recipientOf(region);
+      const hasNews = isAwaited ? series.version > sentVersion : series.hasNewsFor(region, sentVersion);
+      if (hasNews || this.#owed.has(region)) this.#sendTo(region, series, false);
+    }
+  }
+
+  #send(regions: readonly RegionId[], mayWait: boolean): void {
+    const series = regions.length === 0 ? null : this.#updatedSeries();
+    if (series !== null) for (const region of regions) this.#sendTo(region, series, mayWait);
+  }
+
+  #sendTo(region: RegionId, series: BeatSeries, mayWait: boolean): void {
+    const { link, routes, clocks, now, regionVersions } = this.#partition.turn;
+    if (!regionVersions.isLinked(region)) return;
+    const recipient = this.#recipientOf(region);
+    const base = recipient.acknowledgedVersion;
+    const isIdle = !series.hasNewsFor(region, base) && !this.#owed.has(region);
+    this.#owed.delete(region);
+    recipient.sentVersion = series.version;
+    const beat = {
+      kind: 'beat',
+      series: series.id,
+      sequence: ++this.#sequence,
+      version: series.version,
+      base,
+      isRelayed: false,
+      sentMs: Math.floor(now.monoMs),
+      wallMs: Math.max(0, Math.floor(clocks.wallMs())),
+      ack: this.copies.ackOf(region, now.monoMs, regionDownAfterMs),
+      streamCount: this.#parts.streamCount(region),
+      ...series.changesAfter(base),
+    } as const;
+    const partition = linkNumberOf(this.#partition);
+    const isRelayed = routes.relaysTo(region).length > 0;
+    if (isRelayed) link.send(region, encodeLinkFrame(partition, { ...beat, isRelayed }), mayWait && isIdle);
+    // Partition 0 keeps trying the direct link, so that both ends notice when it works again.
+    if (!isRelayed || this.#partition.id === 0) link.sendDirectly(region, encodeLinkFrame(partition, beat));
+  }
+
+  /** Brings the series up to date with the partition's state. Returns null while the partition has no log. */
+  #updatedSeries(): BeatSeries | null {
+    const { id, state, turn } = this.#partition;
+    if (state.header.origin === 0) return null;
+    const { origin, positions, digest, nodes, regions } = heartbeatOf(this.#partition);
+    const ofRegion = id === 0 ? { nodes, regions, voters: this.voterRecord, neighbors: turn.routes.neighbors() } : {};
+    const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
+    if (this.#series === null || !this.#series.canContinue(positions, items)) {
+      this.#series = new BeatSeries(randomWriter(turn.options.random));
+      this.#recipients.clear();
+    }
+    this.#series.update(positions, items);
+    return this.#series;
+  }
+
+  #recipientOf(region: RegionId): Recipient {
+    const recipient = this.#recipients.get(region) ?? {
+      sentVersion: 0,
+      acknowledgedVersion: 0,
+      acknowledgedMs: Number.NEGATIVE_INFINITY,
+    };
+    this.#recipients.set(region, recipient);
+    return recipient;
+  }
+}

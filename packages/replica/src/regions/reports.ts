@@ -1,0 +1,127 @@
+import type { RegionId, ReplicaId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
+import { usesCausalMerge } from '../state/features.ts';
+import type { Reports, StablePositions } from '../state/regions/region-changes.ts';
+import { withPositionIn, type Positions, type RegionReport } from '../state/regions/region-record.ts';
+import { laterPositions } from '../state/values/tombstones.ts';
+
+const commitEveryMs = 500;
+
+/**
+ * Turns the positions that other regions report into the commands that trim logs and let tombstones be collected. It runs on
+ * the leader.
+ *
+ * From cluster version 0.5, the reports stay in the leader's memory. It commits only each region's log ID, what that region has
+ * confirmed of this region's log, and the positions that all regions have reached. Before that, it commits every report.
+ */
+export class ReportCollector {
+  readonly #partition: PartitionCore;
+  /**
+   * Reports that wait until this region has applied all that the reporting region had written. At most two are kept per
+   * region, oldest first.
+   */
+  readonly #waiting: Map<RegionId, RegionReport[]> = new Map();
+  /** The latest report of each region that has stopped waiting. */
+  readonly #counted: Map<RegionId, RegionReport> = new Map();
+  #committedMs = 0;
+
+  constructor(partition: PartitionCore) {
+    this.#partition = partition;
+  }
+
+  clear(): void {
+    this.#waiting.clear();
+    this.#counted.clear();
+  }
+
+  add(region: RegionId, report: RegionReport): void {
+    const oldest = this.#waiting.get(region)?.[0];
+    // Keep the oldest report, because under steady load this region never catches up with the newest.
+    this.#waiting.set(region, oldest === undefined ? [report] : [oldest, report]);
+  }
+
+  tick(): void {
+    const { state, proposals, turn } = this.#partition;
+    if (turn.now.monoMs - this.#committedMs < commitEveryMs) return;
+    this.#committedMs = turn.now.monoMs;
+    const { header, regions } = state;
+    const isCompact = isAtLeast(header.clusterVersion, 5) && usesCausalMerge(header);
+    const reports = this.#takeReady().flatMap(({ region, report }) => {
+      const known = header.regions.get(region)?.report ?? null;
+      const wanted = isCompact ? withPositionIn(report, header.origin) : report;
+      const isNews = isNewer(known, wanted) || (!isCompact && report.head > (known?.head ?? 0));
+      return isNews ? [{ region, report: wanted }] : [];
+    });
+    const cuts = this.#oversizedLogs();
+    const stable = isCompact ? this.#stableAdvance() : null;
+    const hasWork = stable === null && (regions.firstTrimmable() !== null || (isCompact && regions.hasReachedAhead));
+    if (reports.length > 0 || cuts.length > 0 || hasWork) proposals.proposeOwn({ kind: 'retain', reports, cuts });
+    if (stable !== null) proposals.proposeOwn({ kind: 'stable', ...stable });
+  }
+
+  /**
+   * Takes the reports that count now. A report says that its region has applied a delete. That region's concurrent writes
+   * precede the report's head, so they must be here before the tombstone is collected (I11).
+   */
+  #takeReady(): Reports['reports'] {
+    const { regions } = this.#partition.state;
+    const taken: Reports['reports'][number][] = [];
+    for (const [region, waiting] of this.#waiting) {
+      const report = waiting.findLast(({ origin, head }) => regions.applied(origin) >= head);
+      if (report === undefined) continue;
+      const rest = waiting.slice(waiting.indexOf(report) + 1);
+      if (rest.length > 0) this.#waiting.set(region, rest);
+      else this.#waiting.delete(region);
+      taken.push({ region, report });
+      this.#counted.set(region, mergedReport(this.#counted.get(region), report));
+    }
+    for (const region of this.#counted.keys()) if (!regions.isActive(region)) this.#counted.delete(region);
+    return taken;
+  }
+
+  /** The oldest entries of each log above `regionLogBytesMax`. */
+  #oversizedLogs(): Reports['cuts'] {
+    const { state, turn } = this.#partition;
+    const { regionLogBytesMax } = turn.options.limits;
+    return Array.from(state.header.origins).flatMap(([origin, { bytes, first, applied }]) =>
+      bytes > regionLogBytesMax
+        ? [{ origin, until: first + Math.ceil((applied + 1 - first) * (1 - (0.8 * regionLogBytesMax) / bytes)) }]
+        : [],
+    );
+  }
+
+  /** The logs in which all regions have passed the committed stable position, or null if there are none. */
+  #stableAdvance(): StablePositions | null {
+    const { header, regions } = this.#partition.state;
+    const reported: Positions[] = [];
+    for (const { region, report: committed } of regions.activeRegions()) {
+      if (committed === null) return null;
+      const counted = this.#counted.get(region);
+      // A report under another log comes from an earlier life of the region, or from a new one that is not committed yet.
+      reported.push(counted?.origin === committed.origin ? counted.positions : committed.positions);
+    }
+    const positions: Map<ReplicaId, number> = new Map();
+    for (const [origin, { applied }] of reported.length === 0 ? [] : header.origins) {
+      const before = header.stable?.get(origin) ?? 0;
+      if (applied <= before) continue;
+      const position = reported.reduce((lowest, one) => Math.min(lowest, one.get(origin) ?? 0), applied);
+      if (position > before) positions.set(origin, position);
+    }
+    return positions.size === 0 ? null : { logs: regions.reportedLogs(), positions };
+  }
+}
+
+function isNewer(known: RegionReport | null, report: RegionReport): boolean {
+  if (known === null || known.origin !== report.origin) return true;
+  return Array.from(report.positions).some(([origin, sequence]) => sequence > (known.positions.get(origin) ?? 0));
+}
+
+/** Positions under one log never decrease, in whatever order the reports arrive. */
+function mergedReport(known: RegionReport | undefined, report: RegionReport): RegionReport {
+  if (known?.origin !== report.origin) return report;
+  const isCovered = Array.from(known.positions).every(
+    ([log, sequence]) => (report.positions.get(log) ?? 0) >= sequence,
+  );
+  return isCovered ? report : { ...report, positions: laterPositions(known.positions, report.positions) };
+}
