@@ -31,11 +31,11 @@ function promotedOn(first: ValueChange, late: ValueChange): { then: unknown[]; a
   if (answer.kind !== 'key' || answer.receipt === undefined) throw new Error(JSON.stringify(answer));
   world.run(200);
   // r2 does not learn r1's positions.
-  world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'heartbeat');
+  world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'beat');
   world.ask('r1', del('k'));
   world.until(() => !hasRecord(world, 'r1', 'k'), 20_000, 'r1 forgets it');
   // r1 cannot run anti-entropy with r2 for the next three seconds either.
-  world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'heartbeat') && !(to === 'r1' && m.kind === 'digests');
+  world.passes = (_from, to, m) => !(to === 'r2' && m.kind === 'beat') && !(to === 'r1' && m.kind === 'digests');
   r2.heal();
   world.run(1_500);
   const then = shown();

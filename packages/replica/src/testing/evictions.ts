@@ -30,6 +30,7 @@ export function header(world: RegionsWorld, region: string): StateHeader {
 /** Cuts all links between regions except `pairs`, which have the form `r1r2`. */
 export function connectOnly(world: RegionsWorld, ...pairs: string[]): void {
   world.heal();
+  world.relaysWork = false;
   for (const x of world.regions)
     for (const y of world.regions) if (x < y && !pairs.includes(`${x}${y}`)) world.cut(x, y);
 }

@@ -70,6 +70,8 @@ export class RegionsWorld {
   readonly sent: Map<RegionId, { frames: number; bytes: number }> = new Map();
   /** A message filter. A frame is dropped if it returns false, also if it comes through other regions. */
   passes: (from: RegionId, to: RegionId, message: LinkMessage, partition: number) => boolean = () => true;
+  /** If false, parcels are lost until {@link heal}, so that regions learn only what their neighbors have applied. */
+  relaysWork = true;
   /** If true, the link's logs deliver nothing and report no error (nats-server #8630). */
   logsStall = false;
   #nowMs = 0;
@@ -170,6 +172,7 @@ export class RegionsWorld {
 
   heal(): void {
     const cuts = [...this.#cuts];
+    this.relaysWork = true;
     this.#cuts.clear();
     for (const cut of cuts) {
       const [one, other] = cut.split('|') as [string, string];
@@ -284,6 +287,7 @@ export class RegionsWorld {
     const message = decodeLinkFrame(frame);
     if (!this.passes(from, to, message, partitionOfFrame(frame) ?? -1)) return null;
     if (message.kind !== 'parcels') return frame;
+    if (!this.relaysWork) return null;
     return encodeParcels(
       message.parcels.filter((one) => one.path.length > 0 || this.#filtered(one.from, to, one.frame) !== null),
     );

@@ -21,7 +21,7 @@ it('a counter that is counted again where its tombstone is gone, and where it is
   for (let i = 0; i < 2; i++) world.ask('r2', add);
   world.until(() => world.isConverged());
   // r3 does not learn r1's positions, so it keeps the tombstone.
-  world.passes = (from, to, m) => !(from === 'r1' && to === 'r3' && m.kind === 'heartbeat');
+  world.passes = (from, to, m) => !(from === 'r1' && to === 'r3' && m.kind === 'beat');
   world.ask('r2', del('k'));
   world.until(() => !hasRecord(world, 'r1', 'k') && !hasRecord(world, 'r2', 'k'), 30_000, 'collected');
   const l2 = header(world, 'r2').origin;
@@ -29,8 +29,7 @@ it('a counter that is counted again where its tombstone is gone, and where it is
   world.until(() => header(world, 'r3').origins.get(l2)!.applied === header(world, 'r2').origins.get(l2)!.applied);
   // r1's sum covers a later write of r2 than r3's sum does.
   world.passes = (from, to, m) =>
-    !(from === 'r1' && to === 'r3' && m.kind === 'heartbeat') &&
-    !(to === 'r3' && m.kind === 'entries' && m.origin === l2);
+    !(from === 'r1' && to === 'r3' && m.kind === 'beat') && !(to === 'r3' && m.kind === 'entries' && m.origin === l2);
   world.ask('r2', set('other', '1'));
   world.run(1_000);
   world.ask('r1', add);
@@ -66,7 +65,7 @@ function countsThrough(seed: number): { readonly totals: readonly bigint[]; read
   world.run(1_000);
   let cuts: (readonly [string, string])[] = [];
   const untold: Set<string> = new Set();
-  world.passes = (from, to, { kind }) => !(untold.has(`${from}${to}`) && (kind === 'heartbeat' || kind === 'digests'));
+  world.passes = (from, to, { kind }) => !(untold.has(`${from}${to}`) && (kind === 'beat' || kind === 'digests'));
   const join = (): void => {
     world.heal();
     for (const [a, b] of cuts) world.cut(a, b);

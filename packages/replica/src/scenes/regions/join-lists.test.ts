@@ -1,6 +1,8 @@
 import { partitionId, regionId, type NodeId } from '@skerry/base';
 import { expect, it } from 'vitest';
 import type { Operation } from '@skerry/api';
+import { completeBeat } from '../../regions/beat-copies.ts';
+import { heartbeatOf } from '../../regions/beats.ts';
 import { encodeLinkFrame, type LinkMessage } from '../../regions/link-message.ts';
 import { del, evict, hasRecord, header, healed, connectOnly, started } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
@@ -8,6 +10,8 @@ import { get, set, valueOf } from '../../testing/world.ts';
 
 const isEvicted = (world: RegionsWorld, at: string, region: string): boolean =>
   header(world, at).regions.get(regionId(region))!.evicted;
+
+const partitionOf = (world: RegionsWorld, region: string) => world.world(region).replica('n1').partitionsForTests[0]!;
 
 function deliver(world: RegionsWorld, { from, to }: { from: string; to: string }, message: LinkMessage): void {
   const frame = encodeLinkFrame(partitionId(0), message);
@@ -20,44 +24,40 @@ function lock(world: RegionsWorld, region: string): void {
   world.until(() => world.regions.every((at) => hasRecord(world, at, 'lock')));
 }
 
-it('late heartbeats of a log without entries do not take the leases of the log that followed it', () => {
-  const world = new RegionsWorld({ nodes: [1, 1] });
-  let late: LinkMessage | undefined;
-  world.passes = (from, _to, message) => {
-    if (from === 'r2' && message.kind === 'heartbeat') late = message;
-    return true;
-  };
-  world.awaitLeaders();
-  world.ask('r1', set('k', '1'));
-  world.run(3_000);
-  world.world('r2').wipe('n1');
-  world.passes = () => true;
-  world.startRegion('r2');
-  world.run(6_000);
-  lock(world, 'r2');
-  world.run(2_000);
-  connectOnly(world);
-  for (let i = 0; i < 2; i++) {
-    deliver(world, { from: 'r2', to: 'r1' }, late!);
-    world.run(1_200);
-  }
-  healed(world);
-  expect(valueOf(world.ask('r2', get('lock')))).toBe('held');
-});
+it.each(['heartbeat', 'beat'])(
+  'late %ss of a log without entries do not take the leases of the log that followed it',
+  (kind) => {
+    const world = new RegionsWorld({ nodes: [1, 1] });
+    world.awaitLeaders();
+    world.ask('r1', set('k', '1'));
+    world.run(3_000);
+    const copy = partitionOf(world, 'r1').links.beats.copies.of(regionId('r2'))!;
+    world.world('r2').wipe('n1');
+    world.startRegion('r2');
+    world.run(6_000);
+    lock(world, 'r2');
+    world.run(2_000);
+    connectOnly(world);
+    for (let i = 0; i < 2; i++) {
+      const beat = { ...completeBeat(copy), kind: 'beat', sequence: copy.beat.sequence + i } as const;
+      deliver(world, { from: 'r2', to: 'r1' }, kind === 'beat' ? beat : copy.heartbeat);
+      world.run(1_200);
+    }
+    healed(world);
+    expect(valueOf(world.ask('r2', get('lock')))).toBe('held');
+  },
+);
 
 it('a late heartbeat that tells of an eviction does not take leases that were granted after the return', () => {
   const world = started(3);
-  let late: LinkMessage | undefined;
   connectOnly(world, 'r1r2', 'r2r3');
-  world.passes = (from, _to, message) => {
-    if (from === 'r1' && message.kind === 'heartbeat' && message.regions.some(({ evicted }) => evicted)) late = message;
-    return true;
-  };
   evict(world, 'r1', 'r2');
+  const late = heartbeatOf(partitionOf(world, 'r1'));
+  expect(late.regions.filter(({ evicted }) => evicted)).toHaveLength(1);
   world.until(() => !isEvicted(world, 'r1', 'r2'), 10_000, 'it is back');
   world.run(3_000);
   lock(world, 'r2');
-  deliver(world, { from: 'r1', to: 'r3' }, late!);
+  deliver(world, { from: 'r1', to: 'r3' }, late);
   world.run(500);
   healed(world);
   expect(valueOf(world.ask('r2', get('lock')))).toBe('held');
@@ -103,17 +103,12 @@ it('a leader that was replaced while it stood still does not end the log of a he
   const { origin } = header(world, 'r1');
   const stale = r1.leader() as NodeId;
   const other = r1.names.find((name) => name !== stale)!;
-  let heartbeat: LinkMessage | undefined;
-  world.passes = (from, _to, message) => {
-    if (from === 'r2' && message.kind === 'heartbeat') heartbeat = message;
-    return true;
-  };
   const leads = (name: string): boolean => r1.isUp(name) && r1.replica(name).partitionsForTests[0]!.isLeader;
   r1.pause(stale);
   world.until(() => r1.names.some((name) => name !== stale && leads(name)));
   world.ask('r1', set('k', 'x'), { node: other });
   world.run(2_000);
-  const frame = encodeLinkFrame(partitionId(0), heartbeat!);
+  const frame = encodeLinkFrame(partitionId(0), heartbeatOf(partitionOf(world, 'r2')));
   r1.linkEvent(stale, (replica, now) => replica.receiveFrame(regionId('r2'), frame, now));
   r1.resume(stale);
   world.run(2_000);

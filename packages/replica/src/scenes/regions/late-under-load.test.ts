@@ -9,7 +9,7 @@ function forgottenByOne(): RegionsWorld {
   world.ask('r1', set('k', 'first'));
   world.until(() => hasRecord(world, 'r3', 'k'));
   connectOnly(world, 'r1r2', 'r2r3');
-  world.passes = (from, to, { kind }) => kind === 'heartbeat' || (from !== 'r3' && to !== 'r3');
+  world.passes = (from, to, { kind }) => kind === 'beat' || (from !== 'r3' && to !== 'r3');
   world.ask('r3', set('k', 'late'));
   world.run(100);
   world.ask('r1', del('k'));

@@ -331,7 +331,7 @@ function livesThrough(seed: number): string[] {
     const silent = Array.from({ length: below(2) * below(3) }, () => `${pick(regions)}${pick(regions)}`);
     world.passes = (from, to, m) =>
       !(m.kind === 'entries' && late.includes(`${to}${m.region}`)) &&
-      !(m.kind === 'heartbeat' && silent.includes(`${to}${from}`));
+      !(m.kind === 'beat' && silent.includes(`${to}${from}`));
     story.note('all', `open: ${open.join(' ')}; withheld: ${late.join(' ')}; silent: ${silent.join(' ')}`);
     runs(pick([0, 100, 1_500, 3_000]));
     for (let step = 1 + below(7); step > 0; step--) {

@@ -80,7 +80,7 @@ describe('relayed regions', () => {
     world.run(1_000);
     expect(world.ask('r1', set('k', 'v'), { regions: 'all' })).toMatchObject({ valid: true });
     expect(valueOf(world.ask('r5', get('k')))).toBe('v');
-    world.run(2_000);
+    world.run(4_000);
     expect(statusOf(world, 'r1', 'r5')).toMatchObject({ state: 'up', indirect: { via: ['r2', 'r3', 'r4'] } });
     expect(world.regions.map((region) => retainedBytes(world, region))).toEqual([0, 0, 0, 0, 0]);
   });

@@ -43,10 +43,10 @@ function rebuild(world: RegionsWorld, region: string): void {
 it('I19: rebuilt regions cannot found the cluster again with a region that missed the first set', () => {
   const world = new RegionsWorld({ nodes: [1, 1, 1], timing });
   // r3 sends its agreement, but never learns that of the others.
-  world.passes = (_, to, message) => to === 'r3' || message.kind !== 'voters';
+  world.passes = (_, to, message) => to === 'r3' || !['voters', 'beat'].includes(message.kind);
   world.awaitLeaders();
   world.run(2_000);
-  world.passes = (_, to, message) => to !== 'r3' || message.kind !== 'voters';
+  world.passes = (_, to, message) => to !== 'r3' || !['voters', 'beat'].includes(message.kind);
   world.until(() => votersOf(world, 'r1').version === 1 && votersOf(world, 'r2').version === 1);
   isolate(world, 'r3');
   expect(votersOf(world, 'r3').version).toBe(0);

@@ -138,7 +138,7 @@ describe('a finalized cluster', () => {
   it('rejects a region that announces itself as 0.3 does, and says to upgrade it', () => {
     const world = started({ nodes: [1, 1], partitionCount: 1, upgraded: all });
     world.ask('r1', finalize);
-    world.passes = (from, _, { kind }) => from !== 'r2' || kind !== 'announcement';
+    world.passes = (from, _, { kind }) => from !== 'r2' || !['announcement', 'beat'].includes(kind);
     const frame = encodeLinkFrame(partitionId(0), {
       kind: 'pull',
       origin: featuresLog,

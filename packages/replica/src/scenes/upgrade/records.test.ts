@@ -156,7 +156,7 @@ describe('a register', () => {
 
   it('has the same digest with and without an author', () => {
     const world = started({ nodes: [1, 1], upgraded: all });
-    world.passes = (_, to, { kind }) => to !== 'r1' || kind !== 'announcement';
+    world.passes = (_, to, { kind }) => to !== 'r1' || !['announcement', 'beat'].includes(kind);
     expect(world.ask('r2', { kind: 'finalizeUpgrade' })).toEqual({ kind: 'done' });
     at(world, 'r1')(written(), { author: 'ann' });
     world.run(10_000);
