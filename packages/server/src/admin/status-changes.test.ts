@@ -1,4 +1,3 @@
-import { regionId } from '@skerry/base';
 import { describe, expect, test } from 'vitest';
 import { statusChanges } from './status-changes.ts';
 
@@ -21,13 +20,20 @@ const partition = (change = {}) => ({
 const facts = ({
   partitions = [partition()],
   regions = {},
+  indirect = undefined as { via: string[] } | undefined,
   diskWaitsMs = 0,
   conflictsDropped = 0,
   stalls = [] as object[],
 } = {}) =>
   ({
     status: { node: 'a', partitions, storageFull: false, peers: [] },
-    regions: Object.entries(regions).map(([region, state]) => ({ region, state, nodes: [], partitions: [] })),
+    regions: Object.entries(regions).map(([region, state]) => ({
+      region,
+      state,
+      nodes: [],
+      partitions: [],
+      ...(state === 'up' && { indirect }),
+    })),
     diskWaitsMs,
     conflictsDropped,
     stalls,
@@ -104,12 +110,7 @@ describe('the log tells', () => {
 
   test('that a region is relayed, and how that ends', () => {
     const of = (r2: string) => facts({ regions: { r1: 'self', r2 } });
-    const relayed = {
-      ...of('up'),
-      regions: of('up').regions.map((one) =>
-        one.state === 'up' ? { ...one, indirect: { via: [regionId('r3')] } } : one,
-      ),
-    };
+    const relayed = facts({ regions: { r1: 'self', r2: 'up' }, indirect: { via: ['r3'] } });
     const text = 'region r2 is reachable only through r3; replication continues';
     expect(told(of('up'), relayed)).toEqual([`warn: ${text}`]);
     expect(told(of('down'), relayed)).toEqual([`info: ${text}`]);
