@@ -66,7 +66,7 @@ export const regionBugs: readonly PlantedBug[] = [
     edits: [
       {
         file: 'packages/replica/src/state/regions/regions.ts',
-        find: 'Math.min(applied, ...regions.map(({ report }) => report?.positions.get(origin) ?? 0))]',
+        find: 'Math.min(applied, this.#reachedByAll(origin, regions))]',
         replace: 'regions.length < 0 ? 0 : applied]',
       },
     ],
