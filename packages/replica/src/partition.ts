@@ -300,10 +300,10 @@ export class Partition implements OfflineCore {
 
   /** Lease expiry, the timers of replication between regions and a takeover cannot wait for the regular upkeep. */
   #ticksToUpkeep(): number {
-    const { schedule, options } = this.turn;
+    const { options } = this.turn;
     if (!this.isLeader) return this.membership.isReplacingLeader ? 1 : Number.POSITIVE_INFINITY;
     const ticks = Math.floor((this.state.leases.earliestExpiryMs - this.proposals.clusterMs()) / options.timing.tickMs);
-    return this.state.header.regions.size === 0 ? ticks : Math.min(ticks, schedule.ticksToHeartbeat);
+    return Math.min(ticks, this.links.ticksToUpkeep);
   }
 
   get hasWork(): boolean {

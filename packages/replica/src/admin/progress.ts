@@ -33,7 +33,7 @@ export class ReplicationProgress {
 
   tick(): void {
     const { now, connected } = this.#turn;
-    if (now.monoMs - this.#lastReportMs < reportEveryMs) return;
+    if (now.monoMs - this.#lastReportMs < reportEveryMs || connected.size === 0) return;
     this.#lastReportMs = now.monoMs;
     for (const { id, isLeader, links, state } of this.#partitions) {
       if (!isLeader || state.header.regions.size === 0 || (id !== 0 && this.#places.table === null)) continue;

@@ -30,7 +30,8 @@ import { Outbound } from './outbound.ts';
 import { LogPublisher } from './log-publisher.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
-import { unversionedRelease, type Release } from '../state/cluster-version.ts';
+import { idleBeatMs } from '../turn/region-routes.ts';
+import { isAtLeast, unversionedRelease, type Release } from '../state/cluster-version.ts';
 
 const reconcileEveryMs = 200;
 /** How long `hurry` lasts. This is longer than the interval at which a waiting call repeats its request. */
@@ -149,8 +150,9 @@ export class RegionLinks {
    * announcements.
    */
   receive(from: RegionId, frame: Uint8Array): void {
-    this.#wake();
     const message = tryDecodeLinkFrame(frame);
+    // An idle beat creates no work, unless it starts anti-entropy or leads to a proposal. Both wake the partition.
+    if (message?.kind !== 'beat' || message.base < message.version) this.#wake();
     if (message === null) return void this.#partition.linkCounters.malformed++;
     const { state, isLeader, turn } = this.#partition;
     if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
@@ -254,6 +256,18 @@ export class RegionLinks {
   get hasWork(): boolean {
     if (!this.#partition.isLeader) return false;
     return this.#isAwaited || this.antiEntropy.isRunning || this.logReceiver.isWaiting || this.#logSender.isWaiting;
+  }
+
+  /**
+   * The longest time until the next tick. Beats are aligned to the clock, and tolerate coarse ticks. The timers of whole
+   * heartbeats would drift.
+   */
+  get ticksToUpkeep(): number {
+    const { state, turn } = this.#partition;
+    const { timing } = turn.options;
+    if (state.header.regions.size === 0) return Number.POSITIVE_INFINITY;
+    if (!isAtLeast(state.header.clusterVersion, 5)) return turn.schedule.ticksToHeartbeat;
+    return Math.floor(Math.min(timing.linkHeartbeatMs, idleBeatMs(timing)) / timing.tickMs);
   }
 
   /** Schedules the partition on the leader only, because followers just record what other regions report. */
@@ -376,6 +390,7 @@ export class RegionLinks {
   }
 
   #beginExchange(region: RegionId): void {
+    this.#wake();
     if (this.#partition.state.header.reseeding === null && !needsCausalMergeSwitch(this.#partition))
       this.antiEntropy.begin(region);
   }

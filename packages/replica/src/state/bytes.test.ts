@@ -151,6 +151,7 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
       cuts: [{ origin: replicaId(21), until: 200 }],
     },
   ],
+  stable: [{ kind: 'stable', logs: [replicaId(21), replicaId(22)], positions }],
   mergeValues: [{ kind: 'mergeValues', region: r2, positions, values: [{ key: 'k', value: text('v') }] }],
   reseed: [{ kind: 'reseed', from: r2, ended: replicaId(21), outSince: stamp(7), yields: true }],
   seeding: [

@@ -159,7 +159,7 @@ export interface ReplicaTiming {
   readonly sessionIdleQuorumlessMs: number;
   /** Tombstones are kept at least this long, for nodes that return with old pending writes. */
   readonly tombstoneKeepMs: number;
-  /** How often a partition's leader sends its log positions to the other regions. */
+  /** How often a partition's leader sends changed log positions to the other regions. Idle beats are half as frequent. */
   readonly linkHeartbeatMs: number;
   /** A request to another region is retried after this long without a response, possibly with a different region. */
   readonly linkRetryMs: number;

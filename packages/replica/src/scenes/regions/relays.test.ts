@@ -50,6 +50,22 @@ describe.each([false, true])('a broken link between r1 and r3 (link with a log: 
   });
 });
 
+describe('a follower that has missed beats', () => {
+  it.each(['restart', 'lost messages'])('reports the other region truthfully again after a %s', (fault) => {
+    const world = started({ nodes: [3, 1] });
+    const r1 = world.world('r1');
+    const follower = r1.names.find((name) => name !== r1.leader())!;
+    if (fault === 'restart') r1.crash(follower);
+    else r1.passes = (_from, to, { kind }) => to !== follower || kind !== 'relay';
+    world.ask('r1', set('k', 'v'), { node: r1.leader()! });
+    world.run(4_000);
+    r1.passes = () => true;
+    world.startRegion('r1');
+    world.run(1_100);
+    expect(statusOf(world, 'r1', 'r2', follower)).toMatchObject({ state: 'up', unconfirmed: { writes: 0 } });
+  });
+});
+
 describe('relayed regions', () => {
   it.each([
     ['both directions', ['r1', 'r3'], ['r3', 'r1']],
