@@ -236,7 +236,9 @@ export type ControlOperation =
   | { readonly kind: 'replicated' }
   | { readonly kind: 'addRegion'; readonly region: RegionId; readonly urls: readonly string[] }
   /** Nothing is kept for it, and nothing waits for it. If it lives, it comes back by itself. */
-  | { readonly kind: 'evictRegion'; readonly region: RegionId };
+  | { readonly kind: 'evictRegion'; readonly region: RegionId }
+  /** Takes an evicted region out of the cluster, until `addRegion` uses its name again. It needs cluster version 0.5. */
+  | { readonly kind: 'removeRegion'; readonly region: RegionId };
 
 /** Describes a node to add to a region. */
 export interface MemberSpec {

@@ -182,6 +182,7 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     evictRegion: [20, { region: regionName }],
     renewLeases: [21, { leases: list(lease), key: keyText }],
     splitPartitions: [22, { count: positive }],
+    removeRegion: [25, { region: regionName }],
     voters: [30, {}],
     finalizeUpgrade: [33, {}],
     forceVoters: [31, { region: regionName, voting: bool }],

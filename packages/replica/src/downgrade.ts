@@ -125,6 +125,8 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   removeRemote: null,
   nextLogKeepingLeases: null,
   stable: null,
+  regionRemove: null,
+  retireLogs: null,
   exactDelete: null,
   expireLagging: null,
 };

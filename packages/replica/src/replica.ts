@@ -366,6 +366,7 @@ export class Replica {
   /** Accepts a frame from another region, and routes it to the leader of its partition. */
   receiveFrame(from: RegionId, frame: Uint8Array, now: Now): void {
     this.#turn.now = now;
+    if (this.#regions.isRemoved(from)) return;
     if (!isParcelsFrame(frame)) return this.#deliverFrame(from, frame);
     for (const parcel of this.#regions.receiveParcels(frame)) this.#deliverFrame(parcel.from, parcel.frame);
   }

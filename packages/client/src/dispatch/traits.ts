@@ -69,6 +69,7 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
     case 'changeMembers':
     case 'addRegion':
     case 'evictRegion':
+    case 'removeRegion':
     case 'forceVoters':
     case 'finalizeUpgrade':
     case 'setLockRegion':

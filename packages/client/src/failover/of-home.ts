@@ -54,6 +54,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'resolve':
     case 'addRegion':
     case 'evictRegion':
+    case 'removeRegion':
       return false;
   }
 }

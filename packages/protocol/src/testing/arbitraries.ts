@@ -178,6 +178,7 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('regions') }),
   fc.record({ kind: kind('addRegion'), region, urls: few(text) }),
   fc.record({ kind: kind('evictRegion'), region }),
+  fc.record({ kind: kind('removeRegion'), region }),
   fc.record({ kind: kind('splitPartitions'), count: positive }),
   fc.record({ kind: kind('voters') }),
   fc.record({ kind: kind('validate'), entries: few(fc.record({ key: text, value: nullable(bytes) })) }),

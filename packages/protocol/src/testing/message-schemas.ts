@@ -221,6 +221,7 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('regions') }),
   z.strictObject({ kind: z.literal('addRegion'), region, urls: z.array(text) }),
   z.strictObject({ kind: z.literal('evictRegion'), region }),
+  z.strictObject({ kind: z.literal('removeRegion'), region }),
   z.strictObject({ kind: z.literal('splitPartitions'), count: positive }),
   z.strictObject({ kind: z.literal('voters') }),
   z.strictObject({ kind: z.literal('validate'), entries: z.array(z.strictObject({ key, value: bytesOrNull })) }),

@@ -1,6 +1,6 @@
 import type { PartitionId, RegionId, ReplicaId } from '@skerry/base';
 import type { Responder } from '../turn/responder.ts';
-import { dropCoveredMarks, sessionPositions } from '../offline/session-marks.ts';
+import { dropCoveredMarks, dropRetiredLogs, sessionPositions } from '../offline/session-marks.ts';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
 import type { LogBatch } from '../ports/link.ts';
@@ -8,6 +8,7 @@ import type { DirectoryEntry, Seen } from '../turn/replica-api.ts';
 import type { RegionDirectoryEntry } from '../ports/link.ts';
 import type { ControlOperation, LockRegionOperation, RegionStatus } from '@skerry/api';
 import type { RegionRecord } from '../state/regions/region-record.ts';
+import { isRemoved } from '../state/regions/removals.ts';
 import type { Turn } from '../turn/turn.ts';
 import type { Refusal } from '../turn/validate.ts';
 import type { Parcel } from '../turn/parcel.ts';
@@ -19,8 +20,9 @@ import { compareStamps } from '@skerry/crdt';
 import type { Admin } from './admin.ts';
 import type { SplitPolicy } from './split-policy.ts';
 import { LockRegions } from './lock-regions.ts';
+import { removeRegion } from './region-removal.ts';
 
-type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' }>;
+type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' | 'removeRegion' }>;
 
 type Voters = NonNullable<RegionDirectoryEntry['voters']>;
 
@@ -116,17 +118,20 @@ export class RegionDirectory {
     this.#isChanged = false;
     const voters = this.#voters();
     this.#reportedVoters = voters;
+    const { header } = this.#first.state;
+    const removed = [...(header.removals?.keys() ?? [])].filter((region) => isRemoved(header, region));
     const own = {
       region: this.#turn.options.region,
       self: true,
       ...(this.#isStranded && { stranded: true as const }),
       evicted: false,
       voters,
+      ...(removed.length > 0 && { removed }),
       nodes: this.#turn.nodes,
       urls: [],
     };
     const known = this.#records();
-    const configured = this.#turn.options.regions.filter(({ region }) => !known.has(region) && region !== own.region);
+    const configured = this.#first.regionState.configuredRegions().filter(({ region }) => !known.has(region));
     return [
       own,
       ...Array.from(known.values(), ({ region, evicted, nodes, urls, report }) => ({
@@ -169,13 +174,20 @@ export class RegionDirectory {
     for (const { partition, positions } of seen) {
       let known = this.#remotePositions.get(partition);
       if (known === undefined) this.#remotePositions.set(partition, (known = new Map()));
-      if (known.size > positions.length) dropCoveredMarks(known, positions);
+      if (known.size > positions.length) {
+        dropRetiredLogs(known, positions);
+        dropCoveredMarks(known, positions);
+      }
       for (const { origin, sequence } of positions) {
         if ((known.get(origin) ?? 0) >= sequence) continue;
         known.set(origin, sequence);
         this.#seenVersion++;
       }
     }
+  }
+
+  isRemoved(region: RegionId): boolean {
+    return isRemoved(this.#first.state.header, region);
   }
 
   /** Any node accepts a frame, and relays it to the leader of its partition. */
@@ -200,7 +212,8 @@ export class RegionDirectory {
       this.malformedCount++;
       return [];
     }
-    for (const parcel of message.parcels) if (parcel.path.length > 0) this.#turn.link.forward(parcel);
+    for (const parcel of message.parcels)
+      if (parcel.path.length > 0 && !this.isRemoved(parcel.from)) this.#turn.link.forward(parcel);
     return message.parcels.filter(({ from, path }) => path.length === 0 && this.#records().has(from));
   }
 
@@ -224,6 +237,10 @@ export class RegionDirectory {
       return null;
     }
     const { region } = operation;
+    if (operation.kind === 'removeRegion') {
+      removeRegion(this.#first, this.#admin, { region, timeoutMs, responder });
+      return null;
+    }
     const before = this.#records().get(region);
     const evicted = operation.kind === 'evictRegion';
     const urls = evicted ? before?.urls : operation.urls;
@@ -292,6 +309,10 @@ export class RegionDirectory {
         links.status(state.header.regions.get(region) ?? record),
       ),
     };
+  }
+
+  get #first(): Partition {
+    return this.#partitions[0] as Partition;
   }
 
   #records(): ReadonlyMap<RegionId, RegionRecord> {

@@ -75,9 +75,8 @@ export class Synchronization {
    * this.
    */
   #isOnlyRegion(): boolean {
-    const { regions, region: own } = this.#turn.options;
     const [first] = this.#parts.partitions as [Partition];
-    return first.hasState && first.state.header.regions.size === 0 && regions.every(({ region }) => region === own);
+    return first.hasState && first.regionState.otherRegions({ withEvicted: true }).length === 0;
   }
 
   /** The peer's report does not mean that this node has applied the data yet. */

@@ -2,6 +2,7 @@ import type { RegionId } from '@skerry/base';
 import type { StateHeader } from '../state/header.ts';
 import type { HistoryMeta } from '../state/history/meta.ts';
 import type { RegionRecord } from '../state/regions/region-record.ts';
+import { isRemoved } from '../state/regions/removals.ts';
 import type { Turn } from '../turn/turn.ts';
 import { RegionTime, type TimedPartition } from './region-time.ts';
 import type { MemberRelease } from '../turn/announcement.ts';
@@ -29,11 +30,16 @@ export class RegionState {
     return this.header.regions;
   }
 
+  /** The other regions that the settings name. A removal overrides the settings. */
+  configuredRegions(): Turn['options']['regions'] {
+    const { region: own, regions } = this.#turn.options;
+    return regions.filter(({ region }) => region !== own && !isRemoved(this.header, region));
+  }
+
   /** The names of the other regions, including those that are configured and not recorded yet. */
   otherRegions({ withEvicted }: { readonly withEvicted: boolean }): RegionId[] {
-    const { region: own, regions: configured } = this.#turn.options;
-    const all = new Set([...this.regions.keys(), ...configured.map(({ region }) => region)]);
-    return [...all].filter((region) => region !== own && (withEvicted || this.regions.get(region)?.evicted !== true));
+    const all = new Set([...this.regions.keys(), ...this.configuredRegions().map(({ region }) => region)]);
+    return [...all].filter((region) => withEvicted || this.regions.get(region)?.evicted !== true);
   }
 
   /** The region's members with their releases. A new region has only its voters, until it has recorded them. */

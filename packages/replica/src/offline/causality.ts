@@ -2,6 +2,7 @@ import type { ReplicaId } from '@skerry/base';
 import { dotToText } from '@skerry/crdt';
 import type { Causality, ClientRequest } from '@skerry/api';
 import { causalityForSlice } from '../state/regions/session-slices.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import type { OfflineCore } from './core.ts';
 import type { PendingWriteBarriers } from './pending-write-barriers.ts';
 import { neededPositions } from './session-marks.ts';
@@ -90,6 +91,13 @@ export class CausalityWaits {
     for (const { origin, sequence } of positions)
       if (!this.#isMissed({ origin, sequence })) this.#missedPositions.set(origin, sequence);
     for (const dot of dots) this.#missedDots.add(dotToText(dot));
+  }
+
+  /** True if `after` has a position beyond the end of a retired log, so that waiting would not help. */
+  isBeyondRetiredLog(after: Causality): boolean {
+    const { header, regions } = this.#partition.state;
+    const positions = header.retired === undefined ? [] : (this.#forThisPartition(after)?.positions ?? []);
+    return positions.some(({ origin, sequence }) => isRetired(header, origin) && regions.taken(origin) < sequence);
   }
 
   /** True if `after` includes a write that an earlier wait timed out on, and that is still missing. */

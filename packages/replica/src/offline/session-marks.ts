@@ -1,5 +1,6 @@
 import { hashText, replicaId, type ReplicaId } from '@skerry/base';
 import type { Positions } from '../state/regions/region-record.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import { fromClientForm, type Position } from '../state/slice.ts';
 import type { OfflineCore } from './core.ts';
 
@@ -19,16 +20,19 @@ const logIdModulus = 2 ** 32;
 /** The mark with this origin holds the Raft index of the last merged page, because all pages can have the same positions. */
 const lastPageOrigin = replicaId(0);
 
-/** The positions that a session has seen after a read at this replica. */
+/** The positions that a session has seen after a read at this replica. The position in its own log implies the retired logs. */
 export function sessionPositions(replica: ReplicaView): Position[] {
   const { header } = replica.state;
-  const own = Array.from(header.origins, ([origin, { applied }]) => ({ origin, sequence: applied }));
+  const own: Position[] = [];
+  for (const [origin, { applied }] of header.origins)
+    if (!isRetired(header, origin)) own.push({ origin, sequence: applied });
   if (header.ahead === undefined && replica.newerRemoteValues.positions.size === 0) return own;
   const marks = scopesOf(replica).flatMap(({ scope, positions }) =>
     [...positions].flatMap(([origin, sequence]) => {
       const mark = { origin: toggleScope(origin, scope), sequence };
       // Always report the log's own position too, or `dropCoveredMarks` would mistake the mark for it.
-      return origin === lastPageOrigin || header.origins.has(origin) ? [mark] : [mark, { origin, sequence: 0 }];
+      const isReported = header.origins.has(origin) && !isRetired(header, origin);
+      return origin === lastPageOrigin || isReported ? [mark] : [mark, { origin, sequence: 0 }];
     }),
   );
   return [...own, ...marks];
@@ -66,6 +70,23 @@ export function dropCoveredMarks(known: Map<ReplicaId, number>, reported: readon
     );
   };
   if (absent.every(isCovered)) for (const { origin } of absent) known.delete(origin);
+}
+
+/**
+ * Deletes the retired logs from `known`, which holds the reports of one partition's replicas. They all apply the same Raft log, so a
+ * report with a higher position comes from a later state, which omits only the logs that it has retired.
+ */
+export function dropRetiredLogs(known: Map<ReplicaId, number>, reported: readonly Position[]): void {
+  const isLater = ({ origin, sequence }: Position): boolean => sequence > (known.get(origin) ?? Infinity);
+  // Marks advance independently of the Raft log.
+  const isMark = (log: ReplicaId): boolean =>
+    isOfLog(log, lastPageOrigin) || reported.some(({ origin }) => origin !== log && isOfLog(log, origin));
+  const ranks = new Set(
+    reported.filter((one) => isLater(one) && !isMark(one.origin)).map((one) => fromClientForm.rank(one)),
+  );
+  for (const [log, sequence] of known)
+    if (ranks.has(fromClientForm.rank({ sequence })) && !isMark(log) && reported.every(({ origin }) => origin !== log))
+      known.delete(log);
 }
 
 function scopesOf({

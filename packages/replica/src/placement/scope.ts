@@ -87,6 +87,7 @@ export function scopeOf(
     case 'replicated':
     case 'addRegion':
     case 'evictRegion':
+    case 'removeRegion':
     case 'transferLeadership':
     case 'changeMembers':
     case 'splitPartitions':

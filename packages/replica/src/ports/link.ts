@@ -92,6 +92,8 @@ export interface RegionDirectoryEntry {
    * is otherwise empty.
    */
   readonly voters?: { readonly version: number; readonly regions: readonly RegionId[] };
+  /** Only for this node's region: the removed regions, which links refuse. */
+  readonly removed?: readonly RegionId[];
   /** Why the versions of the two regions keep them from replicating. */
   readonly rejection?: string;
   readonly nodes: readonly {

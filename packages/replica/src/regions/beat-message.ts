@@ -17,6 +17,7 @@ import {
 } from '../state/record.ts';
 import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
 import { nodesLayout } from '../state/regions/region-record.ts';
+import { removalsLayout, type Removals } from '../state/regions/removals.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { tagged, type Tags } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
@@ -29,6 +30,12 @@ export interface ReportedRegion {
   readonly changedAt: Stamp;
 }
 
+/** The sender's retired logs. Its positions omit them, except for those in `logs`. */
+export interface RetiredReport {
+  readonly checksum: number;
+  readonly logs: readonly ReplicaId[];
+}
+
 /** What a partition's leader reports to all regions, apart from its positions. An item is sent whole whenever it changes. */
 export interface BeatItems {
   /** The sender's own log. */
@@ -36,9 +43,11 @@ export interface BeatItems {
   /** The digest of the sender's state at its positions. */
   readonly digest?: Digest | undefined;
   readonly announcement?: Announcement | undefined;
+  readonly retired?: RetiredReport | undefined;
   /** Only partition 0 has this item and all that follow. */
   readonly nodes?: RegionDirectoryEntry['nodes'] | undefined;
   readonly regions?: readonly ReportedRegion[] | undefined;
+  readonly removals?: Removals | undefined;
   readonly voters?: VoterRecord | undefined;
   /** The regions whose beats the sender receives directly. */
   readonly neighbors?: readonly RegionId[] | undefined;
@@ -92,6 +101,8 @@ export const beatItemTags: Tags<BeatItems> = {
   regions: [5, reportedRegionsLayout],
   voters: [6, voterRecordLayout],
   neighbors: [7, list(region)],
+  removals: [25, removalsLayout],
+  retired: [26, record<RetiredReport>({ checksum: count, logs: list(replica) })],
 };
 
 export const beatFields: Fields<Beat> = {

@@ -1,6 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
 import { idleBeatMs, linkSilenceMs, regionDownAfterMs } from '../turn/region-routes.ts';
 import { randomWriter } from '../turn/restored.ts';
@@ -109,6 +110,12 @@ export class Beats {
     return copy;
   }
 
+  forget(region: RegionId): void {
+    this.copies.forget(region);
+    this.#recipients.delete(region);
+    this.#owed.delete(region);
+  }
+
   sendNow(region: RegionId): void {
     this.#send([region], false);
   }
@@ -171,9 +178,11 @@ export class Beats {
   #updatedSeries(): BeatSeries | null {
     const { id, state, turn } = this.#partition;
     if (state.header.origin === 0) return null;
-    const { origin, positions, digest, nodes, regions } = heartbeatOf(this.#partition);
+    const { origin, positions: all, digest, nodes, regions } = heartbeatOf(this.#partition);
     const ofRegion = id === 0 ? { nodes, regions, voters: this.voterRecord, neighbors: turn.routes.neighbors() } : {};
     const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
+    const isListed = (items.retired?.logs.length ?? 0) > 0;
+    const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));
     if (this.#series === null || !this.#series.canContinue(positions, items)) {
       this.#series = new BeatSeries(randomWriter(turn.options.random));
       this.#recipients.clear();

@@ -1,6 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { covers, type Positions } from '../state/regions/region-record.ts';
+import { withoutRetired } from '../state/regions/retired-logs.ts';
 import type { Comparison, AntiEntropy } from './anti-entropy.ts';
 
 /**
@@ -59,7 +60,10 @@ export class Comparisons {
       return void this.#planned.set(region, { index, positions: state.regions.positions(), sinceMs: turn.now.monoMs });
     // Equal digests are much cheaper, so they get a chance first.
     if (turn.now.monoMs - planned.sinceMs < turn.options.timing.linkRetryMs) return;
-    if (covers(positions, planned.positions) && this.#antiEntropy.beginComparison(region, planned))
+    if (
+      covers(positions, withoutRetired(state.header, planned.positions)) &&
+      this.#antiEntropy.beginComparison(region, planned)
+    )
       this.#planned.delete(region);
   }
 }

@@ -9,6 +9,7 @@ import type { LinkMessage } from './link-message.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
 import { linkNumberOf } from './link-number.ts';
 import type { Positions } from '../state/regions/region-record.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 
 /**
@@ -52,6 +53,8 @@ interface QueuedEntry {
   readonly keys: readonly string[];
   /** The entry waits until this partition has cluster version 0.4, because a replica of 0.3 could not apply it. */
   readonly hasFields: boolean;
+  /** The entry waits until this partition has applied other logs this far. */
+  readonly requires: Positions | undefined;
 }
 
 /** The progress of receiving one region log. */
@@ -121,24 +124,41 @@ export class LogReceiver {
   }
 
   clear(): void {
-    const { turn } = this.#partition;
-    if (turn.options.linkHasLog) {
-      for (const { origin, region } of this.#sources.values())
-        turn.link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: null });
-    }
-    this.#sources.clear();
+    for (const source of this.#sources.values()) this.#close(source);
+  }
+
+  /** Stops reading a removed region's logs from the link. They are opened again if another region has more of them. */
+  closeSourcesOf(region: RegionId): void {
+    for (const source of this.#sources.values()) if (source.region === region) this.#close(source);
+  }
+
+  /** Closes the sources of retired logs, and of logs that no region reports any more. */
+  closeUnusedSources(): void {
+    if (this.#sources.size <= this.#partition.state.regions.activeRegions().length) return;
+    const reported = new Set(this.#heartbeats.origins().map(({ origin }) => origin));
+    for (const source of this.#sources.values())
+      if (source.waiting.length === 0 && (!reported.has(source.origin) || this.#isComplete(source.origin)))
+        this.#close(source);
+  }
+
+  #isComplete(origin: ReplicaId): boolean {
+    const { header, regions } = this.#partition.state;
+    return isRetired(header, origin) && this.#heartbeats.head(origin) <= regions.received(origin);
+  }
+
+  #close({ origin, region }: Source): void {
+    const { link, options } = this.#partition.turn;
+    if (options.linkHasLog)
+      link.subscribe({ partition: linkNumberOf(this.#partition), origin: { origin, region }, from: null });
+    this.#sources.delete(origin);
   }
 
   /** Starts receiving the logs that other regions have reported. Call it with the logs of each heartbeat. */
   openSources(logs: readonly LogOrigin[] = this.#heartbeats.origins()): void {
-    const {
-      turn,
-      state: { header },
-    } = this.#partition;
+    const { header, regions } = this.#partition.state;
     for (const { origin, region } of logs) {
-      const record = header.regions.get(region);
-      if (origin === header.origin) continue;
-      if (region !== turn.options.region && record === undefined) this.#sources.delete(origin);
+      if (origin === header.origin || this.#isComplete(origin)) continue;
+      if (!regions.acceptsLogsOf(region)) this.#sources.delete(origin);
       else if (!this.#sources.has(origin)) this.#open(origin, region);
       else this.#subscribe(origin);
     }
@@ -194,7 +214,8 @@ export class LogReceiver {
         // Copy the entry, because it is a view into a shared frame.
         const own = this.#slab.copy(entry);
         const decoded = decodeRegionEntry(own);
-        readable.push({ entry: own, keys: regionEntryKeysToDecode(decoded), hasFields: decoded.fields !== undefined });
+        const [keys, { fields }] = [regionEntryKeysToDecode(decoded), decoded];
+        readable.push({ entry: own, keys, hasFields: fields !== undefined, requires: fields?.requires });
       }
     } catch (error) {
       this.#countMalformed(error);
@@ -429,18 +450,16 @@ export class LogReceiver {
       source.appliedMs = turn.now.monoMs;
     }
     if (source.proposed < (this.#heldBack?.get(source.origin) ?? 0)) return;
-    const blocked = isAtLeast(state.header.clusterVersion, 4) ? -1 : source.waiting.findIndex((one) => one.hasFields);
-    const end = blocked < 0 ? source.waiting.length : blocked;
     let at = 0;
     while (
-      at < end &&
+      this.#isReady(source.waiting[at]) &&
       source.proposed - applied + commandCountMax <= proposedCountMax &&
       source.inFlightBytes < proposedBytesMax
     ) {
       const entries: Uint8Array[] = [];
       const decoding = new DecodeBudget(state.values.records);
       let bytes = 0;
-      while (at + entries.length < end && entries.length < commandCountMax) {
+      while (this.#isReady(source.waiting[at + entries.length]) && entries.length < commandCountMax) {
         const { entry, keys } = source.waiting[at + entries.length] as QueuedEntry;
         if (entries.length > 0 && bytes + entry.length > commandBytesMax) break;
         if (!decoding.tryCharge(keys)) break;
@@ -463,6 +482,13 @@ export class LogReceiver {
     }
     if (at > 0) source.waiting.splice(0, at);
     if (at >= trimCountMin) this.#trimIfReplicated(source);
+  }
+
+  #isReady(queued: QueuedEntry | undefined): boolean {
+    if (queued?.hasFields !== true) return queued !== undefined;
+    const { header, regions } = this.#partition.state;
+    if (!isAtLeast(header.clusterVersion, 4)) return false;
+    return [...(queued.requires ?? [])].every(([origin, sequence]) => regions.applied(origin) >= sequence);
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { RegionId, ReplicaId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import type { LinkMessage } from './link-message.ts';
 import type { Flow } from '../turn/congestion-window.ts';
 import { Batcher, batchPolicies } from '../turn/batcher.ts';
@@ -80,7 +81,8 @@ export class LogSender {
       for (const [origin, stream] of streams) {
         const log = state.header.origins.get(origin);
         if (stream.flow.bytes === 0) stream.pulledMs = turn.now.monoMs;
-        else if (turn.now.monoMs - stream.pulledMs > streamIdleMsMax) {
+        const isOver = isRetired(state.header, origin) && stream.next > (log?.applied ?? 0);
+        if (isOver || turn.now.monoMs - stream.pulledMs > streamIdleMsMax) {
           stream.flow.end();
           streams.delete(origin);
           continue;

@@ -5,6 +5,8 @@ import { crossRegionCommands as regionCommands } from '../state/commands/regions
 import { remoteTxnFeature, safeEvictionFeature } from '../state/features.ts';
 import { isGone, isReplaced } from '../state/regions/ended-logs.ts';
 import { decodeRegionEntry } from '../state/regions/region-entry.ts';
+import { isRemoved } from '../state/regions/removals.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import type { RegionHeartbeats } from './region-heartbeats.ts';
 import type { LinkMessage } from './link-message.ts';
 
@@ -48,7 +50,7 @@ function usesEvictionSensitiveFeature(used: ReadonlySet<string>): boolean {
   return used.has(remoteTxnFeature) || used.has('boundedCounter');
 }
 
-/** The leader's handling of logs whose regions were evicted or rebuilt, and which may end in the middle of a transaction. */
+/** The leader's handling of logs whose regions were evicted, removed or rebuilt, and which may end in the middle of a transaction. */
 export class LostLogs {
   readonly #partition: PartitionCore;
   readonly #heartbeats: RegionHeartbeats;
@@ -88,8 +90,9 @@ export class LostLogs {
     if (turn.slices.count === 1) return;
     const known = { header, region: regions.own };
     for (const [origin, { region }] of header.origins) {
+      if (isRetired(header, origin)) continue;
       if (isGone(origin, known)) this.#pullHeldBackEntries(origin, region);
-      if (isReplaced(origin, known)) this.#discardIfStuck(origin);
+      if (isReplaced(origin, known) || isRemoved(header, region)) this.#discardIfStuck(origin);
     }
   }
 

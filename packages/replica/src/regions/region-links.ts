@@ -4,6 +4,7 @@ import type { PartitionCore } from '../group/core.ts';
 import type { LogBatch } from '../ports/link.ts';
 import type { RegionStatus } from '@skerry/api';
 import type { RegionRecord } from '../state/regions/region-record.ts';
+import { isRemoved } from '../state/regions/removals.ts';
 import { Announcements, type AnnouncementMessage } from './announcements.ts';
 import { Comparisons } from './comparisons.ts';
 import { ReturningRegions } from './returning-regions.ts';
@@ -28,6 +29,8 @@ import { needsCausalMergeSwitch, startsOnCausalMerge } from './merge-rule.ts';
 import { LostLogs } from './lost-logs.ts';
 import { Outbound } from './outbound.ts';
 import { LogPublisher } from './log-publisher.ts';
+import { LogRetirement } from './log-retirement.ts';
+import { RemovedRegions } from './removed-regions.ts';
 import { LogSender } from './log-sender.ts';
 import { linkNumberOf } from './link-number.ts';
 import { idleBeatMs } from '../turn/region-routes.ts';
@@ -58,6 +61,8 @@ export class RegionLinks {
   readonly #earlierIncarnations: EarlierIncarnations;
   readonly #lostLogs: LostLogs;
   readonly #reports: ReportCollector;
+  readonly #retirement: LogRetirement;
+  readonly #removed: RemovedRegions;
   /** The regions whose next beat the followers must get complete, because one of them has no copy to apply it to. */
   readonly #incompleteAtFollowers: Set<RegionId> = new Set();
   /** How many times in a row a region's digest has differed at equal positions. */
@@ -82,10 +87,21 @@ export class RegionLinks {
     this.#logSender = new LogSender(partition, send);
     this.announcements = new Announcements(partition, send);
     this.beats = new Beats(partition, {
-      items: () => ({ announcement: this.announcements.own() }),
+      items: () => ({
+        announcement: this.announcements.own(),
+        retired: this.#retirement.report(),
+        removals: partition.id === 0 ? partition.state.header.removals : undefined,
+      }),
       streamCount: (to) => this.#logSender.streamCount(to),
     });
     this.#reports = new ReportCollector(partition);
+    const { heartbeats, logReceiver, beats } = this;
+    this.#retirement = new LogRetirement(partition, { heartbeats, logReceiver, copies: beats.copies });
+    this.#removed = new RemovedRegions(partition, (region) => {
+      heartbeats.forget(region);
+      beats.forget(region);
+      logReceiver.closeSourcesOf(region);
+    });
     this.outbound = new Outbound(partition, { heartbeats: this.heartbeats, beats: this.beats, send });
     this.#lostLogs = new LostLogs(partition, this.heartbeats, send);
     this.#returning = new ReturningRegions(partition, this.announcements, send);
@@ -112,6 +128,7 @@ export class RegionLinks {
     this.#logSender.clear();
     this.beats.clear();
     this.#reports.clear();
+    this.#retirement.clear();
     this.#returning.clear();
     this.#lostLogs.clear();
     this.#mismatchCounts.clear();
@@ -155,7 +172,7 @@ export class RegionLinks {
     if (message?.kind !== 'beat' || message.base < message.version) this.#wake();
     if (message === null) return void this.#partition.linkCounters.malformed++;
     const { state, isLeader, turn } = this.#partition;
-    if (partitionOfFrame(frame) !== linkNumberOf(this.#partition)) return;
+    if (partitionOfFrame(frame) !== linkNumberOf(this.#partition) || isRemoved(state.header, from)) return;
     if (isAnnouncement(message)) {
       this.announcements.receive(from, message as AnnouncementMessage);
       if (isLeader) this.#relayToFollowers(from, frame, message.kind === 'announcement' ? 4 : unversionedRelease);
@@ -225,6 +242,7 @@ export class RegionLinks {
   tick(): void {
     const { isLeader, turn } = this.#partition;
     this.outbound.tick();
+    this.#removed.tick();
     if (!isLeader) return;
     const { monoMs } = turn.now;
     this.logReceiver.tick();
@@ -232,6 +250,7 @@ export class RegionLinks {
     this.antiEntropy.tick();
     this.announcements.tick(this.beats);
     this.#lostLogs.tick();
+    this.#retirement.tick();
     this.beats.tick(this.#isAwaited);
     if (monoMs - this.#heartbeatMs >= turn.options.timing.linkHeartbeatMs) {
       this.#heartbeatMs = monoMs;
@@ -365,6 +384,7 @@ export class RegionLinks {
     if (isRoutable && !beat.isRelayed) turn.routes.recordDirectBeat(from);
     if (!hasNews) return;
     if (isRoutable && copy.items.neighbors !== undefined) turn.routes.recordNeighbors(from, copy.items.neighbors);
+    if (isRoutable && isLeader && !state.regions.isEvicted(from)) this.#removed.adopt(copy.items.removals);
     this.outbound.onBeat(from, beat);
     this.logReceiver.onStreamCount(from, beat.streamCount);
     this.#onHeartbeat(from, copy.heartbeat);
@@ -416,6 +436,7 @@ export class RegionLinks {
       const known = state.header.regions.get(reported.region);
       if (
         reported.region === turn.options.region ||
+        isRemoved(state.header, reported.region) ||
         (known !== undefined && compareStamps(reported.changedAt, known.changedAt) <= 0)
       )
         continue;
@@ -458,6 +479,7 @@ export class RegionLinks {
     const { regions } = state.header;
     if (needsCausalMergeSwitch(this.#partition)) proposals.proposeOwn({ kind: 'enableCausalMerge' });
     if (id === 0) return this.#addConfigured();
+    this.#removed.adopt(regionState.header.removals);
     for (const { region, urls, evicted, changedAt } of regionState.regions.values()) {
       const known = regions.get(region);
       if (known === undefined || compareStamps(changedAt, known.changedAt) > 0)
@@ -466,9 +488,9 @@ export class RegionLinks {
   }
 
   #addConfigured(): void {
-    const { state, proposals, turn } = this.#partition;
-    for (const { region, urls } of turn.options.regions)
-      if (region !== turn.options.region && !state.header.regions.has(region))
+    const { state, proposals, regionState } = this.#partition;
+    for (const { region, urls } of regionState.configuredRegions())
+      if (!state.header.regions.has(region))
         proposals.proposeOwn({ kind: 'regionSet', region, urls, nodes: null, evicted: false, changedAt: configuredAt });
   }
 }

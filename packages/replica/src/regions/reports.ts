@@ -4,6 +4,7 @@ import { isAtLeast } from '../state/cluster-version.ts';
 import { usesCausalMerge } from '../state/features.ts';
 import type { Reports, StablePositions } from '../state/regions/region-changes.ts';
 import { withPositionIn, type Positions, type RegionReport } from '../state/regions/region-record.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import { laterPositions } from '../state/values/tombstones.ts';
 
 const commitEveryMs = 500;
@@ -104,7 +105,7 @@ export class ReportCollector {
     const positions: Map<ReplicaId, number> = new Map();
     for (const [origin, { applied }] of reported.length === 0 ? [] : header.origins) {
       const before = header.stable?.get(origin) ?? 0;
-      if (applied <= before) continue;
+      if (applied <= before || isRetired(header, origin)) continue;
       const position = reported.reduce((lowest, one) => Math.min(lowest, one.get(origin) ?? 0), applied);
       if (position > before) positions.set(origin, position);
     }

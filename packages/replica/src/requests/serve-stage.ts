@@ -172,6 +172,7 @@ export class ServeStage {
       case 'regions':
       case 'addRegion':
       case 'evictRegion':
+      case 'removeRegion':
       case 'lockRegions':
       case 'setLockRegion':
         return regions.request(operation, timeoutMs, open.responder());

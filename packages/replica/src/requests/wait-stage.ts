@@ -127,7 +127,8 @@ export class WaitStage {
           { isOpen: isWanted, done: (isApplied) => report(id, isApplied) },
         );
       else if (causality.isSatisfied(wanted)) missing.delete(id);
-      else if (limitMs === 0 || (after.once === true && causality.hasTimedOutBefore(positions))) report(id, false);
+      else if (limitMs === 0 || causality.isBeyondRetiredLog(positions)) report(id, false);
+      else if (after.once === true && causality.hasTimedOutBefore(positions)) report(id, false);
       else causality.wait(wanted);
     }
     isStarted = true;

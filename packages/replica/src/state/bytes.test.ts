@@ -269,6 +269,11 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
     },
   ],
   newLog: [{ kind: 'newLog', ended: replicaId(21), at: stamp(7) }],
+  regionRemove: [
+    { kind: 'regionRemove', region: r2, removal: null },
+    { kind: 'regionRemove', region: r2, removal: { generation: 3, changedAt: stamp(6) } },
+  ],
+  retireLogs: [{ kind: 'retireLogs', logs: [{ origin: replicaId(21), region: r2, applied: 300, offered: 0 }] }],
   nextLog: [{ kind: 'nextLog', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
   nextLogKeepingLeases: [{ kind: 'nextLogKeepingLeases', ended: replicaId(21), at: stamp(7), keptDots: 300 }],
   exactDelete: [

@@ -11,7 +11,6 @@ import {
 import { CausalContext, stampZero, type Stamp } from '@skerry/crdt';
 import { decodeConfigState, encodeConfigState, type ConfigState } from '@skerry/raft';
 import {
-  bool,
   context,
   count,
   list,
@@ -32,7 +31,9 @@ import {
   type LegacyTombstoneFacts,
   type Reseeding,
 } from './legacy/records.ts';
-import type { OriginState } from './regions/region-log.ts';
+import { originsLayout, type OriginState } from './regions/region-log.ts';
+import type { Removals } from './regions/removals.ts';
+import type { RetiredLogs } from './regions/retired-logs.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
 import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
 import { revisionsFeature } from './features.ts';
@@ -120,6 +121,9 @@ export interface StateHeader {
    * where the reports in `regions` cover only this region's own log.
    */
   stable?: Positions | undefined;
+  /** The region names that were ever removed. Only from cluster version 0.5, as is the next field. The directory record stores both. */
+  removals?: Removals | undefined;
+  retired?: RetiredLogs | undefined;
 }
 
 /** Anti-entropy has merged values that the state's own log positions may not cover yet (I13). */
@@ -217,7 +221,9 @@ const taggedFields = tagged<TaggedFields>({
 
 const range = record<{ first: number; next: number }>({ first: count, next: count });
 
-const layout = record<Omit<StateHeader, 'features' | 'split' | 'history' | keyof TaggedFields>>({
+const layout = record<
+  Omit<StateHeader, 'features' | 'split' | 'history' | 'removals' | 'retired' | keyof TaggedFields>
+>({
   applied: count,
   term: count,
   config: { write: encodeConfigState, read: decodeConfigState },
@@ -233,18 +239,7 @@ const layout = record<Omit<StateHeader, 'features' | 'split' | 'history' | keyof
   admitted: map(node, replica),
   origin: replica,
   lastDot: count,
-  origins: map(
-    replica,
-    record<OriginState>({
-      region,
-      applied: count,
-      first: count,
-      bytes: count,
-      offered: count,
-      ended: bool,
-      endedAt: optional(positionsLayout),
-    }),
-  ),
+  origins: originsLayout,
   regions: {
     write: (w, regions) => list(regionLayout).write(w, [...regions.values()]),
     read: (r) =>

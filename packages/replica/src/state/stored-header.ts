@@ -4,17 +4,24 @@ import type { StateKeys } from '../store/keys.ts';
 import type { StagedStore } from '../store/staged-store.ts';
 import { isAtLeast } from './cluster-version.ts';
 import { decodeHeader, encodeHeader, type StateHeader } from './header.ts';
-import { encoded, list, map, region, replica } from './record.ts';
+import { context, encoded, list, map, record, region, replica } from './record.ts';
+import { originsLayout } from './regions/region-log.ts';
 import { regionLayout, reportLayout, type RegionRecord, type RegionReport } from './regions/region-record.ts';
+import { removalsLayout } from './regions/removals.ts';
+import { isRetired } from './regions/retired-logs.ts';
 import { voterRecordLayout } from './regions/voter-record.ts';
 import { tagged } from './tagged.ts';
 
 /*
  * The header changes with every entry. From cluster version 0.5, its parts that grow with the number of regions and
- * change less often have two records of their own: the *directory*, and the other regions' *reports*.
+ * change less often have two records of their own: the *directory*, and the other regions' *reports*. The directory also has the
+ * retired logs and their dots.
  */
 
-interface Directory extends Pick<StateHeader, 'voters'> {
+type RetiredPart = Pick<StateHeader, 'origins' | 'context'>;
+
+interface Directory extends Pick<StateHeader, 'voters' | 'removals'> {
+  readonly retired?: RetiredPart | undefined;
   /** Without their reports. */
   readonly regions: readonly RegionRecord[];
   readonly replicaRegions: Map<ReplicaId, RegionId>;
@@ -24,20 +31,40 @@ const directoryLayout = tagged<Directory>({
   regions: [1, list(regionLayout)],
   replicaRegions: [2, map(replica, region)],
   voters: [3, voterRecordLayout],
+  removals: [25, removalsLayout],
+  retired: [26, record<RetiredPart>({ origins: originsLayout, context })],
 });
 const reportsLayout = map(region, reportLayout);
 
 /** Returns the whole header of the state under `keys`, or null if there is no such state. */
 export function readHeader(storage: Pick<StorageReader, 'get'>, keys: StateKeys): StateHeader | null {
-  const record = storage.get(keys.header);
-  if (record === undefined) return null;
-  const header = decodeHeader(record);
+  const bytes = storage.get(keys.header);
+  if (bytes === undefined) return null;
+  const header = decodeHeader(bytes);
   const [directory, reports] = [storage.get(keys.directory), storage.get(keys.reports)];
   if (!isAtLeast(header.clusterVersion, 5) || directory === undefined || reports === undefined) return header;
-  const { regions = [], ...fields } = directoryLayout.read(new ByteReader(directory.slice()));
+  const { regions = [], retired, ...fields } = directoryLayout.read(new ByteReader(directory.slice()));
   const reportOf = reportsLayout.read(new ByteReader(reports.slice()));
   const records = regions.map((one) => [one.region, { ...one, report: reportOf.get(one.region) ?? null }] as const);
-  return { ...header, ...fields, regions: new Map(records) };
+  return withRetiredPart({ ...header, ...fields, regions: new Map(records) }, retired);
+}
+
+function withRetiredPart(header: StateHeader, part: RetiredPart | undefined): StateHeader {
+  if (part === undefined) return header;
+  header.context.merge(part.context);
+  const retired = { logs: new Set(part.origins.keys()), dots: part.context };
+  return { ...header, origins: new Map([...part.origins, ...header.origins]), retired };
+}
+
+function splitRetiredPart(header: StateHeader): { readonly live: RetiredPart; readonly retired?: RetiredPart } {
+  const { origins, retired } = header;
+  if (retired === undefined) return { live: { origins, context: header.context } };
+  const logs = (areRetired: boolean): StateHeader['origins'] =>
+    new Map([...origins].filter(([log]) => isRetired(header, log) === areRetired));
+  return {
+    live: { origins: logs(false), context: header.context.minus(retired.dots) },
+    retired: { origins: logs(true), context: retired.dots },
+  };
 }
 
 /** Stages a state's header as deferred writes, and skips the records that it has already written with the same content. */
@@ -54,15 +81,19 @@ export class HeaderWriter {
   write(header: StateHeader): void {
     const keys = this.#keys;
     if (!isAtLeast(header.clusterVersion, 5)) return this.#store.defer(keys.header, encodeHeader(header));
-    const { replicaRegions, voters } = header;
+    const { replicaRegions, voters, removals } = header;
+    const { live, retired } = splitRetiredPart(header);
     const reports: Map<RegionId, RegionReport> = new Map();
-    const regions = Array.from(header.regions.values(), (record) => {
-      if (record.report !== null) reports.set(record.region, record.report);
-      return { ...record, report: null };
+    const regions = Array.from(header.regions.values(), (one) => {
+      if (one.report !== null) reports.set(one.region, one.report);
+      return { ...one, report: null };
     });
-    const rest = { ...header, regions: new Map(), replicaRegions: new Map(), voters: undefined };
+    const rest = { ...header, ...live, regions: new Map(), replicaRegions: new Map(), voters: undefined };
     this.#store.defer(keys.header, encodeHeader(rest));
-    this.#writeIfChanged(keys.directory, encoded(directoryLayout, { regions, replicaRegions, voters }));
+    this.#writeIfChanged(
+      keys.directory,
+      encoded(directoryLayout, { regions, replicaRegions, voters, removals, retired }),
+    );
     this.#writeIfChanged(keys.reports, encoded(reportsLayout, reports));
   }
 

@@ -61,7 +61,8 @@ interface WithheldResult {
 export function needsAtomicReplication(txn: CrossPartitionTxn, partitions: readonly Participant[]): boolean {
   // Check the options too, because the configured regions may not be recorded in every partition yet.
   const isSingleRegion = ({ state, turn }: Participant): boolean =>
-    state.header.regions.size === 0 && turn.options.regions.every(({ region }) => region === turn.options.region);
+    state.header.regions.size === 0 &&
+    turn.options.regions.every(({ region }) => region === turn.options.region || state.regions.isEvicted(region));
   if (partitions.every(isSingleRegion)) return false;
   return participantsOf(txn).filter((id) => locksOfTxn(partOf(txn, id)).writes.length > 0).length > 1;
 }

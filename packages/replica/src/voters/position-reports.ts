@@ -1,6 +1,7 @@
 import type { Partition } from '../partition.ts';
 import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
+import { isRetired } from '../state/regions/retired-logs.ts';
 import type { Turn } from '../turn/turn.ts';
 import { countsAsVoter } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
@@ -103,7 +104,12 @@ export class PositionReports {
     const isOpen = (): boolean => this.#turn.now.monoMs < untilMs && linkNumberOf(partition) === slice;
     const run = (): void => {
       const { node, round, purpose } = message;
-      const report = { kind: 'positions', node, round, purpose, counts, positions: positionsOf(partition) } as const;
+      // A retired log is reported only to a region that asks for it.
+      const positions = positionsOf(partition).filter(
+        ({ origin }) =>
+          !isRetired(partition.state.header, origin) || message.after.some((one) => one.origin === origin),
+      );
+      const report = { kind: 'positions', node, round, purpose, counts, positions } as const;
       const serve = (): void => messenger.send(from, slice, { ...report, version: view.set.version });
       view.firstPartition.linearize({ serve, isOpen });
       this.isBehind = true;

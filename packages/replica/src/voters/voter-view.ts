@@ -2,6 +2,7 @@ import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/b
 import type { VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
+import { isRemoved } from '../state/regions/removals.ts';
 import type { Turn } from '../turn/turn.ts';
 import { compareSets, countsAsVoter, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
 import { voterRecordInSlot } from '../state/legacy/voter-slot.ts';
@@ -225,7 +226,8 @@ export class VoterView {
   }
 
   #isEvicted(region: RegionId): boolean {
-    return this.firstPartition.state.header.regions.get(region)?.evicted === true;
+    const { header } = this.firstPartition.state;
+    return header.regions.get(region)?.evicted === true || isRemoved(header, region);
   }
 
   /** True if a voter has evicted the region. That voter would remove it again immediately. */

@@ -2,6 +2,7 @@ import { partitionId, type RegionId } from '@skerry/base';
 import type { ControlOperation, VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
 import type { Places } from '../placement/places.ts';
+import { isRemoved } from '../state/regions/removals.ts';
 import { noVoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import type { Responder } from '../turn/responder.ts';
 import type { Turn } from '../turn/turn.ts';
@@ -92,7 +93,7 @@ export class VotingRegions {
   }
 
   rejoin(region: RegionId): void {
-    this.#changes.rejoin(region);
+    if (!isRemoved(this.view.firstPartition.state.header, region)) this.#changes.rejoin(region);
   }
 
   tick(): void {

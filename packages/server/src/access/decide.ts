@@ -132,6 +132,7 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
     case 'changeMembers':
     case 'addRegion':
     case 'evictRegion':
+    case 'removeRegion':
     case 'forceVoters':
     case 'finalizeUpgrade':
     case 'splitPartitions':
@@ -203,6 +204,7 @@ const adminKinds: ReadonlySet<Operation['kind']> = new Set([
   'changeMembers',
   'addRegion',
   'evictRegion',
+  'removeRegion',
   'forceVoters',
   'finalizeUpgrade',
   'splitPartitions',

@@ -240,6 +240,7 @@ export class RequestFuzzer {
       splitPartitions: () => ({ count: this.#pick(1, 2, 3, 65_537, 2 ** 32, 2 ** 52, huge) }),
       addRegion: () => ({ region: someRegion(), urls: this.#few(() => this.#address('ws')) }),
       evictRegion: () => ({ region: someRegion() }),
+      removeRegion: () => ({ region: someRegion() }),
     };
   }
 

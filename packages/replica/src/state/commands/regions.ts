@@ -1,9 +1,11 @@
-import type { ReplicaId } from '@skerry/base';
+import type { RegionId, ReplicaId } from '@skerry/base';
 import { recordFeature, safeEvictionFeature } from '../features.ts';
 import type { ChangeDefinitions } from '../machine.ts';
 import { bool, bytes, count, list, optional, record, region, replica, stamp, text } from '../record.ts';
 import type { LogSegment, NextLog, RegionChange, Reports, StablePositions } from '../regions/region-changes.ts';
+import { positionListLayout, type OriginPosition } from '../regions/region-log.ts';
 import { nodesLayout, positionsLayout, reportLayout } from '../regions/region-record.ts';
+import { removalLayout, type Removal } from '../regions/removals.ts';
 import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 
 /** The commands of cross-region replication. `Regions` applies most of them. */
@@ -14,6 +16,10 @@ export type RegionCommand =
   | ({ readonly kind: 'retain' } & Reports)
   /** Needs cluster version 0.5. */
   | ({ readonly kind: 'stable' } & StablePositions)
+  /** Needs cluster version 0.5. `removal` is null for an operator's command, and otherwise a record to adopt. */
+  | { readonly kind: 'regionRemove'; readonly region: RegionId; readonly removal: Removal | null }
+  /** Needs cluster version 0.5. A log is skipped if its position has changed, or a region has not reported it. */
+  | { readonly kind: 'retireLogs'; readonly logs: readonly OriginPosition[] }
   | { readonly kind: 'enableCausalMerge' }
   | { readonly kind: 'safeEviction' }
   /** Discards the held-back transactions of this log, because their missing parts will never arrive. */
@@ -57,6 +63,18 @@ export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
     code: 126,
     fields: { logs: list(replica), positions: positionsLayout },
     apply: ({ regions: replication }, stable) => replication.raiseStable(stable),
+  },
+  regionRemove: {
+    code: 101,
+    fields: { region, removal: optional(removalLayout) },
+    apply({ regions: replication, outcome }, command) {
+      if (replication.remove(command.region, command.removal)) outcome.regionsChanged = true;
+    },
+  },
+  retireLogs: {
+    code: 102,
+    fields: { logs: positionListLayout },
+    apply: ({ regions: replication }, { logs }) => replication.retire(logs),
   },
   enableCausalMerge: {
     code: 46,

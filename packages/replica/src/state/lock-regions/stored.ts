@@ -6,6 +6,7 @@ import { hex, type StateKeys } from '../../store/keys.ts';
 import { lockRegionsFeature, recordFeature } from '../features.ts';
 import { deleteKey, valueAt, type Machine } from '../machine.ts';
 import { decoded, encoded, list, node } from '../record.ts';
+import { isRemoved } from '../regions/removals.ts';
 import { decodeKeyRecord } from '../values/key-record.ts';
 import { nextRecord, type ClaimView } from './claims.ts';
 import { LeasedKeys } from './leased-keys.ts';
@@ -79,7 +80,7 @@ export function readLockState(machine: Machine): LockState {
   const view: ClaimView = {
     records: otherRecords(machine),
     peers: peersOf(machine),
-    isEvicted: (region) => header.regions.get(region)?.evicted === true,
+    isEvicted: (region) => header.regions.get(region)?.evicted === true || isRemoved(header, region),
     hasApplied: (positions) =>
       [...positions].every(([origin, sequence]) => origin === header.origin || regions.taken(origin) >= sequence),
     hasLeases: (kind, prefix, includes) => leasedKeys.findLocal(kind, { prefix, includes }) !== null,

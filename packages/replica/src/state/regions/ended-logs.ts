@@ -2,6 +2,7 @@ import type { RegionId, ReplicaId } from '@skerry/base';
 import type { StateHeader } from '../header.ts';
 import type { OriginState } from './region-log.ts';
 import type { Positions } from './region-record.ts';
+import { isRemoved } from './removals.ts';
 
 /**
  * The ended logs whose surviving entries have reached every region, so that nothing needs to wait for later positions.
@@ -41,9 +42,10 @@ export function isReplaced(log: ReplicaId, { header, region }: LocalRegion): boo
   return known.region === region ? log !== header.origin : known.ended || known.endedAt !== null;
 }
 
-/** True if no further entries of the log are awaited, because it was replaced or its region is evicted. */
+/** True if no further entries of the log are awaited, because it was replaced or its region is evicted or removed. */
 export function isGone(log: ReplicaId, known: LocalRegion): boolean {
   const { origins, regions } = known.header;
   const region = origins.get(log)?.region;
-  return region !== undefined && (isReplaced(log, known) || (regions.get(region)?.outSince ?? null) !== null);
+  if (region === undefined || log === known.header.origin) return false;
+  return isReplaced(log, known) || (regions.get(region)?.outSince ?? null) !== null || isRemoved(known.header, region);
 }

@@ -38,6 +38,7 @@ export class OwnLog {
   #purge: PurgedKey | undefined;
   #leasedDots: number[] | undefined;
   #skippedDots: SequenceRange | undefined;
+  #required: Positions | undefined;
 
   constructor(log: RegionLog, { header, region, partition }: MachineParts) {
     this.#log = log;
@@ -107,6 +108,12 @@ export class OwnLog {
     this.#purge = purge;
   }
 
+  /** Makes an entry that other regions apply only after they have reached `positions`. */
+  require(positions: Positions): void {
+    this.#isEmpty = false;
+    this.#required = positions;
+  }
+
   /**
    * Finishes the current command's entry. `note` is the command's author and message, which the entry carries to other
    * regions.
@@ -119,7 +126,7 @@ export class OwnLog {
     this.#skipDots();
     if (this.#header.regions.size > 0) this.#entries.add(this.#buildEntry(note));
     this.#entryCount++;
-    this.#writeSet = this.#purge = this.#leasedDots = this.#skippedDots = undefined;
+    this.#writeSet = this.#purge = this.#leasedDots = this.#skippedDots = this.#required = undefined;
     this.#isEmpty = true;
     if (this.#effects.length > 0) this.#effects = [];
     if (this.#settled.length > 0) this.#settled = [];
@@ -128,13 +135,14 @@ export class OwnLog {
   #buildEntry(note: Note | null): RegionEntry {
     const entry = { effects: this.#effects, settled: this.#settled, whole: this.#writeSet };
     const hasNote = note !== null && this.#effects.length > 0;
-    if (!hasNote && this.#purge === undefined && this.#leasedDots === undefined && this.#skippedDots === undefined)
+    if (!hasNote && (this.#purge ?? this.#leasedDots ?? this.#skippedDots ?? this.#required) === undefined)
       return entry;
     const fields = {
       note: hasNote ? note : undefined,
       purge: this.#purge,
       leased: this.#leasedDots,
       skipped: this.#skippedDots,
+      requires: this.#required,
     };
     if (isAtLeast(this.#header.clusterVersion, 4)) return { ...entry, fields };
     return { ...entry, settled: [...entry.settled, ...attachmentDots(fields)] };
@@ -147,6 +155,9 @@ export class OwnLog {
     // Entries from before this region knew another region are counted but not stored. One batch can have both kinds.
     const unstoredCount = this.#entryCount - this.#entries.count;
     if (unstoredCount > 0) {
+      // Entries remain if the last other region was removed.
+      if (own.bytes > 0) this.#log.clear(header.origin);
+      own.bytes = 0;
       own.applied += unstoredCount;
       own.first = own.applied + 1;
     }
@@ -161,10 +172,11 @@ export class OwnLog {
     return { origin: this.#header.origin, sequence: this.#ownState().applied + this.#entryCount + 1 };
   }
 
-  /** The applied positions of all logs, including the entries that this batch has made so far. */
+  /** The applied positions of the logs that are not retired, including the entries that this batch has made so far. */
   positions(): Positions {
     const { origins, origin } = this.#header;
     const positions = new Map(Array.from(origins, ([one, { applied }]) => [one, applied] as const));
+    for (const log of this.#header.retired?.logs ?? []) positions.delete(log);
     return positions.set(origin, this.nextPosition().sequence - 1);
   }
 

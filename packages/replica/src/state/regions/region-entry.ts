@@ -6,6 +6,7 @@ import { noteLayout, type Note } from '../history/note.ts';
 import { purgedKeyLayout, type PurgedKey } from '../history/purged-key.ts';
 import { count, list, type Field } from '../record.ts';
 import { tagged } from '../tagged.ts';
+import { positionsLayout, type Positions } from './region-record.ts';
 
 /** One operation on one key, with its final timestamp, as every region applies it. */
 export interface Effect {
@@ -21,6 +22,8 @@ export interface EntryFields {
   readonly leased?: readonly number[] | undefined;
   /** The dots of this log that no committed write has (`skipped-dots.ts`). */
   readonly skipped?: SequenceRange | undefined;
+  /** A region applies the entry only after it has reached these positions in other logs (`retired-logs.ts`). */
+  readonly requires?: Positions | undefined;
 }
 
 /** Both ends are included. */
@@ -44,6 +47,7 @@ const entryFields = tagged<EntryFields>({
   purge: [2, purgedKeyLayout],
   leased: [3, list(count)],
   skipped: [4, rangeLayout],
+  requires: [25, positionsLayout],
 });
 
 /** Precedes the tagged fields. Version 0.3 reads it as an empty `whole`, and then rejects the entry for the bytes that are left. */

@@ -1,9 +1,9 @@
 import { hashText, replicaId, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 import type { StateKeys } from '../../store/keys.ts';
 import type { StagedStore } from '../../store/staged-store.ts';
-import { count, list, record, region, replica, type Field } from '../record.ts';
+import { bool, count, list, map, optional, record, region, replica, type Field } from '../record.ts';
 import { decodeEntryList } from './region-entry.ts';
-import type { Positions } from './region-record.ts';
+import { positionsLayout, type Positions } from './region-record.ts';
 
 /** This partition's state of one region log. A log's ID is called its origin. */
 export interface OriginState {
@@ -27,6 +27,19 @@ export interface OriginState {
    */
   endedAt: Positions | null;
 }
+
+export const originsLayout: Field<Map<ReplicaId, OriginState>> = map(
+  replica,
+  record<OriginState>({
+    region,
+    applied: count,
+    first: count,
+    bytes: count,
+    offered: count,
+    ended: bool,
+    endedAt: optional(positionsLayout),
+  }),
+);
 
 /** Derives a log's ID from the leader that founded it, so that every replica computes the same ID. */
 export function originOf(region: RegionId, partition: PartitionId, founder: ReplicaId | string): ReplicaId {

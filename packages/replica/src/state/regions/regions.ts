@@ -19,6 +19,8 @@ import {
   type RegionRecord,
   type RegionReport,
 } from './region-record.ts';
+import { isRemoved, nextRemoval, recordRemoval, type Removal } from './removals.ts';
+import { isRetired, retireLogs, reviveLog, withoutRetired } from './retired-logs.ts';
 import { laterPositions } from '../values/tombstones.ts';
 import type { Values } from '../values/values.ts';
 
@@ -59,11 +61,11 @@ export class Regions {
     return new Map(Array.from(this.#header.origins.keys(), (origin) => [origin, this.applied(origin)] as const));
   }
 
-  /** True if this region has applied each log exactly up to `positions`. */
+  /** True if this region has applied each log exactly up to `positions`, which may omit the retired logs. */
   isAt(positions: Positions): boolean {
     for (const [origin, sequence] of positions) if (this.applied(origin) !== sequence) return false;
     for (const origin of this.#header.origins.keys())
-      if (!positions.has(origin) && this.applied(origin) > 0) return false;
+      if (!positions.has(origin) && this.applied(origin) > 0 && !isRetired(this.#header, origin)) return false;
     return true;
   }
 
@@ -187,9 +189,14 @@ export class Regions {
     return this.#header.reseeding?.ended ?? this.#header.origin;
   }
 
-  /** True if the region was evicted and has not been readmitted. */
+  /** True if the region was evicted and has not been readmitted. It may also have been removed. */
   isEvicted(region: RegionId): boolean {
-    return (this.#header.regions.get(region)?.outSince ?? null) !== null;
+    return (this.#header.regions.get(region)?.outSince ?? null) !== null || isRemoved(this.#header, region);
+  }
+
+  /** True if entries of the region's logs are accepted. Those of a removed region are, because another region may have applied them (I9). */
+  acceptsLogsOf(region: RegionId): boolean {
+    return region === this.own || this.#header.regions.has(region) || isRemoved(this.#header, region);
   }
 
   /**
@@ -203,11 +210,12 @@ export class Regions {
     // again.
     if (header.reseeding !== null) return [];
     // Entries of an ended log are accepted too: if one region has applied them, all regions must.
-    if (origin === header.origin || (region !== this.own && !header.regions.has(region))) return [];
+    if (origin === header.origin || !this.acceptsLogsOf(region)) return [];
     const state = header.origins.get(origin) ?? originState(region);
     const known = state.applied - first + 1;
     // `known` counts the entries of the segment that have already arrived. It is negative after a gap.
     if (known < 0 || known >= entries.length || state.region !== region) return [];
+    reviveLog(header, origin);
     header.origins.set(origin, state);
     header.replicaRegions.set(origin, region);
     const newEntries = entries.slice(known);
@@ -225,6 +233,11 @@ export class Regions {
   set({ region, urls, nodes, evicted, changedAt }: RegionChange): boolean {
     if (region === this.own) return false;
     const header = this.#header;
+    if (isRemoved(header, region)) {
+      // Only an operator's addition uses the name again.
+      if (evicted || changedAt !== null) return false;
+      recordRemoval(header, region, nextRemoval(header, region));
+    }
     const known = header.regions.get(region);
     const isNewer = known === undefined || changedAt === null || compareStamps(changedAt, known.changedAt) > 0;
     if (known !== undefined && !isNewer) {
@@ -250,6 +263,25 @@ export class Regions {
     this.#releaseEndedLogs();
     this.#trim([]);
     return true;
+  }
+
+  /** Records a removal from another region or partition. With null, it removes an evicted region. Returns true if anything changed. */
+  remove(region: RegionId, removal: Removal | null): boolean {
+    const header = this.#header;
+    if (region === this.own || (removal === null && header.regions.get(region)?.evicted !== true)) return false;
+    return recordRemoval(header, region, removal ?? nextRemoval(header, region));
+  }
+
+  /** True if this partition has applied exactly this much of another log, and all active regions have reported as much. */
+  mayRetire({ origin, applied }: OriginPosition): boolean {
+    if (origin === this.#header.origin || isRetired(this.#header, origin)) return false;
+    const isFinal = this.received(origin) === applied && this.applied(origin) === applied;
+    return isFinal && this.#reachedByAll(origin, this.activeRegions()) >= applied;
+  }
+
+  retire(logs: readonly OriginPosition[]): void {
+    const ready = logs.filter((log) => this.mayRetire(log));
+    retireLogs(this.#header, this.#values, ready);
   }
 
   /**
@@ -281,7 +313,7 @@ export class Regions {
   raiseStable({ logs, positions }: StablePositions): void {
     const header = this.#header;
     if (logs.join() !== this.reportedLogs().join()) return;
-    header.stable = laterPositions(header.stable ?? new Map(), positions);
+    header.stable = withoutRetired(header, laterPositions(header.stable ?? new Map(), positions));
     // Shorten the reports that were recorded before the cluster version 0.5, or under an earlier log of this region.
     for (const { report, ...record } of this.activeRegions())
       if (report !== null && report.positions.size > 1)
@@ -300,6 +332,7 @@ export class Regions {
     for (const { origin, region, applied } of origins) {
       const state = header.origins.get(origin) ?? originState(region);
       if (origin === header.origin || applied <= state.applied) continue;
+      reviveLog(header, origin);
       this.#values.log.clear(origin);
       // Keep `offered`: this region has reported that position, and other regions refuse a state that is behind its
       // report.
@@ -369,7 +402,9 @@ export class Regions {
   #forgetDots(writer: ReplicaId, kept = 0): void {
     const all = CausalContext.empty();
     all.addRange(writer, kept + 1, positionMax);
-    this.#header.context = this.#header.context.minus(all);
+    const header = this.#header;
+    header.context = header.context.minus(all);
+    header.retired &&= { ...header.retired, dots: header.retired.dots.minus(all) };
   }
 
   /**
@@ -474,7 +509,7 @@ export class Regions {
    */
   #endEarlierLogs(region: RegionId, report: RegionReport): void {
     for (const [origin, state] of this.#header.origins) {
-      if (state.region !== region) continue;
+      if (state.region !== region || isRetired(this.#header, origin)) continue;
       if (origin === report.origin) state.endedAt = null;
       else state.endedAt ??= report.positions;
     }
@@ -516,6 +551,7 @@ export class Regions {
 
   /** The position in a log that all active `regions` have reported, or infinity if there are none. */
   #reachedByAll(origin: ReplicaId, regions: readonly RegionRecord[]): number {
+    if (isRetired(this.#header, origin)) return this.received(origin);
     const stable = this.#header.stable?.get(origin) ?? 0;
     let lowest = Number.POSITIVE_INFINITY;
     for (const { report } of regions) {

@@ -1,0 +1,36 @@
+import type { RegionId } from '@skerry/base';
+import type { PartitionCore } from '../group/core.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
+import { isNewerRemoval, isRemoved, type Removals } from '../state/regions/removals.ts';
+
+/**
+ * Spreads the removals of regions: partition 0 takes them from other regions' beats, and the other partitions from partition 0.
+ * Every replica also drops what it remembers of a removed region, which could be mistaken for a later region of that name.
+ */
+export class RemovedRegions {
+  readonly #partition: PartitionCore;
+  readonly #forget: (region: RegionId) => void;
+  /** The removals as of the last tick. */
+  #handled: Removals | undefined;
+
+  constructor(partition: PartitionCore, forget: (region: RegionId) => void) {
+    this.#partition = partition;
+    this.#forget = forget;
+  }
+
+  /** Proposes the records that this partition lacks. Only the leader calls this. */
+  adopt(removals: Removals | undefined): void {
+    const { state, proposals } = this.#partition;
+    if (removals === undefined || !isAtLeast(state.header.clusterVersion, 5)) return;
+    for (const [region, removal] of removals)
+      if (region !== state.regions.own && isNewerRemoval(state.header, region, removal))
+        proposals.proposeOwn({ kind: 'regionRemove', region, removal });
+  }
+
+  tick(): void {
+    const { header } = this.#partition.state;
+    if (header.removals === this.#handled) return;
+    this.#handled = header.removals;
+    for (const region of header.removals?.keys() ?? []) if (isRemoved(header, region)) this.#forget(region);
+  }
+}
