@@ -209,6 +209,8 @@ export interface RegionStatus {
    * Absent before version 0.5.
    */
   readonly indirect?: { readonly via: readonly RegionId[] };
+  /** Set if the region should not vote. It can remain a voter until the voters have followed. */
+  readonly nonVoting?: true;
   /** The nodes of the region and their addresses. */
   readonly nodes: readonly {
     readonly node: NodeId;

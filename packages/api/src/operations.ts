@@ -186,8 +186,12 @@ export interface ClientRequest {
   readonly followsRules?: true;
 }
 
-/** A number of voting regions. It includes the region that serves the call. */
-export type RegionCount = number | 'majority' | 'all';
+/**
+ * A number of regions, which includes the region that serves the call if that one counts. `'majority'`, and numbers up to the
+ * number of voters, count voters. `'all'` and larger numbers count non-voters too. `'reachable'` means every region that is up;
+ * it needs cluster version 0.5, and I19 does not cover it.
+ */
+export type RegionCount = number | 'majority' | 'all' | 'reachable';
 
 /** Everything that is neither a read nor a write of keys. */
 export type ControlOperation =
@@ -232,6 +236,10 @@ export type ControlOperation =
   | { readonly kind: 'voters' }
   /** Adds or removes a voter without a majority. I19 and I20 do not hold across this change. */
   | { readonly kind: 'forceVoters'; readonly region: RegionId; readonly voting: boolean }
+  /** Decides whether a region should vote, whatever its setting says. The voters follow in the background. */
+  | { readonly kind: 'setVoting'; readonly region: RegionId; readonly voting: boolean }
+  /** Like `addRegion`, but the region does not vote. */
+  | { readonly kind: 'addNonVoter'; readonly region: RegionId; readonly urls: readonly string[] }
   /** Waits until `regions` regions have everything that this region has committed, including what `after` names. */
   | { readonly kind: 'replicated' }
   | { readonly kind: 'addRegion'; readonly region: RegionId; readonly urls: readonly string[] }

@@ -73,7 +73,11 @@ const milliseconds: Kind = {
 };
 const regionCount: Kind = {
   expected: "a positive integer, 'majority' or 'all'",
-  test: (value) => value === 'majority' || value === 'all' || (Number.isSafeInteger(value) && (value as number) >= 1),
+  test: (value) =>
+    value === 'majority' ||
+    value === 'all' ||
+    value === 'reachable' ||
+    (Number.isSafeInteger(value) && (value as number) >= 1),
 };
 const form: Kind = { expected: "'text' or 'bytes'", test: (value) => value === 'text' || value === 'bytes' };
 const abortSignal: Kind = {

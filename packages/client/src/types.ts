@@ -1,8 +1,11 @@
 import type { Stamp } from '@skerry/crdt';
 import type { ConflictEntry, EarlierView, Outcome, ReceiptState, ValueView, VotersAnswer } from '@skerry/protocol';
 
-/** A number of voting regions, which includes the region that serves the call. */
-export type RegionCount = number | 'majority' | 'all';
+/**
+ * `'majority'`, and numbers up to the number of voting regions, count those regions. `'all'` and larger numbers count non-voters
+ * too. `'reachable'` waits for every region that is up, so it guarantees nothing during a partition; it needs cluster version 0.5.
+ */
+export type RegionCount = number | 'majority' | 'all' | 'reachable';
 
 /** The form in which values are returned: `'text'` for strings, or `'bytes'` for `Uint8Array`s. */
 export type Form = 'text' | 'bytes';

@@ -24,7 +24,7 @@ export const wholeFeature = 'whole';
 /** The client knows the code `SCHEMA_VIOLATION`. It announces this before its first write, so that a client that only reads sends nothing. */
 export const schemasFeature = 'schemas';
 
-/** The client can read `indirect` in the status of a region. It announces this before it first requests the regions. */
+/** The client can read `indirect` and `nonVoting` in the status of a region. It announces this before it first requests the regions. */
 export const indirectFeature = 'indirect';
 
 /**
@@ -50,7 +50,7 @@ export const nodeFeatures: FeaturesMessage = {
 /** Returns the response as a client that has not announced {@link indirectFeature} can read it. A relayed region stays `up`. */
 export function withoutIndirect<A extends Answer>(answer: A): A {
   if (answer.kind !== 'regions') return answer;
-  return { ...answer, regions: answer.regions.map(({ indirect: _, ...known }) => known) };
+  return { ...answer, regions: answer.regions.map(({ indirect: _, nonVoting: __, ...known }) => known) };
 }
 
 /** Returns the response as a client of 0.1 or 0.2 can read it. */

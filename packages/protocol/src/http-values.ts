@@ -198,6 +198,7 @@ export const httpRegionsResponseSchema: z.ZodType<HttpRegionsResponse> = z.stric
         .exactOptional(),
       synchronized: z.boolean().exactOptional(),
       indirect: z.strictObject({ via: z.array(z.string()) }).exactOptional(),
+      nonVoting: z.literal(true).exactOptional(),
     }),
   ),
 });

@@ -187,6 +187,8 @@ export const operationLayout: UnionField<Operation | ControlOperation> = union<O
     finalizeUpgrade: [33, {}],
     forceVoters: [31, { region: regionName, voting: bool }],
     replicated: [32, {}],
+    setVoting: [113, { region: regionName, voting: bool }],
+    addNonVoter: [114, { region: regionName, urls: list(text) }],
     ...historyOperations,
     ...lockRegionOperations,
     ...leaseOperations,
@@ -223,9 +225,9 @@ const behind = added(yes);
 const stalenessMs = added(uint);
 
 export const regionCountLayout: Field<RegionCount> = {
-  name: 'integer ≥ 1, "majority" or "all"',
+  name: 'integer ≥ 1, "majority", "all" or "reachable"',
   write: (value) => value,
-  read: (wire) => (wire === 'majority' || wire === 'all' ? wire : positive.read(wire)),
+  read: (wire) => (wire === 'majority' || wire === 'all' || wire === 'reachable' ? wire : positive.read(wire)),
 };
 const replicatedTo = added(list(regionName));
 const voter = record<VotersAnswer['voters'][number]>('voter', { region: regionName, counts: bool });
@@ -287,6 +289,7 @@ const regionStatus: RecordField<RegionStatus> = record<RegionStatus>('region sta
   unconfirmed: added(unconfirmed),
   synchronized: added(bool),
   indirect: added(indirect),
+  nonVoting: added(yes),
 });
 const partitionStatus = record<NodeStatus['partitions'][number]>('partition status', {
   partition: uint,

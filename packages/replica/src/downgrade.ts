@@ -122,6 +122,7 @@ const featureOfCommand: Readonly<Record<Command['kind'], string | null>> = {
   compared: null,
   aheadShared: null,
   voterRecord: null,
+  regionRoles: null,
   removeRemote: null,
   nextLogKeepingLeases: null,
   stable: null,

@@ -52,6 +52,7 @@ export interface ServerConfig {
   readonly history: boolean;
   readonly clusterVersion: '0.3' | '0.4' | '0.5';
   readonly regions: readonly RegionAddress[];
+  readonly voting: boolean;
   readonly link: LinkKind;
   readonly natsServers: readonly string[];
   readonly natsCredentialsFile: string | null;
@@ -274,6 +275,12 @@ export const fields: { readonly [Name in keyof ServerConfig]: ConfigField } = {
     z.array(z.strictObject({ region: name, urls: z.array(webSocketUrl).max(64) })),
     [],
     'Other regions and some of their peer addresses, as region=ws://host:port|ws://host:port.',
+  ),
+  voting: optional(
+    'boolean',
+    z.boolean(),
+    true,
+    'Whether this region counts for majorities and global locks. Use the same value on all its nodes. It needs cluster version 0.5, and skerry region set-voting overrides it.',
   ),
   link: optional(
     'text',

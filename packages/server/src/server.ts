@@ -145,6 +145,7 @@ export async function startServer(
         {
           ...options,
           history: config.history,
+          voting: config.voting,
           initialRelease: Number(config.clusterVersion.slice('0.'.length)),
           intervalKeysMax: intervalKeysMax(),
           hasFrontEnd,

@@ -67,6 +67,8 @@ export function traitsOf(operation: Operation | ControlOperation, partitionCount
       return { ...other, patient: true };
     case 'transferLeadership':
     case 'changeMembers':
+    case 'addNonVoter':
+    case 'setVoting':
     case 'addRegion':
     case 'evictRegion':
     case 'removeRegion':

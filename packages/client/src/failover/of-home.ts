@@ -52,6 +52,8 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'finalizeUpgrade':
     case 'receipt':
     case 'resolve':
+    case 'addNonVoter':
+    case 'setVoting':
     case 'addRegion':
     case 'evictRegion':
     case 'removeRegion':

@@ -88,9 +88,23 @@ export abstract class ClusterCalls extends TypedValues {
   /**
    * Adds a region to the cluster. `urls` are the addresses at which this region links to its nodes. The client does not
    * retry this call. After `CONNECTION_LOST`, the region may or may not have been added.
+   * With `voting: false`, the region becomes a non-voter, which needs cluster version 0.5.
    */
-  async addRegion(region: string, urls: readonly string[], options: CallOptions = {}): Promise<void> {
-    answerOf(await this.ask({ kind: 'addRegion', region: region as RegionId, urls }, options), 'done');
+  async addRegion(
+    region: string,
+    urls: readonly string[],
+    { voting, ...options }: { readonly voting?: false } & CallOptions = {},
+  ): Promise<void> {
+    const kind = voting === false ? 'addNonVoter' : 'addRegion';
+    answerOf(await this.ask({ kind, region: region as RegionId, urls }, options), 'done');
+  }
+
+  /**
+   * Decides whether `region` votes, and overrides its setting. It resolves once the decision is durable; `voters()` shows when the
+   * voting regions have followed. It needs cluster version 0.5. The client does not retry this call.
+   */
+  async setVoting(region: string, voting: boolean, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.ask({ kind: 'setVoting', region: region as RegionId, voting }, options), 'done');
   }
 
   /**

@@ -184,6 +184,8 @@ export const operations: fc.Arbitrary<Operation | ControlOperation> = fc.oneof(
   fc.record({ kind: kind('validate'), entries: few(fc.record({ key: text, value: nullable(bytes) })) }),
   fc.record({ kind: kind('lockRegions') }),
   fc.record({ kind: kind('setLockRegion'), prefix: text, region: nullable(region) }),
+  fc.record({ kind: kind('setVoting'), region, voting: fc.boolean() }),
+  fc.record({ kind: kind('addNonVoter'), region, urls: few(text) }),
   fc.record({ kind: kind('forceVoters'), region, voting: fc.boolean() }),
   fc.record({ kind: kind('replicated') }),
   record({ kind: kind('history'), ...historyQuery }, { sinceMs: uint, before: text }),
@@ -206,7 +208,7 @@ const writeId: fc.Arbitrary<WriteId> = fc.record({
   retry: fc.boolean(),
 });
 
-const regionCount = fc.oneof(positive, fc.constantFrom('majority' as const, 'all' as const));
+const regionCount = fc.oneof(positive, fc.constantFrom('majority' as const, 'all' as const, 'reachable' as const));
 
 export const clientMessages: fc.Arbitrary<ClientMessage> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: kind('hello'), protocolVersion: uint, cluster: nullable(text) }) },
@@ -413,7 +415,7 @@ export const answers: fc.Arbitrary<Answer> = fc.oneof(
           ),
           clockOffsetMs: nullable(milliseconds),
         },
-        { indirect: fc.record({ via: few(region) }) },
+        { indirect: fc.record({ via: few(region) }), nonVoting: fc.constant(true as const) },
       ),
     ),
   }),

@@ -227,6 +227,8 @@ const operation = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('validate'), entries: z.array(z.strictObject({ key, value: bytesOrNull })) }),
   z.strictObject({ kind: z.literal('lockRegions') }),
   z.strictObject({ kind: z.literal('setLockRegion'), prefix: key, region: region.nullable() }),
+  z.strictObject({ kind: z.literal('setVoting'), region, voting: z.boolean() }),
+  z.strictObject({ kind: z.literal('addNonVoter'), region, urls: z.array(text) }),
   z.strictObject({ kind: z.literal('forceVoters'), region, voting: z.boolean() }),
   z.strictObject({ kind: z.literal('replicated') }),
   z.strictObject({
@@ -318,6 +320,7 @@ const regionStatus = z.strictObject({
   unconfirmed: z.strictObject({ writes: uint.nullable(), oldestMs: uint.nullable() }).exactOptional(),
   synchronized: z.boolean().exactOptional(),
   indirect: z.strictObject({ via: z.array(region) }).exactOptional(),
+  nonVoting: z.literal(true).exactOptional(),
 });
 const ticket = text.exactOptional();
 const replicatedTo = z.array(region).exactOptional();
@@ -433,7 +436,7 @@ const clientMessage = z.discriminatedUnion('kind', [
       operation,
       id: writeId.exactOptional(),
       timeoutMs: uint.nullable(),
-      regions: z.union([positive, z.enum(['majority', 'all'])]).exactOptional(),
+      regions: z.union([positive, z.enum(['majority', 'all', 'reachable'])]).exactOptional(),
       after: z.union([after, causality]).exactOptional(),
     })
     .refine(

@@ -19,10 +19,15 @@ import { Synchronization } from './synchronization.ts';
 import { compareStamps } from '@skerry/crdt';
 import type { Admin } from './admin.ts';
 import type { SplitPolicy } from './split-policy.ts';
+import { refusalOfRole, roleOrder } from './role-orders.ts';
+import { roleOf } from '../state/regions/region-roles.ts';
 import { LockRegions } from './lock-regions.ts';
 import { removeRegion } from './region-removal.ts';
 
-type RegionOperation = Extract<ControlOperation, { kind: 'regions' | 'addRegion' | 'evictRegion' | 'removeRegion' }>;
+type RegionOperation = Extract<
+  ControlOperation,
+  { kind: 'regions' | 'addRegion' | 'addNonVoter' | 'setVoting' | 'evictRegion' | 'removeRegion' }
+>;
 
 type Voters = NonNullable<RegionDirectoryEntry['voters']>;
 
@@ -236,6 +241,7 @@ export class RegionDirectory {
       responder.answer({ kind: 'regions', regions: this.status() });
       return null;
     }
+    if (operation.kind === 'setVoting') return this.#setVoting(operation, timeoutMs, responder);
     const { region } = operation;
     if (operation.kind === 'removeRegion') {
       removeRegion(this.#first, this.#admin, { region, timeoutMs, responder });
@@ -251,22 +257,54 @@ export class RegionDirectory {
         code: 'LIMIT_EXCEEDED',
         detail: 'partitions have been split too many times to add another region; see docs/scaling.md',
       };
+    const choice = operation.kind === 'addNonVoter' ? { region, voting: false } : null;
+    const refusal = choice === null ? null : refusalOfRole(this.#first, choice);
+    if (refusal !== null) return refusal;
+    const order = choice === null ? null : roleOrder(() => this.#first, choice);
     const isDone = (): boolean => {
       const record = this.#records().get(region);
       return (
         record?.evicted === evicted && (before === undefined || compareStamps(record.changedAt, before.changedAt) > 0)
       );
     };
-    const act = (): void =>
-      this.#admin.propose({ kind: 'regionSet', region, urls, nodes: null, evicted, changedAt: null });
-    this.#admin.retryUntil({ isDone, act, timeoutMs, responder, pollMs });
+    const change = { kind: 'regionSet', region, urls, nodes: null, evicted, changedAt: null } as const;
+    // The role is committed first, so that the region is never known without it.
+    const act = (): void => this.#admin.propose(order === null || order.isCommitted() ? change : order.command);
+    this.#admin.retryUntil({
+      isDone: () => isDone() && order?.isCommitted() !== false,
+      act,
+      timeoutMs,
+      responder,
+      pollMs,
+    });
     return null;
+  }
+
+  /** Responds once this region has committed the role. The voter set follows in the background. */
+  #setVoting(
+    choice: Extract<RegionOperation, { kind: 'setVoting' }>,
+    timeoutMs: number | null,
+    responder: Responder,
+  ): Refusal | null {
+    const { region } = choice;
+    if (region !== this.#turn.options.region && !this.#records().has(region))
+      return { code: 'REGION_UNKNOWN', detail: `region ${region} is unknown` };
+    const refusal = refusalOfRole(this.#first, choice);
+    if (refusal !== null) return refusal;
+    const { command, isCommitted: isDone } = roleOrder(() => this.#first, choice);
+    this.#admin.retryUntil({ isDone, act: () => this.#admin.propose(command), timeoutMs, responder });
+    return null;
+  }
+
+  #roleOf(region: RegionId): Pick<RegionStatus, 'nonVoting'> {
+    return roleOf(this.#first.state.header.roles, region).isVoting ? {} : { nonVoting: true };
   }
 
   status(): RegionStatus[] {
     const own: RegionStatus = {
       region: this.#turn.options.region,
       state: 'self',
+      ...this.#roleOf(this.#turn.options.region),
       nodes: this.#turn.nodes,
       clockOffsetMs: 0,
       synchronized: this.#turn.isSynchronized,
@@ -302,6 +340,7 @@ export class RegionDirectory {
       region,
       state: evicted ? 'evicted' : isUp ? 'up' : 'down',
       ...(via.length > 0 && { indirect: { via } }),
+      ...this.#roleOf(region),
       nodes,
       clockOffsetMs: this.progress.clockOffsetMs(region),
       unconfirmed: this.progress.unconfirmed(region),

@@ -85,6 +85,8 @@ export function scopeOf(
     case 'voters':
     case 'forceVoters':
     case 'replicated':
+    case 'addNonVoter':
+    case 'setVoting':
     case 'addRegion':
     case 'evictRegion':
     case 'removeRegion':

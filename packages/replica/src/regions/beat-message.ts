@@ -18,6 +18,7 @@ import {
 import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
 import { nodesLayout } from '../state/regions/region-record.ts';
 import { removalsLayout, type Removals } from '../state/regions/removals.ts';
+import { regionRolesLayout, type RegionRoles } from '../state/regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { tagged, type Tags } from '../state/tagged.ts';
 import { announcementLayout, type Announcement } from '../turn/announcement.ts';
@@ -49,6 +50,8 @@ export interface BeatItems {
   readonly regions?: readonly ReportedRegion[] | undefined;
   readonly removals?: Removals | undefined;
   readonly voters?: VoterRecord | undefined;
+  /** Absent until the sender has recorded the role from its own setting. */
+  readonly roles?: RegionRoles | undefined;
   /** The regions whose beats the sender receives directly. */
   readonly neighbors?: readonly RegionId[] | undefined;
 }
@@ -103,6 +106,7 @@ export const beatItemTags: Tags<BeatItems> = {
   neighbors: [7, list(region)],
   removals: [25, removalsLayout],
   retired: [26, record<RetiredReport>({ checksum: count, logs: list(replica) })],
+  roles: [20, regionRolesLayout],
 };
 
 export const beatFields: Fields<Beat> = {

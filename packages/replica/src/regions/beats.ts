@@ -2,6 +2,7 @@ import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
+import { noRoles, unrecordedSetting } from '../state/regions/region-roles.ts';
 import type { VoterRecord } from '../state/regions/voter-record.ts';
 import { idleBeatMs, linkSilenceMs, regionDownAfterMs } from '../turn/region-routes.ts';
 import { randomWriter } from '../turn/restored.ts';
@@ -179,7 +180,10 @@ export class Beats {
     const { id, state, turn } = this.#partition;
     if (state.header.origin === 0) return null;
     const { origin, positions: all, digest, nodes, regions } = heartbeatOf(this.#partition);
-    const ofRegion = id === 0 ? { nodes, regions, voters: this.voterRecord, neighbors: turn.routes.neighbors() } : {};
+    const { roles: known = noRoles } = state.header;
+    const roles = unrecordedSetting(known, turn.options) === null ? known : undefined;
+    const ofRegion =
+      id === 0 ? { nodes, regions, voters: this.voterRecord, roles, neighbors: turn.routes.neighbors() } : {};
     const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));

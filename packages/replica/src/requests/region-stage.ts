@@ -1,18 +1,16 @@
 import { assertPresent, type RegionId } from '@skerry/base';
-import { ticketText, type Answer, type ClientRequest, type RegionCount } from '@skerry/api';
+import { ticketText, type Answer, type ClientRequest } from '@skerry/api';
 import { consistentKeysOf } from '../placement/scope.ts';
 import type { SubRequest } from '../placement/sub-requests.ts';
 import type { RoundPurpose } from '../regions/link-message.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import type { VoterSet } from '../state/regions/voter-record.ts';
 import type { Effects } from '../turn/replica-api.ts';
 import { isHistoryQuery, timedOutQuery } from '../reads/history-pages.ts';
 import type { Turn } from '../turn/turn.ts';
 import { type Refusal } from '../turn/validate.ts';
 import { timedOutRead, writeAnswer } from '../writes/answers.ts';
-import { majorityOf } from '../voters/agreement.ts';
 import type { RegionWait, PositionRounds } from '../voters/rounds.ts';
-import type { VoterView } from '../voters/voter-view.ts';
+import { noVoterText, type VoterView } from '../voters/voter-view.ts';
 import type { OpenRequest, RegionCall } from './open-request.ts';
 import { isRemoval } from './second-step.ts';
 
@@ -72,12 +70,18 @@ export class RegionStage {
         code: 'BAD_REQUEST',
         detail: 'regions applies only to consistent reads and writes, and to receipt.wait',
       };
-    const { set, otherRegions } = this.#parts.view;
-    const count = set.version > 0 ? set.voters.length : otherRegions.length + 1;
+    if (regions === 1) return null;
+    const { view } = this.#parts;
+    const hasRoles = isAtLeast(view.firstPartition.state.header.clusterVersion, 5);
+    if (regions === 'reachable' && !hasRoles)
+      return { code: 'UPGRADE_FIRST', detail: "regions: 'reachable' needs cluster version 0.5" };
+    if (view.isWithoutVoters) return { code: 'BAD_REQUEST', detail: noVoterText };
+    const count = view.set.version > 0 ? view.electorate.everyone.length : view.otherRegions.length + 1;
     if (typeof regions !== 'number' || regions <= count) return null;
+    const noun = `${hasRoles ? '' : 'voting '}${count === 1 ? 'region' : 'regions'}`;
     return {
       code: 'BAD_REQUEST',
-      detail: `regions is ${regions}, but the cluster has only ${count} voting ${count === 1 ? 'region' : 'regions'}; see skerry region ls`,
+      detail: `regions is ${regions}, but the cluster has only ${count} ${noun}; see skerry region ls`,
     };
   }
 
@@ -129,12 +133,12 @@ export class RegionStage {
   /** Collects the regions that have a removal's first step, for the response at the deadline. */
   #followFirstStep(parked: OpenRequest, call: RegionCall): () => readonly RegionId[] {
     if (parked.request.timeoutMs === null) return () => [];
-    const { rounds } = this.#parts;
+    const { rounds, view } = this.#parts;
     const keys = isRemoval(call.operation) ? [call.operation.key] : null;
     const wait: RegionWait = {
       kind: 'write',
       keys,
-      quorum: () => Infinity,
+      quorum: () => ({ ...view.quorumOf(call.regions), count: Infinity }),
       isOpen: () => parked.open,
       onDone: () => {},
     };
@@ -186,7 +190,7 @@ export class RegionStage {
     const wait: RegionWait = {
       kind,
       keys: typeof keys === 'string' || keys.length === 0 ? null : keys,
-      quorum: (set) => quorumOf(call.regions, set),
+      quorum: () => this.#parts.view.quorumOf(call.regions),
       isOpen: () => open.open,
       onDone,
     };
@@ -222,11 +226,6 @@ export class RegionStage {
 /** A barrier that limits its wait for the session covers only what this region has. */
 function needsSession({ after }: ClientRequest): boolean {
   return after !== undefined && (!('waitMs' in after) || after.waitMs === null);
-}
-
-function quorumOf(regions: RegionCount, set: VoterSet): number {
-  if (regions === 'majority') return majorityOf(set);
-  return regions === 'all' ? set.voters.length : regions;
 }
 
 function acceptsRegionsOption(operation: Operation): boolean {

@@ -170,6 +170,8 @@ export class ServeStage {
     const { regions, splitPolicy, admin, voters, upgrade } = this.#parts;
     switch (operation.kind) {
       case 'regions':
+      case 'addNonVoter':
+      case 'setVoting':
       case 'addRegion':
       case 'evictRegion':
       case 'removeRegion':

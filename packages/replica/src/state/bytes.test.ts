@@ -333,6 +333,9 @@ const examples: { readonly [K in Command['kind']]: readonly Extract<Command, { r
   historyRestored: [{ kind: 'historyRestored', origin: replicaId(21) }],
   finalize: [{ kind: 'finalize', version: { release: 4, isOrdered: true } }],
   voterRecord: [{ kind: 'voterRecord', record: { ...noVoterRecord, origin: replicaId(21), promised: 3 } }],
+  regionRoles: [
+    { kind: 'regionRoles', roles: new Map([[r2, { isVoting: false, isOrdered: true, generation: 2, rank: 7 }]]) },
+  ],
   compared: [{ kind: 'compared', region: r2, index: 7 }],
   aheadShared: [{ kind: 'aheadShared', index: 7 }],
   removeRemote: [

@@ -47,6 +47,7 @@ import {
   releaseText,
   type ClusterVersion,
 } from './cluster-version.ts';
+import type { RegionRoles } from './regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from './regions/voter-record.ts';
 import { tagged } from './tagged.ts';
 
@@ -108,6 +109,8 @@ export interface StateHeader {
   clusterVersion: ClusterVersion;
   /** Only in partition 0 from cluster version 0.4. */
   voters?: VoterRecord | undefined;
+  /** Only from cluster version 0.5, and used only in partition 0. It is stored in the directory. */
+  roles?: RegionRoles | undefined;
   /** The last revision before `history.restoredRevision`. Absent: it is `restoreGap` lower. */
   revisionBeforeRestore?: number | undefined;
   /** Only from cluster version 0.4, as is the next field. */
@@ -222,7 +225,7 @@ const taggedFields = tagged<TaggedFields>({
 const range = record<{ first: number; next: number }>({ first: count, next: count });
 
 const layout = record<
-  Omit<StateHeader, 'features' | 'split' | 'history' | 'removals' | 'retired' | keyof TaggedFields>
+  Omit<StateHeader, 'features' | 'split' | 'history' | 'removals' | 'retired' | 'roles' | keyof TaggedFields>
 >({
   applied: count,
   term: count,

@@ -125,6 +125,7 @@ export class SplitCopy {
       conflicts: { first: 0, next: 0 },
       feedFirst: header.applied + 1,
       voters: undefined,
+      roles: undefined,
     };
     new HeaderWriter(store, this.#targetKeys).write({ ...header, ...overrides });
   }

@@ -9,6 +9,7 @@ import { originsLayout } from './regions/region-log.ts';
 import { regionLayout, reportLayout, type RegionRecord, type RegionReport } from './regions/region-record.ts';
 import { removalsLayout } from './regions/removals.ts';
 import { isRetired } from './regions/retired-logs.ts';
+import { regionRolesLayout } from './regions/region-roles.ts';
 import { voterRecordLayout } from './regions/voter-record.ts';
 import { tagged } from './tagged.ts';
 
@@ -20,7 +21,7 @@ import { tagged } from './tagged.ts';
 
 type RetiredPart = Pick<StateHeader, 'origins' | 'context'>;
 
-interface Directory extends Pick<StateHeader, 'voters' | 'removals'> {
+interface Directory extends Pick<StateHeader, 'voters' | 'removals' | 'roles'> {
   readonly retired?: RetiredPart | undefined;
   /** Without their reports. */
   readonly regions: readonly RegionRecord[];
@@ -33,6 +34,7 @@ const directoryLayout = tagged<Directory>({
   voters: [3, voterRecordLayout],
   removals: [25, removalsLayout],
   retired: [26, record<RetiredPart>({ origins: originsLayout, context })],
+  roles: [20, regionRolesLayout],
 });
 const reportsLayout = map(region, reportLayout);
 
@@ -81,7 +83,7 @@ export class HeaderWriter {
   write(header: StateHeader): void {
     const keys = this.#keys;
     if (!isAtLeast(header.clusterVersion, 5)) return this.#store.defer(keys.header, encodeHeader(header));
-    const { replicaRegions, voters, removals } = header;
+    const { replicaRegions, voters, removals, roles } = header;
     const { live, retired } = splitRetiredPart(header);
     const reports: Map<RegionId, RegionReport> = new Map();
     const regions = Array.from(header.regions.values(), (one) => {
@@ -92,7 +94,7 @@ export class HeaderWriter {
     this.#store.defer(keys.header, encodeHeader(rest));
     this.#writeIfChanged(
       keys.directory,
-      encoded(directoryLayout, { regions, replicaRegions, voters, removals, retired }),
+      encoded(directoryLayout, { regions, replicaRegions, voters, removals, retired, roles }),
     );
     this.#writeIfChanged(keys.reports, encoded(reportsLayout, reports));
   }

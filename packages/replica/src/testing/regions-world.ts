@@ -27,6 +27,8 @@ export interface RegionsOptions {
   readonly frameDelayMs?: number;
   /** The regions that start as part of a cluster that is not finalized. It is read whenever a node starts. */
   readonly upgraded?: readonly string[];
+  /** The regions whose setting `voting` is false. It is read whenever a node starts. */
+  readonly nonVoters?: readonly string[];
   /** The cluster version at which the `upgraded` regions wait. The default is 0.3. */
   readonly upgradedFrom?: Release;
   /**
@@ -101,6 +103,9 @@ export class RegionsWorld {
           history: options.history ?? false,
           timing: options.timing ?? {},
           limits: options.limits ?? {},
+          get voting() {
+            return options.nonVoters?.includes(region) !== true;
+          },
           get initialRelease() {
             return options.upgraded?.includes(region) ? (options.upgradedFrom ?? unversionedRelease) : currentRelease;
           },

@@ -75,6 +75,7 @@ export interface WorldOptions {
   /** See `ReplicaOptions`. */
   readonly history?: boolean;
   readonly initialRelease?: Release;
+  readonly voting?: boolean;
   /** Receives the link effects of each turn. */
   readonly onLink?: (node: NodeId, effects: LinkEffects) => void;
 }
@@ -184,6 +185,7 @@ export class World {
         isSoleVoter: alone,
         hasFrontEnd,
         history: this.#options.history ?? false,
+        voting: this.#options.voting ?? true,
         initialRelease: this.#options.initialRelease ?? currentRelease,
         ...(restoredAs === undefined ? {} : { restoredAs: replicaId(restoredAs) }),
         ...(this.#options.replication === undefined ? {} : { replication: this.#options.replication }),

@@ -107,6 +107,8 @@ export interface ReplicaOptions {
   readonly restoredAs?: ReplicaId;
   /** A region that this node founds records history from the start. Default false. */
   readonly history?: boolean;
+  /** Whether the region should be a voting region, unless an operator's command has decided that. Default true. */
+  readonly voting?: boolean;
   /** The highest cluster version that the region reaches without an operator's command. Default: this release. */
   readonly initialRelease?: Release;
   /** The node serves the etcd or Consul API, so no region may split its partition, and this one must keep its history. */

@@ -102,6 +102,7 @@ function refusalOfFields(operation: Operation | ControlOperation, limits: Replic
       return operation.prefix === '' ? null : refusalOfKey(operation.prefix, limits);
     case 'changeMembers':
       return badRequest(membersProblem(operation));
+    case 'addNonVoter':
     case 'addRegion':
       return badRequest(regionProblem(operation));
     default:
@@ -194,7 +195,10 @@ function membersProblem({ add, remove }: Extract<ControlOperation, { kind: 'chan
   return null;
 }
 
-function regionProblem({ region, urls }: Extract<ControlOperation, { kind: 'addRegion' }>): string | null {
+function regionProblem({
+  region,
+  urls,
+}: Extract<ControlOperation, { kind: 'addRegion' | 'addNonVoter' }>): string | null {
   if (urls.length > listedMax) return `a region can have at most ${listedMax} addresses, not ${urls.length}`;
   return urls.map((url) => addressProblem('peerUrl', url, `region ${region}`)).find((one) => one !== null) ?? null;
 }

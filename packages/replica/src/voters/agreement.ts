@@ -33,8 +33,14 @@ export function withVoter(voters: readonly Voter[], region: RegionId, voter: Vot
 
 /** Two sets of one version differ only after a forced change, or when a region was used alone. All regions then pick the same one. */
 export function compareSets(a: VoterSet, b: VoterSet): number {
+  const order = a.version - b.version || a.voters.length - b.voters.length;
+  if (order !== 0 || a.voters.every((voter, index) => isSameVoter(voter, b.voters[index]))) return order;
   const text = ({ voters }: VoterSet): string => voters.map((one) => `${one.region}/${one.incarnation}`).join();
-  return a.version - b.version || a.voters.length - b.voters.length || compareText(text(a), text(b));
+  return compareText(text(a), text(b));
+}
+
+function isSameVoter(a: Voter, b: Voter | undefined): boolean {
+  return a.region === b?.region && a.incarnation === b.incarnation;
 }
 
 /**

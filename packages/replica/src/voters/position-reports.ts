@@ -3,7 +3,7 @@ import type { LogPosition, VoterMessage } from '../regions/link-message.ts';
 import { linkNumberOf } from '../regions/link-number.ts';
 import { isRetired } from '../state/regions/retired-logs.ts';
 import type { Turn } from '../turn/turn.ts';
-import { countsAsVoter } from './agreement.ts';
+import { countsAsVoter, voterIn } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import type { VoterView } from './voter-view.ts';
 
@@ -98,8 +98,9 @@ export class PositionReports {
     const { from, slice, message } = ask;
     const { region } = this.#turn.options;
     const { own } = view;
-    const counts =
-      own.set.version === message.version && countsAsVoter(region, own) && !partition.proposals.isLogRestored;
+    // A non-voter has nothing to catch up with. Only a wait that includes non-voters uses its report.
+    const isReady = voterIn(own.set, region) === undefined || countsAsVoter(region, own);
+    const counts = own.set.version === message.version && isReady && !partition.proposals.isLogRestored;
     const untilMs = this.#turn.now.monoMs + confirmMsMax;
     const isOpen = (): boolean => this.#turn.now.monoMs < untilMs && linkNumberOf(partition) === slice;
     const run = (): void => {

@@ -8,6 +8,7 @@ import type { Turn } from '../turn/turn.ts';
 import { compareSets } from './agreement.ts';
 import type { Delivery, VoterMessenger } from './messenger.ts';
 import { covers, positionsOf } from './position-reports.ts';
+import { isMet, type Quorum } from './quorums.ts';
 import type { VoterView } from './voter-view.ts';
 
 /** A wait for other regions. */
@@ -15,8 +16,8 @@ export interface RegionWait {
   readonly kind: RoundPurpose;
   /** The keys whose partitions are involved, or null for all partitions. */
   readonly keys: readonly string[] | null;
-  /** How many regions must confirm. */
-  readonly quorum: (set: VoterSet) => number;
+  /** The regions that must confirm. The result changes with the voters and the region list. */
+  readonly quorum: () => Quorum;
   readonly isOpen: () => boolean;
   readonly onDone: (regions: readonly RegionId[]) => void;
 }
@@ -60,7 +61,7 @@ interface RoundsParts {
 }
 
 /**
- * Collects region-log positions from the voting regions for the calls of this node (docs/internals/replication.md). The
+ * Collects region-log positions from other regions for the calls of this node (docs/internals/replication.md). The
  * local region is queried like any other, through the partition's leader, so it does not matter which nodes host the
  * partition.
  */
@@ -112,8 +113,7 @@ export class PositionRounds {
   /** The regions that have confirmed all partitions of an open wait. */
   confirmedRegions(wait: RegionWait): RegionId[] {
     const rounds = this.#waits.get(wait);
-    const voters = this.#parts.view.set.voters.map(({ region }) => region);
-    return voters.filter((region) => rounds?.every(({ confirmed }) => confirmed.has(region)));
+    return wait.quorum().regions.filter((region) => rounds?.every(({ confirmed }) => confirmed.has(region)));
   }
 
   receive({ from, slice, message }: Delivery<Extract<VoterMessage, { kind: 'positions' }>>): void {
@@ -123,8 +123,8 @@ export class PositionRounds {
     // A region with a newer voter set also sends its voter record, which restarts the waits.
     if (message.version !== this.#parts.view.set.version) return;
     const isOwn = from === this.#turn.options.region;
-    // `counts` means that the sender is a voter that has caught up. It confirms a write by reaching `target`, and a
-    // read by reporting positions that this region then applies.
+    // `counts` means that the sender is not a voter that must still catch up. It confirms a write by reaching `target`,
+    // and a read by reporting positions that this region then applies.
     for (const round of group.rounds) {
       const isFresh = message.round >= round.number;
       if (isOwn) {
@@ -164,6 +164,8 @@ export class PositionRounds {
       if (now.monoMs - group.retriedMs >= options.timing.linkHeartbeatMs) {
         group.retriedMs = now.monoMs;
         for (const { waits } of group.rounds) for (const wait of waits) if (!wait.isOpen()) this.#removeWait(wait);
+        // An eviction may have ended the wait for a region.
+        for (const round of group.rounds) if (round.confirmed.size > 0) this.#completeWaits(round);
         group.mustAskOwn = group.mustAskOthers = this.isBehind = true;
       }
       group.rounds = group.rounds.filter(({ waits }) => waits.size > 0);
@@ -220,7 +222,7 @@ export class PositionRounds {
     const { region: own, node } = this.#turn.options;
     const { slice, purpose, mustAskOwn, mustAskOthers } = group;
     group.mustAskOwn = group.mustAskOthers = false;
-    const { version, voters } = view.set;
+    const { version } = view.set;
     if (version === 0) return;
     const ask = { kind: 'positionsAsk', node, round: this.#nextNumber++, purpose, version } as const;
     const rounds = group.rounds.filter(({ waits }) => waits.size > 0);
@@ -230,7 +232,7 @@ export class PositionRounds {
       const reported = rounds.findLast((round) => round.reported.size > 0)?.reported.values() ?? [];
       for (const after of reported) messenger.send(own, slice, { ...ask, after });
     }
-    for (const { region } of mustAskOthers ? voters : []) {
+    for (const region of mustAskOthers ? regionsToAsk(rounds) : []) {
       const round = rounds.findLast(
         ({ confirmed, reported, target }) =>
           !confirmed.has(region) && (purpose === 'read' ? !reported.has(region) : target !== null),
@@ -283,7 +285,7 @@ export class PositionRounds {
   #completeWaits({ waits }: Round): void {
     for (const wait of waits) {
       const regions = this.confirmedRegions(wait);
-      if (regions.length < wait.quorum(this.#parts.view.set)) continue;
+      if (!isMet(wait.quorum(), regions, this.#parts.view.electorate)) continue;
       this.#removeWait(wait);
       this.#done.push({ wait, regions });
       this.isBehind = true;
@@ -294,4 +296,11 @@ export class PositionRounds {
     for (const round of this.#waits.get(wait) ?? []) round.waits.delete(wait);
     this.#waits.delete(wait);
   }
+}
+
+/** Non-voters get requests only while a wait includes them, so a majority call costs the same in a cluster of any size. */
+function regionsToAsk(rounds: readonly Round[]): Set<RegionId> {
+  const lists: Set<readonly RegionId[]> = new Set();
+  for (const { waits } of rounds) for (const wait of waits) lists.add(wait.quorum().regions);
+  return new Set([...lists].flat());
 }

@@ -37,6 +37,10 @@ interface LeaderState {
   imposed: VoterSet | null;
   /** An unknown region that remembers an earlier incarnation of this one. */
   rememberedBy: RegionId | null;
+  /** The last step left nothing to do. The next one is due at `untilMs`, or once partition 0 has applied more than `applied`. */
+  rest: { readonly applied: number; readonly untilMs: number } | null;
+  /** When roles were last proposed, and the applied index at that time. */
+  rolesProposed: { readonly applied: number; readonly atMs: number } | null;
 }
 
 /**
@@ -68,7 +72,9 @@ export class VoterChanges {
     this.#steppedMs = monoMs;
     const { view } = this.#parts;
     const leader = this.#leaderState();
-    if (leader === null || view.own.origin === 0) return;
+    if (leader === null || this.#isResting(leader) || view.own.origin === 0) return;
+    leader.rest = null;
+    if (this.#proposeRoles(leader)) return;
     if (leader.proposed !== null && !equalBytes(leader.proposed, encoded(voterRecordLayout, view.stored))) return;
     leader.proposed = null;
     if (this.#proposeRejoin(leader)) return;
@@ -76,8 +82,39 @@ export class VoterChanges {
     // An incarnation must be durable before other regions learn of it. Until the first proposal, the log's origin
     // records it.
     const isBlank = next.set.version === 0 && next.accepted === null;
-    if (next === view.stored || isBlank) return this.#broadcast(next, leader);
-    this.#propose(next, leader);
+    if (next !== view.stored && !isBlank) return this.#propose(next, leader);
+    this.#broadcast(next, leader);
+    this.#restIfSettled(next, leader);
+  }
+
+  #isResting({ rest, imposed, rememberedBy }: LeaderState): boolean {
+    const { view } = this.#parts;
+    if (view.takeHasNews() || rest === null || imposed !== null || rememberedBy !== null) return false;
+    return rest.applied === view.firstPartition.state.applied && this.#turn.now.monoMs < rest.untilMs;
+  }
+
+  /** A step compares the records of all regions, which is too costly for an idle node. Only ballots and catching up need a timer. */
+  #restIfSettled(own: VoterRecord, leader: LeaderState): void {
+    const { view } = this.#parts;
+    const { now, options } = this.#turn;
+    const isVoter = voterIn(own.set, options.region) !== undefined;
+    if (isVoter && (own.aged < own.set.version || view.wantedVoters() !== null)) return;
+    const sinceMs = view.otherRegions.length === 0 ? now.monoMs : leader.sentMs;
+    leader.rest = { applied: view.firstPartition.state.applied, untilMs: sinceMs + options.timing.linkRetryMs };
+  }
+
+  /** Returns true while roles wait for their commit. No step may act on the outdated ones. */
+  #proposeRoles(leader: LeaderState): boolean {
+    const { firstPartition, roles } = this.#parts.view;
+    const { now, options } = this.#turn;
+    const uncommitted = roles.uncommitted();
+    if (uncommitted.size === 0) return false;
+    const { applied } = firstPartition.state;
+    const last = leader.rolesProposed;
+    if (last?.applied === applied && now.monoMs - last.atMs < options.timing.linkRetryMs) return true;
+    leader.rolesProposed = { applied, atMs: now.monoMs };
+    firstPartition.proposals.proposeOwn({ kind: 'regionRoles', roles: uncommitted });
+    return true;
   }
 
   /**
@@ -120,6 +157,8 @@ export class VoterChanges {
         catchUp: null,
         imposed: null,
         rememberedBy: null,
+        rest: null,
+        rolesProposed: null,
       };
     return this.#leader;
   }
@@ -189,7 +228,8 @@ export class VoterChanges {
     if (leader.catchUp === null || compareSets(leader.catchUp.set, set) !== 0) {
       const catchUp = { set, doneMs: own.caughtUp >= set.version ? now.monoMs : null };
       leader.catchUp = catchUp;
-      const quorum = catchUpQuorum(options.region, own);
+      const regions = set.voters.map(({ region }) => region);
+      const quorum = { regions, count: catchUpQuorum(options.region, own), voterCount: 0 };
       const isCurrent = (): boolean =>
         this.#leader?.catchUp === catchUp && compareSets(this.#parts.view.set, set) === 0;
       this.#parts.rounds.begin({

@@ -1,15 +1,29 @@
 import { compareText, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
-import type { VotersAnswer } from '@skerry/api';
+import type { RegionCount, VotersAnswer } from '@skerry/api';
 import type { Partition } from '../partition.ts';
+import { isAtLeast } from '../state/cluster-version.ts';
 import { noVoterRecord, type Voter, type VoterRecord, type VoterSet } from '../state/regions/voter-record.ts';
 import { isRemoved } from '../state/regions/removals.ts';
 import type { Turn } from '../turn/turn.ts';
 import { compareSets, countsAsVoter, majorityOf, mayVote, voterIn, withVoter } from './agreement.ts';
+import { electorateOf, quorumOf, type Electorate, type Quorum } from './quorums.ts';
+import { Roles } from './roles.ts';
 import { voterRecordInSlot } from '../state/legacy/voter-slot.ts';
 
 /** A region sends its record every `linkRetryMs`. After this many intervals without one, it counts as unreachable. */
 const missedRecordsMax = 3;
 const unknownIncarnation = replicaId(0);
+
+export const noVoterText = 'no region votes; run skerry region set-voting NAME true';
+
+/** What the view derives from the state of partition 0 at one index. */
+interface Derived {
+  readonly state: object;
+  readonly applied: number;
+  readonly stored: VoterRecord;
+  otherRegions?: readonly RegionId[];
+  electorate?: Electorate;
+}
 
 interface ReceivedRecord {
   readonly record: VoterRecord;
@@ -21,15 +35,21 @@ interface ReceivedRecord {
  * sent. An *incarnation* identifies a region's disks, and changes when the region is rebuilt or restored.
  */
 export class VoterView {
+  readonly roles: Roles;
   readonly #turn: Turn;
   readonly #partitions: readonly Partition[];
   readonly #received: Map<RegionId, ReceivedRecord> = new Map();
-  #announced: VoterView['announced'] | null = null;
-  #cache: { readonly state: object; readonly applied: number; readonly record: VoterRecord } | null = null;
+  #announced: { readonly value: VoterView['announced']; readonly set: VoterSet; readonly isAlone: boolean } | null =
+    null;
+  #cache: Derived | null = null;
+  /** What each region had reported at the last call of {@link takeHasNews}. */
+  readonly #noticed: Map<RegionId, { readonly record: VoterRecord | undefined; readonly roles: object | undefined }> =
+    new Map();
 
   constructor(turn: Turn, partitions: readonly Partition[]) {
     this.#turn = turn;
     this.#partitions = partitions;
+    this.roles = new Roles(partitions);
   }
 
   /** Partition 0, which every node hosts. */
@@ -38,11 +58,7 @@ export class VoterView {
   }
 
   get stored(): VoterRecord {
-    const { state } = this.firstPartition;
-    if (state.header.voters !== undefined) return state.header.voters;
-    if (this.#cache?.state !== state || this.#cache.applied !== state.applied)
-      this.#cache = { state, applied: state.applied, record: voterRecordInSlot(state.placement) ?? noVoterRecord };
-    return this.#cache.record;
+    return this.firstPartition.state.header.voters ?? this.#derived.stored;
   }
 
   /**
@@ -61,8 +77,25 @@ export class VoterView {
   }
 
   /** All other regions that are known or configured, evicted ones included. */
-  get otherRegions(): RegionId[] {
-    return this.firstPartition.regionState.otherRegions({ withEvicted: true }).sort(compareText);
+  get otherRegions(): readonly RegionId[] {
+    const { regionState } = this.firstPartition;
+    return (this.#derived.otherRegions ??= regionState.otherRegions({ withEvicted: true }).sort(compareText));
+  }
+
+  get electorate(): Electorate {
+    const hasRoles = isAtLeast(this.firstPartition.state.header.clusterVersion, 5);
+    return (this.#derived.electorate ??= electorateOf(this.set, hasRoles ? this.#activeRegions() : []));
+  }
+
+  quorumOf(regions: RegionCount): Quorum {
+    const { heartbeats } = this.firstPartition.links;
+    const isUp = (region: RegionId): boolean => region === this.#turn.options.region || heartbeats.isFresh(region);
+    return quorumOf(regions, this.electorate, isUp);
+  }
+
+  /** True if the first voters cannot be agreed, because every known region is a non-voter. */
+  get isWithoutVoters(): boolean {
+    return this.set.version === 0 && this.#intendedFounders().length === 0;
   }
 
   /**
@@ -70,12 +103,14 @@ export class VoterView {
    * voter even before it has recorded a set.
    */
   get announced(): { readonly version: number; readonly regions: readonly RegionId[] } {
-    const { version, voters } = this.set;
-    const isSoleRegion = version === 0 && this.otherRegions.length === 0;
-    const regions = isSoleRegion ? [this.#turn.options.region] : voters.map(({ region }) => region);
+    const { set } = this;
+    const isAlone = this.#isAlone;
     const known = this.#announced;
-    if (known?.version === version && known.regions.join() === regions.join()) return known;
-    return (this.#announced = { version, regions });
+    if (known?.set === set && known.isAlone === isAlone) return known.value;
+    const regions = isAlone ? [this.#turn.options.region] : set.voters.map(({ region }) => region);
+    const isSame = known?.value.version === set.version && known.value.regions.join() === regions.join();
+    this.#announced = { value: isSame ? known.value : { version: set.version, regions }, set, isAlone };
+    return this.#announced.value;
   }
 
   receive(from: RegionId, record: VoterRecord): void {
@@ -85,14 +120,34 @@ export class VoterView {
 
   /** The records that other regions have sent recently. */
   recentRecords(): Map<RegionId, VoterRecord> {
-    const { now, options } = this.#turn;
-    const sinceMs = now.monoMs - missedRecordsMax * options.timing.linkRetryMs;
     const recent: Map<RegionId, VoterRecord> = new Map();
     for (const region of this.firstPartition.state.header.regions.keys()) {
-      const latest = this.#latestOf(region);
-      if (latest !== undefined && latest.atMs >= sinceMs) recent.set(region, latest.record);
+      const record = this.#recentOf(region);
+      if (record !== undefined) recent.set(region, record);
     }
     return recent;
+  }
+
+  /** True if a region's record or roles have arrived, changed or expired since the last call. */
+  takeHasNews(): boolean {
+    const { state, links } = this.firstPartition;
+    let hasNews = false;
+    for (const region of state.header.regions.keys()) {
+      const record = this.#recentOf(region);
+      const roles = links.beats.copies.of(region)?.items.roles;
+      const noticed = this.#noticed.get(region);
+      if (noticed?.record === record && noticed?.roles === roles) continue;
+      this.#noticed.set(region, { record, roles });
+      hasNews = true;
+    }
+    return hasNews;
+  }
+
+  #recentOf(region: RegionId): VoterRecord | undefined {
+    const { now, options } = this.#turn;
+    const latest = this.#latestOf(region);
+    const sinceMs = now.monoMs - missedRecordsMax * options.timing.linkRetryMs;
+    return latest !== undefined && latest.atMs >= sinceMs ? latest.record : undefined;
   }
 
   /** The record that arrived last from the region, in a message of its own or with a beat. */
@@ -106,16 +161,21 @@ export class VoterView {
 
   /** The incarnation of a reachable region, or null if it is unknown. */
   incarnationOf(region: RegionId): ReplicaId | null {
-    const record = region === this.#turn.options.region ? this.own : this.recentRecords().get(region);
+    const record = region === this.#turn.options.region ? this.own : this.#recentOf(region);
     const incarnation = record?.incarnation ?? unknownIncarnation;
     return incarnation === unknownIncarnation ? null : incarnation;
   }
 
-  /** All regions as founders (voters of the first set), or null while any of them is unreachable. */
+  /**
+   * The founders (voters of the first set): all regions that should vote. Null if there are none, and while any region is
+   * unreachable. Non-voters must agree too, so a region's setting is known before any set can include that region.
+   */
   founders(): Voter[] | null {
-    const regions = [this.#turn.options.region, ...this.otherRegions];
-    const founders = this.#asFounders(regions, []);
-    return founders.length === regions.length ? founders : null;
+    const isKnown = (region: RegionId): boolean => this.incarnationOf(region) !== null;
+    if (this.roles.isOwnUnrecorded || !isKnown(this.#turn.options.region) || !this.otherRegions.every(isKnown))
+      return null;
+    const founders = this.#asFounders(this.#intendedFounders(), []);
+    return founders.length === 0 ? null : founders;
   }
 
   /** The regions that have not agreed to these founders. */
@@ -129,11 +189,10 @@ export class VoterView {
   }
 
   /**
-   * The voters after the next change that brings them closer to the region list, or null if no change is possible now.
+   * The voters after the next change that brings them closer to the region list and the roles, or null if no change is possible now.
    */
   wantedVoters(): Voter[] | null {
     const { set } = this;
-    const evicted = set.voters.find(({ region }) => this.#isEvicted(region));
     const current = [...this.recentRecords()].filter(
       ([region, record]) => compareSets(record.set, set) === 0 && !this.#isEvicted(region),
     );
@@ -143,12 +202,19 @@ export class VoterView {
       const voter = voterIn(set, region);
       if (voter !== undefined && voter.incarnation !== record.incarnation) return admit(region, record, true);
     }
-    if (evicted !== undefined) {
-      const voters = withVoter(set.voters, evicted.region, null);
+    for (const region of this.#leavingVoters()) {
+      const voters = withVoter(set.voters, region, null);
       // A set that starts without a working majority could only be changed by force.
       if (this.#workingCount(voters) >= majorityOf({ ...set, voters })) return voters;
     }
-    const added = current.find(([region]) => voterIn(set, region) === undefined && !this.#isEvictedElsewhere(region));
+    // Each voter that has not caught up raises the majority without contributing to it.
+    if (!set.voters.every((voter) => this.#counts(voter))) return null;
+    const added = current.find(
+      ([region, record]) =>
+        voterIn(set, region) === undefined &&
+        this.roles.isCandidate(region, record) &&
+        !this.#isEvictedElsewhere(region),
+    );
     return added === undefined ? null : admit(...added, false);
   }
 
@@ -158,10 +224,11 @@ export class VoterView {
    */
   forcedSet(region: RegionId, isVoting: boolean): VoterSet {
     const { set } = this;
-    const before =
-      set.version > 0 ? set.voters.map((one) => one.region) : this.otherRegions.filter((one) => !this.#isEvicted(one));
-    const regions = new Set([...before, this.#turn.options.region, region]);
+    const self = this.#turn.options.region;
+    const intended = this.#activeRegions().filter((one) => this.roles.shouldVote(one));
+    const regions = new Set([...(set.version > 0 ? this.electorate.voters : intended), region]);
     if (!isVoting) regions.delete(region);
+    if (intended.includes(self) || this.#asFounders([...regions], set.voters).length === 0) regions.add(self);
     const newest = Math.max(
       1,
       set.version,
@@ -173,42 +240,59 @@ export class VoterView {
   status(): VotersAnswer {
     const { own, set } = this;
     const { region: self, timing } = this.#turn.options;
-    const counts = ({ region, since }: Voter): boolean => {
-      const record = region === self ? own : this.#latestOf(region)?.record;
-      return record === undefined ? since === 0 : countsAsVoter(region, record, set);
-    };
-    const voters = set.voters.map((voter) => ({ region: voter.region, counts: counts(voter) }));
-    const isSoleRegion = set.version === 0 && this.otherRegions.length === 0;
+    const voters = set.voters.map((voter) => ({ region: voter.region, counts: this.#counts(voter) }));
+    const isAlone = this.#isAlone;
     return {
       kind: 'voters',
       version: set.version,
-      voters: isSoleRegion ? [{ region: self, counts: true }] : voters,
+      voters: isAlone ? [{ region: self, counts: true }] : voters,
       mayVote: mayVote(self, own),
       incarnation: own.incarnation,
       lockTtlMsMax: timing.globalLockTtlMsMax,
-      pending: isSoleRegion ? null : this.#pendingReason(voters),
+      pending: isAlone ? null : this.#pendingReason(voters),
     };
   }
 
   #pendingReason(voters: VotersAnswer['voters']): string | null {
     const { set } = this;
+    if (this.isWithoutVoters) return noVoterText;
     if (set.version === 0)
       return `all regions must agree on the first voters; waiting for ${this.dissenters(this.founders()).join(', ') || 'a commit'}`;
-    const self = this.#turn.options.region;
-    const evicted = voters.find(({ region }) => this.#isEvicted(region))?.region;
-    const added = [self, ...this.otherRegions].find((one) => !this.#isEvicted(one) && voterIn(set, one) === undefined);
-    const lagging = voters.find(({ counts }) => !counts)?.region;
-    const others = this.recentRecords();
     const reachable = this.#workingCount(set.voters);
-    const obstacle =
+    const noMajority =
       reachable < majorityOf(set)
         ? `this needs ${majorityOf(set)} of ${voters.length} voters, and ${reachable} can take part`
-        : 'changes are at least timing.globalLockTtlMsMax apart';
-    if (evicted !== undefined) return `${evicted} is evicted but still votes: ${obstacle}`;
-    if (lagging !== undefined) return `${lagging} does not count until it has been admitted and has caught up`;
-    if (added === undefined) return null;
-    if (added === self || others.has(added)) return `${added} does not vote yet: ${obstacle}`;
-    return `${added} does not vote yet: it is not connected`;
+        : null;
+    const interval = 'changes are at least timing.globalLockTtlMsMax apart';
+    const lagging = voters.find(({ counts }) => !counts)?.region;
+    const reasons = this.#leavingVoters().map((region) => {
+      const rest = withVoter(set.voters, region, null);
+      const isViable = this.#workingCount(rest) >= majorityOf({ ...set, voters: rest });
+      const obstacle = noMajority ?? (isViable ? interval : 'the other voters would have no working majority');
+      return { region, text: `is ${this.#isEvicted(region) ? 'evicted' : 'a non-voter'} but still votes: ${obstacle}` };
+    });
+    if (lagging !== undefined && !reasons.some(({ region }) => region === lagging))
+      reasons.push({ region: lagging, text: 'does not count until it has been admitted and has caught up' });
+    for (const region of this.#activeRegions()) {
+      if (voterIn(set, region) !== undefined || !this.roles.shouldVote(region)) continue;
+      const isConnected = region === this.#turn.options.region || this.#recentOf(region) !== undefined;
+      const obstacle = noMajority ?? (lagging === undefined ? interval : `${lagging} must catch up first`);
+      reasons.push({ region, text: `does not vote yet: ${isConnected ? obstacle : 'it is not connected'}` });
+    }
+    return reasons.map(({ region, text }) => `${region} ${text}`).join('; ') || null;
+  }
+
+  /** True if the voter is known to have caught up. It need not be reachable. */
+  #counts({ region, since }: Voter): boolean {
+    const record = region === this.#turn.options.region ? this.own : this.#latestOf(region)?.record;
+    return record === undefined ? since === 0 : countsAsVoter(region, record, this.set);
+  }
+
+  /** The voters that are evicted, and then those that should not vote. */
+  #leavingVoters(): RegionId[] {
+    const { voters } = this.electorate;
+    const demoted = voters.filter((region) => !this.#isEvicted(region) && !this.roles.shouldVote(region));
+    return [...voters.filter((region) => this.#isEvicted(region)), ...demoted];
   }
 
   /** How many of these voters are reachable and count. */
@@ -223,6 +307,29 @@ export class VoterView {
       const incarnation = this.incarnationOf(region) ?? known.find((one) => one.region === region)?.incarnation;
       return incarnation === undefined ? [] : [{ region, incarnation, since: 0, isRebuilt: false }];
     });
+  }
+
+  /** True for a sole region that has recorded no set yet, and will be its only voter. */
+  get #isAlone(): boolean {
+    return this.set.version === 0 && this.otherRegions.length === 0 && this.roles.shouldVote(this.#turn.options.region);
+  }
+
+  #intendedFounders(): RegionId[] {
+    return [this.#turn.options.region, ...this.otherRegions].filter((region) => this.roles.shouldVote(region));
+  }
+
+  /** All regions that are not evicted, this one included. */
+  #activeRegions(): RegionId[] {
+    return [this.#turn.options.region, ...this.otherRegions.filter((region) => !this.#isEvicted(region))];
+  }
+
+  get #derived(): Derived {
+    const { state } = this.firstPartition;
+    if (this.#cache?.state !== state || this.#cache.applied !== state.applied) {
+      const stored = state.header.voters ?? voterRecordInSlot(state.placement) ?? noVoterRecord;
+      this.#cache = { state, applied: state.applied, stored };
+    }
+    return this.#cache;
   }
 
   #isEvicted(region: RegionId): boolean {

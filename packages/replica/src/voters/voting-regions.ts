@@ -140,7 +140,13 @@ export class VotingRegions {
     const isOwn = region === this.#turn.options.region;
     if (!isOwn && !view.otherRegions.includes(region))
       return { code: 'REGION_UNKNOWN', detail: `region ${region} is unknown` };
-    if (isOwn && !voting) return { code: 'BAD_REQUEST', detail: 'a region cannot remove itself from the voters' };
+    if (isOwn && !voting && view.roles.shouldVote(region))
+      return { code: 'BAD_REQUEST', detail: 'a region cannot remove itself from the voters' };
+    if (voting && !view.roles.shouldVote(region))
+      return {
+        code: 'BAD_REQUEST',
+        detail: `region ${region} is a non-voter; run skerry region set-voting ${region} true --force`,
+      };
     if (voting && view.incarnationOf(region) === null)
       return { code: 'BAD_REQUEST', detail: `region ${region} is not connected; start it, then repeat the command` };
     return null;

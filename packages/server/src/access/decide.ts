@@ -130,6 +130,8 @@ function decideByRules(request: ClientRequest, rights: Rights): Decision {
       return { kind: 'pass', request, responseFilter: null };
     case 'transferLeadership':
     case 'changeMembers':
+    case 'addNonVoter':
+    case 'setVoting':
     case 'addRegion':
     case 'evictRegion':
     case 'removeRegion':
@@ -202,6 +204,8 @@ function withoutValue(answer: NodeAnswer): NodeAnswer {
 const adminKinds: ReadonlySet<Operation['kind']> = new Set([
   'transferLeadership',
   'changeMembers',
+  'addNonVoter',
+  'setVoting',
   'addRegion',
   'evictRegion',
   'removeRegion',

@@ -238,6 +238,8 @@ export class RequestFuzzer {
       transferLeadership: () => ({ partition: this.#pick(null, partition()), to: this.#pick(null, node()) }),
       changeMembers: () => ({ add: this.#few(member), remove: this.#rarely(() => this.#few(stranger), []) }),
       splitPartitions: () => ({ count: this.#pick(1, 2, 3, 65_537, 2 ** 32, 2 ** 52, huge) }),
+      addNonVoter: () => ({ region: someRegion(), urls: this.#few(() => this.#address('ws')) }),
+      setVoting: () => ({ region: someRegion(), voting: this.#pick(true, false) }),
       addRegion: () => ({ region: someRegion(), urls: this.#few(() => this.#address('ws')) }),
       evictRegion: () => ({ region: someRegion() }),
       removeRegion: () => ({ region: someRegion() }),

@@ -94,7 +94,7 @@ export class ReplicatedWrites {
   #visibleTo(regions: RegionCount): Acknowledged[] {
     const { length } = this.#system.worlds;
     const size = (count: RegionCount): number =>
-      count === 'all' ? length : count === 'majority' ? Math.floor(length / 2) + 1 : count;
+      count === 'reachable' ? 0 : count === 'all' ? length : count === 'majority' ? Math.floor(length / 2) + 1 : count;
     return this.#acknowledged.filter((write) => size(write.regions) + size(regions) > length);
   }
 

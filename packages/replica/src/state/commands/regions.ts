@@ -6,6 +6,7 @@ import type { LogSegment, NextLog, RegionChange, Reports, StablePositions } from
 import { positionListLayout, type OriginPosition } from '../regions/region-log.ts';
 import { nodesLayout, positionsLayout, reportLayout } from '../regions/region-record.ts';
 import { removalLayout, type Removal } from '../regions/removals.ts';
+import { mergeRoles, regionRolesLayout, type RegionRoles } from '../regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 
 /** The commands of cross-region replication. `Regions` applies most of them. */
@@ -26,6 +27,8 @@ export type RegionCommand =
   | { readonly kind: 'discardHeld'; readonly origin: ReplicaId }
   /** Stores this region's voter record. Only partition 0 has one. */
   | { readonly kind: 'voterRecord'; readonly record: VoterRecord }
+  /** Merges these roles into those of partition 0. It needs cluster version 0.5. */
+  | { readonly kind: 'regionRoles'; readonly roles: RegionRoles }
   | ({ readonly kind: 'nextLog' } & NextLog)
   /** Like `nextLog`, but the leases continue. It needs cluster version 0.4. */
   | ({ readonly kind: 'nextLogKeepingLeases' } & NextLog);
@@ -96,6 +99,11 @@ export const crossRegionCommands: ChangeDefinitions<RegionCommand> = {
     apply({ header }, command) {
       header.voters = command.record;
     },
+  },
+  regionRoles: {
+    code: 113,
+    fields: { roles: regionRolesLayout },
+    apply: ({ header }, { roles }) => mergeRoles(header, roles),
   },
   nextLog: {
     code: 49,

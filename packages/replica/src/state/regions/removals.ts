@@ -4,6 +4,7 @@ import { recordFeature, safeEvictionFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import { count, map, record, region as regionName, stamp, type Field } from '../record.ts';
 import { originState } from './region-log.ts';
+import { resetRole } from './region-roles.ts';
 import { endComparison } from './uncompared.ts';
 
 /**
@@ -43,6 +44,8 @@ export function recordRemoval(header: StateHeader, region: RegionId, removal: Re
   if (!isNewerRemoval(header, region, removal)) return false;
   header.removals = new Map(header.removals).set(region, removal);
   header.clock = stampMax(header.clock, removal.changedAt);
+  // A removal and the reuse that follows it share one role generation, so a role that was chosen for the reuse stays.
+  resetRole(header, region, Math.ceil(removal.generation / 2));
   const known = header.regions.get(region);
   if (known === undefined || !isRemoved(header, region)) return true;
   header.regions.delete(region);
