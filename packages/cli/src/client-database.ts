@@ -159,6 +159,7 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
     regions: (options) => client.regions(options),
     addRegion: (region, urls, options) => client.addRegion(region, urls, options),
     evictRegion: (region, options) => client.evictRegion(region, options),
+    removeRegion: (region, options) => client.removeRegion(region, options),
     votingRegions: (options) => client.voters(options),
     lockRegions: (options) => client.lockRegions(options),
     setLockRegion: (prefix, region, options) => client.setLockRegion(prefix, region, options),

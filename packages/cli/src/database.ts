@@ -23,6 +23,7 @@ export type ClientCalls = Pick<
   | 'regions'
   | 'addRegion'
   | 'evictRegion'
+  | 'removeRegion'
   | 'forceVoters'
   | 'lockRegions'
   | 'setLockRegion'

@@ -48,6 +48,8 @@ export class DirectLink implements RegionLink {
   readonly #counters: LinkCounters = newCounters();
   readonly #refusals: Map<string, number> = new Map();
   readonly #regions: Map<RegionId, RemoteRegion> = new Map();
+  /** The reason with which each removed region is refused. */
+  #removed: ReadonlyMap<RegionId, string> = new Map();
   /** A cut outlives the region's contacts. */
   readonly #cut: Set<RegionId> = new Set();
   /** What was told of each region; it is told again when it differs from what is. */
@@ -80,8 +82,9 @@ export class DirectLink implements RegionLink {
     else remote.send(frame);
   }
 
-  setRegions(regions: readonly RegionContacts[]): void {
+  setRegions(regions: readonly RegionContacts[], removed: ReadonlyMap<RegionId, string> = new Map()): void {
     if (this.#closed !== null) return;
+    this.#removed = removed;
     const named = new Map(regions.map((contacts) => [contacts.region, contacts]));
     named.delete(this.#options.region);
     for (const [region, remote] of this.#regions) {
@@ -202,6 +205,8 @@ export class DirectLink implements RegionLink {
     const wanted = headers[wantedHeader];
     if (wanted !== own.region || hello.region === own.region)
       return { code: 'WRONG_REGION', detail: `the address belongs to region ${own.region}` };
+    const removal = this.#cut.has(hello.region) ? undefined : this.#removed.get(hello.region);
+    if (removal !== undefined) return { code: 'REGION_REMOVED', detail: removal };
     const remote = this.#regions.get(hello.region);
     if (remote === undefined && headers[establishedHeader] !== undefined && !this.#cut.has(hello.region))
       this.#options.events.rememberedBy(hello.region);

@@ -36,6 +36,7 @@ export type LinkRefusalCode =
   | 'WRONG_CERTIFICATE'
   /** This side does not know the region that calls; it may learn of it. */
   | 'UNKNOWN_REGION'
+  | 'REGION_REMOVED'
   | 'CUT'
   | 'OVERLOADED'
   | 'STOPPING'

@@ -101,8 +101,8 @@ export class NatsLink implements RegionLink {
     if (!this.#closed) this.#channel.send(region, frame);
   }
 
-  setRegions(regions: readonly RegionContacts[]): void {
-    if (!this.#closed) this.#channel.setRegions(regions);
+  setRegions(regions: readonly RegionContacts[], removed: ReadonlyMap<RegionId, string> = new Map()): void {
+    if (!this.#closed) this.#channel.setRegions(regions, removed);
   }
 
   cut(region: RegionId): void {

@@ -71,7 +71,7 @@ test('the link learns of all other regions, the evicted too: what comes back mus
   const { links, told } = fakeLink();
   links.setRegions([entry(r1, { self: true }), entry(r2), entry(r3, { evicted: true })]);
   const evicted = contactsOf(entry(r3, { evicted: true }));
-  expect(told).toEqual([['setRegions', [{ region: r2, urls: ['ws://region-2:1'] }, evicted]]]);
+  expect(told).toEqual([['setRegions', [{ region: r2, urls: ['ws://region-2:1'] }, evicted], new Map()]]);
   expect(links.describe()).toEqual([
     { region: r2, up: false, via: null },
     { region: r3, up: false, via: null },

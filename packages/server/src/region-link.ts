@@ -6,6 +6,10 @@ import type { ServerConfig } from './config.ts';
 import type { MakeLink, NodeLink } from './links/node-link.ts';
 import { VersionGate } from './links/version-gate.ts';
 
+/** What the nodes of a removed region log when they are refused. */
+const removalReason =
+  'this region was removed from the cluster; to rejoin, run skerry region add in a remaining region';
+
 /** True if the configured kind of link stores region logs itself. The replica needs this before the link is created. */
 export function linkHasLog({ link }: ServerConfig): boolean {
   return link === 'nats';
@@ -73,7 +77,8 @@ export class LinkedRegions {
     const others = entries.filter(({ self }) => !self);
     this.#otherRegions = others.map(({ region }) => region);
     const isStranded = entries.some(({ stranded }) => stranded === true);
-    this.carrier.link.setRegions(isStranded ? [] : others.map(contactsOf));
+    const removed = entries.flatMap((entry) => entry.removed ?? []).map((region) => [region, removalReason] as const);
+    this.carrier.link.setRegions(isStranded ? [] : others.map(contactsOf), new Map(removed));
     this.#reportRejections(others);
   }
 
@@ -86,7 +91,8 @@ export class LinkedRegions {
       this.carrier.reportRejection(region, detail);
     }
     for (const region of before.keys())
-      if (!this.#rejections.has(region)) this.#log.info({ region }, 'accepted a region that was upgraded');
+      if (!this.#rejections.has(region) && this.#otherRegions.includes(region))
+        this.#log.info({ region }, 'accepted a region that was upgraded');
   }
 
   /** All linked regions, and whether each is up. */

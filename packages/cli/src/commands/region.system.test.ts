@@ -192,7 +192,7 @@ describe('many regions, and a relayed one', () => {
   });
 });
 
-describe('region add and evict', () => {
+describe('region add, evict and remove', () => {
   test.each([
     [
       ['add', 'region-4', '--peer', 'ws://a:1,ws://b:1'],
@@ -205,6 +205,14 @@ describe('region add and evict', () => {
     [
       ['evict', 'region-4'],
       ['evictRegion', 'region-4'],
+    ],
+    [
+      ['remove', 'region-4'],
+      ['removeRegion', 'region-4'],
+    ],
+    [
+      ['rm', 'region-4'],
+      ['removeRegion', 'region-4'],
     ],
   ])('%j asks for it', async (args, call) => {
     const run = await skerry(args);

@@ -46,9 +46,18 @@ Examples:
   skerry region wait --timeout 2m
   skerry region sync --timeout 1m
   skerry region add region-4 --peer ws://10.4.0.1:7111,ws://10.4.0.2:7111
-  skerry region evict region-4`,
+  skerry region evict region-4
+  skerry region remove region-4`,
   );
-  for (const make of [listCommand, addCommand, evictCommand, waitCommand, syncCommand, declareFirstCommand])
+  for (const make of [
+    listCommand,
+    addCommand,
+    evictCommand,
+    removeCommand,
+    waitCommand,
+    syncCommand,
+    declareFirstCommand,
+  ])
     region.addCommand(make(context));
   return region;
 }
@@ -172,6 +181,25 @@ function evictCommand(context: CliContext): Command {
       throw new CliError(`refused: ${region} was not evicted`, exitCode.refused);
     await db.evictRegion(region, callOptions(flags, terminal));
     return changeVoters(session, flags, { region, voting: false });
+  });
+}
+
+function removeCommand(context: CliContext): Command {
+  const command = withDeadline(withConnection(new Command('remove')))
+    .alias('rm')
+    .description('take an evicted region out of the cluster for good')
+    .argument('<region>')
+    .addHelpText(
+      'after',
+      `
+The region must be evicted, and must neither vote nor be a lock region. The command needs the cluster version 0.5.
+
+The removal spreads to all regions and overrides their settings. They refuse the removed region from then on, so its
+writes that no other region has received are lost. To use the name again, run skerry region add.`,
+    );
+  return onSession<CallFlags>(context, command, async (session, flags, [name = '']) => {
+    await session.db.removeRegion(nameOf(name), callOptions(flags, session.terminal));
+    return done(session);
   });
 }
 

@@ -269,6 +269,11 @@ export class MemoryDatabase implements Database {
     return Promise.resolve();
   }
 
+  removeRegion(region: string): Promise<void> {
+    this.#record('removeRegion', region);
+    return Promise.resolve();
+  }
+
   votingRegions(): ReturnType<Database['votingRegions']> {
     const { voters } = this.#script;
     if (voters === undefined) return Promise.reject(new SkerryError({ code: 'UNKNOWN_OPERATION' }));

@@ -116,6 +116,14 @@ export abstract class ClusterCalls extends TypedValues {
     answerOf(await this.ask({ kind: 'evictRegion', region: region as RegionId }, options), 'done');
   }
 
+  /**
+   * Removes an evicted region that neither votes nor is a lock region. The cluster then refuses that region until `addRegion` uses
+   * its name again. It needs cluster version 0.5. After `CONNECTION_LOST`, it is safe to repeat the call.
+   */
+  async removeRegion(region: string, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.ask({ kind: 'removeRegion', region: region as RegionId }, options), 'done');
+  }
+
   /** Returns the rules that name the region in which the etcd and Consul APIs grant locks, and whether each is in effect. */
   async lockRegions(options: CallOptions = {}): Promise<readonly LockRegionRule[]> {
     return answerOf(await this.ask({ kind: 'lockRegions' }, options), 'lockRegions').rules;

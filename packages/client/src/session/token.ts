@@ -29,7 +29,7 @@ interface NodePartition {
   promoted: Dot;
   /** Writes of other nodes that this one has shown to have. */
   readonly confirmed: Set<string>;
-  /** Positions that it has shown to have without reporting them: the marks of a state that was ahead of its logs. */
+  /** Positions that it has shown to have without reporting them: retired logs, and the marks of a state that was ahead of its logs. */
   readonly confirmedPositions: Map<ReplicaId, number>;
   /**
    * True once these positions were merged into the session token, because a response that reflects them was delivered.
@@ -69,8 +69,10 @@ export class NodeSeen {
     return partitions.every(({ partition, positions, dots }) => {
       const part = this.partitions.get(partition);
       return (
-        positions.every(({ origin, sequence }) => (part?.positions.get(origin) ?? 0) >= sequence) &&
-        dots.every((dot) => dot.replica === part?.promoted.replica || part?.confirmed.has(dotToText(dot)) === true)
+        positions.every(
+          ({ origin, sequence }) =>
+            (part?.positions.get(origin) ?? part?.confirmedPositions.get(origin) ?? 0) >= sequence,
+        ) && dots.every((dot) => dot.replica === part?.promoted.replica || part?.confirmed.has(dotToText(dot)) === true)
       );
     });
   }

@@ -16,6 +16,8 @@ const partHeader = 'Skerry-Part';
 const senderHeader = 'Skerry-Node';
 /** On a ping: the region that it is sent to has been part of the sender's cluster. */
 const establishedHeader = 'Skerry-Established';
+/** On the empty response to a ping: the reason why the sender's region is refused as removed. */
+const removedHeader = 'Skerry-Removed';
 /** On a frame: the last token of the sending node's subject. It is present while that node hears the receiving region. */
 const aliveHeader = 'Skerry-Alive';
 /** A node hears a region if it has received a frame or a pong within this many ping intervals. */
@@ -59,6 +61,8 @@ export class FrameChannel {
   readonly #self: string;
   readonly #contacts = new Map<RegionId, Contact>();
   readonly #cut = new Set<RegionId>();
+  /** The reason with which each removed region is refused. */
+  #removed: ReadonlyMap<RegionId, string> = new Map();
   /** By sender: what is being put together. Emptied with the connection. */
   readonly #joiners = new Map<string, PartJoiner>();
   readonly #timer: NodeJS.Timeout;
@@ -125,7 +129,8 @@ export class FrameChannel {
     this.#attached = null;
   }
 
-  setRegions(regions: readonly RegionContacts[]): void {
+  setRegions(regions: readonly RegionContacts[], removed: ReadonlyMap<RegionId, string>): void {
+    this.#removed = removed;
     for (const [region, contact] of this.#contacts) {
       if (regions.some((one) => one.region === region)) continue;
       this.#lose(region, contact);
@@ -272,6 +277,12 @@ export class FrameChannel {
     const from = sender(message);
     // A response would promise that the sender's frames are accepted.
     if (from === null || this.#cut.has(from)) return;
+    const removal = this.#removed.get(from);
+    if (removal !== undefined) {
+      const refusal = headers();
+      refusal.set(removedHeader, removal);
+      return void message.respond('', { headers: refusal });
+    }
     const contact = this.#contacts.get(from);
     if (contact === undefined) {
       if (message.headers?.has(establishedHeader) === true) this.#context.events.rememberedBy(from);
@@ -305,19 +316,25 @@ export class FrameChannel {
     const asked = contact.node;
     const subject = asked === null ? this.#context.names.ping(region) : `${asked}.ping`;
     const ping = { region, contact, era: contact.era, pinging };
-    void this.#requestPong(attached.connection, subject, made).then((pong) => this.#settled(ping, pong));
+    void this.#request(attached.connection, subject, made).then((response) => {
+      this.#logRefusal(ping, response?.headers?.get(removedHeader) ?? '');
+      this.#settled(ping, response === null ? null : parsePong(response.string()));
+    });
   }
 
-  /** Resolves to null if no valid response arrives in time. */
-  #requestPong(connection: NatsConnection, subject: string, pingHeaders: MsgHdrs): Promise<Pong | null> {
+  #logRefusal({ region, contact }: PingUnderWay, detail: string): void {
+    if (detail === '' || detail === contact.refusal) return;
+    contact.refusal = detail;
+    this.#context.logger.warn({ region, code: 'REGION_REMOVED', detail }, 'cannot connect to a region');
+  }
+
+  /** Resolves to null if no response arrives in time. */
+  #request(connection: NatsConnection, subject: string, pingHeaders: MsgHdrs): Promise<Msg | null> {
     return new Promise((resolve) => {
       const cancel = watchSilence({ limitMs: this.#context.timing.pingTimeoutMs, onSilence: () => resolve(null) });
       void connection
         .request(subject, '', { timeout: requestLifetimeMs, headers: pingHeaders })
-        .then(
-          (answer) => resolve(parsePong(answer.string())),
-          () => resolve(null),
-        )
+        .then(resolve, () => resolve(null))
         .finally(cancel);
     });
   }
@@ -349,6 +366,7 @@ export class FrameChannel {
     contact.heardAtMs = performance.now();
     contact.node = pong.node;
     contact.name = pong.name;
+    contact.refusal = null;
     contact.domain = pong.domain;
     if (!contact.up) {
       contact.up = true;

@@ -12,6 +12,8 @@ export interface Contact {
   deniedSubject: string | null;
   /** See `RegionContacts`. */
   isEstablished: boolean;
+  /** The reason with which the region has refused this one since it was last up. It was logged once. */
+  refusal: string | null;
   up: boolean;
   pingsMissed: number;
   /** The ping that is waited for. */
@@ -36,6 +38,7 @@ export function newContact(bounceSubject: string): Contact {
     domain: null,
     deniedSubject: null,
     isEstablished: false,
+    refusal: null,
     up: false,
     pingsMissed: 0,
     pinging: null,

@@ -250,7 +250,11 @@ export class RegionDirectory {
     const before = this.#records().get(region);
     const evicted = operation.kind === 'evictRegion';
     const urls = evicted ? before?.urls : operation.urls;
-    if (urls === undefined) return { code: 'REGION_UNKNOWN', detail: `region ${region} is unknown` };
+    if (urls === undefined)
+      return {
+        code: 'REGION_UNKNOWN',
+        detail: `region ${region} ${this.isRemoved(region) ? 'was removed' : 'is unknown'}`,
+      };
     if (region === this.#turn.options.region) return { code: 'BAD_REQUEST', detail: 'a region cannot add itself' };
     if (!this.#hasRoomFor(region))
       return {

@@ -14,8 +14,11 @@ export interface RegionLink {
   send(region: RegionId, frame: Uint8Array): void;
   /** The durable log per origin and partition, or null if the link carries only frames. */
   readonly log: LinkLog | null;
-  /** Replaces the list of other regions and their addresses. Regions that are not listed are disconnected. */
-  setRegions(regions: readonly RegionContacts[]): void;
+  /**
+   * Replaces the list of other regions and their addresses. Regions that are not listed are disconnected. `removed` has a reason for
+   * each removed region. The link refuses such a region with that reason, and the other side's link logs it.
+   */
+  setRegions(regions: readonly RegionContacts[], removed?: ReadonlyMap<RegionId, string>): void;
   /** Fault injection: blocks all traffic between this node and that region, including logs, until {@link heal}. */
   cut(region: RegionId): void;
   heal(region: RegionId): void;

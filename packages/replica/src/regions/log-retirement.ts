@@ -93,7 +93,9 @@ export class LogRetirement {
       if (copy === null || logs.length === 0) continue;
       for (const log of copy.heartbeat.positions) if (logs.includes(log.origin)) add(log);
     }
-    return [...ended.values()];
+    // A client that recognizes no log takes the cluster for another one, so a sole region keeps its previous log.
+    const previous = [...ended.values()].findLast(({ region }) => region === regions.own);
+    return [...ended.values()].filter((log) => log !== previous || header.regions.size > 0);
   }
 
   /** True if every active region has recently reported exactly this position, and writes another log. */

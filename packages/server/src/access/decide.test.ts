@@ -71,6 +71,7 @@ const administration: readonly Operation[] = [
   { kind: 'changeMembers', add: [], remove: [] },
   { kind: 'addRegion', region: 'r' as never, urls: [] },
   { kind: 'evictRegion', region: 'r' as never },
+  { kind: 'removeRegion', region: 'r' as never },
 ];
 
 test.each(administration)('administration needs operate: $kind', (operation) => {

@@ -104,9 +104,13 @@ const regionSchema = z.union(
       }),
     }),
     z.strictObject({ evict: regionName }),
+    z.strictObject({ remove: regionName }),
     z.strictObject({ first: z.literal(true) }),
   ],
-  { error: 'must be {"add": {"region": name, "urls": [peer addresses]}}, {"evict": name} or {"first": true}' },
+  {
+    error:
+      'must be {"add": {"region": name, "urls": [peer addresses]}}, {"evict": name}, {"remove": name} or {"first": true}',
+  },
 );
 const restoreSchema = z.strictObject({ savedAtMs: z.int().min(0) });
 const historySchema = z.strictObject({ enabled: z.boolean() });
@@ -282,7 +286,11 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     if ('add' in body && body.add.urls.length === 0 && options.config.link === 'direct')
       throw new HttpError('BAD_REQUEST', 'add.urls: direct links need a peer address of the region');
     const operation: ClientRequest['operation'] =
-      'add' in body ? { kind: 'addRegion', ...body.add } : { kind: 'evictRegion', region: body.evict };
+      'add' in body
+        ? { kind: 'addRegion', ...body.add }
+        : 'remove' in body
+          ? { kind: 'removeRegion', region: body.remove }
+          : { kind: 'evictRegion', region: body.evict };
     await administer(requests, request, { operation, timeoutMs: timeout });
     return { regions: regions().map(withLagKnown) };
   });

@@ -122,7 +122,7 @@ export const metricGroups: readonly MetricGroup[] = [
     help: {
       region_calls_waiting: 'Calls with the regions option that are in progress.',
       region_position_requests_total: 'Position requests sent to other regions; concurrent calls share one.',
-      region_up: '1 if remote_region is reachable.',
+      region_up: '1 if remote_region is reachable; absent if it is evicted.',
       region_indirect: '1 if remote_region is up, but reachable only through other regions.',
       region_clock_offset_seconds: 'How far the clock of remote_region is ahead; absent if unknown.',
       region_lag_entries: 'Known entries from remote_region not yet applied, by partition; NaN if unknown.',

@@ -33,6 +33,8 @@ const lagSampleMs = 500;
 export class Metrics {
   readonly #registry: Registry = new Registry();
   readonly #rollouts: RolloutMetrics;
+  /** The gauges with the label `remote_region`. */
+  readonly #regionGauges: Set<Gauge> = new Set();
   readonly sources: MetricSources;
 
   constructor(sources: MetricSources) {
@@ -59,6 +61,8 @@ export class Metrics {
     }
     this.#setStorage(await this.sources.storage());
     this.#setPartitions(this.sources.status());
+    // Regions are evicted and removed, so no series may remain from an earlier scrape.
+    for (const gauge of this.#regionGauges) gauge.reset();
     for (const region of this.sources.regions()) if (region.state !== 'self') this.#setRegion(region);
     for (const { reason, loserRegion, winnerRegion, count } of this.sources.conflicts()) {
       const labels = { reason, loser_region: loserRegion, winner_region: winnerRegion };
@@ -98,15 +102,13 @@ export class Metrics {
 
   #setRegion({ region, state, indirect, partitions, clockOffsetMs, unconfirmed }: RegionStatus): void {
     const regionLabels = { remote_region: region };
+    this.#set('region_unconfirmed_writes', unconfirmed?.writes ?? Number.NaN, regionLabels);
+    this.#set('region_unconfirmed_age_seconds', (unconfirmed?.oldestMs ?? Number.NaN) / 1_000, regionLabels);
+    // An eviction ends the region's alerts. The two figures above are then unknown.
+    if (state === 'evicted') return;
     this.#set('region_up', state === 'up' ? 1 : 0, regionLabels);
     this.#set('region_indirect', indirect === undefined ? 0 : 1, regionLabels);
     if (clockOffsetMs !== null) this.#set('region_clock_offset_seconds', clockOffsetMs / 1_000, regionLabels);
-    else
-      (this.#registry.getSingleMetric(`${prefix}region_clock_offset_seconds`) as Gauge | undefined)?.remove(
-        regionLabels,
-      );
-    this.#set('region_unconfirmed_writes', unconfirmed?.writes ?? Number.NaN, regionLabels);
-    this.#set('region_unconfirmed_age_seconds', (unconfirmed?.oldestMs ?? Number.NaN) / 1_000, regionLabels);
     for (const one of partitions) {
       const { partition, head, applied, lagMs, unacknowledged } = one;
       const labels = { ...regionLabels, partition: String(partition) };
@@ -122,7 +124,9 @@ export class Metrics {
     const definition = { name: prefix + name, help, labelNames: Object.keys(labels), registers: [this.#registry] };
     const existing = this.#registry.getSingleMetric(definition.name);
     if (!name.endsWith('_total')) {
-      ((existing as Gauge | undefined) ?? new Gauge(definition)).set(labels, value);
+      const gauge = (existing as Gauge | undefined) ?? new Gauge(definition);
+      gauge.set(labels, value);
+      if ('remote_region' in labels) this.#regionGauges.add(gauge);
       return;
     }
     // The source counts since startup, but a prom-client counter cannot be set. Reset it and add the total instead.

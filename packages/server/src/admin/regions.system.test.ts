@@ -117,6 +117,22 @@ test('metrics show lag by region and partition, and conflicts by reason and pair
   expect(values).not.toHaveProperty(['skerry_region_clock_offset_seconds{remote_region="region-3"}']);
 });
 
+test('no metric of an evicted region can fire an alert, and a removed region has none', async () => {
+  const server = await start(own, region('gone', { state: 'down' }));
+  const scrape = async (): Promise<string[]> => {
+    const lines = (await (await fetch(`${server.adminUrl}/metrics`)).text()).split('\n');
+    return lines.filter((line) => line.includes('remote_region="gone"')).map((line) => line.replace(/\{.*\}/, ''));
+  };
+  expect(await scrape()).toEqual(expect.arrayContaining(['skerry_region_up 0', 'skerry_region_lag_seconds 1.5']));
+  server.replica.regionStatus = [
+    own,
+    region('gone', { state: 'evicted', unconfirmed: { writes: null, oldestMs: null } }),
+  ];
+  expect((await scrape()).filter((line) => !/ nan$/i.test(line))).toEqual([]);
+  server.replica.regionStatus = [own];
+  expect(await scrape()).toEqual([]);
+});
+
 test('a relayed region is up with its lag in every API, and only clients that can decode the mark receive it', async () => {
   const indirect = { via: [regionId('region-2')] };
   const regions = [own, region('region-2'), region('region-3', { indirect })];
@@ -151,7 +167,7 @@ test('a relayed region is up with its lag in every API, and only clients that ca
   }
 });
 
-test('orders to add and to evict a region reach the replica, and the regions are answered', async () => {
+test('orders to add, evict and remove a region reach the replica, and the regions are answered', async () => {
   const server = await start(own);
   server.replica.onRequest = () => ({ kind: 'done' });
   const urls = ['ws://a:1', 'ws://b:1'];
@@ -160,10 +176,12 @@ test('orders to add and to evict a region reach the replica, and the regions are
     body: { regions: [own] },
   });
   expect(await call(server, '/admin/regions?timeout=50', { evict: 'region-2' })).toMatchObject({ status: 200 });
+  expect(await call(server, '/admin/regions', { remove: 'region-2' })).toMatchObject({ status: 200 });
   expect(await call(server, '/admin/regions')).toMatchObject({ status: 200, body: { regions: [own] } });
   expect(server.replica.of('request').map(({ request }) => request)).toEqual([
     { operation: { kind: 'addRegion', region: 'region-2', urls }, timeoutMs: 10_000 },
     { operation: { kind: 'evictRegion', region: 'region-2' }, timeoutMs: 50 },
+    { operation: { kind: 'removeRegion', region: 'region-2' }, timeoutMs: 10_000 },
   ]);
 });
 

@@ -108,7 +108,8 @@ function memberChanges(before: NodeStatus, now: NodeStatus): StatusChange[] {
 
 function regionChanges(before: readonly RegionStatus[], now: readonly RegionStatus[]): StatusChange[] {
   const states = new Map(before.map((status) => [status.region, routeStateOf(status)]));
-  return now.flatMap((status): StatusChange[] => {
+  const removed = before.filter(({ region }) => now.every((status) => status.region !== region));
+  const changes = now.flatMap((status): StatusChange[] => {
     const { region } = status;
     const state = routeStateOf(status);
     const previous = states.get(region) ?? null;
@@ -132,6 +133,10 @@ function regionChanges(before: readonly RegionStatus[], now: readonly RegionStat
           : [{ level: 'warn', text: `region ${region} was evicted: writes are no longer retained for it` }];
     }
   });
+  return [
+    ...changes,
+    ...removed.map(({ region }) => ({ level: 'info', text: `region ${region} was removed` }) as const),
+  ];
 }
 
 function routeStateOf({ state, indirect }: RegionStatus): RegionStatus['state'] | 'indirect' {

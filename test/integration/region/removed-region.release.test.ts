@@ -1,0 +1,62 @@
+import { rmSync } from 'node:fs';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Cluster } from '../../faults/lib/cluster.ts';
+import { hasNatsServer } from '../../faults/lib/nats-broker.ts';
+import type { RegionNode } from '../../faults/lib/region-node.ts';
+import { skerry } from '../cli/in-process.ts';
+
+const eventually = { timeout: 30_000, interval: 100 };
+
+const listedAt = async (node: RegionNode): Promise<string[] | undefined> =>
+  (await node.status())?.regions.map(({ region }) => region).sort();
+const metricsOf = async ({ adminUrl }: RegionNode): Promise<string> => (await fetch(`${adminUrl}/metrics`)).text();
+
+describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
+  // NATS needs a real nats-server.
+  test.skipIf(link === 'nats' && !hasNatsServer)(
+    'a removed region leaves all lists, logs why it is refused, and returns only by region add (skipped without nats-server)',
+    async () => {
+      const cluster = await Cluster.start({
+        link,
+        sizes: [1, 1, 1],
+        ofRegion: () => ({ settings: { timing: { globalLockTtlMsMax: 1_000 } } }),
+      });
+      onTestFinished(async () => {
+        await cluster.stop();
+        cluster.remove();
+      });
+      const [first, second, third] = cluster.nodes as [RegionNode, RegionNode, RegionNode];
+      const run = (...words: string[]) => skerry(first.clientUrl, ['region', ...words]);
+      await (await cluster.region(2).client()).set('from-third', 'kept', { regions: 'all' });
+      const early = await run('remove', 'region-3');
+      expect([early.code === 0, early.err]).toEqual([false, expect.stringContaining('skerry region evict region-3')]);
+
+      await third.stop();
+      const upSeries = /^skerry_region_up\{.*remote_region="region-3"/m;
+      expect(await metricsOf(first)).toMatch(upSeries);
+      expect(await run('evict', 'region-3', '--yes')).toMatchObject({ code: 0 });
+      expect(await metricsOf(first)).not.toMatch(upSeries);
+      await expect.poll(() => run('rm', 'region-3'), eventually).toMatchObject({ code: 0, out: 'done\n' });
+      await expect.poll(() => listedAt(second), eventually).toEqual(['region-1', 'region-2']);
+
+      await second.stop();
+      for (const node of [second, third]) node.start();
+      const refusals = (): string[] => third.log.split('\n').filter((line) => line.includes('this region was removed'));
+      for (const by of ['region-1', 'region-2'])
+        await expect.poll(() => refusals().some((line) => line.includes(by)), eventually).toBe(true);
+      for (const node of [first, second]) {
+        expect(await listedAt(node)).toEqual(['region-1', 'region-2']);
+        expect(await metricsOf(node)).not.toContain('remote_region="region-3"');
+      }
+
+      await third.stop();
+      rmSync(third.dataFolder, { recursive: true });
+      third.start();
+      expect(await run('add', 'region-3', '--peer', third.peerUrl)).toMatchObject({ code: 0 });
+      await cluster.joined(30_000);
+      const rebuilt = await cluster.region(2).client();
+      await expect.poll(async () => (await rebuilt.get('from-third')).value, eventually).toBe('kept');
+    },
+    120_000,
+  );
+});
