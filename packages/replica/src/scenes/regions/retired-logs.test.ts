@@ -1,6 +1,7 @@
-import { partitionId, regionId, type ReplicaId } from '@skerry/base';
+import { partitionId, regionId, replicaId, type ReplicaId } from '@skerry/base';
 import type { Answer, Causality } from '@skerry/api';
 import { describe, expect, it } from 'vitest';
+import { dropRetiredLogs } from '../../offline/session-marks.ts';
 import { encodeLinkFrame } from '../../regions/link-message.ts';
 import { isRetired } from '../../state/regions/retired-logs.ts';
 import { evictAndRemove, isolate, rebuild, startedWithQuickVoters } from '../../testing/departures.ts';
@@ -138,20 +139,59 @@ describe('the log of a removed or rebuilt region', () => {
     }
   });
 
-  it('reaches a region that is added later, which learns of the removal and retires the log too', () => {
-    const world = startedWithLateRegion();
-    const [log, token] = [header(world, 'r3').origin, tokenOf(world, 'r3')];
-    world.stopRegion('r3');
-    evictAndRemove(world, 'r1', 'r3');
-    awaitRetirement(world, log, ['r1', 'r2']);
-    world.ask('r1', { kind: 'addRegion', region: regionId('r4'), urls: ['ws://r4'] });
-    for (const region of ['r3', 'r1']) world.ask('r4', { kind: 'addRegion', region: regionId(region), urls: [] });
-    awaitRetirement(world, log, ['r4']);
-    expect([...header(world, 'r4').regions.keys()].sort()).toEqual(['r1', 'r2']);
-    const answer = readAfter(world, 'r4', { key: 'by-r3', token });
-    expect([valueOf(answer), 'behind' in answer]).toEqual(['1', false]);
-    expect(world.isConverged()).toBe(true);
-  });
+  it(
+    'reaches a region that is restored from an older backup, without bringing back a key that the log deleted',
+    { tags: 'slow' },
+    () => {
+      const world = startedWithQuickVoters(3);
+      const backup = world.world('r2').backup('n1');
+      world.ask('r3', del('by-r1'));
+      world.ask('r3', set('tail', 'x'));
+      world.run(500);
+      const token = tokenOf(world, 'r3');
+      const log = rebuildAndWrite(world);
+      awaitRetirement(world, log, world.regions);
+      world.stopRegion('r2');
+      world.world('r2').restore('n1', backup);
+      world.startRegion('r2');
+      world.until(() => world.isConverged() && tokenOf(world, 'r2').length === 3, 30_000, 'convergence');
+      for (const at of world.regions) {
+        const answer = readAfter(world, at, { key: 'tail', token });
+        expect([valueOf(answer), 'behind' in answer, hasRecord(world, at, 'by-r1')]).toEqual(['x', false, false]);
+      }
+    },
+  );
+
+  it(
+    'reaches a region that is added later, which learns of the removal and retires the log too',
+    { tags: 'slow' },
+    () => {
+      const world = startedWithLateRegion();
+      const [log, token] = [header(world, 'r3').origin, tokenOf(world, 'r3')];
+      world.stopRegion('r3');
+      evictAndRemove(world, 'r1', 'r3');
+      awaitRetirement(world, log, ['r1', 'r2']);
+      world.ask('r1', { kind: 'addRegion', region: regionId('r4'), urls: ['ws://r4'] });
+      for (const region of ['r3', 'r1']) world.ask('r4', { kind: 'addRegion', region: regionId(region), urls: [] });
+      awaitRetirement(world, log, ['r4']);
+      expect([...header(world, 'r4').regions.keys()].sort()).toEqual(['r1', 'r2']);
+      const answer = readAfter(world, 'r4', { key: 'by-r3', token });
+      expect([valueOf(answer), 'behind' in answer]).toEqual(['1', false]);
+      expect(world.isConverged()).toBe(true);
+    },
+  );
+});
+
+it("a node that does not host a partition forgets a log only when a later state's report omits it", () => {
+  const [live, retired] = [replicaId(1), replicaId(2)];
+  const known = new Map([
+    [live, 5],
+    [retired, 9],
+  ]);
+  dropRetiredLogs(known, [{ origin: live, sequence: 5 }]);
+  expect([...known.keys()]).toEqual([live, retired]);
+  dropRetiredLogs(known, [{ origin: live, sequence: 6 }]);
+  expect([...known.keys()]).toEqual([live]);
 });
 
 /** Three regions of which r3 has written, and r4, which knows none of them. */

@@ -230,6 +230,18 @@ describe('a transaction of which a lost region sent only one part', () => {
     expect(shownIn(world, 'r3', [k0, k1])).toEqual(all('new', 'last'));
   });
 
+  it('goes to the conflict ledger, unseen, once the region has been removed, and its log then leaves the tokens', () => {
+    const world = lost([1, 1], { r2: 1 });
+    world.stopRegion('r1');
+    world.ask('r2', { kind: 'forceVoters', region: regionId('r1'), voting: false });
+    expect(world.ask('r2', { kind: 'removeRegion', region: regionId('r1') })).toEqual({ kind: 'done' });
+    const node = world.world('r2').replica('n1');
+    world.until(() => node.seen().partitions.every(({ positions }) => positions.length === 1), 45_000);
+    expect(shownIn(world, 'r2', [k0, k1])).toEqual(all('old', 'old'));
+    const ledger = world.ask('r2', { kind: 'conflicts', prefix: '', limit: 10 });
+    expect(ledger).toMatchObject({ entries: [{ key: k0, reason: 'rejected' }] });
+  });
+
   it('goes to the conflict ledger, unseen, once the region has been rebuilt', () => {
     const world = lost([1, 1], { r2: 1 });
     world.stopRegion('r1');
