@@ -54,6 +54,8 @@ export interface BeatItems {
   readonly roles?: RegionRoles | undefined;
   /** The regions whose beats the sender receives directly. */
   readonly neighbors?: readonly RegionId[] | undefined;
+  /** The neighbors that do not receive the sender's beats. The sender cannot relay to them. */
+  readonly oneWay?: readonly RegionId[] | undefined;
 }
 
 /** How much of the receiver's beats the sender has. */
@@ -104,6 +106,7 @@ export const beatItemTags: Tags<BeatItems> = {
   regions: [5, reportedRegionsLayout],
   voters: [6, voterRecordLayout],
   neighbors: [7, list(region)],
+  oneWay: [12, list(region)],
   removals: [25, removalsLayout],
   retired: [26, record<RetiredReport>({ checksum: count, logs: list(replica) })],
   roles: [20, regionRolesLayout],

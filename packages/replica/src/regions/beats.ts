@@ -182,8 +182,7 @@ export class Beats {
     const { origin, positions: all, digest, nodes, regions } = heartbeatOf(this.#partition);
     const { roles: known = noRoles } = state.header;
     const roles = unrecordedSetting(known, turn.options) === null ? known : undefined;
-    const ofRegion =
-      id === 0 ? { nodes, regions, voters: this.voterRecord, roles, neighbors: turn.routes.neighbors() } : {};
+    const ofRegion = id === 0 ? { nodes, regions, voters: this.voterRecord, roles, ...turn.routes.report() } : {};
     const items = { origin, digest: { ...digest }, ...ofRegion, ...this.#parts.items() };
     const isListed = (items.retired?.logs.length ?? 0) > 0;
     const positions = isListed ? all : all.filter((log) => !isRetired(state.header, log.origin));

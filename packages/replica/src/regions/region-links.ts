@@ -383,7 +383,8 @@ export class RegionLinks {
     const isRoutable = id === 0 && state.header.regions.has(from);
     if (isRoutable && !beat.isRelayed) turn.routes.recordDirectBeat(from);
     if (!hasNews) return;
-    if (isRoutable && copy.items.neighbors !== undefined) turn.routes.recordNeighbors(from, copy.items.neighbors);
+    const { neighbors, oneWay } = copy.items;
+    if (isRoutable && neighbors !== undefined) turn.routes.recordNeighbors(from, neighbors, oneWay);
     if (isRoutable && isLeader && !state.regions.isEvicted(from)) this.#removed.adopt(copy.items.removals);
     this.outbound.onBeat(from, beat);
     this.logReceiver.onStreamCount(from, beat.streamCount);

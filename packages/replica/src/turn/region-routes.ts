@@ -21,6 +21,8 @@ export function linkSilenceMs(timing: ReplicaTiming): number {
 interface NeighborReport {
   readonly list: readonly RegionId[];
   readonly neighbors: ReadonlySet<RegionId>;
+  /** The neighbors that do not hear the reporting region. */
+  readonly oneWay: readonly RegionId[] | undefined;
   atMs: number;
 }
 
@@ -49,11 +51,11 @@ export class RegionRoutes {
     this.#heardMs.set(region, this.#turn.now.monoMs);
   }
 
-  recordNeighbors(region: RegionId, list: readonly RegionId[]): void {
+  recordNeighbors(region: RegionId, list: readonly RegionId[], oneWay?: readonly RegionId[]): void {
     const { monoMs } = this.#turn.now;
     const known = this.#reports.get(region);
-    if (known?.list === list) return void (known.atMs = monoMs);
-    this.#reports.set(region, { list, neighbors: new Set(list), atMs: monoMs });
+    if (known?.list === list && known.oneWay === oneWay) return void (known.atMs = monoMs);
+    this.#reports.set(region, { list, neighbors: new Set(list), oneWay, atMs: monoMs });
     this.#paths = null;
   }
 
@@ -68,9 +70,18 @@ export class RegionRoutes {
     return [...this.#heardMs.keys()].filter((region) => this.#isNeighbor(region)).sort(compareText);
   }
 
+  /**
+   * This region's links, for its beats. It names the one-way links itself, because the report of their other end may have no
+   * path yet: two regions would then send their beats into such links forever, and never learn better.
+   */
+  report(): { readonly neighbors: readonly RegionId[]; readonly oneWay: readonly RegionId[] } {
+    const neighbors = this.neighbors();
+    return { neighbors, oneWay: neighbors.filter((region) => !this.#hearsUs(region)) };
+  }
+
   /** The regions between this one and `region`, nearest first. It is empty if the direct link works, or no path is known. */
   relaysTo(region: RegionId): readonly RegionId[] {
-    if (this.#isNeighbor(region) && this.#confirms(region, this.#turn.options.region)) return direct;
+    if (this.#isNeighbor(region) && this.#hearsUs(region)) return direct;
     const { monoMs } = this.#turn.now;
     if (this.#paths === null || monoMs - this.#paths.atMs > pathsValidMs)
       this.#paths = { relays: this.#shortestPaths(), atMs: monoMs };
@@ -81,12 +92,14 @@ export class RegionRoutes {
   #shortestPaths(): Map<RegionId, readonly RegionId[]> {
     const own = this.#turn.options.region;
     const relays: Map<RegionId, readonly RegionId[]> = new Map();
-    for (const region of this.neighbors()) if (this.#confirms(region, own)) relays.set(region, direct);
+    for (const region of this.neighbors()) if (this.#hearsUs(region)) relays.set(region, direct);
     // The iteration includes the regions that it adds.
-    for (const [relay, before] of relays)
-      for (const region of this.#currentReport(relay)?.list ?? [])
-        if (region !== own && !relays.has(region) && this.#confirms(region, relay))
+    for (const [relay, before] of relays) {
+      const { list = [], oneWay = [] } = this.#currentReport(relay) ?? {};
+      for (const region of list)
+        if (region !== own && !relays.has(region) && !oneWay.includes(region) && this.#confirms(region, relay))
           relays.set(region, [...before, relay]);
+    }
     return relays;
   }
 
@@ -94,6 +107,14 @@ export class RegionRoutes {
     const { now, options } = this.#turn;
     const silentMs = now.monoMs - (this.#heardMs.get(region) ?? Number.NEGATIVE_INFINITY);
     return silentMs <= linkSilenceMs(options.timing) && !this.#disconnected.has(region);
+  }
+
+  /**
+   * True if `region` currently reports that it hears this one. Its beats alone do not show that: after a restart, this node cannot
+   * read them until its acknowledgement has reached their sender, and that may need a relay.
+   */
+  #hearsUs(region: RegionId): boolean {
+    return this.#currentReport(region)?.neighbors.has(this.#turn.options.region) === true;
   }
 
   /** False if `region` currently reports that it does not hear `other`. */

@@ -101,6 +101,26 @@ describe('relayed regions', () => {
     expect(world.regions.map((region) => retainedBytes(world, region))).toEqual([0, 0, 0, 0, 0]);
   });
 
+  it('are not routed over a link that works only in the other direction', () => {
+    const world = new RegionsWorld({ nodes: [1, 1, 1, 1] });
+    world.cut('r1', 'r4');
+    world.blackhole('r2', 'r4');
+    world.blackhole('r3', 'r1');
+    world.run(4_000);
+    expect(statusOf(world, 'r1', 'r4')).toMatchObject({ state: 'up', indirect: { via: ['r2', 'r3'] } });
+    expect(statusOf(world, 'r4', 'r1')).toMatchObject({ state: 'up', indirect: { via: ['r3', 'r2'] } });
+  });
+
+  it('are up again after the restart of a region that hears them but cannot respond directly', () => {
+    const world = started();
+    world.blackhole('r1', 'r3');
+    world.run(3_000);
+    world.stopRegion('r1');
+    world.startRegion('r1');
+    world.run(5_000);
+    expect([statusOf(world, 'r1', 'r3').state, statusOf(world, 'r3', 'r1').state]).toEqual(['up', 'up']);
+  });
+
   it('are down within 3.6 s of their end, because no region repeats their old reports', () => {
     const world = started({ nodes: [1, 1, 1, 1] });
     world.cut('r1', 'r4');
