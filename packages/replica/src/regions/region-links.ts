@@ -408,10 +408,10 @@ export class RegionLinks {
     if (this.#returning.checkCurrentLog(record, message))
       this.#reports.add(from, { origin: message.origin, head: positions.get(message.origin) ?? 0, positions: taken });
     this.#compareDigests(from, received);
+    if (this.antiEntropy.isRunning) this.#wake();
   }
 
   #beginExchange(region: RegionId): void {
-    this.#wake();
     if (this.#partition.state.header.reseeding === null && !needsCausalMergeSwitch(this.#partition))
       this.antiEntropy.begin(region);
   }
