@@ -11,6 +11,7 @@ import { regionBugs } from './bugs-regions.ts';
 import { replicaBugs } from './bugs-replica.ts';
 import { rolloutBugs } from './bugs-rollouts.ts';
 import { storageBugs } from './bugs-storage.ts';
+import { topologyBugs } from './bugs-topologies.ts';
 import { transactionBugs } from './bugs-transactions.ts';
 import type { PlantedBug } from './lib/bug.ts';
 
@@ -28,5 +29,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...rolloutBugs,
   ...instanceBugs,
   ...ageBugs,
+  ...topologyBugs,
   ...storageBugs,
 ];

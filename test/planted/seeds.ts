@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url';
 
 /**
  * Runs worlds of one build of the simulator until one is broken:
- * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds|rollouts|instances|age`.
+ * `node seeds.js SIMULATOR-INDEX FIRST COUNT simulator|clients|bank|placement|splits|returns|voters|history|frontEnds|rollouts|instances|age|topologies`.
  */
 interface Simulator {
   /** Changes the plan of a world to one with real clients. */
@@ -28,6 +28,8 @@ interface Simulator {
   readonly withInstances: unknown;
   /** To one that lives for months. */
   readonly withAge: unknown;
+  /** To one whose links between regions stay broken. */
+  readonly withTopologies: unknown;
   runSeed(
     seed: number,
     options: { readonly adjust?: unknown },
@@ -47,6 +49,7 @@ const {
   withRollouts,
   withSplits,
   withThreeRegions,
+  withTopologies,
   withUsers,
   withVoters,
 } = (await import(pathToFileURL(index).href)) as Simulator;
@@ -61,6 +64,7 @@ const adjust = {
   rollouts: withRollouts,
   instances: withInstances,
   age: withAge,
+  topologies: withTopologies,
   history: (plan: unknown) => withHistory(withThreeRegions(plan)),
 }[worlds];
 for (let seed = Number(first); seed < Number(first) + Number(count); seed++) {

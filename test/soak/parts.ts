@@ -19,6 +19,7 @@ const simulatorModes = [
   '--rollouts',
   '--instances',
   '--age',
+  '--topologies',
   '--placement',
   '--splits',
   '--lasting',

@@ -11,4 +11,5 @@ export { EventQueue } from './event-queue.ts';
 export { withReturns } from './returns/plan.ts';
 export { withRollouts } from './rollouts/plan.ts';
 export { withSplits } from './splits.ts';
+export { withTopologies } from './topologies/plan.ts';
 export { withVoters } from './voters/plan.ts';

@@ -7,11 +7,16 @@ import { draw } from './range.ts';
 import type { Shared } from './shared.ts';
 import type { World } from './world.ts';
 
+/** A link reports a `noticed` break to both ends. It drops the frames of a `silent` one, and seems to work. */
+export type Break = 'noticed' | 'silent';
+
 /** One direction between two regions. */
 interface Direction {
   readonly from: RegionId;
   readonly to: RegionId;
   cut: boolean;
+  /** A lasting break, which is independent of `cut` and outlasts `healAll`. */
+  broken: Break | null;
   /** Nothing arrives, and nothing is lost. */
   stalled: boolean;
   readonly held: (() => void)[];
@@ -45,6 +50,8 @@ export class Links {
   readonly logs: LinkLogs;
   /** Called with each frame that leaves for the region `to`. */
   onFrame: (to: RegionId, frame: Uint8Array) => void = () => {};
+  /** Returns true to drop a frame for the region `to`. */
+  drops: (to: RegionId, frame: Uint8Array) => boolean = () => false;
   readonly #options: LinksOptions;
   readonly #directions: Map<string, Direction> = new Map();
   /** The node at the other end, by `machine|region`. */
@@ -61,6 +68,7 @@ export class Links {
             from,
             to,
             cut: false,
+            broken: null,
             stalled: false,
             held: [],
             first: [],
@@ -70,7 +78,7 @@ export class Links {
           });
       }
     }
-    this.logs = new LinkLogs({ ...options, isCut: (from, to) => this.#direction(from, to).cut });
+    this.logs = new LinkLogs({ ...options, isCut: (from, to) => isBlocked(this.#direction(from, to)) });
   }
 
   get pairs(): readonly (readonly [RegionId, RegionId])[] {
@@ -115,6 +123,19 @@ export class Links {
     if (!direction.cut) return;
     direction.cut = false;
     if (!this.#direction(to, from).cut) this.#tellBoth(direction, true);
+  }
+
+  /** Breaks one direction until the next call, or repairs it. */
+  setBreak(from: RegionId, to: RegionId, broken: Break | null): void {
+    const direction = this.#direction(from, to);
+    const wasOpen = this.#seemsOpen(from, to);
+    direction.broken = broken;
+    if (this.#seemsOpen(from, to) !== wasOpen) this.#tellBoth(direction, !wasOpen);
+  }
+
+  /** True if frames pass in both directions. */
+  works(one: RegionId, other: RegionId): boolean {
+    return !isBlocked(this.#direction(one, other)) && !isBlocked(this.#direction(other, one));
   }
 
   stall(from: RegionId, to: RegionId): void {
@@ -163,7 +184,7 @@ export class Links {
 
   #send(direction: Direction, machine: Machine, frame: Uint8Array): void {
     const { random, plan } = this.#options;
-    if (direction.cut) return;
+    if (isBlocked(direction) || this.drops(direction.to, frame)) return;
     // Copy the frame, as the production link does, because it may be a view of a buffer that the node reuses.
     const own = frame.slice();
     this.onFrame(direction.to, own);
@@ -204,7 +225,7 @@ export class Links {
   }
 
   #deliver(direction: Direction, sender: Machine | null, frame: Uint8Array): void {
-    if (direction.cut) return;
+    if (isBlocked(direction)) return;
     if (direction.stalled) {
       direction.held.push(() => this.#deliver(direction, sender, frame));
       return;
@@ -231,6 +252,11 @@ export class Links {
     return target;
   }
 
+  #seemsOpen(one: RegionId, other: RegionId): boolean {
+    const both = [this.#direction(one, other), this.#direction(other, one)];
+    return both.every(({ cut, broken }) => !cut && broken !== 'noticed');
+  }
+
   #tellBoth({ from, to }: Direction, up: boolean): void {
     for (const [region, other] of [
       [from, to],
@@ -252,7 +278,7 @@ export class Links {
       () => {
         if (machine.life !== life || !machine.isUp) return;
         const own = this.#options.worlds.find(({ machines }) => machines.has(machine.name)) as World;
-        const isOpen = !this.#direction(own.region, region).cut && !this.#direction(region, own.region).cut;
+        const isOpen = this.#seemsOpen(own.region, region);
         const name = `${machine.label}|${region}`;
         if (isOpen !== up || this.#up.has(name) === up) return;
         if (up) this.#up.add(name);
@@ -291,6 +317,10 @@ export class Links {
   #direction(from: RegionId, to: RegionId): Direction {
     return assertPresent(this.#directions.get(`${from}|${to}`), 'a direction', { from, to });
   }
+}
+
+function isBlocked({ cut, broken }: Direction): boolean {
+  return cut || broken !== null;
 }
 
 function describe(frame: Uint8Array): string {

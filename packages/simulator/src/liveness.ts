@@ -60,7 +60,7 @@ export function unsettled(
     const problem = unsettledIn(world, count);
     if (problem !== null) return system.links === null ? problem : `${world.region}: ${problem}`;
   }
-  return system.links === null ? null : apart(system, count);
+  return system.links === null ? null : (unknownRegion(system.worlds) ?? difference(system.worlds, count));
 }
 
 function unsettledIn(world: World, count: number): string | null {
@@ -94,8 +94,8 @@ function unsettledIn(world: World, count: number): string | null {
   return null;
 }
 
-/** What the regions do not agree about: who is there, how far each log was applied, and what the values come to. */
-function apart({ worlds }: System, count: number): string | null {
+/** Describes a region that some node does not see as up with its true members, or returns null. */
+function unknownRegion(worlds: readonly World[]): string | null {
   for (const { region, machines, members } of worlds) {
     for (const name of members) {
       const status = machines.get(name)?.replica?.regions() ?? [];
@@ -114,6 +114,11 @@ function apart({ worlds }: System, count: number): string | null {
       }
     }
   }
+  return null;
+}
+
+/** Describes a partition whose replicas differ in their log positions or values, or returns null. */
+export function difference(worlds: readonly World[], count: number): string | null {
   for (let partition = 0; partition < count; partition++) {
     const found = new Map<string, string>();
     for (const world of worlds) {

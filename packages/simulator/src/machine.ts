@@ -134,6 +134,7 @@ export class Machine {
       partitionCount: plan.partitionCount,
       bootstrap: this.bootstrap,
       isSoleVoter: this.isSoleSurvivor,
+      ...(plan.topologies?.nonVoters.includes(homeOf(this.#options.number)) === true && { voting: false }),
       history: plan.history?.enableAtMs === null,
       // A rebuilt region learns the version from the regions in its settings, if there are any.
       ...(plan.finalizeShare !== undefined && (this.incarnation === 1 || regions.length === 0)

@@ -64,12 +64,13 @@ interface Settings {
   readonly rollouts: boolean;
   readonly instances: boolean;
   readonly age: boolean;
+  readonly topologies: boolean;
   readonly upgrade: boolean;
   readonly shrink: boolean;
   readonly replay: string | null;
 }
 
-export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--age] [--upgrade] [-o json]
+export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [--time 10m] [--evictions] [--returns] [--survivors] [--users] [--placement] [--bank] [--splits] [--lasting] [--voters] [--history] [--front-ends] [--rollouts] [--instances] [--age] [--topologies] [--upgrade] [-o json]
        sim --shrink --seed N [--users] [--placement] [--time 2m]
        sim --replay FILE [--trace]
   --seeds N   run N worlds, from --first or from a fresh seed on
@@ -90,6 +91,7 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --rollouts  controllers and instances run staged rollouts, with layers, deployments, crashes, failovers, concurrent starts and hotfixes
   --instances instances must run whole versions and never go back, through failovers, restarts and restored clusters
   --age       bursts of load alternate with skipped idle periods of up to 40 days; leases must expire and state must not grow
+  --topologies up to eight regions whose links stay broken, with non-voters, evictions, rebuilds, removals and reused names
   --upgrade   every world starts as an upgraded cluster that an operator finalizes at a random moment; combines with any mode
   --shrink    make the broken world of a seed smaller, for so long at most, and write regressions/seed-N.json
   --replay F  run the world of such a file
@@ -261,6 +263,7 @@ function parse(argv: readonly string[]): Settings | null {
     rollouts: false,
     instances: false,
     age: false,
+    topologies: false,
     upgrade: false,
     shrink: false,
     replay: null,

@@ -10,6 +10,7 @@ import type { Plan } from './plan.ts';
 import { withReturns, withSoleSurvivor } from './returns/plan.ts';
 import { withRollouts } from './rollouts/plan.ts';
 import { withSplits } from './splits.ts';
+import { withTopologies } from './topologies/plan.ts';
 import { withVoters } from './voters/plan.ts';
 import { drawFinalization } from './plan-upgrade.ts';
 
@@ -29,6 +30,7 @@ export const modeNames = [
   'rollouts',
   'instances',
   'age',
+  'topologies',
   'upgrade',
 ] as const;
 
@@ -55,8 +57,10 @@ function shapeOf({
   rollouts,
   instances,
   age,
+  topologies,
 }: Modes): (plan: Plan) => Plan {
   if (age) return withAge;
+  if (topologies) return withTopologies;
   if (frontEnds) return withFrontEnds;
   if (rollouts) return withRollouts;
   if (instances) return withInstances;

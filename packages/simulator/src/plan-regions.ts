@@ -45,6 +45,25 @@ export interface RegionsPlan {
   readonly rollouts?: RolloutsPlan;
   /** Present in the `--instances` mode, which has its own workload and checker. */
   readonly instances?: InstancesPlan;
+  /** Present in the `--topologies` mode, which has its own operator and checkers. */
+  readonly topologies?: TopologiesPlan;
+}
+
+export type TopologyShape = 'mesh' | 'hub' | 'chain' | 'ring' | 'random';
+
+/** What an operator does to one region. `topologies/operator.ts` describes each. */
+export type RegionEvent = 'outage' | 'rebuild' | 'replace' | 'changeRole' | 'remove' | 'reuseName';
+
+export interface TopologiesPlan {
+  /** The first topology, and those that replace it during the run. The last one stays. */
+  readonly shapes: readonly TopologyShape[];
+  /** The chances that a broken link fails in only one direction, and that neither end is told. */
+  readonly oneWayChance: number;
+  readonly silentChance: number;
+  /** The indexes of the regions whose settings make them non-voters. */
+  readonly nonVoters: readonly number[];
+  /** They happen in this order, one at a time. */
+  readonly events: readonly RegionEvent[];
 }
 
 export const disasterKinds = [

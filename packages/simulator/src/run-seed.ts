@@ -122,7 +122,9 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 type OwnWorkload = Pick<FrontEndsRun, 'run' | 'violations' | 'callCount'>;
 
 async function ownWorkloadOf(system: System, random: SeededRandom): Promise<OwnWorkload | null> {
-  const { voters, rollouts, instances, frontEnds } = system.plan;
+  const { voters, rollouts, instances, frontEnds, topologies } = system.plan;
+  if (topologies !== undefined)
+    return new (await import('./topologies/run.ts')).TopologiesRun(system, topologies, random);
   if (voters !== undefined) return new (await import('./voters/run.ts')).VotersRun(system, voters, random);
   if (rollouts !== undefined) return new (await import('./rollouts/run.ts')).RolloutsRun(system, rollouts, random);
   if (instances !== undefined) return new (await import('./instances/run.ts')).InstancesRun(system, instances, random);

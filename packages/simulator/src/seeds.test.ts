@@ -53,6 +53,22 @@ it.each(
   casesInCi(
     [0],
     [
+      [11, ['region removed']],
+      [157, ['region rebuilt', 'path of several relays checked']],
+      [58, ['region name reused']],
+      [127, ['region name reused', 'finalized under faults']],
+    ],
+  ),
+)('regions converge over broken links in: npm run sim -- --seed %i --topologies', async (seed, events) => {
+  const { sometimes } = await expectNoViolation(seed, '--topologies');
+  const common = ['indirect region checked', 'dead region checked', 'stable position checked', 'deleted key checked'];
+  for (const event of [...common, ...events]) expect(sometimes[event], event).toBeGreaterThan(0);
+});
+
+it.each(
+  casesInCi(
+    [0],
+    [
       [
         29,
         [

@@ -176,6 +176,20 @@ export const sometimesNames = [
   'large lease ended',
   'long lease expired',
   'record removed by retention',
+  'topology changed',
+  'link broken one way',
+  'link broken silently',
+  'indirect region checked',
+  'path of several relays checked',
+  'lag of an indirect region checked',
+  'dead region checked',
+  'stable position checked',
+  'deleted key checked',
+  'region became a voter',
+  'region stopped voting',
+  'region removed',
+  'removed region restarted',
+  'region name reused',
 ] as const;
 export type SometimesName = (typeof sometimesNames)[number];
 

@@ -29,9 +29,11 @@ export class Finalizer {
   async finish(): Promise<RunViolation[]> {
     const { queue, worlds } = this.#system;
     const behind = (): string[] =>
-      worlds.flatMap(({ region, members, machines }) =>
-        [...members].flatMap((node) => (isFinalized(machines.get(node) as Machine) ? [] : `${region}/${node}`)),
-      );
+      worlds
+        .filter(({ isGone }) => !isGone)
+        .flatMap(({ region, members, machines }) =>
+          [...members].flatMap((node) => (isFinalized(machines.get(node) as Machine) ? [] : `${region}/${node}`)),
+        );
     const endMs = queue.nowMs + finalizeMsMax;
     while (behind().length > 0 && queue.nowMs < endMs) await this.#system.run(queue.nowMs + 50);
     if (behind().length > 0)

@@ -109,6 +109,8 @@ export class World {
   firstLife: FirstLife | null = null;
   /** Restores after which the nodes started without `--restored`. */
   untoldRestores = 0;
+  /** An operator has stopped the region for good. */
+  isGone = false;
   /** Clients begin no write here. */
   isClosed = false;
   readonly #options: WorldOptions;

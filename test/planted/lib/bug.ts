@@ -24,6 +24,8 @@ export type Bench =
   | { readonly kind: 'instances' }
   /** A cluster lives through months of bursts and idle periods. */
   | { readonly kind: 'age' }
+  /** Up to eight regions, between which some links stay broken. */
+  | { readonly kind: 'topologies' }
   /** Random networks of raft alone, from seed 0 on: faults that the whole system makes too seldom. */
   | { readonly kind: 'raft' }
   /** Unit tests. The paths in `files` are relative to the repository root. */
@@ -57,6 +59,7 @@ export const frontEnds: Bench = { kind: 'frontEnds' };
 export const rollouts: Bench = { kind: 'rollouts' };
 export const instances: Bench = { kind: 'instances' };
 export const age: Bench = { kind: 'age' };
+export const topologies: Bench = { kind: 'topologies' };
 export const raft: Bench = { kind: 'raft' };
 
 export function tests(...files: string[]): Bench {

@@ -4,6 +4,8 @@ import { election, type Election, type Hold } from '@skerry/recipes';
 import type { System } from '../system.ts';
 import type { ClientListeners } from '../users/client-listeners.ts';
 import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
+import { ignoreRejected, type Callers } from './callers.ts';
 import { RoamingProcess } from './roaming-process.ts';
 
 const contendersMax = 3;
@@ -24,6 +26,13 @@ interface Tenure {
   readonly sinceMs: number;
 }
 
+interface GlobalLocksOptions {
+  readonly doors: ClientListeners;
+  readonly random: SeededRandom;
+  /** The regions in which contenders may run. The default is all. */
+  readonly homes?: readonly World[];
+}
+
 /** Real clients compete in a global election while they are paused and cut off. Their holds are compared in true time (I20). */
 export class GlobalLocks {
   readonly violations: RunViolation[] = [];
@@ -38,23 +47,18 @@ export class GlobalLocks {
   #isHealed = false;
   #isVoid = false;
 
-  constructor(system: System, doors: ClientListeners, random: SeededRandom) {
+  constructor(system: System, { doors, random, homes = system.worlds }: GlobalLocksOptions) {
     this.#system = system;
     this.#random = random;
     this.#ttlMs = system.plan.timing.globalLockTtlMsMax ?? 1_000;
     const delayMs = { min: 0.5, max: randomPick(random, [2, this.#ttlMs / 25]) };
-    this.#contenders = randomShuffle(random, [...system.worlds])
+    this.#contenders = randomShuffle(random, [...homes])
       .slice(0, randomInt(random, 2, contendersMax))
       .map((home) => {
         const clockRate = randomPick(random, [0.91, 1, 1.1]);
         const process = new RoamingProcess(system, { doors, home, random: random.fork(), delayMs, clockRate });
         return { name: `the contender in ${home.region}`, process, db: null };
       });
-  }
-
-  /** False while a campaign or the final check is open. */
-  get isIdle(): boolean {
-    return this.#runningCount === 0;
   }
 
   start(): void {
@@ -74,8 +78,17 @@ export class GlobalLocks {
     this.#isVoid = true;
   }
 
-  /** Once the regions have recovered, a new leader must be elected, and another region must see it and then its resignation. */
-  startFinalCheck(): void {
+  /** Call it once the regions have recovered. It waits for the open campaigns, and then checks that the lock still works. */
+  async finish(callers: Callers): Promise<void> {
+    const isIdle = (): boolean => this.#runningCount === 0;
+    await callers.until(isIdle, 'a campaign for the global lock is still open');
+    if (!isIdle()) return;
+    this.#startFinalCheck();
+    await callers.until(isIdle, 'a new campaign for the global lock is still open');
+  }
+
+  /** A new leader must be elected, and another region must see it and then its resignation. */
+  #startFinalCheck(): void {
     const [candidate, observer] = this.#contenders as [Contender, Contender];
     if (this.#isVoid) this.#last = null;
     this.#isVoid = false;
@@ -196,10 +209,6 @@ function electionOf({ db, name }: Contender): Election {
 
 function describe({ contender, hold, sinceMs }: Tenure): string {
   return `${contender.name} (token ${hold.token}, since ${Math.round(sinceMs)} ms)`;
-}
-
-function ignoreRejected(error: unknown): void {
-  if (!(error instanceof SkerryError)) throw error;
 }
 
 /** A region that has evicted a majority of the voters does not tell its clients where they are. */

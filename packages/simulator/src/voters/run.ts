@@ -1,15 +1,12 @@
 import { assertPresent, randomInt, type SeededRandom } from '@skerry/base';
-import { connectWith, SkerryError, type Client } from '@skerry/client';
 import { Faults } from '../faults.ts';
 import { LinkFaults } from '../link-faults.ts';
 import type { VotersPlan } from '../plan-regions.ts';
 import { askForSplits } from '../splits.ts';
 import { regionRandom, type System } from '../system.ts';
-import { ClientListeners } from '../users/client-listeners.ts';
-import { Road } from '../users/road.ts';
-import { UserProcess } from '../users/user-process.ts';
 import type { RunViolation } from '../violation.ts';
 import type { World } from '../world.ts';
+import { Callers, ignoreRejected, lookEveryMs, type Caller } from './callers.ts';
 import { GlobalLocks } from './global-locks.ts';
 import { Operator } from './operator.ts';
 import { ReplicatedRemovals } from './replicated-removals.ts';
@@ -17,13 +14,6 @@ import { ReplicatedWrites } from './replicated-writes.ts';
 
 /** How long the healed regions may take to count each other again. */
 const recoveryMsMax = 40_000;
-const lookEveryMs = 200;
-
-/** A real client in one region. */
-interface Caller {
-  readonly db: Client;
-  readonly process: UserProcess;
-}
 
 /** Runs the `--voters` mode: real clients under faults, and then every region must vote and read every write, and locks must work. */
 export class VotersRun {
@@ -31,28 +21,30 @@ export class VotersRun {
   readonly #system: System;
   readonly #plan: VotersPlan;
   readonly #random: SeededRandom;
-  readonly #doors: ClientListeners;
   readonly #writes: ReplicatedWrites;
   readonly #removals: ReplicatedRemovals;
   readonly #locks: GlobalLocks;
-  readonly #callers: Caller[] = [];
-  readonly #violations: RunViolation[] = [];
+  readonly #callers: Callers;
   #isStopped = false;
-  #openCount = 0;
 
   constructor(system: System, plan: VotersPlan, random: SeededRandom) {
     this.#system = system;
     this.#plan = plan;
     this.#random = random;
-    this.#doors = new ClientListeners(system);
+    this.#callers = new Callers(system);
     const isStable = plan.outages + plan.losses === 0 && plan.founders === system.worlds.length;
-    this.#locks = new GlobalLocks(system, this.#doors, regionRandom(system.plan.seed, 30));
+    this.#locks = new GlobalLocks(system, { doors: this.#callers.doors, random: regionRandom(system.plan.seed, 30) });
     this.#writes = new ReplicatedWrites(system, { isStable });
     this.#removals = new ReplicatedRemovals(system);
   }
 
   get violations(): RunViolation[] {
-    return [...this.#writes.violations, ...this.#removals.violations, ...this.#locks.violations, ...this.#violations];
+    return [
+      ...this.#writes.violations,
+      ...this.#removals.violations,
+      ...this.#locks.violations,
+      ...this.#callers.violations,
+    ];
   }
 
   async run(): Promise<void> {
@@ -67,14 +59,14 @@ export class VotersRun {
     const linkFaults = new LinkFaults(system, links, { random: random.fork(), crash });
     const operator = new Operator(system, { plan: this.#plan, links, random: random.fork() });
     askForSplits(system);
-    for (const world of system.worlds) this.#spawn(this.#live(world));
+    for (const world of system.worlds) this.#callers.spawn(this.#live(world));
     this.#locks.start();
     await system.run(system.plan.safetyMs);
     this.#isStopped = true;
     this.#locks.heal();
     linkFaults.heal();
     for (const one of faults) one.heal();
-    await this.#until(() => this.#openCount + operator.openCount === 0, 'calls are still open');
+    await this.#callers.until(() => this.#callers.openCount + operator.openCount === 0, 'calls are still open');
     let problem = await this.#recover(operator.mayHaveLostMajority ? recoveryMsMax / 4 : recoveryMsMax);
     if (problem !== null && operator.mayHaveLostMajority) {
       system.sometimes.saw('voters forced');
@@ -84,22 +76,15 @@ export class VotersRun {
       operator.force(system.worlds[0] as World);
       problem = await this.#recover(recoveryMsMax);
     }
-    if (problem !== null) this.#violations.push({ invariant: 'liveness', message: problem });
-    else await this.#finishLocks();
+    if (problem !== null) this.#callers.violations.push({ invariant: 'liveness', message: problem });
+    else await this.#locks.finish(this.#callers);
     await this.#locks.close();
-    for (const { db } of this.#callers) await db.close();
-  }
-
-  async #finishLocks(): Promise<void> {
-    await this.#until(() => this.#locks.isIdle, 'a campaign for the global lock is still open');
-    if (!this.#locks.isIdle) return;
-    this.#locks.startFinalCheck();
-    await this.#until(() => this.#locks.isIdle, 'a new campaign for the global lock is still open');
+    await this.#callers.close();
   }
 
   async #live(world: World): Promise<void> {
     const random = this.#random.fork();
-    const { db, process } = await this.#connect(world, random);
+    const { db, process } = await this.#callers.connect(world, random);
     // Several calls are open at once, so that they share rounds.
     const loop = async (workload: ReplicatedWrites | ReplicatedRemovals): Promise<void> => {
       while (!this.#isStopped) {
@@ -109,22 +94,6 @@ export class VotersRun {
       }
     };
     await Promise.all([loop(this.#writes), loop(this.#writes), loop(this.#removals)]);
-  }
-
-  async #connect(world: World, random: SeededRandom): Promise<Caller> {
-    const { queue } = this.#system;
-    const shape = { delayMs: { min: 0.1, max: 0.5 }, bytesPerMs: 125_000 };
-    const roads = { to: new Road(queue, random.fork(), shape), from: new Road(queue, random.fork(), shape) };
-    const process: UserProcess = new UserProcess({
-      queue,
-      random: random.fork(),
-      dial: (url, listener) => this.#doors.dial(url, { process, listener, roads: () => roads }),
-      onRun: () => this.#system.owePromises(),
-    });
-    const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
-    const caller = { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000 }), process };
-    this.#callers.push(caller);
-    return caller;
   }
 
   /** Waits until each region sees all regions as counting voters and has read all writes. Returns what is still wrong at the end. */
@@ -149,29 +118,8 @@ export class VotersRun {
         problems.set(caller, problem);
       }
     };
-    for (const caller of this.#callers) this.#spawn(recover(caller));
-    await this.#until(() => this.#openCount === 0, 'reads are still open');
+    for (const caller of this.#callers.all) this.#callers.spawn(recover(caller));
+    await this.#callers.until(() => this.#callers.openCount === 0, 'reads are still open');
     return problems.size === 0 ? null : `after ${msMax} ms without faults, ${[...problems.values()].join('; ')}`;
   }
-
-  #spawn(task: Promise<void>): void {
-    this.#openCount++;
-    void task
-      .catch((error: Error) => this.#violations.push({ invariant: 'crash', message: error.stack ?? error.message }))
-      .finally(() => this.#openCount--);
-    this.#system.owePromises();
-  }
-
-  async #until(isDone: () => boolean, problem: string): Promise<void> {
-    const { queue } = this.#system;
-    const endMs = queue.nowMs + 2 * recoveryMsMax;
-    while (!isDone() && queue.nowMs < endMs) await this.#system.run(queue.nowMs + lookEveryMs);
-    if (!isDone()) this.#violations.push({ invariant: 'liveness', message: `long after the last fault, ${problem}` });
-  }
-}
-
-/** A call that the client rejects promises nothing. */
-function ignoreRejected(error: unknown): undefined {
-  if (!(error instanceof SkerryError)) throw error;
-  return undefined;
 }

@@ -1,0 +1,123 @@
+import { assertPresent } from '@skerry/base';
+import { isTombstone } from '@skerry/crdt';
+import type { RegionStatus } from '@skerry/replica';
+import { replicasIn, type Partition } from '../age/replicas.ts';
+import type { Links } from '../links.ts';
+import type { System } from '../system.ts';
+import type { World } from '../world.ts';
+
+/** A stopped region, with the final state of its partitions. */
+export interface DeadRegion {
+  readonly world: World;
+  readonly partitions: readonly Partition[];
+  readonly state: 'down' | 'evicted';
+}
+
+export interface Situation {
+  readonly links: Links;
+  readonly live: readonly World[];
+  readonly dead: DeadRegion | null;
+  /** The time of the only writes that some region may lack. */
+  readonly writtenMs: number;
+}
+
+/** A report crosses up to seven links, and each may hold it for one beat. */
+const reportDelayMsMax = 2_500;
+
+/** Describes a log entry or tombstone that a replica still stores, or returns null. */
+export function leftoverIn(worlds: readonly World[]): string | null {
+  for (const { name, partition } of replicasIn(worlds)) {
+    const { state } = partition;
+    for (const { key: storageKey } of state.store.scan(state.keys)) {
+      const key = storageKey.slice(state.keys.from.length);
+      if (key.startsWith('g/')) return `${name} keeps the log record ${key}`;
+      const record = key.startsWith('k/') ? state.read(key.slice(2)) : null;
+      if (key.startsWith('v/') || (record !== null && isTombstone(record.value)))
+        return `${name} keeps the tombstone ${key}`;
+    }
+  }
+  return null;
+}
+
+/** Describes an ended log that a replica has not retired, or returns null. */
+export function unretiredLogIn({ live, dead }: Situation): string | null {
+  const current = [...live.flatMap(partitionsOf), ...(dead?.partitions ?? [])];
+  for (const { name, partition } of replicasIn(live)) {
+    const { origins, retired } = partition.state.header;
+    for (const [log, { region }] of origins) {
+      const isWritten = current.some(({ id, state }) => id === partition.id && state.header.origin === log);
+      if (!isWritten && retired?.logs.has(log) !== true)
+        return `${name} has not retired the ended log ${log} of ${region}`;
+    }
+  }
+  return null;
+}
+
+/** Compares every node's status of every other region with the true links and positions. Describes a difference, or returns null. */
+export function falseStatusIn(system: System, situation: Situation): string | null {
+  const { live, dead } = situation;
+  const listed = [...live, ...(dead === null ? [] : [dead.world])].map(({ region }) => region).sort();
+  for (const world of live) {
+    for (const { name, replica } of world.machines.values()) {
+      const statuses = replica?.regions() ?? [];
+      const names = statuses.map(({ region }) => region).sort();
+      if (names.join() !== listed.join()) return `${name} lists ${names.join(' ')}, not ${listed.join(' ')}`;
+      for (const status of statuses.filter(({ state }) => state !== 'self')) {
+        const pair = { from: world, to: system.world(status.region), status };
+        const problem = falseState(pair, situation) ?? falseProgress(pair, situation);
+        if (problem !== null)
+          return `${name} reports ${JSON.stringify({ ...status, nodes: undefined })}, but ${problem}`;
+      }
+    }
+  }
+  return null;
+}
+
+interface Pair {
+  readonly from: World;
+  readonly to: World;
+  readonly status: RegionStatus;
+}
+
+function falseState({ from, to, status }: Pair, { links, live, dead }: Situation): string | null {
+  const state = to === dead?.world ? dead.state : 'up';
+  if (status.state !== state) return `it is ${state}`;
+  const isIndirect = state === 'up' && !links.works(from.region, to.region);
+  if (isIndirect !== (status.indirect !== undefined)) return `it is ${isIndirect ? '' : 'not '}indirect`;
+  if (status.indirect === undefined) return null;
+  let last = from.region;
+  for (const next of [...status.indirect.via, to.region]) {
+    if (!live.some(({ region }) => region === next) || !links.works(last, next))
+      return `${last} does not reach ${next}`;
+    last = next;
+  }
+  return null;
+}
+
+function falseProgress({ from, to, status }: Pair, { dead, writtenMs }: Situation): string | null {
+  if (status.state === 'evicted') return null;
+  const ageMs = from.queue.nowMs - writtenMs;
+  // Wall clocks and responses are rounded to milliseconds.
+  const isTrueAge = (ms: number | null | undefined, count: number): boolean =>
+    count === 0 ? ms === 0 : typeof ms === 'number' && ms >= ageMs - reportDelayMsMax && ms <= ageMs + 2;
+  let writes = 0;
+  for (const { id, state: own } of partitionsOf(from)) {
+    const other = assertPresent((to === dead?.world ? dead.partitions : partitionsOf(to))[id], 'a partition').state;
+    const unacknowledged = own.regions.applied(own.header.origin) - other.regions.applied(own.header.origin);
+    const [head, applied] = [other.regions.applied(other.header.origin), own.regions.applied(other.header.origin)];
+    const reported = status.partitions[id];
+    if (reported?.head !== head || reported.applied !== applied || reported.unacknowledged !== unacknowledged)
+      return `partition ${id} has ${JSON.stringify({ head, applied, unacknowledged })}`;
+    if (!isTrueAge(reported.lagMs, head - applied))
+      return `partition ${id} lacks ${head - applied} entries of ${Math.round(ageMs)} ms ago`;
+    writes += unacknowledged;
+  }
+  const isTrue = status.unconfirmed?.writes === writes && isTrueAge(status.unconfirmed.oldestMs, writes);
+  return isTrue ? null : `it lacks ${writes} writes of ${Math.round(ageMs)} ms ago`;
+}
+
+/** The partitions on the region's first node. */
+export function partitionsOf({ machines, region }: World): readonly Partition[] {
+  const [machine] = machines.values();
+  return assertPresent(machine?.replica, 'a running node', { region }).partitionsForTests;
+}

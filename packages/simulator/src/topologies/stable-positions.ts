@@ -1,0 +1,72 @@
+import type { ReplicaId } from '@skerry/base';
+import type { Partition } from '../age/replicas.ts';
+import type { Machine } from '../machine.ts';
+import type { System } from '../system.ts';
+import type { RunViolation } from '../violation.ts';
+
+type Positions = ReadonlyMap<ReplicaId, number>;
+
+/** What one life of a region has really applied in one partition. */
+interface Life {
+  /** By the length of its own log: the positions that it had when it was first seen with that length. */
+  readonly byHead: Map<number, Positions>;
+  readonly highest: Map<ReplicaId, number>;
+}
+
+/**
+ * Compares the positions by which a region trims logs and collects tombstones with what the other regions really have.
+ * Such a position claims that every active region, in the life that is on record, had applied that far before it wrote
+ * anything that this region lacks. I11 depends on that claim.
+ */
+export class StablePositionChecker {
+  readonly violations: RunViolation[] = [];
+  readonly #system: System;
+  /** By partition and log ID. */
+  readonly #lives: Map<string, Life> = new Map();
+  /** The applied index at which each replica was last observed. */
+  readonly #observed: WeakMap<Partition, number> = new WeakMap();
+
+  constructor(system: System) {
+    this.#system = system;
+    // A region's state is observed before its frames leave, so no report is ahead of the observations.
+    for (const world of system.worlds) world.onLinkEffects = (machine) => this.#observe(machine);
+  }
+
+  #observe({ name, replica }: Machine): void {
+    for (const partition of replica?.partitionsForTests ?? []) {
+      const { applied } = partition.state.header;
+      if (this.#observed.get(partition) === applied) continue;
+      this.#observed.set(partition, applied);
+      this.#record(partition);
+      const problem = this.violations.length === 0 ? this.#falseClaimOf(partition) : null;
+      if (problem === null) continue;
+      const atMs = Math.round(this.#system.queue.nowMs);
+      this.violations.push({ invariant: 'I11', message: `at ${atMs} ms, ${name} ${problem}` });
+    }
+  }
+
+  #record({ id, state: { header, regions } }: Partition): void {
+    const life: Life = this.#lives.get(`${id}/${header.origin}`) ?? { byHead: new Map(), highest: new Map() };
+    this.#lives.set(`${id}/${header.origin}`, life);
+    const positions = regions.positions();
+    const head = regions.applied(header.origin);
+    if (!life.byHead.has(head)) life.byHead.set(head, positions);
+    for (const [log, position] of positions) life.highest.set(log, Math.max(position, life.highest.get(log) ?? 0));
+  }
+
+  #falseClaimOf({ id, state: { header, regions } }: Partition): string | null {
+    if (header.stable !== undefined) this.#system.sometimes.saw('stable position checked');
+    for (const { region, report } of regions.activeRegions()) {
+      const life = report === null ? undefined : this.#lives.get(`${id}/${report.origin}`);
+      const missingEntry = report === null ? 1 : regions.applied(report.origin) + 1;
+      const atMissingEntry = life?.byHead.get(missingEntry);
+      for (const [log, claimed] of [...(header.stable ?? []), ...(report?.positions ?? [])]) {
+        const real = (atMissingEntry ?? life?.highest)?.get(log) ?? 0;
+        if (real >= claimed) continue;
+        const when = atMissingEntry === undefined ? 'so far' : `when it wrote entry ${missingEntry}, which is missing`;
+        return `counts ${region} (log ${report?.origin}) at position ${claimed} of log ${log} in partition ${id}, but it had reached ${real} ${when}`;
+      }
+    }
+    return null;
+  }
+}

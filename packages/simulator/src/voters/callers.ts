@@ -1,0 +1,74 @@
+import type { SeededRandom } from '@skerry/base';
+import { connectWith, SkerryError, type Client } from '@skerry/client';
+import type { System } from '../system.ts';
+import { ClientListeners } from '../users/client-listeners.ts';
+import { Road } from '../users/road.ts';
+import { UserProcess } from '../users/user-process.ts';
+import type { RunViolation } from '../violation.ts';
+import type { World } from '../world.ts';
+
+export const lookEveryMs = 200;
+const waitMsMax = 80_000;
+
+/** A real client in one region. */
+export interface Caller {
+  readonly db: Client;
+  readonly process: UserProcess;
+}
+
+/** The real clients of a run, and the tasks in which they make their calls. */
+export class Callers {
+  readonly doors: ClientListeners;
+  readonly all: Caller[] = [];
+  readonly violations: RunViolation[] = [];
+  /** The tasks that have not ended. */
+  openCount = 0;
+  readonly #system: System;
+
+  constructor(system: System) {
+    this.#system = system;
+    this.doors = new ClientListeners(system);
+  }
+
+  async connect(world: World, random: SeededRandom): Promise<Caller> {
+    const { queue } = this.#system;
+    const shape = { delayMs: { min: 0.1, max: 0.5 }, bytesPerMs: 125_000 };
+    const roads = { to: new Road(queue, random.fork(), shape), from: new Road(queue, random.fork(), shape) };
+    const process: UserProcess = new UserProcess({
+      queue,
+      random: random.fork(),
+      dial: (url, listener) => this.doors.dial(url, { process, listener, roads: () => roads }),
+      onRun: () => this.#system.owePromises(),
+    });
+    const endpoints = [...world.machines.keys()].map((node) => `ws://${node}/client`);
+    const caller = { db: await connectWith(process, { endpoints, connectTimeoutMs: 120_000 }), process };
+    this.all.push(caller);
+    return caller;
+  }
+
+  spawn(task: Promise<void>): void {
+    this.openCount++;
+    void task
+      .catch((error: Error) => this.violations.push({ invariant: 'crash', message: error.stack ?? error.message }))
+      .finally(() => this.openCount--);
+    this.#system.owePromises();
+  }
+
+  /** Runs the system until `isDone`, and otherwise records `problem` as a violation of liveness. */
+  async until(isDone: () => boolean, problem: string): Promise<void> {
+    const { queue } = this.#system;
+    const endMs = queue.nowMs + waitMsMax;
+    while (!isDone() && queue.nowMs < endMs) await this.#system.run(queue.nowMs + lookEveryMs);
+    if (!isDone()) this.violations.push({ invariant: 'liveness', message: `long after the last fault, ${problem}` });
+  }
+
+  async close(): Promise<void> {
+    for (const { db } of this.all) await db.close();
+  }
+}
+
+/** A call that the client rejects promises nothing. */
+export function ignoreRejected(error: unknown): undefined {
+  if (!(error instanceof SkerryError)) throw error;
+  return undefined;
+}
