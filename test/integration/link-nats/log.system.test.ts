@@ -130,7 +130,7 @@ describe.skipIf(!hasNatsServer)('a region log in JetStream (skipped without nats
     const [one, two] = await twoRegions({ servers: [server.url] });
     two.read(one, 1);
     one.publishEach(1, 10);
-    await until('read', () => two.lastEntry === 10);
-    expect(one.published).toBe(10);
+    await until('read and acknowledged', () => two.lastEntry === 10 && one.published === 10);
+    expect(two.entries).toEqual(range(1, 10));
   });
 });

@@ -49,9 +49,8 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     one.publishEach(101, 200);
     one.send(two, 'lost');
     await server.start();
-    await until('read on', () => two.lastEntry === 200);
+    await until('read on', () => two.lastEntry === 200 && one.published === 200);
     expect(two.entries).toEqual(range(1, 200));
-    expect(one.published).toBe(200);
     await until('up again', () => one.news.at(-1) === '+region-2' && two.news.at(-1) === '+region-1');
     one.send(two, 'found');
     await until('frames pass', () => two.frames.length > 0);
@@ -84,9 +83,8 @@ describe.skipIf(!hasNatsServer)('a nats-server (skipped without nats-server)', (
     await server.start();
     // In the new stream this is the first message; the old consumer stood at 500.
     one.publishEach(501, 510);
-    await until('read on', () => two.lastEntry === 510);
+    await until('read on', () => two.lastEntry === 510 && one.published === 510);
     expect(two.entries).toEqual(range(1, 510));
-    expect(one.published).toBe(510);
   });
 
   test('without JetStream carries frames; the log waits, bounded, and goes on when JetStream is there', async () => {
