@@ -7,7 +7,10 @@ import { Application, keyPrefix, majority, type Write } from './application.ts';
 import { Leadership, ttlMs } from './leadership.ts';
 
 const waitMsMax = 60_000;
-/** The first link fails this much earlier, so that one survivor lacks majority writes when the region is cut off. */
+/**
+ * The first link fails this much earlier, so that one survivor lacks majority writes when the region is cut off. It must be
+ * shorter than the 1.5 s of silence after which the other survivor would relay them.
+ */
 const staggerMs = 700;
 const moveMsMax = ttlMs + 2_000;
 

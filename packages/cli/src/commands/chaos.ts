@@ -50,6 +50,8 @@ export function chaosCommand(context: CliContext): Command {
 Each command prints what it did. Commands that start nodes or heal links wait until those work again, unless you pass
 --no-wait.
 
+Other regions relay the traffic of a cut link between two regions. To isolate a region, cut each of its links.
+
 Examples:
   skerry chaos kill region-1-2 region-1-3
   skerry chaos cut region-1-1 region-1-2
