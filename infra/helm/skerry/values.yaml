@@ -34,6 +34,8 @@ autoscaling:
 
 # The other regions, each with peer addresses of some of its nodes: { south: ['wss://south-0.south-nodes.south.svc.cluster.local:7111'] }
 regions: {}
+# Whether this region counts for majorities and global locks. Three or five voting regions suit any cluster. Needs cluster version 0.5.
+voting: true
 
 # Whether nodes advertise POD.RELEASE-nodes.NAMESPACE.svc.CLUSTER_DOMAIN, or POD.RELEASE-nodes, which resolves only in the release's
 # namespace. With null, an existing release keeps its names, and a new one gets the long names unless tls.secret lacks them.

@@ -163,6 +163,7 @@ function databaseOf(client: Client, { onAway, onBehind }: ConnectOptions): Datab
     votingRegions: (options) => client.voters(options),
     lockRegions: (options) => client.lockRegions(options),
     setLockRegion: (prefix, region, options) => client.setLockRegion(prefix, region, options),
+    setVoting: (region, voting, options) => client.setVoting(region, voting, options),
     forceVoters: (region, options) => client.forceVoters(region, options),
     replicated: async (options) => noted(await client.replicated(options)),
     splitPartitions: (count, options) => client.splitPartitions(count, options),

@@ -117,7 +117,7 @@ export function withDeadline(command: Command): Command {
 export function withWaitRegions(command: Command): Command {
   return command.option(
     '--wait-regions <count>',
-    'wait for this many voting regions: a number, majority or all',
+    'wait for this many regions: a number, majority (of the voting regions) or all',
     parseRegionCount,
   );
 }

@@ -25,6 +25,7 @@ export type ClientCalls = Pick<
   | 'evictRegion'
   | 'removeRegion'
   | 'forceVoters'
+  | 'setVoting'
   | 'lockRegions'
   | 'setLockRegion'
   | 'replicated'

@@ -42,7 +42,7 @@ export const timeout: JsonObject = query(
 export const regions: JsonObject = query(
   'regions',
   { ...text, pattern: '^(majority|all|[1-9][0-9]{0,8})$' },
-  'How many voting regions a consistent request waits for, including this one. The default is 1.',
+  'How many regions a consistent request waits for. Up to the number of voting regions, only those count. The default is 1.',
 );
 export const skipSchema: JsonObject = query(
   'skipSchema',

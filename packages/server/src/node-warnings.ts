@@ -3,7 +3,7 @@ import type { NodeAccess } from './access/node-access.ts';
 import { keyWarnings } from './access/warnings.ts';
 import { housekeepingWarning } from './admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from './admin/unnamed-regions.ts';
-import { peerWarning, upgradeWarnings, type Warning } from './admin/upgrade.ts';
+import { peerWarning, upgradeWarnings, votingWarnings, type Warning } from './admin/upgrade.ts';
 import type { ServerConfig } from './config.ts';
 import type { PeerMesh } from './peers/mesh.ts';
 import type { LinkedRegions } from './region-link.ts';
@@ -29,6 +29,7 @@ export function nodeWarnings(
     ...(links?.warnings() ?? []),
     ...(mesh?.versionRefusals().map(peerWarning) ?? []),
     ...upgradeWarnings(upgrade, config.clusterVersion),
+    ...votingWarnings(upgrade, config.voting),
     ...unconfiguredRegionWarnings(config, replica?.regions() ?? []),
     ...keyWarnings(access.table.issuers, access.nowMs()),
   ];

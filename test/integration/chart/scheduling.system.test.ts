@@ -6,6 +6,11 @@ function podSpecOf(values: readonly string[]): object {
 }
 
 describe.skipIf(!hasHelm)('the pods of the chart (skipped without helm)', () => {
+  test('get the setting voting only in a non-voter, because earlier images reject it', () => {
+    expect(JSON.stringify(podSpecOf([]))).not.toContain('SKERRY_VOTING');
+    expect(JSON.stringify(podSpecOf(['voting=false']))).toContain('{"name":"SKERRY_VOTING","value":"false"}');
+  });
+
   test('have pull secrets and scheduling constraints only if the values set them', () => {
     const plain = podSpecOf([]);
     for (const name of ['imagePullSecrets', 'nodeSelector', 'tolerations', 'affinity'])

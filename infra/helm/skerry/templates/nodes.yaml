@@ -74,6 +74,9 @@ spec:
             {{- if .Values.regions }}
             - { name: SKERRY_REGIONS, value: {{ include "skerry.regions" . | quote }} }
             {{- end }}
+            {{- if eq (toString .Values.voting) "false" }}
+            - { name: SKERRY_VOTING, value: 'false' }
+            {{- end }}
             - { name: SKERRY_HOST, value: 0.0.0.0 }
             - { name: SKERRY_DATA_FOLDER, value: /data/node }
             - { name: SKERRY_ADVERTISE_CLIENT_URL, value: '{{ $derived.ws }}://$(SKERRY_NODE).{{ $derived.advertisedDomain }}:7110' }

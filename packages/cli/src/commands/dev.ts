@@ -10,6 +10,7 @@ interface DevFlags {
   readonly regions?: number;
   readonly nodes: readonly number[];
   readonly partitions?: number;
+  readonly voters?: number;
   readonly replication?: number;
   readonly scale?: Bounds;
   readonly data?: string;
@@ -35,6 +36,7 @@ export function devCommand(context: CliContext, run: typeof runDev = runDev): Co
       parseCounts,
       [3],
     )
+    .option('--voters <count>', 'how many regions vote, counted from the first (default: all)', parseCount)
     .option(
       '--partitions <count>',
       `number of partitions; applies only to a new data directory (default: 1, or ${placedPartitions} with ` +
@@ -84,6 +86,7 @@ With --link nats, it also starts nats-server, which must be on PATH.
 Examples:
   skerry dev
   skerry dev --nodes 5,3,1
+  skerry dev --regions 8 --nodes 1 --voters 3
   skerry dev --link nats
   skerry dev --etcd --consul
   skerry dev --regions 1 --replication 3 --base-port 8000 --data .skerry/scaling
@@ -99,6 +102,7 @@ Examples:
       sizes: sizesOf(flags),
       partitions,
       ...(replication === undefined ? {} : { replication }),
+      ...(flags.voters === undefined ? {} : { voters: flags.voters }),
       basePort,
       dataDir,
       link,

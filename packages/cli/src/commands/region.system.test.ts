@@ -203,6 +203,14 @@ describe('region add, evict and remove', () => {
       ['addRegion', 'region-4', ['ws://a:1', 'ws://b:1']],
     ],
     [
+      ['add', 'region-4', '--peer', 'ws://a:1', '--non-voting'],
+      ['addNonVoter', 'region-4', ['ws://a:1']],
+    ],
+    [
+      ['set-voting', 'region-4', 'false'],
+      ['setVoting', 'region-4', false],
+    ],
+    [
       ['evict', 'region-4'],
       ['evictRegion', 'region-4'],
     ],
@@ -220,6 +228,30 @@ describe('region add, evict and remove', () => {
     expect(run.db.calls.at(-1)?.slice(0, call.length)).toEqual(call);
   });
 
+  test.each([
+    ['true', null, 'recorded, but region-4 does not vote yet'],
+    ['true', false, 'recorded, but region-4 is catching up'],
+    ['false', true, 'recorded, but region-4 still votes'],
+    ['true', true, 'done'],
+    ['false', null, 'done'],
+  ])('set-voting %s of a region whose vote counts (%s) prints "%s"', async (voting, counts, printed) => {
+    const name = region('region-4', 'up').region;
+    const voters = { version: 2, voters: counts === null ? [] : [{ region: name, counts }], pending: 'the reason' };
+    const run = await skerry(['set-voting', name, voting, '--timeout', '1'], { voters });
+    expect([run.code, run.printed()]).toEqual([0, `${printed}\n`]);
+    expect(run.errors().includes('the reason')).toBe(printed !== 'done');
+  });
+
+  test('add is done without a vote only if the region is a non-voter', async () => {
+    const add = (status: RegionStatus): ReturnType<typeof skerry> =>
+      skerry(['add', 'region-4', '--peer', 'ws://a:1'], {
+        regions: [status],
+        voters: { version: 1, voters: [], pending: null },
+      });
+    expect((await add(region('region-4', 'up', { nonVoting: true }))).printed()).toBe('done\n');
+    expect((await add(region('region-4', 'up'))).printed()).toBe('added, but region-4 does not vote yet\n');
+  });
+
   test('add needs --peer with direct links, but not over NATS', async () => {
     const add = async (link: string) =>
       skerry(['add', 'region-4'], {
@@ -233,6 +265,7 @@ describe('region add, evict and remove', () => {
 
   test.each([
     [['evict', 'a/b'], 'a/b is not a valid region name'],
+    [['set-voting', 'region-4', 'no'], 'Allowed choices are true, false'],
     [['evict'], "missing required argument 'region'"],
   ])('%j is refused', async (args, message) => {
     const run = await skerry(args);

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
 import type { Voters } from '@skerry/client';
 import { withLagKnown, type RegionStatus } from '@skerry/protocol';
-import { Command } from 'commander';
+import { Argument, Command } from 'commander';
 import { locate, type AdminConnection } from '../admin.ts';
 import {
   callOptions,
@@ -27,7 +27,7 @@ import { requestOwnRegion } from '../regions/own-region.ts';
 import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
 import { fewRegionsMax, regionSummary } from '../regions/summary.ts';
 import { regionTable, type View, viewTable } from '../regions/table.ts';
-import { forceWarning, reportVoterChange, votersOf } from '../regions/voters.ts';
+import { forceWarning, reportVoterChange, votersOf, type VoterChange } from '../regions/voters.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { timeoutSignal } from '../timeout-signal.ts';
 
@@ -46,12 +46,14 @@ Examples:
   skerry region wait --timeout 2m
   skerry region sync --timeout 1m
   skerry region add region-4 --peer ws://10.4.0.1:7111,ws://10.4.0.2:7111
+  skerry region set-voting region-4 false
   skerry region evict region-4
   skerry region remove region-4`,
   );
   for (const make of [
     listCommand,
     addCommand,
+    setVotingCommand,
     evictCommand,
     removeCommand,
     waitCommand,
@@ -78,7 +80,7 @@ Columns:
   UNCONFIRMED  writes of this region that the other region has not confirmed; an outage of this region would lose them
   OLDEST       the age of the oldest of those writes
   CLOCK        how far the other region's clock is ahead
-  VOTER        whether the region counts for --wait-regions and global locks, as the connected region knows it
+  VOTER        whether the region counts for majorities and global locks, as the connected region knows it
   VIA          the regions that relay the traffic of an indirect region, nearest first
   FROM         with --all: the region whose view the row shows
 
@@ -119,19 +121,42 @@ function addCommand(context: CliContext): Command {
       "comma-separated peer addresses of the region's nodes, as ws://host:port; not needed over NATS",
       collectList,
     )
+    .option('--non-voting', 'do not count the region for majorities and global locks; needs cluster version 0.5')
     .option('--force', forceHelp);
-  return onSession<CallFlags & { peer?: string[]; force?: boolean }>(
+  return onSession<CallFlags & { peer?: string[]; nonVoting?: boolean; force?: boolean }>(
     context,
     command,
     async (session, flags, [name = '']) => {
       if (flags.peer === undefined)
         await requireNats(session, { flags, connection: adminConnectionOf(context, session) });
-      await session.db.addRegion(nameOf(name), flags.peer ?? [], callOptions(flags, session.terminal));
+      const role = flags.nonVoting === true ? ({ voting: false } as const) : {};
+      await session.db.addRegion(nameOf(name), flags.peer ?? [], { ...callOptions(flags, session.terminal), ...role });
       await warnOfMissingLockRegion(session);
       await warnOfUnnamedRegions(session, nameOf(name), adminConnectionOf(context, session));
-      return changeVoters(session, flags, { region: nameOf(name), voting: true });
+      return changeVoters(session, flags, { region: nameOf(name), voting: role.voting ?? null, step: 'added' });
     },
   );
+}
+
+function setVotingCommand(context: CliContext): Command {
+  const command = withDeadline(withConnection(new Command('set-voting')))
+    .description('decide whether a region counts for majorities and global locks')
+    .argument('<region>')
+    .addArgument(new Argument('<voting>').choices(['true', 'false']))
+    .option('--force', forceHelp)
+    .addHelpText(
+      'after',
+      `
+The decision overrides the region's setting voting, and spreads to all regions. It needs cluster version 0.5.
+
+The voting regions follow one change at a time, about 17 seconds apart by default. The command waits for 3 seconds, or
+for --timeout. It prints done if they have followed by then, and otherwise says why they have not.`,
+    );
+  return onSession<CallFlags & { force?: boolean }>(context, command, async (session, flags, [name = '', text]) => {
+    const [region, voting] = [nameOf(name), text === 'true'];
+    await session.db.setVoting(region, voting, callOptions(flags, session.terminal));
+    return changeVoters(session, flags, { region, voting, waitMs: flags.timeout, step: 'recorded' });
+  });
 }
 
 async function requireNats(
@@ -203,27 +228,32 @@ writes that no other region has received are lost. To use the name again, run sk
   });
 }
 
-/** The region list has changed either way, so the exit code does not depend on whether the voters have followed. */
+/**
+ * The command's own `step` is committed either way, so the exit code does not depend on whether the voters have followed. An
+ * eviction has no `step`, because it takes effect without them.
+ */
 async function changeVoters(
   session: Session,
   flags: CallFlags & { force?: boolean },
-  { region, voting }: { readonly region: RegionId; readonly voting: boolean },
+  { step, ...change }: VoterChange & { readonly step?: string },
 ): Promise<ExitCode> {
-  const { db, terminal } = session;
+  const { db, terminal, output } = session;
   if (flags.force === true) {
-    await db.forceVoters(region, { ...callOptions(flags, terminal), voting });
+    await db.forceVoters(change.region, { ...callOptions(flags, terminal), voting: change.voting ?? true });
     terminal.err(forceWarning);
   }
-  const voters = await reportVoterChange(session, region, voting);
-  return done(
-    session,
-    voters === null ? {} : { voters: voters.voters, votersVersion: voters.version, pending: voters.pending },
-  );
+  const result = await reportVoterChange(session, change);
+  if (result === null) return done(session);
+  const { voters, version, pending } = result.voters;
+  const fields = { voters, votersVersion: version, pending };
+  if (result.missing === null || step === undefined) return done(session, fields);
+  terminal.out(output === 'json' ? formatJson({ done: false, ...fields }) : `${step}, but ${result.missing}\n`);
+  return exitCode.valid;
 }
 
 function syncCommand(context: CliContext): Command {
   const command = withWaitRegions(withDeadline(withConnection(new Command('sync')))).description(
-    'wait until all voting regions have everything that this region has committed',
+    'wait until all regions that are not evicted have everything that this region has committed',
   );
   return onSession<CallFlags>(context, command, async (session, flags) => {
     const { db, terminal, output } = session;

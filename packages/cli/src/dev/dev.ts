@@ -291,6 +291,7 @@ export function serverArguments(node: DevNode, regions: readonly DevRegion[], op
   const members = regions.find(({ name }) => name === node.region)?.nodes ?? [];
   const others = members.filter(({ name }) => name !== node.name);
   const otherRegions = regions.filter(({ name }) => name !== node.region);
+  const isVoting = regions.findIndex(({ name }) => name === node.region) < (options.voters ?? regions.length);
   const founders = members.filter(({ isAdded }) => isAdded !== true);
   return [
     ['--node', node.name],
@@ -299,6 +300,7 @@ export function serverArguments(node: DevNode, regions: readonly DevRegion[], op
     ['--data-folder', node.dataDir],
     ['--partitions', String(options.partitions)],
     ...(options.replication === undefined ? [] : [['--replication', String(options.replication)]]),
+    isVoting ? [] : ['--voting', 'false'],
     ['--host', '127.0.0.1'],
     ['--client-port', String(node.clientPort)],
     ['--peer-port', String(node.peerPort)],

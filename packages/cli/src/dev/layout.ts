@@ -9,6 +9,8 @@ export type LinkKind = 'direct' | 'nats';
 export interface DevOptions {
   /** The number of nodes in each region: [5, 3, 1] means three regions. */
   readonly sizes: readonly number[];
+  /** How many regions vote, counted from the first. Default: all. */
+  readonly voters?: number;
   readonly link: LinkKind;
   readonly partitions: number;
   /** The replication factor. If absent, every node hosts every partition. */
@@ -58,6 +60,7 @@ const nodesMax = 9;
 export function planDevCluster(options: DevOptions, added: readonly string[] = []): DevRegion[] {
   requireInteger('--regions', options.sizes.length, 1, 99);
   for (const size of options.sizes) requireInteger('--nodes', size, 1, nodesMax);
+  if (options.voters !== undefined) requireInteger('--voters', options.voters, 1, options.sizes.length);
   requireInteger('--partitions', options.partitions, 1, 1_024);
   if (options.replication !== undefined) requireInteger('--replication', options.replication, 1, nodesMax);
   requireInteger('--base-port', options.basePort, 1, 65_535);

@@ -5,7 +5,7 @@ import { isTypedError } from '../exit-code.ts';
 import { visible } from '../output.ts';
 
 const pollMs = 200;
-/** How long `region add` and `region evict` wait for the voters to follow. The change continues in the background. */
+/** How long a command waits for the voters to follow. The change continues in the background. */
 const changeMsMax = 3_000;
 
 export const forceWarning: string =
@@ -29,26 +29,59 @@ export function voterCell(voters: Voters | null, region: string): string {
   return voter.counts ? 'yes' : 'catching up';
 }
 
+/** A change of the voters that a command has asked for. */
+export interface VoterChange {
+  readonly region: string;
+  /** Null means that the region's role decides, which may become known only once it has connected. */
+  readonly voting: boolean | null;
+  readonly waitMs?: number | undefined;
+}
+
+export interface VoterChangeResult {
+  readonly voters: Voters;
+  /** What is still missing, or null if the change is complete. */
+  readonly missing: string | null;
+}
+
 /** Waits briefly for a region to join or leave the voters, and reports on standard error whether it did. */
-export async function reportVoterChange(session: Session, region: string, isVoting: boolean): Promise<Voters | null> {
+export async function reportVoterChange(session: Session, change: VoterChange): Promise<VoterChangeResult | null> {
   const { terminal } = session;
-  const isDone = ({ version, voters }: Voters): boolean =>
-    version > 0 && voters.some((one) => one.region === region) === isVoting;
-  const endMs = performance.now() + changeMsMax;
-  let voters = await votersOf(session);
-  while (voters !== null && !isDone(voters) && performance.now() < endMs) {
+  const endMs = performance.now() + (change.waitMs ?? changeMsMax);
+  let result = await observe(session, change);
+  while (result?.missing != null && performance.now() < endMs) {
     await delay(pollMs, undefined, { signal: terminal.interrupted });
-    voters = await votersOf(session);
+    result = await observe(session, change);
   }
-  if (voters === null) return null;
+  if (result === null) return null;
+  const { voters, missing } = result;
   const names = voters.voters.map((one) => one.region).join(', ');
-  if (isDone(voters)) terminal.err(`The voting regions are now ${names} (version ${voters.version}).\n`);
+  if (missing === null) terminal.err(`The voting regions are now ${names} (version ${voters.version}).\n`);
   else {
-    const force = isVoting ? '' : ' If a majority is lost for good, repeat the command with --force.';
+    const force = change.voting === false ? ' If a majority is lost for good, repeat the command with --force.' : '';
     const reason = voters.pending === null ? '' : `: ${visible(voters.pending)}`;
-    terminal.err(
-      `The voting regions have not changed yet${reason}. Skerry keeps trying; see skerry region ls.${force}\n`,
-    );
+    const isAdmitted = change.voting !== false && voters.voters.some(({ region }) => region === change.region);
+    const state = isAdmitted
+      ? 'The change of the voting regions is not complete'
+      : 'The voting regions have not changed yet';
+    terminal.err(`${state}${reason}. Skerry keeps trying; see skerry region ls.${force}\n`);
   }
-  return voters;
+  return result;
+}
+
+async function observe(session: Session, { region, voting }: VoterChange): Promise<VoterChangeResult | null> {
+  const voters = await votersOf(session);
+  if (voters === null) return null;
+  // A sole region votes before it has recorded a set.
+  if (voters.version === 0 && voters.pending !== null)
+    return { voters, missing: 'the first voters are not agreed yet' };
+  const voter = voters.voters.find((one) => one.region === region);
+  if (!(voting ?? (await shouldVote(session, region))))
+    return { voters, missing: voter === undefined ? null : `${region} still votes` };
+  if (voter === undefined) return { voters, missing: `${region} does not vote yet` };
+  return { voters, missing: voter.counts ? null : `${region} is catching up` };
+}
+
+async function shouldVote({ db, terminal }: Session, region: string): Promise<boolean> {
+  const regions = await db.regions({ signal: terminal.interrupted });
+  return regions.find((one) => one.region === region)?.nonVoting !== true;
 }

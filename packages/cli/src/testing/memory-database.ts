@@ -259,8 +259,8 @@ export class MemoryDatabase implements Database {
     return Promise.resolve(this.#script.regions ?? []);
   }
 
-  addRegion(region: string, urls: readonly string[]): Promise<void> {
-    this.#record('addRegion', region, urls);
+  addRegion(region: string, urls: readonly string[], options?: { readonly voting?: false }): Promise<void> {
+    this.#record(options?.voting === false ? 'addNonVoter' : 'addRegion', region, urls);
     return Promise.resolve();
   }
 
@@ -278,6 +278,11 @@ export class MemoryDatabase implements Database {
     const { voters } = this.#script;
     if (voters === undefined) return Promise.reject(new SkerryError({ code: 'UNKNOWN_OPERATION' }));
     return Promise.resolve({ ...voters, region: 'region-1', mayVote: true, incarnation: 1, lockTtlMsMax: 15_000 });
+  }
+
+  setVoting(region: string, voting: boolean): Promise<void> {
+    this.#record('setVoting', region, voting);
+    return Promise.resolve();
   }
 
   forceVoters(region: string, { voting }: { readonly voting: boolean }): Promise<void> {

@@ -2,7 +2,7 @@ import type { KeyChange, Plan } from '../plan-types.ts';
 import { encodeValue } from './formats.ts';
 import type { Outsider } from './gaps.ts';
 import type { Stored } from './records.ts';
-import type { RolloutStore } from './store.ts';
+import { countOfUp, type RolloutStore } from './store.ts';
 import { readOutsiders, readSurvey } from './survey.ts';
 
 /** True if the changes of a plan alter a value that a registered instance runs, healthy or not, and under any prefix. It writes nothing. */
@@ -27,6 +27,6 @@ export async function affectsInstances(
   // This region may lack the reports of instances that have registered elsewhere.
   const regions = (await store.regions()) ?? [];
   const up = regions.filter(({ state }) => state !== 'down').length;
-  if (up > 1) await store.catchUp(up < regions.length ? up : 'all');
+  if (up > 1) await store.catchUp(countOfUp(regions));
   return affects(await readOutsiders(store, start));
 }

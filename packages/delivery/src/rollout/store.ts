@@ -164,17 +164,35 @@ export class RolloutStore {
   /** Finds the regions that confirm a new write, and waits until this region has their writes, which include their reports. */
   async probe(): Promise<ReadonlySet<string>> {
     const regions = (await this.regions()) ?? [];
-    const up = regions.filter(({ state }) => state !== 'down').length;
+    const count = countOfUp(regions);
     const nonce = randomHex(this.db.runtime.random, 8);
-    const written = await this.db.set(this.keys.probe, nonce, this.#bounded(up < regions.length ? up : 'all'));
+    const written = await this.db.set(this.keys.probe, nonce, this.#bounded(count));
     if (written.outcome !== 'applied') {
       // This region has no quorum at present, which says nothing about the others.
       await this.get(this.keys.probe);
       return this.probe();
     }
     const confirmed = written.replicatedTo ?? [];
-    if (confirmed.length > 1 && (await this.catchUp(confirmed.length))) return new Set(confirmed);
-    return new Set(written.region == null ? [] : [written.region]);
+    const caughtUp =
+      count === 'reachable' && written.valid
+        ? await this.#catchUpWhileUp(confirmed)
+        : await this.#catchUpByCount(confirmed, regions);
+    return new Set([...(written.region == null ? [] : [written.region]), ...caughtUp]);
+  }
+
+  /** Returns the regions among `confirmed` whose writes have arrived. The wait skips a region that goes down. */
+  async #catchUpWhileUp(confirmed: readonly string[]): Promise<readonly string[]> {
+    if (!(await this.catchUp('reachable'))) return [];
+    const regions = (await this.regions()) ?? [];
+    return regions.flatMap(({ region, state }) => (state !== 'down' && confirmed.includes(region) ? region : []));
+  }
+
+  /** The same with a number of regions. A number up to that of the voters counts only voters. */
+  async #catchUpByCount(confirmed: readonly string[], regions: readonly RegionStatus[]): Promise<readonly string[]> {
+    const nonVoters = regions.flatMap(({ region, nonVoting }): string[] => (nonVoting === true ? [region] : []));
+    const isBeyondVoters = confirmed.length > regions.length - nonVoters.length;
+    const counted = isBeyondVoters ? confirmed : confirmed.filter((region) => !nonVoters.includes(region));
+    return counted.length > 1 && (await this.catchUp(counted.length)) ? counted : [];
   }
 
   /** The store's time of the last probe. Unlike this machine's clock, it can be compared with the versions of records. */
@@ -202,6 +220,13 @@ export class RolloutStore {
     const detail = `while using the rollout records of ${this.prefix}`;
     return new SkerryError({ code: 'TIMEOUT', detail, ...(ticket !== undefined && { ticket }) });
   }
+}
+
+/** The value of `regions` that waits for those that are up. With non-voters, a number might count only the voters. */
+export function countOfUp(regions: readonly RegionStatus[]): RegionCount {
+  if (regions.some(({ nonVoting }) => nonVoting === true)) return 'reachable';
+  const up = regions.filter(({ state }) => state !== 'down').length;
+  return up < regions.length ? up : 'all';
 }
 
 /** Rejects with `ABORTED` when the signal aborts. */

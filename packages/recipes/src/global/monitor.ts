@@ -5,6 +5,8 @@ import { compareSets, fatalError, isClosed, voterSet, voterSetOf, type VoterSet 
 
 /** Watches make a change known sooner. Only a read shows that a region is still reachable, and which voters it has. */
 const pollEveryMs = 1_000;
+/** A non-voter can only bring news of a forced change, which matters once the voters have no majority. */
+const pollNonVoterEveryMs = 15_000;
 const retryAfterErrorMs = 250;
 /** Once a majority has responded, the other regions get this long to settle what the majority leaves open. */
 export const stragglerMs = 500;
@@ -114,8 +116,12 @@ export class VoteMonitor {
       }
       cancelTimer();
       this.#update();
-      const timeoutMs = this.#errors.has(region) || this.set.version === 0 ? retryAfterErrorMs : pollEveryMs;
-      await changes.until(() => watch.value !== undefined && watch.value !== text, { timeoutMs, signal });
+      const isSpare = (): boolean => !this.set.regions.includes(region) && this.hasMajority;
+      if (isSpare()) await changes.until(() => !isSpare(), { timeoutMs: pollNonVoterEveryMs, signal });
+      else {
+        const timeoutMs = this.#errors.has(region) || this.set.version === 0 ? retryAfterErrorMs : pollEveryMs;
+        await changes.until(() => watch.value !== undefined && watch.value !== text, { timeoutMs, signal });
+      }
     }
     watch.stop();
   }

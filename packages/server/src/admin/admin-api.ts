@@ -101,15 +101,17 @@ const regionSchema = z.union(
           .array(z.url({ protocol: /^wss?$/ }))
           .max(64)
           .default([]),
+        voting: z.literal(false).optional(),
       }),
     }),
+    z.strictObject({ setVoting: z.strictObject({ region: regionName, voting: z.boolean() }) }),
     z.strictObject({ evict: regionName }),
     z.strictObject({ remove: regionName }),
     z.strictObject({ first: z.literal(true) }),
   ],
   {
     error:
-      'must be {"add": {"region": name, "urls": [peer addresses]}}, {"evict": name}, {"remove": name} or {"first": true}',
+      'must be {"add": {"region": name, "urls": [peer addresses]}}, {"setVoting": {"region": name, "voting": boolean}}, {"evict": name}, {"remove": name} or {"first": true}',
   },
 );
 const restoreSchema = z.strictObject({ savedAtMs: z.int().min(0) });
@@ -285,15 +287,18 @@ function addRegionRoutes(app: FastifyInstance, options: AdminApiOptions): void {
     }
     if ('add' in body && body.add.urls.length === 0 && options.config.link === 'direct')
       throw new HttpError('BAD_REQUEST', 'add.urls: direct links need a peer address of the region');
-    const operation: ClientRequest['operation'] =
-      'add' in body
-        ? { kind: 'addRegion', ...body.add }
-        : 'remove' in body
-          ? { kind: 'removeRegion', region: body.remove }
-          : { kind: 'evictRegion', region: body.evict };
+    const operation = regionOperationOf(body);
     await administer(requests, request, { operation, timeoutMs: timeout });
     return { regions: regions().map(withLagKnown) };
   });
+}
+
+function regionOperationOf(body: Exclude<z.output<typeof regionSchema>, { first: true }>): ClientRequest['operation'] {
+  if ('setVoting' in body) return { kind: 'setVoting', ...body.setVoting };
+  if ('evict' in body) return { kind: 'evictRegion', region: body.evict };
+  if ('remove' in body) return { kind: 'removeRegion', region: body.remove };
+  const { voting, ...added } = body.add;
+  return { kind: voting === false ? 'addNonVoter' : 'addRegion', ...added };
 }
 
 function addHistoryRoutes(app: FastifyInstance, { requests, started, notReadyReason }: AdminApiOptions): void {

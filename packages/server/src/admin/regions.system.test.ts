@@ -185,6 +185,18 @@ test('orders to add, evict and remove a region reach the replica, and the region
   ]);
 });
 
+test('orders about voting reach the replica', async () => {
+  const server = await start(own);
+  server.replica.onRequest = () => ({ kind: 'done' });
+  const added = { region: 'region-2', urls: ['ws://a:1'] };
+  await call(server, '/admin/regions', { add: { ...added, voting: false } });
+  await call(server, '/admin/regions', { setVoting: { region: 'region-2', voting: true } });
+  expect(server.replica.of('request').map(({ request }) => request.operation)).toEqual([
+    { kind: 'addNonVoter', ...added },
+    { kind: 'setVoting', region: 'region-2', voting: true },
+  ]);
+});
+
 test('an order that the replica refuses is a problem', async () => {
   const server = await start(own);
   server.replica.onRequest = () => ({ kind: 'error', code: 'REGION_UNKNOWN', detail: 'region-9 is not known' });
@@ -197,6 +209,7 @@ test('an order that the replica refuses is a problem', async () => {
 test.each([
   [{}],
   [{ evict: 'a/b' }],
+  [{ setVoting: { region: 'region-2', voting: 'no' } }],
   [{ add: { region: 'region-2', urls: [] } }],
   [{ add: { region: 'region-2', urls: ['http://a:1'] } }],
   [{ add: { region: 'region-2', urls: ['ws://a:1'] }, evict: 'region-3' }],

@@ -13,6 +13,17 @@ export function peerWarning({ node, detail }: { readonly node: string; readonly 
   return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };
 }
 
+/** Before cluster version 0.5, every region votes. */
+export function votingWarnings(status: UpgradeStatus | null, voting: boolean): Warning[] {
+  if (voting || status === null || status.clusterVersion >= '0.5') return [];
+  return [
+    {
+      what: `The setting voting has no effect at cluster version ${status.clusterVersion}, so this region votes.`,
+      todo: 'Run skerry upgrade finalize once all nodes run 0.5.',
+    },
+  ];
+}
+
 /** The warnings that `skerry status` and the console show about an incomplete upgrade. */
 export function upgradeWarnings(status: UpgradeStatus | null, configuredVersion: string): Warning[] {
   if (status === null) return [];
