@@ -43,12 +43,13 @@ export function leftoverIn(worlds: readonly World[]): string | null {
 export function unretiredLogIn({ live, dead }: Situation): string | null {
   const current = [...live.flatMap(partitionsOf), ...(dead?.partitions ?? [])];
   for (const { name, partition } of replicasIn(live)) {
-    const { origins, retired } = partition.state.header;
-    for (const [log, { region }] of origins) {
-      const isWritten = current.some(({ id, state }) => id === partition.id && state.header.origin === log);
-      if (!isWritten && retired?.logs.has(log) !== true)
+    const headers = current.filter(({ id }) => id === partition.id).map(({ state }) => state.header);
+    // A log without entries may be known to only some regions, until they have retired it.
+    for (const [log, { region }] of live.flatMap((world) => [
+      ...(partitionsOf(world)[partition.id]?.state.header.origins ?? []),
+    ]))
+      if (headers.every(({ origin }) => origin !== log) && partition.state.header.retired?.logs.has(log) !== true)
         return `${name} has not retired the ended log ${log} of ${region}`;
-    }
   }
   return null;
 }
