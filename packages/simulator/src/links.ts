@@ -50,8 +50,8 @@ export class Links {
   readonly logs: LinkLogs;
   /** Called with each frame that leaves for the region `to`. */
   onFrame: (to: RegionId, frame: Uint8Array) => void = () => {};
-  /** Returns true to drop a frame for the region `to`. */
-  drops: (to: RegionId, frame: Uint8Array) => boolean = () => false;
+  /** The regions that get no frames with log entries or digests, and so cannot catch up through frames. */
+  readonly starved: Set<RegionId> = new Set();
   readonly #options: LinksOptions;
   readonly #directions: Map<string, Direction> = new Map();
   /** The node at the other end, by `machine|region`. */
@@ -184,7 +184,7 @@ export class Links {
 
   #send(direction: Direction, machine: Machine, frame: Uint8Array): void {
     const { random, plan } = this.#options;
-    if (isBlocked(direction) || this.drops(direction.to, frame)) return;
+    if (isBlocked(direction) || (this.starved.has(direction.to) && hasData(frame))) return;
     // Copy the frame, as the production link does, because it may be a view of a buffer that the node reuses.
     const own = frame.slice();
     this.onFrame(direction.to, own);
@@ -321,6 +321,12 @@ export class Links {
 
 function isBlocked({ cut, broken }: Direction): boolean {
   return cut || broken !== null;
+}
+
+function hasData(frame: Uint8Array): boolean {
+  const message = decodeLinkFrame(frame);
+  if (message.kind === 'parcels') return message.parcels.some((parcel) => hasData(parcel.frame));
+  return message.kind === 'entries' || message.kind === 'digests';
 }
 
 function describe(frame: Uint8Array): string {

@@ -13,6 +13,7 @@ import type { Topology } from './topology.ts';
 const waitMsMax = 40_000;
 const lookEveryMs = 100;
 const regionsMin = 3;
+const slowCopyMs = 2_500;
 
 interface OperatorOptions {
   readonly plan: TopologiesPlan;
@@ -213,6 +214,12 @@ export class Operator {
     writes.forget(world);
     this.#system.sometimes.saw('region rebuilt');
     loseDisks(world, null);
+    // A real region needs time to copy the data. Meanwhile, it has less than its earlier life had reported.
+    const { links, queue, plan } = this.#system;
+    if ((plan.seed + world.index) % 3 > 0) {
+      links?.starved.add(world.region);
+      queue.after(slowCopyMs, () => links?.starved.delete(world.region));
+    }
     this.#start(world);
   }
 

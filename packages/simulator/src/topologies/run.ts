@@ -1,5 +1,4 @@
 import { assertPresent, randomInt, randomPick, randomShuffle, type RegionId, type SeededRandom } from '@skerry/base';
-import { decodeLinkFrame } from '@skerry/replica';
 import { LinkFaults } from '../link-faults.ts';
 import type { Links } from '../links.ts';
 import { difference } from '../liveness.ts';
@@ -150,7 +149,7 @@ export class TopologiesRun {
     this.#operator.stop(world);
     const live = this.#topology.present;
     links.logs.stalls = true;
-    links.drops = (to, frame) => to === starved.region && hasEntries(frame);
+    links.starved.add(starved.region);
     await this.#system.run(queue.nowMs + outageMs.min / 2);
     const writtenMs = queue.nowMs;
     await this.#inRegions(live, async ({ db }, region) => {
@@ -167,7 +166,7 @@ export class TopologiesRun {
     if (live.some((other) => other !== starved && !links.works(other.region, starved.region)))
       sometimes.saw('lag of an indirect region checked');
     links.logs.stalls = false;
-    links.drops = () => false;
+    links.starved.delete(starved.region);
     await this.#operator.evict(world);
     await this.#settle({ links, live, dead: { ...dead, state: 'evicted' }, writtenMs });
   }
@@ -206,9 +205,4 @@ export class TopologiesRun {
       this.#callers.spawn(task(assertPresent(this.#callerOf.get(world), 'a client'), world.region));
     await this.#callers.until(() => this.#callers.openCount === 0, 'calls are still open');
   }
-}
-
-function hasEntries(frame: Uint8Array): boolean {
-  const message = decodeLinkFrame(frame);
-  return message.kind === 'parcels' ? message.parcels.some((one) => hasEntries(one.frame)) : message.kind === 'entries';
 }
