@@ -74,8 +74,8 @@ describe('relayed regions', () => {
     'stay up on every node when their link silently drops %s, and are direct again once it works',
     (_, one, other) => {
       const world = started({ nodes: [3, 1, 1] });
-      world.blackhole(...one);
-      world.blackhole(...other);
+      world.blackhole(one[0], one[1]);
+      world.blackhole(other[0], other[1]);
       const statuses = (): RegionStatus[] => [
         statusOf(world, 'r3', 'r1'),
         ...['n1', 'n2', 'n3'].map((node) => statusOf(world, 'r1', 'r3', node)),
