@@ -15,7 +15,8 @@ export const groupDescriptions: Readonly<Record<string, Readonly<Record<string, 
     sessionIdleQuorumlessMs: 'Idle time after which a session with quorum-less writes expires.',
     tombstoneKeepMs:
       'Minimum retention of tombstones. A write that arrives after collection can restore a deleted key.',
-    linkHeartbeatMs: 'Interval at which a partition leader reports new positions to other regions. Without news, it reports half as often.',
+    linkHeartbeatMs:
+      'Interval at which a partition leader reports new positions to other regions. Without news, it reports half as often.',
     linkRetryMs: 'Delay before a request to another region is retried.',
     globalLockTtlMsMax:
       'Longest TTL of a global lock, and the shortest interval between changes of the voting regions. Use the same value on all nodes.',

@@ -12,7 +12,7 @@ import { freePorts } from '../../lib/ports.ts';
 import { hasNginx, siteConfig, WebServer } from './nginx.ts';
 
 // The tests share one fleet, and each starts from the release that the previous one left.
-describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped without nginx)', () => {
+describe.skipIf(!hasNginx)('nginx behind agents in three regions (skipped without nginx)', { tags: 'slow' }, () => {
   let directory: string;
   let skerry: Skerry;
   let servers: WebServer[] = [];

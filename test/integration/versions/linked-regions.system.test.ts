@@ -13,7 +13,7 @@ const asOperator = { accessToken: bootstrapToken };
 const everywhere = { regions: 'all' } as const;
 const eventually = { timeout: 30_000 };
 
-const fixtures = ['release-0.3-regions', 'format-9-finalized', 'release-0.4-regions'];
+const fixtures = ['release-0.3-regions', 'format-9-finalized', 'release-0.4-regions', 'format-9-directory'];
 
 for (const fixture of casesInCi([0, 2], fixtures))
   describe(`the three regions of ${fixture}`, () => {

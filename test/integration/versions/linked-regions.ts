@@ -1,4 +1,4 @@
-// The fixtures `release-VERSION-regions` and `format-9-finalized`: three regions of one node, with every feature in use that stores state of its own.
+// The fixtures `release-VERSION-regions`, `format-9-finalized` and `format-9-directory`: three regions of one node, with every feature in use that stores state of its own.
 import { join } from 'node:path';
 import { lock } from '@skerry/recipes';
 import { binOf, clientOf, type Release } from '../../faults/lib/builds.ts';
@@ -58,6 +58,11 @@ export async function recordLinkedRegions(fixture: string, release: Release | nu
     await skerry('lock-region set shop/ region-1');
     await skerry('lock-region set shop/jobs/ region-2');
     await cluster.level();
+    if (release === null) {
+      await skerry('region add gone --peer ws://127.0.0.1:1 --non-voting');
+      await skerry('region evict gone --yes');
+      await skerry('region remove gone');
+    }
     const fencingToken = await fill(cluster, release, tokens);
     await cluster.level();
     const listings = await Promise.all(cluster.regions.map((region) => listingsOf(bin, region)));

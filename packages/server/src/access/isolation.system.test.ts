@@ -150,6 +150,8 @@ const operations: Readonly<Record<Operation['kind'], readonly Row[]>> = {
   changeMembers: [['FORBIDDEN', { kind: 'changeMembers', add: [], remove: [nodeId('a')] }]],
   splitPartitions: [['FORBIDDEN', { kind: 'splitPartitions', count: 2 }]],
   addRegion: [['FORBIDDEN', { kind: 'addRegion', region: regionId('south'), urls: ['ws://127.0.0.1:1'] }]],
+  addNonVoter: [['FORBIDDEN', { kind: 'addNonVoter', region: regionId('south'), urls: ['ws://127.0.0.1:1'] }]],
+  setVoting: [['FORBIDDEN', { kind: 'setVoting', region: regionId('south'), voting: false }]],
   removeRegion: [['FORBIDDEN', { kind: 'removeRegion', region: regionId('south') }]],
   evictRegion: [['FORBIDDEN', { kind: 'evictRegion', region: regionId('south') }]],
 };
