@@ -19,7 +19,7 @@ interface Shown {
 
 const regionName = (number: number): string => `region-${number}`;
 
-/** Opens the console of one real node, and answers its polls for a cluster of `count` regions with three nodes each, or one among very many. */
+/** Opens the console of one real node, and responds to its polls for a cluster of `count` regions with three nodes each, or one among very many. */
 async function openCluster(count: number): Promise<Shown> {
   const [real] = dev.nodes();
   const size = count > 24 ? 1 : 3;

@@ -1,8 +1,8 @@
-import { rmSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Cluster } from '../../faults/lib/cluster.ts';
 import { hasNatsServer } from '../../faults/lib/nats-broker.ts';
 import type { RegionNode } from '../../faults/lib/region-node.ts';
+import { removeTestDirectory } from '../../lib/directories.mjs';
 import { skerry } from '../cli/in-process.ts';
 
 const eventually = { timeout: 30_000, interval: 100 };
@@ -50,7 +50,7 @@ describe.for(['direct', 'nats'] as const)('over the link %s', (link) => {
       }
 
       await third.stop();
-      rmSync(third.dataFolder, { recursive: true });
+      removeTestDirectory(third.dataFolder);
       third.start();
       expect(await run('add', 'region-3', '--peer', third.peerUrl)).toMatchObject({ code: 0 });
       await cluster.joined(30_000);

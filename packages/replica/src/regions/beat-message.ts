@@ -17,7 +17,8 @@ import {
 } from '../state/record.ts';
 import { positionListLayout, type OriginPosition } from '../state/regions/region-log.ts';
 import { nodesLayout } from '../state/regions/region-record.ts';
-import { removalsLayout, type Removals } from '../state/regions/removals.ts';
+import type { Removals } from '../state/regions/departure-records.ts';
+import { removalsLayout } from '../state/regions/removals.ts';
 import { regionRolesLayout, type RegionRoles } from '../state/regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from '../state/regions/voter-record.ts';
 import { tagged, type Tags } from '../state/tagged.ts';

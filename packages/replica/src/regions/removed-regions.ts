@@ -1,7 +1,8 @@
 import type { RegionId } from '@skerry/base';
 import type { PartitionCore } from '../group/core.ts';
 import { isAtLeast } from '../state/cluster-version.ts';
-import { isNewerRemoval, isRemoved, type Removals } from '../state/regions/removals.ts';
+import type { Removals } from '../state/regions/departure-records.ts';
+import { isNewerRemoval, isRemoved } from '../state/regions/removals.ts';
 
 /**
  * Spreads the removals of regions: partition 0 takes them from other regions' beats, and the other partitions from partition 0.

@@ -32,8 +32,7 @@ import {
   type Reseeding,
 } from './legacy/records.ts';
 import { originsLayout, type OriginState } from './regions/region-log.ts';
-import type { Removals } from './regions/removals.ts';
-import type { RetiredLogs } from './regions/retired-logs.ts';
+import type { Removals, RetiredLogs } from './regions/departure-records.ts';
 import { positionsLayout, regionLayout, type Positions, type RegionRecord } from './regions/region-record.ts';
 import { UnseenRemovals, unseenRemovalsLayout } from './values/unseen-removals.ts';
 import { revisionsFeature } from './features.ts';

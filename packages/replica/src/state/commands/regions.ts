@@ -5,7 +5,8 @@ import { bool, bytes, count, list, optional, record, region, replica, stamp, tex
 import type { LogSegment, NextLog, RegionChange, Reports, StablePositions } from '../regions/region-changes.ts';
 import { positionListLayout, type OriginPosition } from '../regions/region-log.ts';
 import { nodesLayout, positionsLayout, reportLayout } from '../regions/region-record.ts';
-import { removalLayout, type Removal } from '../regions/removals.ts';
+import type { Removal } from '../regions/departure-records.ts';
+import { removalLayout } from '../regions/removals.ts';
 import { mergeRoles, regionRolesLayout, type RegionRoles } from '../regions/region-roles.ts';
 import { voterRecordLayout, type VoterRecord } from '../regions/voter-record.ts';
 

@@ -19,7 +19,8 @@ import {
   type RegionRecord,
   type RegionReport,
 } from './region-record.ts';
-import { isRemoved, nextRemoval, recordRemoval, type Removal } from './removals.ts';
+import type { Removal } from './departure-records.ts';
+import { isRemoved, nextRemoval, recordRemoval } from './removals.ts';
 import { isRetired, retireLogs, reviveLog, withoutRetired } from './retired-logs.ts';
 import { laterPositions } from '../values/tombstones.ts';
 import type { Values } from '../values/values.ts';

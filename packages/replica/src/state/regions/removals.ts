@@ -1,24 +1,12 @@
 import type { RegionId } from '@skerry/base';
-import { stampAfter, stampMax, type Stamp } from '@skerry/crdt';
+import { stampAfter, stampMax } from '@skerry/crdt';
 import { recordFeature, safeEvictionFeature } from '../features.ts';
 import type { StateHeader } from '../header.ts';
 import { count, map, record, region as regionName, stamp, type Field } from '../record.ts';
+import type { Removal, Removals } from './departure-records.ts';
 import { originState } from './region-log.ts';
 import { resetRole } from './region-roles.ts';
 import { endComparison } from './uncompared.ts';
-
-/**
- * The removals of one region name. Of two such records, all regions keep the one with the higher `generation`. Timestamps would
- * not do: a region that has missed the removal may evict or readmit the region later, and that must not bring the name back.
- */
-export interface Removal {
-  /** Counts the removals and reuses of the name. It is odd while the region is removed. */
-  readonly generation: number;
-  /** Later than every change to the region that its remover knew. A reuse of the name gets a still later timestamp. */
-  readonly changedAt: Stamp;
-}
-
-export type Removals = ReadonlyMap<RegionId, Removal>;
 
 export const removalLayout: Field<Removal> = record<Removal>({ generation: count, changedAt: stamp });
 export const removalsLayout: Field<Removals> = map(regionName, removalLayout);

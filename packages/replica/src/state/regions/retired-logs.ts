@@ -1,8 +1,8 @@
 import { crc32, type ReplicaId } from '@skerry/base';
-import type { CausalContext } from '@skerry/crdt';
 import type { StateHeader } from '../header.ts';
 import { encoded } from '../record.ts';
 import type { Values } from '../values/values.ts';
+import type { RetiredLogs } from './departure-records.ts';
 import { originState, type OriginPosition } from './region-log.ts';
 import { positionsLayout, type Positions } from './region-record.ts';
 
@@ -15,14 +15,6 @@ import { positionsLayout, type Positions } from './region-record.ts';
  *
  * A region that returns from an eviction may have more of the log. Its next entry then revives the log, which retires again later.
  */
-
-/** Immutable, and replaced at every change. */
-export interface RetiredLogs {
-  /** These come first in `header.origins`, in this order, so that all replicas iterate alike after a restart. */
-  readonly logs: ReadonlySet<ReplicaId>;
-  /** The causal context at the latest retirement. The header stores only the dots that were added since. */
-  readonly dots: CausalContext;
-}
 
 const checksums: WeakMap<RetiredLogs, number> = new WeakMap();
 
