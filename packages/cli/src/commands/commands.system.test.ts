@@ -81,7 +81,7 @@ test('no command connects anywhere when no cluster is named', async () => {
     ...options
       .filter(({ mandatory }) => mandatory)
       .flatMap(({ long }) => [long ?? '', long === '--prefix' ? '1/' : '1']),
-    ...registeredArguments.filter(({ required }) => required).map(() => '1'),
+    ...registeredArguments.filter(({ required }) => required).map(({ argChoices }) => argChoices?.[0] ?? '1'),
   ];
   // These two read their manifest before they connect.
   const withSource = (words: string[]): string[] =>
