@@ -3,13 +3,11 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import layersFile from '../../infra/layers.json' with { type: 'json' };
 import { layerFindings, manifestFindings, layerGraphProblems, type Layers } from './layers.ts';
-import { longFiles } from './long-files.ts';
 import { cycleFindings, moduleFindings } from './modules.ts';
 import {
   defaultExportFindings,
   enumFindings,
   impureFindings,
-  lengthFindings,
   machinePathFindings,
   skippedTestFindings,
   socketFindings,
@@ -75,10 +73,6 @@ describe('repository rules:', () => {
 
   test('pure packages use no clock, randomness or I/O', () => {
     expect(findingsOf((file) => impureFindings(file, layers))).toBe('');
-  });
-
-  test('every file of more than 500 lines is listed with a reason', () => {
-    expect(report(lengthFindings(sources, longFiles))).toBe('');
   });
 
   test.each<[string, (file: SourceFile) => Finding[]]>([

@@ -5,7 +5,6 @@ import {
   defaultExportFindings,
   enumFindings,
   impureFindings,
-  lengthFindings,
   machinePathFindings,
   skippedTestFindings,
   socketFindings,
@@ -161,24 +160,6 @@ describe('rules', () => {
     expect(socketFindings(source('packages/server/src/a.ts', ...good))).toEqual([]);
     for (const path of ['packages/sockets/src/a.ts', 'packages/client/src/socket-browser.ts', 'test/a.ts'])
       expect(socketFindings(source(path, ...bad))).toEqual([]);
-  });
-
-  const fileOf = (lines: number): SourceFile => ({ path: 'a.tsx', text: 'x\n'.repeat(lines) });
-
-  test('a file may exceed 500 lines only if it is listed', () => {
-    expect(lengthFindings([fileOf(500)], {})).toEqual([]);
-    expect(linesOf(lengthFindings([fileOf(501)], {}))).toEqual([501]);
-    expect(lengthFindings([fileOf(900)], { 'a.tsx': 'It is one table.' })).toEqual([]);
-  });
-
-  test.each([
-    ['has no reason', [fileOf(501)], ' '],
-    ['does not exist', [], 'It is one table.'],
-    ['has only 500 lines', [fileOf(500)], 'It is one table.'],
-  ])('an exception fails if its file %s', (problem, files, reason) => {
-    expect(lengthFindings(files, { 'a.tsx': reason }).map(({ message }) => message)).toEqual([
-      expect.stringContaining(`a.tsx ${problem}`),
-    ]);
   });
 
   test('nothing is exported as default, except from configuration files', () => {

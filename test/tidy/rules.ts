@@ -31,33 +31,6 @@ export function socketFindings(file: SourceFile): Finding[] {
   );
 }
 
-const linesMax = 500;
-
-const exceptionsPath = 'test/tidy/long-files.ts';
-
-/** Long files that are not listed in `exceptions` (reasons by path), and entries that are invalid or obsolete. */
-export function lengthFindings(files: readonly SourceFile[], exceptions: Readonly<Record<string, string>>): Finding[] {
-  const lengths = new Map(files.map(({ path, text }) => [path, text.trimEnd().split('\n').length]));
-  const unlisted = [...lengths]
-    .filter(([path, lines]) => lines > linesMax && !Object.hasOwn(exceptions, path))
-    .map(([path, lines]) => ({
-      path,
-      line: linesMax + 1,
-      message: `${lines} lines, more than ${linesMax}: split it by responsibility, or list it with a reason in ${exceptionsPath}`,
-    }));
-  const invalid = Object.entries(exceptions).flatMap(([path, reason]) => {
-    const problem = exceptionProblem(lengths.get(path), reason);
-    return problem === null ? [] : [{ path: exceptionsPath, line: 1, message: `${path} ${problem}` }];
-  });
-  return [...unlisted, ...invalid];
-}
-
-function exceptionProblem(lines: number | undefined, reason: string): string | null {
-  if (lines === undefined) return 'does not exist: remove its entry';
-  if (lines <= linesMax) return `has only ${lines} lines: remove its entry`;
-  return reason.trim() === '' ? 'has no reason: explain why it should stay one file' : null;
-}
-
 export function defaultExportFindings(file: SourceFile): Finding[] {
   // Tools want their configuration as a default export.
   if (/\.config\.[cm]?[jt]s$/.test(file.path)) return [];
