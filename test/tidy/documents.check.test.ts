@@ -6,7 +6,7 @@ import { readFiles, readSource } from './source.ts';
 
 const protocolPage = 'packages/protocol/README.md';
 const documents = [
-  ...['README.md', 'HACKING.md', 'ARCHITECTURE.md', 'examples/README.md', protocolPage].map(readSource),
+  ...['README.md', 'CONTRIBUTING.md', 'ARCHITECTURE.md', 'examples/README.md', protocolPage].map(readSource),
   ...readFiles('docs', ['.md']),
 ];
 const { scripts } = JSON.parse(readSource('package.json').text) as { scripts: Record<string, string> };

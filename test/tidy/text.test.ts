@@ -140,7 +140,7 @@ describe('user pages', () => {
   test('may contain a commit hash only in the changelog and in provenance lines', () => {
     const lines = ['Since 23cddb2,', 'or `2370f03`.', 'Measured with commit 59ce3760dd.', '- commit: bb91501bb5'];
     expect(linesOf(commitHashFindings(page('docs/a.md', ...lines)))).toEqual([1, 2]);
-    for (const path of ['CHANGELOG.md', 'HACKING.md', 'docs/internals/a.md'])
+    for (const path of ['CHANGELOG.md', 'CONTRIBUTING.md', 'docs/internals/a.md'])
       expect(commitHashFindings(page(path, ...lines))).toEqual([]);
     expect(commitHashFindings(page('README.md', '1048576 defaced ed25519', '```', 'id 23cddb2', '```'))).toEqual([]);
   });
