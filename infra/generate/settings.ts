@@ -1,4 +1,4 @@
-import { describeConfig, type ConfigDescription } from '../../packages/server/src/config.ts';
+import { describeConfig, type ConfigDescription } from '../../packages/server/src/config/config.ts';
 import { groupDescriptions } from './setting-groups.ts';
 
 /** The text of `docs/settings.md`. */
@@ -47,7 +47,7 @@ function item(
 ): string {
   if (description === undefined || description.trim() === '')
     throw new Error(
-      `The setting ${group}${name} has no description. Add one in config-fields.ts or, inside a group, in setting-groups.ts.`,
+      `The setting ${group}${name} has no description. Add one in server/src/config/fields.ts or, inside a group, in setting-groups.ts.`,
     );
   const notes = [
     ...(setting.default === null ? [] : [`\`${setting.default}\``]),

@@ -11,7 +11,7 @@ import { clientMessages, serverMessages } from '../../packages/protocol/src/test
 import { parseTicket } from '../../packages/api/src/ticket.ts';
 import { packWire, unpackWire, type Wire } from '../../packages/protocol/src/wire.ts';
 import { decodePosition } from '../../packages/recipes/src/position.ts';
-import { ConfigError, loadConfig } from '../../packages/server/src/config.ts';
+import { ConfigError, loadConfig } from '../../packages/server/src/config/config.ts';
 import { CausalToken } from '../../packages/server/src/http/causal-token.ts';
 import { HttpError } from '../../packages/server/src/http/problem.ts';
 import { peerProtocolVersion, readHello as readPeerHello } from '../../packages/server/src/peers/handshake.ts';

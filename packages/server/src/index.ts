@@ -15,8 +15,8 @@ export {
   type PeerAddress,
   type RegionAddress,
   type ServerConfig,
-} from './config.ts';
-export { exitCodes, type Fatal } from './fatal.ts';
-export { defaultClientLimits, defaultPeerLimits, type ClientLimits, type PeerLimits } from './limits.ts';
-export { OpenRequests } from './requests.ts';
+} from './config/config.ts';
+export { exitCodes, type Fatal } from './runtime/fatal.ts';
+export { defaultClientLimits, defaultPeerLimits, type ClientLimits, type PeerLimits } from './config/limits.ts';
+export { OpenRequests } from './requests/requests.ts';
 export { startServer, type RunningServer, type ServerEvents, type RecoveryMode } from './server.ts';

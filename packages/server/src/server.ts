@@ -3,10 +3,10 @@ import { nodeId, regionId, replicaId } from '@skerry/base';
 import { Replica, type NodeStatus, type ReplicaOptions, type Storage, type StorageEvents } from '@skerry/replica';
 import { openStorage } from '@skerry/storage-lmdb';
 import type { Logger } from 'pino';
-import { certificatesOf, watchCertificateFiles } from './certificates.ts';
-import type { ServerConfig } from './config.ts';
-import { intervalKeysMax } from './heap.ts';
-import type { Fatal } from './fatal.ts';
+import { certificatesOf, watchCertificateFiles } from './node/certificates.ts';
+import type { ServerConfig } from './config/config.ts';
+import { intervalKeysMax } from './runtime/heap.ts';
+import type { Fatal } from './runtime/fatal.ts';
 import { claimDataDirectory, DataDirectoryMismatchError } from './lifecycle/owner.ts';
 import {
   hasJoined,
@@ -20,13 +20,13 @@ import {
   type DirectoryState,
 } from './lifecycle/directory-state.ts';
 import type { FrontEndUrls } from './front-ends/front-ends.ts';
-import { openLog } from './log.ts';
-import { NodeServer, type NodeStorage, type Urls } from './node-server.ts';
+import { openLog } from './runtime/log.ts';
+import { NodeServer, type NodeStorage, type Urls } from './node/node-server.ts';
 import { listenForPeers } from './peers/listener.ts';
-import { cryptoRandom } from './random.ts';
-import { linkHasLog, loadLink } from './region-link.ts';
-import { reload } from './reload.ts';
-import { readClocks, type ReplicaLike } from './replica-like.ts';
+import { cryptoRandom } from './runtime/random.ts';
+import { linkHasLog, loadLink } from './links/region-link.ts';
+import { reload } from './node/reload.ts';
+import { readClocks, type ReplicaLike } from './loop/replica-like.ts';
 
 /** A node that has started. */
 export interface RunningServer extends Urls, FrontEndUrls {

@@ -1,6 +1,6 @@
 import type { Answer, ClientRequest } from '@skerry/protocol';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { OpenRequests } from '../requests.ts';
+import { OpenRequests } from '../requests/requests.ts';
 import type { RateLimit } from './rate-limit.ts';
 import { AccessTable } from './table.ts';
 import { TestIssuers } from '../testing/test-issuers.ts';

@@ -2,7 +2,7 @@ import { inInterval, prefixInterval, rangeOperation, type ChangesOperation, type
 import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { OpenRequests } from '../requests.ts';
+import { OpenRequests } from '../requests/requests.ts';
 import { decide } from './decide.ts';
 import { noRights, Rights, type AccessAction } from './rights.ts';
 import { anyone } from './table.ts';

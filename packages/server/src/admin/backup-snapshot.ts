@@ -3,8 +3,8 @@ import type { CutPoint, PartitionHistory } from '@skerry/protocol';
 import { storedPartitions, type OpenRecording, type StorageView, type StoredPartition } from '@skerry/replica';
 import { expectAnswer, requireInTime } from '../http/bodies.ts';
 import { HttpError } from '../http/problem.ts';
-import type { ReplicaLike } from '../replica-like.ts';
-import type { OpenRequests } from '../requests.ts';
+import type { ReplicaLike } from '../loop/replica-like.ts';
+import type { OpenRequests } from '../requests/requests.ts';
 import type { BackupHeader } from './backup-lines.ts';
 
 export interface BackupParts {

@@ -13,10 +13,10 @@ import {
 } from '@skerry/sockets';
 import type { DirectoryEntry, RegionStatus } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { markAudited } from '../access/audit-routes.ts';
-import { tokenOf } from '../access/callers.ts';
+import { markAudited } from '../http/audit-routes.ts';
+import { tokenOf } from '../http/callers.ts';
 import { HttpError } from '../http/problem.ts';
-import { originForm, pathOf } from '../request-path.ts';
+import { originForm, pathOf } from '../network/request-path.ts';
 
 export interface RelayOptions {
   readonly own: Pick<KnownNode, 'cluster' | 'region' | 'node'> & { readonly tlsClients: boolean };

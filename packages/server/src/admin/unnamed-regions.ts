@@ -1,5 +1,5 @@
 import type { RegionStatus } from '@skerry/replica';
-import type { ServerConfig } from '../config.ts';
+import type { ServerConfig } from '../config/config.ts';
 
 type Settings = Pick<ServerConfig, 'node' | 'region' | 'regions'>;
 

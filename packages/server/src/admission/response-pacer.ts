@@ -1,6 +1,6 @@
 import { Fifo } from '@skerry/base';
 import type { NodeAnswer } from '@skerry/replica';
-import { answerBytes } from '../clients/answer-bytes.ts';
+import { answerBytes } from './answer-bytes.ts';
 
 /** The byte budget of one turn. Encoding and sending this much takes a few milliseconds. */
 const turnBytes = 1_024 * 1_024;

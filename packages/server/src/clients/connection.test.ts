@@ -1,7 +1,7 @@
 import { encodeFrame, nodeFeatures, protocolVersion } from '@skerry/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { defaultClientLimits } from '../limits.ts';
-import { OpenRequests } from '../requests.ts';
+import { defaultClientLimits } from '../config/limits.ts';
+import { OpenRequests } from '../requests/requests.ts';
 import { SlowSocket } from '../testing/slow-socket.ts';
 import { ClientConnection, type ConnectionHost } from './connection.ts';
 

@@ -22,11 +22,11 @@ import {
 } from '@skerry/protocol';
 import { closeReason } from '@skerry/sockets';
 import type { NodeAnswer, WatchPage } from '@skerry/replica';
-import type { ClientLimits } from '../limits.ts';
+import type { ClientLimits } from '../config/limits.ts';
 import { RenewableCaller } from '../access/caller-view.ts';
 import { anyone, type Caller } from '../access/table.ts';
-import { RequestSource, type RequestOwner } from '../open-request.ts';
-import { overloadError, type OpenRequests } from '../requests.ts';
+import { RequestSource, type RequestOwner } from '../requests/open-request.ts';
+import { overloadError, type OpenRequests } from '../requests/requests.ts';
 import type { ClientSocket } from './client-socket.ts';
 import { Inbox, type InboxHost } from './inbox.ts';
 import { Outbox } from './outbox.ts';

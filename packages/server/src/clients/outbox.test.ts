@@ -1,6 +1,6 @@
 import type { ServerMessage } from '@skerry/protocol';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { defaultClientLimits } from '../limits.ts';
+import { defaultClientLimits } from '../config/limits.ts';
 import { SlowSocket } from '../testing/slow-socket.ts';
 import { Outbox } from './outbox.ts';
 

@@ -5,8 +5,8 @@ import {
   type RequestId,
   type ServerMessage,
 } from '@skerry/protocol';
-import type { ClientLimits } from '../limits.ts';
-import { answerBytes } from './answer-bytes.ts';
+import type { ClientLimits } from '../config/limits.ts';
+import { answerBytes } from '../admission/answer-bytes.ts';
 import type { ClientSocket } from './client-socket.ts';
 
 /** The approximate size at which a frame is complete. It takes a tenth of a second at 5 Mbit/s. */

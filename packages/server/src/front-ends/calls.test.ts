@@ -3,7 +3,7 @@ import type { Answer, ClientRequest } from '@skerry/protocol';
 import { defaultTiming } from '@skerry/replica';
 import { expect, test } from 'vitest';
 import { anyone } from '../access/table.ts';
-import { OpenRequests } from '../requests.ts';
+import { OpenRequests } from '../requests/requests.ts';
 import { FrontEndCalls } from './calls.ts';
 
 const get = { kind: 'get', key: 'k', consistent: false } as const;

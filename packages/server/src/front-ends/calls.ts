@@ -14,9 +14,9 @@ import { CallerView, cleanupCallerOf } from '../access/caller-view.ts';
 import { callerKey, type Caller } from '../access/table.ts';
 import { countdown } from '../http/parameters.ts';
 import { starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
-import { untilDrained } from '../poll.ts';
-import type { OpenRequests, RequestOwner } from '../requests.ts';
-import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../session-pool.ts';
+import { untilDrained } from '../runtime/poll.ts';
+import type { OpenRequests, RequestOwner } from '../requests/requests.ts';
+import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';
 
 export interface FrontEndCallsOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {
   readonly region: RegionId;

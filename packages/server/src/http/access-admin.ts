@@ -1,7 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { markAudited } from '../access/audit-routes.ts';
-import { requireOperate, senderOf, setCaller } from '../access/callers.ts';
-import type { NodeAccess } from '../access/node-access.ts';
+import { markAudited } from './audit-routes.ts';
+import { requireOperate, senderOf, setCaller } from './callers.ts';
+import type { NodeAccess } from '../rules/node-access.ts';
 import { accessEnabledKey } from '../access/records.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { HttpError } from './problem.ts';

@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify';
-import { auditRoutes, auditUnauthenticated } from '../access/audit-routes.ts';
-import { callerOf } from '../access/callers.ts';
+import { auditRoutes, auditUnauthenticated } from './audit-routes.ts';
+import { callerOf } from './callers.ts';
 import { needsFinalization } from '../access/guard.ts';
-import type { NodeAccess } from '../access/node-access.ts';
+import type { NodeAccess } from '../rules/node-access.ts';
 import {
   newToken,
   roleKey,

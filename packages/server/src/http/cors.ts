@@ -1,5 +1,5 @@
 import type { FastifyReply } from 'fastify';
-import { foreignOriginMessage, type OriginKind } from '../origins.ts';
+import { foreignOriginMessage, type OriginKind } from '../network/origins.ts';
 import { HttpError } from './problem.ts';
 
 /** The response headers that cross-origin pages may read. */

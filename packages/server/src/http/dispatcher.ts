@@ -18,17 +18,17 @@ import {
   type ValueType,
 } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
-import { callerOf } from '../access/callers.ts';
+import { callerOf } from './callers.ts';
 import { callerKey } from '../access/table.ts';
 import { keysNamedBy } from '../access/decide.ts';
-import type { ClientLimits } from '../limits.ts';
-import type { OpenRequests } from '../requests.ts';
+import type { ClientLimits } from '../config/limits.ts';
+import type { OpenRequests } from '../requests/requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 import { carrierTransaction, idempotencyOf } from './idempotency.ts';
 import { countdown, readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
-import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../session-pool.ts';
+import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';
 import { HttpError } from './problem.ts';
 
 export interface HttpDispatcherOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {

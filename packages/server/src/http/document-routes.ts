@@ -4,7 +4,7 @@ import type { Answer, KeyAnswer, ValueView } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import { DocumentWorkers } from '../documents/document-workers.ts';
 import { DocumentError, type Chunk, type DocumentJob, type JobResults, type PatchFormat } from '../documents/jobs.ts';
-import type { ClientLimits } from '../limits.ts';
+import type { ClientLimits } from '../config/limits.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, keyBody, problemOf, requireInTime } from './bodies.ts';
 import { withFailure } from './idempotency.ts';

@@ -10,7 +10,7 @@ import {
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
-import { rollbackBytesMax } from '../heap.ts';
+import { rollbackBytesMax } from '../runtime/heap.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
 import { sendLongList, type WithLongList } from './long-list.ts';

@@ -8,8 +8,8 @@ import {
 import { defaultTiming, type Answer, type ClientRequest, type KeyAnswer } from '@skerry/replica';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { casesInCi } from '../../../../test/lib/short-run.ts';
-import { OpenRequests } from '../requests.ts';
-import { defaultClientLimits } from '../limits.ts';
+import { OpenRequests } from '../requests/requests.ts';
+import { defaultClientLimits } from '../config/limits.ts';
 import { silentLog } from '../testing/logs.ts';
 import { until } from '../testing/until.ts';
 import { HttpApi } from './http-api.ts';

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { FailedCondition, Idempotency, WriteOperation } from '@skerry/protocol';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { callerOf, tokenOf } from '../access/callers.ts';
+import { callerOf, tokenOf } from './callers.ts';
 import { readQuery } from './parameters.ts';
 import { HttpError } from './problem.ts';
 

@@ -3,7 +3,7 @@ import { utf8Decode } from '@skerry/base';
 import { httpLeaseBodySchema, leaseHandlePattern, type HttpLeaseResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import type { ClientLimits } from '../limits.ts';
+import type { ClientLimits } from '../config/limits.ts';
 import type { HttpDispatcher, WriteOptions } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { readJson } from './json.ts';

@@ -1,7 +1,7 @@
 import { isName, parseQuantity } from '@skerry/base';
 import { leaseTtlMsMax, type RegionCount } from '@skerry/protocol';
 import { z } from 'zod';
-import { pathOf } from '../request-path.ts';
+import { pathOf } from '../network/request-path.ts';
 import { HttpError } from './problem.ts';
 
 /** Case-insensitive, because Python sends `False` for `params={"blocking": False}`. */

@@ -12,13 +12,13 @@ import {
   type HttpViolationsResponse,
 } from '@skerry/protocol';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { auditRoutes } from '../access/audit-routes.ts';
-import { requireOperate, rightsOf, setCaller } from '../access/callers.ts';
+import { auditRoutes } from './audit-routes.ts';
+import { requireOperate, rightsOf, setCaller } from './callers.ts';
 import { needsFinalization } from '../access/guard.ts';
-import type { NodeAccess } from '../access/node-access.ts';
+import type { NodeAccess } from '../rules/node-access.ts';
 import { schemaPrefix } from '../access/records.ts';
 import { type Rights } from '../access/rights.ts';
-import { pollUntil } from '../poll.ts';
+import { pollUntil } from '../runtime/poll.ts';
 import { childOf, exactJson, ParseError, parseJson, patternProblem, prefixesOf } from '@skerry/schemas';
 import { inForceMsMax, SchemaTable } from '../schemas/schema-table.ts';
 import type { Schema } from '../schemas/schema.ts';

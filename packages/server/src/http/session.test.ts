@@ -2,7 +2,7 @@ import { defaultTiming, type Answer, type KeyAnswer } from '@skerry/replica';
 import { afterEach, expect, test, vi } from 'vitest';
 import { HttpApiHarness } from '../testing/http-api-harness.ts';
 import { until } from '../testing/until.ts';
-import { SessionPool } from '../session-pool.ts';
+import { SessionPool } from '../requests/session-pool.ts';
 
 const applied: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: null, version: '1', outcome: 'applied' };
 const undecided: Answer = { ...applied, valid: false, timeout: true, outcome: 'undecided', ticket: 't' };

@@ -2,7 +2,7 @@ import { compareText } from '@skerry/base';
 import type { HttpViolationsResponse } from '@skerry/protocol';
 import type { ListEntry } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
-import { senderOf } from '../access/callers.ts';
+import { senderOf } from './callers.ts';
 import type { ValidationOptions } from '../schemas/schema.ts';
 import type { CheckOptions, Schemas } from '../schemas/schemas.ts';
 import type { HttpDispatcher } from './dispatcher.ts';

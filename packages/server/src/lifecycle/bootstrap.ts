@@ -1,7 +1,7 @@
 import { handshakeFeatures } from '@skerry/replica';
-import { contactsOf, helloOf, type NodeServerParts } from '../node-parts.ts';
+import { contactsOf, helloOf, type NodeServerParts } from './node-parts.ts';
 import { BootstrapCheck, type BootstrapCheckEvents, type Contact } from '../peers/bootstrap-check.ts';
-import { cryptoRandom } from '../random.ts';
+import { cryptoRandom } from '../runtime/random.ts';
 import { lostDataDirectory, regionAlreadyExists, waitingForVoters, type NotReadyReason } from './not-ready-reason.ts';
 
 export type BootstrapEvents = Pick<BootstrapCheckEvents, 'agreed' | 'lost' | 'unknown'>;

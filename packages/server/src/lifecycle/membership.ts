@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeId } from '@skerry/base';
 import type { NodeStatus, Storage } from '@skerry/replica';
 import type { Logger } from 'pino';
-import type { OpenRequests } from '../requests.ts';
+import type { OpenRequests } from '../requests/requests.ts';
 import { setSoleSurvivorDone } from './directory-state.ts';
 
 /** The retry delay for requests that the node sends to its own replica. */

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '@skerry/protocol';
-import type { ServerConfig } from '../config.ts';
+import type { ServerConfig } from '../config/config.ts';
 
 /** Why a running node does not serve requests, and how to fix it. Reported in `/readyz`, in the log and to clients. */
 export interface NotReadyReason {

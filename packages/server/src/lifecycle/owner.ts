@@ -1,6 +1,6 @@
 import type { ReplicaId } from '@skerry/base';
 import { storedFacts, type Storage } from '@skerry/replica';
-import type { ServerConfig } from '../config.ts';
+import type { ServerConfig } from '../config/config.ts';
 
 /**
  * The settings that identify the owner of a data directory. Its records are meaningless, or mean something else, if any

@@ -1,6 +1,6 @@
 import { nodeId, regionId } from '@skerry/base';
 import { DirectLink } from '@skerry/link-direct';
-import { cryptoRandom } from '../random.ts';
+import { cryptoRandom } from '../runtime/random.ts';
 import type { MakeLink } from './node-link.ts';
 
 /** Creates a link between regions over WebSockets, which the peer listener accepts. */

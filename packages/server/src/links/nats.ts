@@ -1,6 +1,6 @@
 import { nodeId, regionId } from '@skerry/base';
 import { NatsLink, readCredentials } from '@skerry/link-nats';
-import { ConfigError, type ServerConfig } from '../config.ts';
+import { ConfigError, type ServerConfig } from '../config/config.ts';
 import type { MakeLink } from './node-link.ts';
 
 /** Throws {@link ConfigError} if the credentials file is unusable, so that the node fails at startup. */

@@ -2,7 +2,7 @@ import type { RegionId } from '@skerry/base';
 import type { LinkEvents, RegionLink } from '@skerry/replica';
 import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
-import type { ServerConfig } from '../config.ts';
+import type { ServerConfig } from '../config/config.ts';
 import type { Upgrade } from '../peers/listener.ts';
 
 /** A node's connection to NATS. `servers` contains no credentials. */

@@ -1,7 +1,7 @@
 import { ByteReader, type RegionId } from '@skerry/base';
 import { features, type LinkEvents, type LogBatch, type PeerMessage } from '@skerry/replica';
 import type { Logger } from 'pino';
-import { unsupportedVersion } from '../unsupported-version.ts';
+import { unsupportedVersion } from '../peers/unsupported-version.ts';
 
 /** A region is rejected after this many heartbeats of one partition, over at least this long, without an announcement. */
 const heartbeatsMin = 20;

@@ -11,8 +11,8 @@ import {
 } from '@skerry/sockets';
 import type { Logger } from 'pino';
 import type { RawData, WebSocket } from 'ws';
-import type { PeerLimits } from '../limits.ts';
-import { unsupportedVersion } from '../unsupported-version.ts';
+import type { PeerLimits } from '../config/limits.ts';
+import { unsupportedVersion } from './unsupported-version.ts';
 import type { PeerFeatures } from './features.ts';
 import { readHello, type PeerHello, type PeerRefusal } from './handshake.ts';
 

@@ -2,7 +2,7 @@ import { DecodeError, type NodeId, type ReplicaId } from '@skerry/base';
 import { decodePeerFrame, releaseOf, type PeerMessage, type Release } from '@skerry/replica';
 import { closeWithReason, Keepalive, nodeCloseCode } from '@skerry/sockets';
 import type { RawData, WebSocket } from 'ws';
-import type { PeerLimits } from '../limits.ts';
+import type { PeerLimits } from '../config/limits.ts';
 import type { HandshakeResult } from './greeting.ts';
 import { isUrgent, PeerSendQueue } from './send-queue.ts';
 

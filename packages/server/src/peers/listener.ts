@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { linkPath } from '@skerry/link-direct';
 import { listen, makeServer, setProof, type LiveCertificates } from '@skerry/sockets';
 import { WebSocketServer, type WebSocket } from 'ws';
-import type { PeerLimits } from '../limits.ts';
+import type { PeerLimits } from '../config/limits.ts';
 import { featuresHeader, formatFeatures, readFeatures, type PeerFeatures } from './features.ts';
 
 export interface PeerListener {

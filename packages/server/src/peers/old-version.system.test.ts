@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { nodeId, SeededRandom } from '@skerry/base';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
-import { defaultPeerLimits } from '../limits.ts';
+import { defaultPeerLimits } from '../config/limits.ts';
 import { capturingLog, silentLog } from '../testing/logs.ts';
 import { introduce, startMeshNode } from '../testing/mesh-harness.ts';
 import { until } from '../testing/until.ts';

@@ -9,8 +9,8 @@ import {
 } from '@skerry/protocol';
 import type { Answer, ClientRequest } from '@skerry/replica';
 import { keysNamedBy } from '../access/decide.ts';
-import type { OpenRequests } from '../requests.ts';
-import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../session-pool.ts';
+import type { OpenRequests } from '../requests/requests.ts';
+import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';
 
 export interface RecordStoreOptions extends Omit<SessionPoolOptions, 'acknowledge'> {
   readonly requests: OpenRequests;

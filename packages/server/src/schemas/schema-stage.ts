@@ -11,7 +11,7 @@ import {
   type Violation,
 } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
-import { pollUntil } from '../poll.ts';
+import { pollUntil } from '../runtime/poll.ts';
 import { candidateValues, prefixOfStart } from './candidate-values.ts';
 import { PrefixSchemas } from './prefix-schemas.ts';
 import { branchesOf, changesSchemas, confirmedChanges, parseChanges, type ParsedChange } from './record-changes.ts';

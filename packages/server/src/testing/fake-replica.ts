@@ -18,7 +18,7 @@ import type {
   StorageWrite,
 } from '@skerry/replica';
 import { isSystemKey } from '../access/rights.ts';
-import type { ReplicaLike } from '../replica-like.ts';
+import type { ReplicaLike } from '../loop/replica-like.ts';
 import { currentRelease, type UpgradeStatus } from '@skerry/replica';
 
 export type FakeEvent =

@@ -1,8 +1,8 @@
 import { defaultTiming, type Answer, type ClientRequest, type Seen } from '@skerry/replica';
 import { HttpApi } from '../http/http-api.ts';
-import { defaultClientLimits, type ClientLimits } from '../limits.ts';
-import { Origins } from '../origins.ts';
-import { OpenRequests } from '../requests.ts';
+import { defaultClientLimits, type ClientLimits } from '../config/limits.ts';
+import { Origins } from '../network/origins.ts';
+import { OpenRequests } from '../requests/requests.ts';
 import { silentLog } from './logs.ts';
 
 /** Runs the HTTP API against a scripted replica, without a socket. */

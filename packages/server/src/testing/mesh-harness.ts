@@ -2,7 +2,7 @@ import { nodeId, type NodeId, regionId, replicaId, SeededRandom } from '@skerry/
 import { MemoryStorage, type PeerMessage, type Storage } from '@skerry/replica';
 import type { LiveCertificates } from '@skerry/sockets';
 import type { Logger } from 'pino';
-import { defaultPeerLimits, type PeerLimits } from '../limits.ts';
+import { defaultPeerLimits, type PeerLimits } from '../config/limits.ts';
 import { peerProtocolVersion, type PeerHello } from '../peers/handshake.ts';
 import { Incarnations } from '../peers/incarnations.ts';
 import { listenForPeers, type PeerListener } from '../peers/listener.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
-import { loadConfig } from '../config.ts';
-import type { Fatal } from '../fatal.ts';
+import { loadConfig } from '../config/config.ts';
+import type { Fatal } from '../runtime/fatal.ts';
 import { startServer, type RunningServer, type RecoveryMode } from '../server.ts';
 import { freePorts } from '../../../../test/lib/ports.ts';
 import { capturingLog } from './logs.ts';

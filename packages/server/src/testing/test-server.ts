@@ -1,8 +1,8 @@
 import { replicaId } from '@skerry/base';
 import { MemoryStorage, type ReplicaOptions, type StorageEvents } from '@skerry/replica';
-import { loadConfig } from '../config.ts';
-import type { Fatal } from '../fatal.ts';
-import type { NodeStorage } from '../node-server.ts';
+import { loadConfig } from '../config/config.ts';
+import type { Fatal } from '../runtime/fatal.ts';
+import type { NodeStorage } from '../node/node-server.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { FakeReplica } from './fake-replica.ts';
 import { silentLog } from './logs.ts';

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest';
 import { expectTimeBelow } from '../../../../../test/lib/timing.ts';
-import { defaultClientLimits } from '../../limits.ts';
+import { defaultClientLimits } from '../../config/limits.ts';
 import { withThrottledWorkers } from '../../testing/throttle.ts';
 import type { Candidate } from '../schema.ts';
 import { WorkerValidator, type ValidationLimits } from './worker-validator.ts';

@@ -10,7 +10,7 @@ import {
   type ValidateJob,
   type ValidateResult,
 } from '@skerry/schemas';
-import type { ClientLimits } from '../../limits.ts';
+import type { ClientLimits } from '../../config/limits.ts';
 import type { WorkerOutcome, WorkerProcess } from '../../workers/worker-process.ts';
 import { WorkerQueue, type TaskOptions, type WorkerQueueOptions } from '../../workers/worker-queue.ts';
 import type { Candidate, Schema, Unavailable, ValidationOptions, Validator } from '../schema.ts';

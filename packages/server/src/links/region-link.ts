@@ -1,0 +1,143 @@
+import type { RegionId } from '@skerry/base';
+import type { LinkEffects, LinkEvents, RegionContacts, RegionDirectoryEntry } from '@skerry/replica';
+import type { Logger } from 'pino';
+import { rejectionWarning } from '../admin/upgrade.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { MakeLink, NodeLink } from './node-link.ts';
+import { VersionGate } from './version-gate.ts';
+
+/** What the nodes of a removed region log when they are refused. */
+const removalReason =
+  'this region was removed from the cluster; to rejoin, run skerry region add in a remaining region';
+
+/** True if the configured kind of link stores region logs itself. The replica needs this before the link is created. */
+export function linkHasLog({ link }: ServerConfig): boolean {
+  return link === 'nats';
+}
+
+/** Imports only the configured kind of link, because the NATS client takes 15 MB of memory. */
+export async function loadLink(config: ServerConfig): Promise<MakeLink> {
+  switch (config.link) {
+    case 'direct':
+      return (await import('./direct.ts')).makeDirectLink;
+    case 'nats': {
+      const { checkNatsCredentials, makeNatsLink } = await import('./nats.ts');
+      checkNatsCredentials(config);
+      return makeNatsLink;
+    }
+  }
+}
+
+/**
+ * This node's connection to the other regions. Passes the replica's effects to the link, and tracks which regions are
+ * up, rejected or disconnected by fault injection.
+ */
+export class LinkedRegions {
+  readonly carrier: NodeLink;
+  readonly gate: VersionGate;
+  readonly #up: Set<RegionId> = new Set();
+  readonly #disconnected: Set<RegionId> = new Set();
+  readonly #log: Logger;
+  #otherRegions: readonly RegionId[] = [];
+  #rejections: ReadonlyMap<RegionId, string> = new Map();
+
+  constructor(make: (events: LinkEvents) => NodeLink, events: LinkEvents, log: Logger) {
+    const gate = new VersionGate(events, {
+      log,
+      nowMs: () => performance.now(),
+      onRejected: (region, detail) => this.carrier.reportRejection(region, detail),
+    });
+    this.gate = gate;
+    this.#log = log;
+    this.carrier = make({
+      receive: (from, frame) => gate.receive(from, frame),
+      entries: (batch) => gate.entries(batch),
+      published: (partition, origin, last) => events.published(partition, origin, last),
+      rememberedBy: (region) => events.rememberedBy(region),
+      regionUp: (region) => {
+        this.#up.add(region);
+        gate.regionUp(region);
+      },
+      regionDown: (region) => {
+        this.#up.delete(region);
+        gate.regionDown(region);
+      },
+    });
+  }
+
+  performEffects({ frames, batches, subscriptions }: LinkEffects): void {
+    const { link } = this.carrier;
+    for (const { region, frame } of frames) link.send(region, frame);
+    for (const batch of batches) link.log?.publish(batch);
+    for (const { partition, origin, from } of subscriptions) link.log?.subscribe(partition, origin, from);
+  }
+
+  setRegions(entries: readonly RegionDirectoryEntry[]): void {
+    // Include evicted regions: one that is still running must learn of its eviction, so that it can rejoin.
+    const others = entries.filter(({ self }) => !self);
+    this.#otherRegions = others.map(({ region }) => region);
+    const isStranded = entries.some(({ stranded }) => stranded === true);
+    const removed = entries.flatMap((entry) => entry.removed ?? []).map((region) => [region, removalReason] as const);
+    this.carrier.link.setRegions(isStranded ? [] : others.map(contactsOf), new Map(removed));
+    this.#reportRejections(others);
+  }
+
+  #reportRejections(entries: readonly RegionDirectoryEntry[]): void {
+    const before = this.#rejections;
+    this.#rejections = new Map(entries.flatMap(({ region, rejection }) => (rejection ? [[region, rejection]] : [])));
+    for (const [region, detail] of this.#rejections) {
+      if (before.get(region) === detail) continue;
+      this.#log.warn({ region, code: 'PROTOCOL_VERSION', detail }, 'rejected a region');
+      this.carrier.reportRejection(region, detail);
+    }
+    for (const region of before.keys())
+      if (!this.#rejections.has(region) && this.#otherRegions.includes(region))
+        this.#log.info({ region }, 'accepted a region that was upgraded');
+  }
+
+  /** All linked regions, and whether each is up. */
+  describe(): { readonly region: RegionId; readonly up: boolean; readonly via: string | null }[] {
+    return this.#otherRegions.map((region) => ({ region, up: this.#up.has(region), via: this.carrier.via(region) }));
+  }
+
+  /** The link's error and the regions of unsupported releases, in the form that `skerry status` and the console show. */
+  warnings(): { readonly what: string; readonly todo: string }[] {
+    const error = this.carrier.error();
+    const rejected = this.gate.rejections().map(({ region, detail }) => rejectionWarning(region, detail));
+    if (error === null) return rejected;
+    return [
+      { what: `Link error: ${error}.`, todo: 'Check the NATS server, credentials and permissions (docs/deploy.md).' },
+      ...rejected,
+    ];
+  }
+
+  cut(region: RegionId): void {
+    this.#disconnected.add(region);
+    this.carrier.link.cut(region);
+  }
+
+  heal(region: RegionId): void {
+    this.#disconnected.delete(region);
+    this.carrier.link.heal(region);
+  }
+
+  cutRegions(): RegionId[] {
+    return [...this.#disconnected];
+  }
+
+  metrics(): Readonly<Record<string, number>> {
+    return { ...this.carrier.link.metrics(), link_regions_up: this.#up.size };
+  }
+}
+
+/**
+ * The addresses of a region: first those that the region announced, then the configured ones, in case all its nodes
+ * have moved.
+ */
+export function contactsOf({ region, nodes, urls, isEstablished }: RegionDirectoryEntry): RegionContacts {
+  return {
+    region,
+    urls: [...new Set([...nodes.map(({ peerUrl }) => peerUrl), ...urls])],
+    ...(isEstablished && { isEstablished }),
+  };
+}

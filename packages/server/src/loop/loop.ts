@@ -1,0 +1,288 @@
+import { performance } from 'node:perf_hooks';
+import { Latency, type NodeId } from '@skerry/base';
+import type {
+  Answer,
+  ClientRequest,
+  DirectoryEntry,
+  Effects,
+  LinkEffects,
+  LinkEvents,
+  Now,
+  PeerMessage,
+  RegionDirectoryEntry,
+  RequestHandle,
+  Storage,
+} from '@skerry/replica';
+import { fatalOf, type Fatal } from '../runtime/fatal.ts';
+import { LoadMeter } from './load.ts';
+import type { ReadClocks, ReplicaLike } from './replica-like.ts';
+import { Ticker } from './ticker.ts';
+
+export interface TurnLoopOptions {
+  readonly replica: ReplicaLike;
+  readonly storage: Pick<Storage, 'submit'>;
+  readonly readClocks: ReadClocks;
+  readonly tickMs: number;
+  /** Sends a turn's messages for one peer, as one frame. */
+  readonly send: (to: NodeId, messages: readonly PeerMessage[]) => void;
+  /** Delivers all responses of a turn, and reports the requests that began to wait for other regions. */
+  readonly answer: (answers: Effects['answers'], parked: Effects['parked']) => void;
+  /** Passes the turn's cross-region traffic to the link. */
+  readonly link: (effects: LinkEffects) => void;
+  readonly onDirectory: (entries: readonly DirectoryEntry[]) => void;
+  readonly onRegions: (entries: readonly RegionDirectoryEntry[]) => void;
+  /** Called at most once, after the loop has stopped. */
+  readonly onFatal: (fatal: Fatal) => void;
+}
+
+/**
+ * The time budget of one turn for work that can be deferred. The rest continues in the next turn. This keeps
+ * heartbeats, which are due every 50 ms, and small requests from waiting longer than a few turns.
+ */
+const flushMsMax = 2;
+/** A node that has written within this time expects more messages, and collects them into one turn. */
+const recentWriteMs = 100;
+
+/**
+ * Drives the `Replica` of a node. Events from sockets, the disk and the clock are passed to the replica as they arrive.
+ * Once per iteration of the event loop (a *turn*), after all its events, the loop flushes the replica and performs the
+ * resulting effects. A turn therefore produces one storage batch (group commit), and one frame per peer and per client.
+ * A turn stays short under any load.
+ * An exception from the replica or a storage failure stops the loop permanently, before anything else is sent.
+ */
+export class TurnLoop {
+  readonly #options: TurnLoopOptions;
+  readonly #replica: ReplicaLike;
+  /** The callbacks through which the link to other regions reports its events. */
+  readonly linkEvents: LinkEvents = {
+    receive: (from, frame) => this.#handleEvent((now) => this.#replica.receiveFrame(from, frame, now)),
+    entries: (batch) => this.#handleEvent((now) => this.#replica.receiveEntries(batch, now)),
+    published: (partition, origin, last) =>
+      this.#handleEvent((now) => this.#replica.published(partition, origin, last, now)),
+    regionUp: (region) => this.#handleEvent((now) => this.#replica.regionUp(region, now)),
+    rememberedBy: (region) => this.#handleEvent((now) => this.#replica.rememberedBy(region, now)),
+    regionDown: (region) => this.#handleEvent((now) => this.#replica.regionDown(region, now)),
+  };
+  /** The clocks as read by the first event of this turn, or null between turns. */
+  #now: Now | null = null;
+  #flushScheduled = false;
+  #stopped = false;
+  readonly #ticker: Ticker;
+  /** True if the replica received a tick since the last flush. */
+  #ticked = false;
+  #turns = 0;
+  #ticks = 0;
+  /** Batches submitted and not yet durable. */
+  #batchesOpen = 0;
+  #lastBatchMs = Number.NEGATIVE_INFINITY;
+  readonly load: LoadMeter = new LoadMeter(() => performance.eventLoopUtilization().active, performance.now());
+  /** The time from submitting a batch until it is durable. */
+  readonly syncLatency: Latency = new Latency();
+
+  constructor(options: TurnLoopOptions) {
+    this.#options = options;
+    this.#replica = options.replica;
+    this.#ticker = new Ticker({
+      tickMs: options.tickMs,
+      onDue: () => this.#tick(),
+      restTicks: () => this.#replica.idleTicks(),
+    });
+  }
+
+  get stopped(): boolean {
+    return this.#stopped;
+  }
+
+  get turns(): number {
+    return this.#turns;
+  }
+
+  get ticks(): number {
+    return this.#ticks;
+  }
+
+  get batchesOpen(): number {
+    return this.#batchesOpen;
+  }
+
+  start(): void {
+    this.#ticker.start();
+    this.#scheduleFlush();
+  }
+
+  /** Stops the loop. No further messages or responses are sent. */
+  stop(): void {
+    this.#stopped = true;
+    this.#ticker.stop();
+  }
+
+  request(handle: RequestHandle, request: ClientRequest): void {
+    // This is `#handleEvent` without its two closures, because it runs for every request.
+    if (this.#stopped) return;
+    try {
+      if (this.#now === null) this.#deliverTicks((this.#now = this.#options.readClocks()), false);
+      this.#replica.request(handle, request, this.#now);
+      this.#scheduleFlush();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  cancel(handle: RequestHandle): void {
+    this.#handleEvent(() => this.#replica.cancel(handle));
+  }
+
+  /** Requests a progress page from a `changes` watch. */
+  watchProgress(handle: RequestHandle): void {
+    this.#handleEvent(() => this.#replica.watchProgress(handle));
+  }
+
+  /** Reports that the watcher has room for the next page of the current state. */
+  watchReady(handle: RequestHandle): void {
+    this.#handleEvent((now) => this.#replica.watchReady(handle, now));
+  }
+
+  /** The replica's estimate of the region's cluster time, in milliseconds. */
+  clusterNowMs(): number {
+    return this.#replica.clusterNowMs(this.#now ?? this.#options.readClocks());
+  }
+
+  receive(from: NodeId, messages: readonly PeerMessage[]): void {
+    // An idle node expects nothing else in this turn, so it responds to a heartbeat without another iteration of the event loop.
+    const isIdle = this.#ticker.isIdle && !this.#flushScheduled;
+    this.#guard(() => {
+      const now = (this.#now ??= this.#options.readClocks());
+      this.#deliverTicks(now, false);
+      for (const message of messages) this.#replica.receive(from, message, now);
+      if (isIdle && now.monoMs - this.#lastBatchMs > recentWriteMs) this.#flush();
+      else this.#scheduleFlush();
+    });
+  }
+
+  peerUp(node: NodeId, features: ReadonlySet<string>): void {
+    this.#handleEvent((now) => this.#replica.peerUp(node, now, features));
+  }
+
+  peerDown(node: NodeId, reset: boolean): void {
+    this.#handleEvent((now) => this.#replica.peerDown(node, reset, now));
+  }
+
+  setStorageFull(full: boolean): void {
+    this.#handleEvent((now) => this.#replica.setStorageFull(full, now));
+  }
+
+  /**
+   * Submits the applied state to storage immediately. Used for a backup, and before a graceful shutdown so that the
+   * next start replays nothing.
+   */
+  saveApplied(): void {
+    this.#handleEvent((now) => this.#replica.saveApplied(now));
+    this.#guard(() => this.#flush());
+  }
+
+  declareFirstRegion(): void {
+    this.#handleEvent((now) => this.#replica.declareFirstRegion(now));
+  }
+
+  prepareRestore(savedAtMs: number, timeoutMs: number): Promise<Answer> {
+    return new Promise((answer) => {
+      this.#handleEvent((now) => this.#replica.prepareRestore({ savedAtMs, timeoutMs, answer }, now));
+    });
+  }
+
+  /** Stops the loop as if the replica had thrown `cause`. */
+  fail(cause: unknown): void {
+    if (this.#stopped) return;
+    this.stop();
+    this.#options.onFatal(fatalOf(cause));
+  }
+
+  #tick(): void {
+    this.load.tick(performance.now());
+    this.#guard(() => {
+      this.#now ??= this.#options.readClocks();
+      this.#deliverTicks(this.#now, true);
+      // An idle tick flushes here, without scheduling a callback. If a flush is already scheduled for this turn, it
+      // includes the tick's effects.
+      if (!this.#flushScheduled) this.#flush();
+    });
+  }
+
+  #handleEvent(handle: (now: Now) => void): void {
+    this.#guard(() => {
+      this.#now ??= this.#options.readClocks();
+      this.#deliverTicks(this.#now, false);
+      handle(this.#now);
+      this.#scheduleFlush();
+    });
+  }
+
+  #deliverTicks(now: Now, byTimer: boolean): void {
+    const count = this.#ticker.take(now.monoMs, byTimer);
+    if (count === 0) return;
+    this.#ticks += count;
+    this.#ticked = true;
+    this.#replica.tick(now, count);
+  }
+
+  #scheduleFlush(): void {
+    if (this.#flushScheduled || this.#stopped) return;
+    this.#flushScheduled = true;
+    setImmediate(this.#flushAsScheduled);
+  }
+
+  readonly #flushAsScheduled = (): void => {
+    this.#flushScheduled = false;
+    this.#guard(() => this.#flush());
+  };
+
+  #flush(): void {
+    this.#turns++;
+    const now = this.#now ?? this.#options.readClocks();
+    this.#now = null;
+    const endMs = performance.now() + flushMsMax;
+    const effects = this.#replica.flush(now, () => performance.now() < endMs);
+    if (effects !== null) {
+      if (effects.batch !== null) this.#lastBatchMs = now.monoMs;
+      this.#performEffects(effects);
+    }
+    // Deferred work continues after the timers and socket events that are already due, which include heartbeats.
+    if (this.#replica.isBehind) this.#scheduleFlush();
+    this.#ticker.scheduleNext(now.monoMs, this.#ticked);
+    this.#ticked = false;
+  }
+
+  #performEffects({ batch, messages, answers, parked, directory, regions, link }: Effects): void {
+    // Start the disk write first, because it takes longest. The replica holds back every message that depends on it.
+    if (batch !== null) this.#submit(batch.id, batch.writes);
+    for (const [to, list] of messages) this.#options.send(to, list);
+    if (directory !== null) this.#options.onDirectory(directory);
+    // The link must know a region before anything is sent to it.
+    if (regions !== null) this.#options.onRegions(regions);
+    if (link !== null) this.#options.link(link);
+    if (answers.length > 0 || parked.length > 0) this.#options.answer(answers, parked);
+  }
+
+  #submit(id: number, writes: Parameters<Storage['submit']>[0]): void {
+    const submittedMs = performance.now();
+    this.load.setBatches(++this.#batchesOpen, submittedMs);
+    this.#options.storage.submit(writes).then(
+      () => {
+        const doneMs = performance.now();
+        this.load.setBatches(--this.#batchesOpen, doneMs);
+        this.syncLatency.observe(doneMs - submittedMs);
+        this.#handleEvent((now) => this.#replica.onDurable(id, now));
+      },
+      (error: unknown) => this.fail(error),
+    );
+  }
+
+  #guard(run: () => void): void {
+    if (this.#stopped) return;
+    try {
+      run();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+}

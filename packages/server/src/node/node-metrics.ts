@@ -1,0 +1,98 @@
+import type { ErrorCode } from '@skerry/protocol';
+import type { NodeStatus, RegionStatus } from '@skerry/replica';
+import type { NodeAccess } from '../rules/node-access.ts';
+import { keyWarnings } from '../access/warnings.ts';
+import { Metrics } from '../admin/metrics.ts';
+import { takeCensus } from '../admin/rollout-census.ts';
+import { certificateMetrics } from './certificates.ts';
+import type { ClientGateway } from '../clients/gateway.ts';
+import type { FrontEnds } from '../front-ends/front-ends.ts';
+import type { HttpApi } from '../http/http-api.ts';
+import type { TurnLoop } from '../loop/loop.ts';
+import type { Maintenance } from '../maintenance/maintenance.ts';
+import type { NodeServerParts } from '../lifecycle/node-parts.ts';
+import type { PeerMesh } from '../peers/mesh.ts';
+import type { LinkedRegions } from '../links/region-link.ts';
+import type { ReplicaLike } from '../loop/replica-like.ts';
+import type { OpenRequests } from '../requests/requests.ts';
+
+export interface MetricSources {
+  readonly requests: OpenRequests;
+  readonly access: NodeAccess;
+  readonly gateway: ClientGateway;
+  readonly http: HttpApi;
+  readonly frontEnds: FrontEnds;
+  readonly maintenance: Maintenance;
+  readonly adminErrorCounts: ReadonlyMap<ErrorCode, number>;
+  readonly status: () => NodeStatus;
+  /** These parts are null until the node joins its region. */
+  readonly started: () => {
+    readonly replica: ReplicaLike | null;
+    readonly loop: TurnLoop | null;
+    readonly mesh: PeerMesh | null;
+    readonly links: LinkedRegions | null;
+  };
+  readonly recordsScrubbed: () => number;
+}
+
+/** Collects the metrics of all parts of a node. */
+export function nodeMetrics(parts: NodeServerParts, sources: MetricSources): Metrics {
+  const { config, storage } = parts;
+  const { requests, gateway, started } = sources;
+  const regions = (): readonly RegionStatus[] => started().replica?.regions() ?? [];
+  return new Metrics({
+    labels: { region: config.region, node: config.node },
+    status: sources.status,
+    regions,
+    conflicts: () => started().replica?.conflictCounts() ?? [],
+    storage: () => storage.stats(),
+    census: () =>
+      takeCensus({
+        ask: (request) =>
+          new Promise((resolve) =>
+            requests.open({ onAnswer: (_, answer) => resolve(answer), isBackground: true }, request, null),
+          ),
+        regions,
+        listLimitMax: () => config.limits.listLimitMax,
+      }),
+    latencies: {
+      request_duration_seconds: () => requests.latencies,
+      admission_queue_seconds: () => requests.queueTime,
+      storage_sync_duration_seconds: () => started().loop?.syncLatency,
+      commit_duration_seconds: () => started().replica?.commitLatency,
+    },
+    numbers: () => {
+      const { replica, loop, mesh, links } = started();
+      return {
+        ...replica?.metrics(),
+        ...mesh?.metrics(),
+        ...sources.maintenance.metrics(),
+        ...links?.metrics(),
+        ...certificateMetrics(parts.certificates),
+        issuers_failing: keyWarnings(sources.access.table.issuers, Date.now()).length,
+        client_connections: gateway.connectionCount,
+        http_watches: sources.http.watchCount,
+        front_end_watches: sources.frontEnds.watchCount,
+        client_requests_open: requests.count,
+        admission_queued: requests.queuedCount,
+        load: loop?.load.utilization ?? 0,
+        log_lines_dropped_total: parts.logLinesDropped(),
+        loop_turns_total: loop?.turns ?? 0,
+        storage_batches_open: loop?.batchesOpen ?? 0,
+        storage_pending_seconds: storage.pendingForMs() / 1_000,
+        storage_records_scrubbed_total: sources.recordsScrubbed(),
+      };
+    },
+    counts: () => ({
+      client_requests_total: ['operation', gateway.requestCounts],
+      client_request_errors_total: ['code', gateway.errorCounts],
+      admission_rejected_total: ['queue', requests.rejections],
+      client_goodbyes_total: ['code', gateway.goodbyeCounts],
+      admin_request_errors_total: ['code', sources.adminErrorCounts],
+      peer_refusals_total: ['code', started().mesh?.refusals()],
+      link_refusals_total: ['code', started().links?.carrier.refusals()],
+      jwt_refusals_total: ['reason', sources.access.jwts.refusals],
+      rate_limited_total: ['token', sources.access.table.refusals],
+    }),
+  });
+}

@@ -1,0 +1,36 @@
+import type { UpgradeStatus } from '@skerry/replica';
+import type { NodeAccess } from '../rules/node-access.ts';
+import { keyWarnings } from '../access/warnings.ts';
+import { housekeepingWarning } from '../admin/housekeeping.ts';
+import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
+import { peerWarning, upgradeWarnings, votingWarnings, type Warning } from '../admin/upgrade.ts';
+import type { ServerConfig } from '../config/config.ts';
+import type { PeerMesh } from '../peers/mesh.ts';
+import type { LinkedRegions } from '../links/region-link.ts';
+import type { ReplicaLike } from '../loop/replica-like.ts';
+
+/** A part is null until the node has started it. */
+interface WarningSources {
+  readonly access: NodeAccess;
+  readonly replica: ReplicaLike | null;
+  readonly links: LinkedRegions | null;
+  readonly mesh: PeerMesh | null;
+  readonly upgrade: UpgradeStatus | null;
+}
+
+/** The warnings in a node's `/status`, which `skerry status` and the console show. */
+export function nodeWarnings(
+  config: ServerConfig,
+  { access, replica, links, mesh, upgrade }: WarningSources,
+): Warning[] {
+  return [
+    ...(replica?.placementWarnings() ?? []),
+    ...(replica?.housekeepingStalls().map(housekeepingWarning) ?? []),
+    ...(links?.warnings() ?? []),
+    ...(mesh?.versionRefusals().map(peerWarning) ?? []),
+    ...upgradeWarnings(upgrade, config.clusterVersion),
+    ...votingWarnings(upgrade, config.voting),
+    ...unconfiguredRegionWarnings(config, replica?.regions() ?? []),
+    ...keyWarnings(access.table.issuers, access.nowMs()),
+  ];
+}
