@@ -8,6 +8,8 @@ import {
 } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer } from '@skerry/replica';
 import type { Logger } from 'pino';
+import { isAdministration, keysNamedBy } from './decide.ts';
+import { recordReads } from './record-reads.ts';
 import {
   branchesOf,
   changesIn,
@@ -15,9 +17,7 @@ import {
   confirmedChanges,
   placeOf,
   type RecordChange,
-} from '../schemas/record-changes.ts';
-import { isAdministration, keysNamedBy } from './decide.ts';
-import { recordReads } from './record-reads.ts';
+} from './schema-changes.ts';
 
 type Operation = ClientRequest['operation'];
 

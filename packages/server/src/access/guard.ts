@@ -1,10 +1,10 @@
 import { withGrantRecord, type Answer, type ClientRequest, type Release } from '@skerry/replica';
-import { changesSchemas } from '../schemas/record-changes.ts';
 import type { Audit } from './audit.ts';
 import { decide, skipNeedsOperate, type Decision, type ResponseFilter } from './decide.ts';
 import { namesRecord, recordCheck, type RecordCheck } from './delivery-records.ts';
 import { decideLeases, leaseQueries, withViewer } from './leases.ts';
 import { operationBytes, overLimitOf } from './rate-limit.ts';
+import { changesSchemas } from './schema-changes.ts';
 import { leaseOwner, type Caller } from './table.ts';
 
 /** The access-control state that is needed to authorize a client's request. */

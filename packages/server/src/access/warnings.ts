@@ -1,5 +1,5 @@
-import type { Warning } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
+import type { Warning } from '../runtime/warning.ts';
 import type { Issuers } from './jwt/issuers.ts';
 import type { BindingRecord } from './jwt/records.ts';
 import type { RoleRecord, TokenRecord } from './records.ts';

@@ -1,13 +1,6 @@
 import type { UpgradeStatus } from '@skerry/replica';
-
-export interface Warning {
-  readonly what: string;
-  readonly todo: string;
-}
-
-export function rejectionWarning(region: string, detail: string): Warning {
-  return { what: `Replication with ${region} is stopped: ${detail}.`, todo: 'See docs/upgrading.md.' };
-}
+import { rejectionWarning } from '../links/rejection-warning.ts';
+import type { Warning } from '../runtime/warning.ts';
 
 export function peerWarning({ node, detail }: { readonly node: string; readonly detail: string }): Warning {
   return { what: `The connection to ${node} is rejected: ${detail}.`, todo: 'See docs/upgrading.md.' };

@@ -12,8 +12,8 @@ import {
 import type { RequestHandle } from '@skerry/replica';
 import { CallerView, cleanupCallerOf } from '../access/caller-view.ts';
 import { callerKey, type Caller } from '../access/table.ts';
-import { countdown } from '../http/parameters.ts';
 import { starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
+import { countdown } from '../runtime/countdown.ts';
 import { untilDrained } from '../runtime/poll.ts';
 import type { OpenRequests, RequestOwner } from '../requests/requests.ts';
 import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';

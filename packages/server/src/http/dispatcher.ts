@@ -18,6 +18,7 @@ import {
   type ValueType,
 } from '@skerry/replica';
 import type { FastifyReply } from 'fastify';
+import { countdown } from '../runtime/countdown.ts';
 import { callerOf } from './callers.ts';
 import { callerKey } from '../access/table.ts';
 import { keysNamedBy } from '../access/decide.ts';
@@ -26,7 +27,7 @@ import type { OpenRequests } from '../requests/requests.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { CausalToken, sessionHeader } from './causal-token.ts';
 import { carrierTransaction, idempotencyOf } from './idempotency.ts';
-import { countdown, readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
+import { readParameters, readTimeoutOf, type Parameters } from './parameters.ts';
 import { requireFresh } from './replies.ts';
 import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';
 import { HttpError } from './problem.ts';

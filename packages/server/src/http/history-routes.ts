@@ -10,12 +10,13 @@ import {
 import type { Answer, KeyAnswer } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { keysNamedBy } from '../access/decide.ts';
+import { countdown } from '../runtime/countdown.ts';
 import { rollbackBytesMax } from '../runtime/heap.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, problemOf, requireInTime, textOf, textsOf } from './bodies.ts';
 import { sendLongList, type WithLongList } from './long-list.ts';
 import { MultiStepRequest } from './multi-step.ts';
-import { countdown, pathRest, readTimeoutOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
+import { pathRest, readTimeoutOf, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
 import { preconditionOf } from './preconditions.ts';
 import { HttpError } from './problem.ts';
 import { sendWritten } from './replies.ts';

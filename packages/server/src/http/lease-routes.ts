@@ -4,10 +4,11 @@ import { httpLeaseBodySchema, leaseHandlePattern, type HttpLeaseResponse } from 
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ClientLimits } from '../config/limits.ts';
+import { countdown } from '../runtime/countdown.ts';
 import type { HttpDispatcher, WriteOptions } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { readJson } from './json.ts';
-import { countdown, pathRest, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
+import { pathRest, readParameters, timeoutMsOf, type Parameters } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
 const prefix = '/v1/leases/';

@@ -1,10 +1,11 @@
 import type { HttpDeletedResponse } from '@skerry/protocol';
 import type { Answer, WriteOperation } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { countdown } from '../runtime/countdown.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, requireInTime } from './bodies.ts';
 import { MultiStepRequest } from './multi-step.ts';
-import { countdown, timeoutMsOf } from './parameters.ts';
+import { timeoutMsOf } from './parameters.ts';
 import { HttpError } from './problem.ts';
 
 /**

@@ -1,9 +1,10 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkEffects, LinkEvents, RegionContacts, RegionDirectoryEntry } from '@skerry/replica';
 import type { Logger } from 'pino';
-import { rejectionWarning } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
+import type { Warning } from '../runtime/warning.ts';
 import type { MakeLink, NodeLink } from './node-link.ts';
+import { rejectionWarning } from './rejection-warning.ts';
 import { VersionGate } from './version-gate.ts';
 
 /** What the nodes of a removed region log when they are refused. */
@@ -101,7 +102,7 @@ export class LinkedRegions {
   }
 
   /** The link's error and the regions of unsupported releases, in the form that `skerry status` and the console show. */
-  warnings(): { readonly what: string; readonly todo: string }[] {
+  warnings(): Warning[] {
     const error = this.carrier.error();
     const rejected = this.gate.rejections().map(({ region, detail }) => rejectionWarning(region, detail));
     if (error === null) return rejected;

@@ -3,11 +3,12 @@ import type { NodeAccess } from '../rules/node-access.ts';
 import { keyWarnings } from '../access/warnings.ts';
 import { housekeepingWarning } from '../admin/housekeeping.ts';
 import { unconfiguredRegionWarnings } from '../admin/unnamed-regions.ts';
-import { peerWarning, upgradeWarnings, votingWarnings, type Warning } from '../admin/upgrade.ts';
+import { peerWarning, upgradeWarnings, votingWarnings } from '../admin/upgrade.ts';
 import type { ServerConfig } from '../config/config.ts';
 import type { PeerMesh } from '../peers/mesh.ts';
 import type { LinkedRegions } from '../links/region-link.ts';
 import type { ReplicaLike } from '../loop/replica-like.ts';
+import type { Warning } from '../runtime/warning.ts';
 
 /** A part is null until the node has started it. */
 interface WarningSources {

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { timerMsMax } from '@skerry/base';
 import { isSystemKey, type KeyAnswer } from '@skerry/protocol';
 import type { ClientRequest, Effects, NodeAnswer, RequestHandle } from '@skerry/replica';
-import { countdown } from '../http/parameters.ts';
+import { countdown } from '../runtime/countdown.ts';
 import { PendingPurges, type PendingPurgesOptions } from './pending-purges.ts';
 
 export interface RecordPurgesOptions extends PendingPurgesOptions {

@@ -17,13 +17,13 @@ import { HeldWrites } from '../access/held-writes.ts';
 import { OpenChanges } from '../access/open-changes.ts';
 import { operationBytes, overLimitOf } from '../access/rate-limit.ts';
 import { noRights } from '../access/rights.ts';
+import { changesSchemas } from '../access/schema-changes.ts';
 import { callerKey, type Caller } from '../access/table.ts';
 import { WatchRights, type OpenWatch } from '../access/watch-rights.ts';
 import { AdmissionQueue, creditMin, Flow, type AdmissionHost } from '../admission/admission-queue.ts';
 import { ResponsePacer } from '../admission/response-pacer.ts';
 import { answerBytes } from '../admission/answer-bytes.ts';
 import { OpenRequest, RequestSource, type RequestOwner } from './open-request.ts';
-import { changesSchemas } from '../schemas/record-changes.ts';
 import type { SchemaStage } from '../schemas/schema-stage.ts';
 
 export type { RequestOwner } from './open-request.ts';

@@ -1,6 +1,7 @@
 import { schemaKeys } from '@skerry/protocol';
 import type { Storage, StorageWrite } from '@skerry/replica';
-import { prefixOfCurrent, schemaRecordsPrefix } from '../schemas/prefix-schemas.ts';
+import { schemaRecordsPrefix } from '../access/schema-changes.ts';
+import { prefixOfCurrent } from '../schemas/prefix-schemas.ts';
 import { accessPrefix, isSchemaKey, schemaPrefix } from '../access/records.ts';
 
 const accessKey = 'server/access';

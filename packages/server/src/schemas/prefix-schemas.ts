@@ -4,15 +4,12 @@ import {
   encryptionOf,
   parseRecordKey,
   prefixSchemaName,
-  recordsUnder,
   type EncryptionFormat,
   type SchemaRecord,
 } from '@skerry/protocol';
 import { KeyPatterns } from '@skerry/schemas';
+import { schemaRecordsPrefix } from '../access/schema-changes.ts';
 import type { Schema } from './schema.ts';
-
-/** The start of the keys of all schema records. */
-export const schemaRecordsPrefix: string = recordsUnder('schema', '');
 
 /** The prefix whose record in force has this key, or null for any other key. */
 export function prefixOfCurrent(key: string): string | null {

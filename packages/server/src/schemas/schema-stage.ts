@@ -11,10 +11,11 @@ import {
   type Violation,
 } from '@skerry/protocol';
 import type { Answer, ClientRequest, NodeAnswer } from '@skerry/replica';
+import { branchesOf, changesSchemas, confirmedChanges } from '../access/schema-changes.ts';
 import { pollUntil } from '../runtime/poll.ts';
 import { candidateValues, prefixOfStart } from './candidate-values.ts';
 import { PrefixSchemas } from './prefix-schemas.ts';
-import { branchesOf, changesSchemas, confirmedChanges, parseChanges, type ParsedChange } from './record-changes.ts';
+import { parseChanges, type ParsedChange } from './record-changes.ts';
 import { inForceMsMax, type Replacements } from './schema-table.ts';
 import type { ValidationOptions } from './schema.ts';
 import type { KeyedValue, Schemas } from './schemas.ts';
