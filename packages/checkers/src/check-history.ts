@@ -19,7 +19,7 @@ export type HistoryVerdict =
   | {
       readonly verdict: 'violated';
       readonly steps: number;
-      /** Where; undefined if the history names no regions. */
+      /** The region with the violation, or undefined if the history names no regions. */
       readonly region: string | undefined;
       readonly key: string;
       readonly counterexample: Counterexample;
@@ -32,25 +32,28 @@ export type HistoryVerdict =
       readonly reason: LimitReason;
     };
 
-/** A small part of the history that is itself not linearizable, and how to look at it. */
+/** A small part of the history that is itself not linearizable, with an explanation and timelines. */
 export interface Counterexample {
   readonly operations: readonly KeyValueOperation[];
   readonly blocked: KeyValueOperation;
-  /** False if a limit ended the shrinking. */
+  /** False if shrinking stopped at a limit. */
   readonly minimal: boolean;
   readonly explanation: string;
   readonly text: string;
   readonly svg: string;
 }
 
-/** Judges a recorded history in any known format (I3). Throws `HistoryError` with the line if it cannot be read. */
+/**
+ * Parses a history in any supported format and checks that it is linearizable (I3). Throws `HistoryError`, with the
+ * line number, if the text cannot be parsed.
+ */
 export function checkHistory(text: string, limits: Limits = {}): HistoryVerdict {
   return judgeHistory(parseHistory(text), limits);
 }
 
 /**
- * Judges a history (I3): the consistent operations of each region must be linearizable, promoted writes included as
- * writes that end at their promotion. `limits` hold for each region; on a violation once more for the shrinking.
+ * Checks that the consistent operations of each region are linearizable (I3). A promoted write counts as a write that
+ * ends at its promotion. `limits` apply to each region separately, and again to the shrinking of a violation.
  */
 export function judgeHistory(history: History, limits: Limits = {}): HistoryVerdict {
   const model = keyValueModel({ initial: history.initial });

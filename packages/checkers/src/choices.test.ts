@@ -9,7 +9,7 @@ import { perturb, randomLinearizable } from './testing/random-histories.ts';
 const model = keyValueModel();
 const applied = { outcome: 'applied' } as const;
 
-/** `output` null: the outcome is unknown. */
+/** Builds an operation. A null `output` means that its outcome is unknown. */
 function operation(
   span: readonly [number, number],
   input: KeyValueInput,
@@ -34,13 +34,13 @@ function verdict(...operations: readonly KeyValueOperation[]): string {
   return checkLinearizability(model, operations, { stepsMax: 10_000 }).verdict;
 }
 
-describe('the choices that are left out', () => {
+describe('pruning of the linearizability search', () => {
   it.each([
     { values: ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'], versions: false },
     { values: ['a', 'b'], versions: false },
     { values: ['a', 'b', 'c', 'd', 'e'], versions: true },
   ])(
-    'change no verdict: 10,000 small histories, half of them perturbed (values $values, versions $versions)',
+    'agrees with brute force on 10,000 small histories, half of them perturbed (values $values, versions $versions)',
     { tags: 'slow', timeout: 60_000 },
     ({ values, versions }) => {
       const random = new SeededRandom(361_943_849 + values.length);
@@ -65,19 +65,19 @@ describe('the choices that are left out', () => {
 
   const open = Array.from({ length: 32 }, (_, i) => i);
 
-  it('are the orders of 32 open writes that nobody saw, before a delete', () => {
+  it('handles 32 concurrent writes that are never read, and a delete, within 10,000 steps', () => {
     const unseen = open.map((i) => operation([10 + i, 100 + i], set(`v${i}`)));
     expect(verdict(operation([1, 60], remove), ...unseen, read([200, 201], null))).toBe('ok');
     expect(verdict(operation([1, 60], remove), ...unseen, read([200, 201], 'w'))).toBe('violated');
   });
 
-  it('are the orders of 32 equal deletes', () => {
+  it('handles 32 concurrent identical deletes within 10,000 steps', () => {
     const deletes = open.map((i) => operation([10 + i, 100 + i], remove));
     expect(verdict(operation([1, 160], set('w')), ...deletes, read([200, 201], 'w'))).toBe('ok');
     expect(verdict(operation([1, 60], set('w')), ...deletes, read([200, 201], 'x'))).toBe('violated');
   });
 
-  it('are writes of unknown outcome that nobody saw', () => {
+  it('handles 32 writes of unknown outcome that are never read within 10,000 steps', () => {
     const unknown = open.map((i) => operation([10 + i, 0], set(`v${i}`), null));
     expect(verdict(...unknown, operation([100, 103], set('w')), read([101, 102], 'x'))).toBe('violated');
   });

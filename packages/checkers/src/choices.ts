@@ -20,7 +20,7 @@ import { versionsOf } from './version-order.ts';
 export class Choices {
   readonly #isBlind: readonly boolean[];
   readonly #isUnseen: readonly boolean[];
-  /** Equal operations have the same text; null for those that only read. */
+  /** Each operation's input and output as JSON, to detect equal operations. It is null for read-only operations. */
   readonly #texts: readonly (string | null)[];
   readonly #returns: readonly number[];
 
@@ -41,7 +41,10 @@ export class Choices {
     this.#returns = operations.map(returnAt);
   }
 
-  /** `first` is the first entry that is left: calls before the next return may come next. */
+  /**
+   * Returns true if the search can skip operation `index` here. `first` is the first remaining entry; the calls between
+   * it and the next return are the alternatives.
+   */
   isNeedless(index: number, first: Entry): boolean {
     const text = this.#texts[index];
     if (text === null) return false;

@@ -3,15 +3,15 @@ import { ConfigurationCache, LinearizedSet } from './configurations.ts';
 
 const sameHash = { equal: (a: string, b: string): boolean => a === b, hash: (): number => 0 };
 
-describe('the cache of configurations', () => {
-  it('tells states of one hash apart', () => {
+describe('ConfigurationCache', () => {
+  it('distinguishes states that have the same hash', () => {
     const cache = new ConfigurationCache(sameHash);
     const set = new LinearizedSet(3);
     expect([cache.add(set, 'a'), cache.add(set, 'b'), cache.add(set, 'a')]).toEqual([true, true, false]);
     expect(cache.size).toBe(2);
   });
 
-  it('tells sets of one hash apart', () => {
+  it('distinguishes sets of operations that have the same hash', () => {
     const cache = new ConfigurationCache(sameHash);
     const set = new LinearizedSet(40);
     const { hash } = set;
@@ -23,7 +23,10 @@ describe('the cache of configurations', () => {
   });
 });
 
-/** Of more than 32 keys of 32 bits some combination is zero: Gaussian elimination finds it. */
+/**
+ * Finds operations whose hash keys XOR to zero, by Gaussian elimination. Such a subset always exists among more than 32
+ * keys of 32 bits.
+ */
 function setOfHashZero(operationCount: number): number[] {
   const rows: { key: number; readonly members: Set<number> }[] = [];
   for (let index = 0; index < operationCount; index++) {

@@ -1,12 +1,15 @@
 import { SeededRandom } from '@skerry/base';
 
-/** How states are told apart; the part of a model that the cache needs. */
+/** The part of a model that the cache needs: equality and hashing of states. */
 export interface StateIdentity<State> {
   equal(a: State, b: State): boolean;
   hash(state: State): number;
 }
 
-/** Which operations of a partition are linearized, with a hash that follows each change in constant time (Zobrist). */
+/**
+ * The set of a partition's operations that are linearized so far. Each change updates its hash in constant time
+ * (Zobrist hashing).
+ */
 export class LinearizedSet {
   readonly #words: Uint32Array;
   readonly #keys: Uint32Array;
@@ -22,7 +25,7 @@ export class LinearizedSet {
     return this.#hash;
   }
 
-  /** Puts operation `index` in if it is out, and out if it is in. */
+  /** Adds operation `index` if it is absent, and removes it otherwise. */
   toggle(index: number): void {
     const word = index >>> 5;
     this.#words[word] = (this.#words[word] as number) ^ (1 << (index & 31));
@@ -44,8 +47,8 @@ export class LinearizedSet {
 }
 
 /**
- * The configurations (set of linearized operations, state) that the search has been in (Lowe 2017, section 4: with it
- * the search never explores one twice, since what can follow depends on nothing else).
+ * The configurations that the search has visited. A configuration is a set of linearized operations and a state. The
+ * rest of the search depends on nothing else, so no configuration needs to be explored twice (Lowe 2017, section 4).
  */
 export class ConfigurationCache<State> {
   readonly #identity: StateIdentity<State>;
@@ -60,7 +63,7 @@ export class ConfigurationCache<State> {
     return this.#size;
   }
 
-  /** Remembers the configuration; false if it was known. */
+  /** Records the configuration. Returns false if it was already recorded. */
   add(linearized: LinearizedSet, state: State): boolean {
     const hash = linearized.hash ^ Math.imul(this.#identity.hash(state), 0x9e3779b1);
     const bucket = this.#buckets.get(hash);

@@ -34,7 +34,7 @@ describe('checkHistory', () => {
 `);
   });
 
-  it('tells each region by itself, with writes of the others arriving when they like', () => {
+  it('checks each region separately, and lets writes of other regions arrive at any time', () => {
     const recorder = new HistoryRecorder({ nowMs: () => 0 });
     recorder.invoke('c1', { op: 'set', key: 'k', value: 'east' }, { region: 'east' }).ok({ outcome: 'applied' });
     recorder.invoke('c2', { op: 'get', key: 'k' }, { region: 'west' }).ok({ outcome: 'read', value: null });
@@ -44,7 +44,7 @@ describe('checkHistory', () => {
     expect(judgeHistory(recorder.history())).toMatchObject({ verdict: 'violated', region: 'west', key: 'k' });
   });
 
-  it('says unknown, where and why, when a limit ends the search', () => {
+  it('returns unknown, with the key and the reason, when the search reaches a limit', () => {
     expect(judgeHistory(staleRead().history(), { stepsMax: 2 })).toMatchObject({
       verdict: 'unknown',
       key: 'k',
@@ -53,7 +53,7 @@ describe('checkHistory', () => {
   });
 });
 
-describe('a drawing', () => {
+describe('the timeline of a counterexample', () => {
   const operations: Operation<string, string>[] = [
     { id: 0, process: 'a', input: '<x & "y">\u0000', callAt: 0, completion: { kind: 'returned', output: 'o', at: 20 } },
     { id: 1, process: 'long', input: 'in', callAt: 10, completion: { kind: 'unknown' } },
@@ -70,7 +70,7 @@ describe('a drawing', () => {
     ).toBe('! a     |---|    in:o\n' + '  long    |--->  in:?\n');
   });
 
-  it('as SVG escapes what it is given', () => {
+  it('escapes special characters in SVG', () => {
     const svg = drawSvg({ describe: describeOperation, operations });
     expect(svg).toContain('&lt;x &amp; &quot;y&quot;&gt;\ufffd:o');
     expect(svg).not.toContain('<x');
@@ -78,12 +78,12 @@ describe('a drawing', () => {
     expect(svg).toMatch(/^<svg xmlns[^]*<\/svg>\n$/);
   });
 
-  it('of nothing is empty', () => {
+  it('is empty when there are no operations', () => {
     expect(drawText({ describe: describeOperation, operations: [] })).toBe('');
     expect(drawSvg({ describe: describeOperation, operations: [] })).toContain('</svg>');
   });
 
-  it('of many operations keeps to a width', () => {
+  it('stays under 120 columns with 200 operations', () => {
     const many = Array.from({ length: 200 }, (_, id): Operation<string, string> => ({
       id,
       process: 'p',

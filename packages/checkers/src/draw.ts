@@ -1,17 +1,17 @@
 import { outputOf, returnAt, type Operation } from './model.ts';
 
-/** What to draw: operations that overlap, and the one that cannot be explained. */
+/** The input of a timeline: the operations, and the operation that no order can explain. */
 export interface Drawing<Input, Output> {
   readonly describe: (input: Input, output: Output | null) => string;
   readonly operations: readonly Operation<Input, Output>[];
   readonly blocked?: Operation<Input, Output> | undefined;
 }
 
-/** A row per operation; columns are calls and returns in their order, not to scale. */
+/** One operation's row. Columns show the order of calls and returns, not their times. */
 interface Row {
   readonly process: string;
   readonly from: number;
-  /** Null if the outcome is unknown: the bar runs off the page. */
+  /** Null if the outcome is unknown. The bar then extends to the right edge. */
   readonly to: number | null;
   readonly label: string;
   readonly blocked: boolean;
@@ -65,7 +65,7 @@ const svgColumnWidth = 14;
 const svgMargin = 12;
 const svgCharacterWidth = 7.5;
 
-/** The same timeline as a picture that stands alone: no script, no font, no style sheet from elsewhere. */
+/** Draws the same timeline as a self-contained SVG image, with no external script, font or style sheet. */
 export function drawSvg<Input, Output>(drawing: Drawing<Input, Output>): string {
   const { rows, columns } = layout(drawing);
   const processWidth = svgCharacterWidth * Math.max(0, ...rows.map((row) => row.process.length)) + svgMargin;
@@ -100,7 +100,7 @@ function svgRow(row: Row, at: { readonly top: number; readonly barsFrom: number;
   ].join('');
 }
 
-/** XML text. Characters that XML 1.0 cannot hold at all become U+FFFD. */
+/** Escapes text for XML. Characters that XML 1.0 cannot represent become U+FFFD. */
 function escapeXml(text: string): string {
   return (
     text
@@ -108,7 +108,7 @@ function escapeXml(text: string): string {
       .replaceAll('<', '&lt;')
       .replaceAll('>', '&gt;')
       .replaceAll('"', '&quot;')
-      // eslint-disable-next-line no-control-regex -- control characters are just what must go
+      // eslint-disable-next-line no-control-regex -- the purpose is to replace control characters
       .replaceAll(/[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g, '\ufffd')
   );
 }

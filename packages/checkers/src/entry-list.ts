@@ -1,14 +1,14 @@
 import { returnAt, type Operation } from './model.ts';
 
 /**
- * The call or the return of one operation, in a doubly linked list in order of time (Wing & Gong 1993; Lowe 2017,
- * section 4). An operation of unknown outcome has a call and no return: nothing ever forces it to have happened.
+ * The call or the return of one operation, in a doubly linked list in time order (Wing & Gong 1993; Lowe 2017, section
+ * 4). An operation of unknown outcome has no return entry, so the search is never forced to place it.
  */
 export class Entry {
   readonly kind: 'call' | 'return' | 'end';
   /** Index of the operation in its partition; -1 for the end of the list. */
   readonly index: number;
-  /** Of a call: its return. Null if the outcome is unknown, and for returns. */
+  /** The return entry of a call. It is null if the outcome is unknown, and in return entries. */
   readonly match: Entry | null;
   previous: Entry = this;
   next: Entry = this;
@@ -20,7 +20,10 @@ export class Entry {
   }
 }
 
-/** The entries of `operations`, as a ring through the `end` entry that is returned: its `next` is the first. */
+/**
+ * Builds a circular list of the calls and returns of `operations`. Returns its sentinel, whose `next` is the first
+ * entry.
+ */
 export function entryList(operations: readonly Operation<unknown, unknown>[]): Entry {
   const timed: { at: number; entry: Entry }[] = [];
   for (const [index, operation] of operations.entries()) {
@@ -29,7 +32,7 @@ export function entryList(operations: readonly Operation<unknown, unknown>[]): E
     timed.push({ at: operation.callAt, entry: new Entry('call', index, match) });
     if (match !== null) timed.push({ at: end, entry: match });
   }
-  // A call at the instant of a return counts as earlier: the two overlap, which allows more, never less.
+  // At equal times, calls sort before returns. The two operations then overlap, which can only allow more orders.
   timed.sort((a, b) => a.at - b.at || Number(a.entry.kind === 'return') - Number(b.entry.kind === 'return'));
   const end = new Entry('end', -1, null);
   let last = end;
@@ -49,7 +52,7 @@ export function lift(call: Entry): void {
   if (call.match !== null) unlink(call.match);
 }
 
-/** Puts a call and its return back. Lifted entries must come back in the reverse of the order they went. */
+/** Reinserts a call and its return. Entries must be reinserted in the reverse order of their removal. */
 export function unlift(call: Entry): void {
   if (call.match !== null) relink(call.match);
   relink(call);

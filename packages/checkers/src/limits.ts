@@ -1,13 +1,16 @@
 import { assert } from '@skerry/base';
 
 /**
- * Deciding linearizability is NP-complete (Gibbons & Korach 1997), so every search is bounded; one that meets a bound
- * ends as `unknown`. A bound of 0 allows nothing.
+ * Limits on the search, which are needed because deciding linearizability is NP-complete (Gibbons & Korach 1997). A
+ * search that reaches a limit returns `unknown`. A limit of 0 allows no work; it does not mean unlimited.
  */
 export interface Limits {
   /** Attempts to place an operation, over all partitions. Default {@link stepsMaxDefault}. */
   readonly stepsMax?: number;
-  /** Remembered configurations of one partition; bounds memory. Default {@link configurationsMaxDefault}. */
+  /**
+   * The maximum number of cached configurations per partition, which bounds memory. Default
+   * {@link configurationsMaxDefault}.
+   */
   readonly configurationsMax?: number;
   /** A stopwatch that the caller owns, and the reading at which to give up. Default: no time limit. */
   readonly time?: { readonly elapsedMs: () => number; readonly elapsedMsMax: number };
@@ -19,10 +22,10 @@ export const configurationsMaxDefault = 2_000_000;
 /** Which bound ended the search. */
 export type LimitReason = 'steps' | 'configurations' | 'time';
 
-/** Steps between two looks at the stopwatch, which may be dear. */
+/** The number of steps between two readings of the stopwatch, which may be expensive to read. */
 const stepsPerLook = 1024;
 
-/** Counts what a search uses up. Shared by all partitions of one check. */
+/** Counts the steps of a search against its limits. All partitions of one check share a budget. */
 export class Budget {
   readonly configurationsMax: number;
   readonly #stepsMax: number;
@@ -43,7 +46,7 @@ export class Budget {
     return this.#steps;
   }
 
-  /** Takes one step, or says which bound forbids it. */
+  /** Counts one step. Returns the limit that has been reached, or null if the search may continue. */
   spend(): LimitReason | null {
     if (this.#steps >= this.#stepsMax) return 'steps';
     if (

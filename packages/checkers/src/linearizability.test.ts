@@ -9,7 +9,7 @@ import { perturb, randomLinearizable } from './testing/random-histories.ts';
 
 type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
-/** `output` null: the outcome is unknown. */
+/** Builds an operation. A null `output` means that its outcome is unknown. */
 function operation(
   span: readonly [number, number],
   input: RegisterInput,
@@ -120,7 +120,7 @@ describe('checkLinearizability', () => {
     expect(verdict(...history, read([8, 9], '2'))).toBe('violated');
   });
 
-  it('catches a swap that was answered twice for one old value', () => {
+  it('catches two concurrent swaps that both succeeded on the same old value', () => {
     expect(
       verdict(
         operation([0, 1], write('1'), applied),
@@ -130,7 +130,7 @@ describe('checkLinearizability', () => {
     ).toBe('violated');
   });
 
-  it('catches a fractured swap: another value between old and new', () => {
+  it('catches a non-atomic swap, during which a read returns a third value or reverts to the old one', () => {
     expect(
       verdict(
         operation([0, 1], write('old'), applied),
@@ -149,7 +149,7 @@ describe('checkLinearizability', () => {
     ).toBe('violated');
   });
 
-  it('catches a swap that was refused although nothing but its old value was there', () => {
+  it('catches a swap that was refused although its old value matched, or that reported a wrong current value', () => {
     expect(
       verdict(operation([0, 1], write('1'), applied), operation([2, 3], cas('1', '2'), { outcome: 'refused' })),
     ).toBe('violated');
@@ -170,7 +170,7 @@ describe('checkLinearizability', () => {
     expect(verdict(unknown, read([1, 2], '1'), other, read([7, 8], '1'))).toBe('violated');
   });
 
-  it('names the partition, the furthest order and the operation that could not be explained', () => {
+  it('reports the partition, the longest valid order and the operation that could not be placed', () => {
     const stale = read([4, 5], '1');
     const result = checkLinearizability(registerModel, [
       operation([0, 1], write('1'), applied),
@@ -181,20 +181,20 @@ describe('checkLinearizability', () => {
     expect(result.verdict === 'violated' && result.longest.map(({ id }) => id)).toEqual([0, 2]);
   });
 
-  it('takes the empty history and one of unknown outcomes alone', () => {
+  it('accepts an empty history, and a history with only unknown outcomes', () => {
     expect(verdict()).toBe('ok');
     expect(verdict(operation([0, 0], cas('1', '2'), null))).toBe('ok');
   });
 });
 
-describe('limits', () => {
-  // No two are equal: the order of equal ones is not looked for.
+describe('the limits of the linearizability search', () => {
+  // All these operations differ, because the search would prune the orders of equal operations.
   const open = Array.from({ length: 14 }, (_, i) =>
     operation([i, 0], cas(`${i % 5}`, `${((i % 5) + 1 + Math.floor(i / 5)) % 5}`), null),
   );
   const hard = [operation([-1, 100], write('0'), applied), ...open, read([101, 102], '7')];
 
-  it('end as unknown by steps, by configurations and by time, each named', () => {
+  it('make it return unknown, and name the limit that was reached: steps, configurations or time', () => {
     const reason = (limits: Parameters<typeof checkLinearizability>[2]): unknown => {
       const result = checkLinearizability(registerModel, hard, limits);
       return result.verdict === 'unknown' ? result.reason : result.verdict;
@@ -207,7 +207,7 @@ describe('limits', () => {
     expect(reason({ time: { elapsedMs: () => elapsedMs++, elapsedMsMax: 1 } })).toBe('time');
   });
 
-  it('in one partition do not hide a violation in another', () => {
+  it('do not hide a violation in one key when another key reaches them', () => {
     const model = keyValueModel();
     const hardKey = hard.map((each) => ({
       ...each,
@@ -244,7 +244,7 @@ describe('the key-value model', () => {
       })),
     ).verdict;
 
-  it('wants versions that rise and that belong to their value', () => {
+  it('requires versions to increase, and each read to return the version of its value', () => {
     const set = (
       value: string,
       version: string,
@@ -276,7 +276,7 @@ describe('the key-value model', () => {
     ).toBe('violated');
   });
 
-  it('judges each key alone', () => {
+  it('checks each key independently', () => {
     expect(
       judge(
         [{ op: 'set', key: 'k', value: '1' }, { outcome: 'applied' }],

@@ -7,8 +7,8 @@ import { outputOf, partitionOperations, type Model, type Operation } from './mod
 import { VersionOrder, versionsOf } from './version-order.ts';
 
 /**
- * `ok` carries a witness, `violated` the furthest that any order got. `partition` names the object at fault.
- * Operations are listed in the order in which they took, or would have taken, effect.
+ * The result of a search. `ok` includes a valid order for each partition. `violated` includes the longest valid prefix
+ * that was found, and `partition` names the object with the violation. Operations are listed in linearization order.
  */
 export type Linearizability<Input, Output> =
   | {
@@ -21,15 +21,15 @@ export type Linearizability<Input, Output> =
       readonly steps: number;
       readonly partition: string;
       readonly longest: readonly Operation<Input, Output>[];
-      /** The operation whose return no order of the longest attempt could explain. */
+      /** The operation that could not be placed before its return, after the `longest` order. */
       readonly blocked: Operation<Input, Output>;
     }
   | { readonly verdict: 'unknown'; readonly steps: number; readonly partition: string; readonly reason: LimitReason };
 
 /**
- * Judges whether each operation can have taken effect at one instant between its call and its return, in an order
- * that the model allows (Herlihy & Wing 1990). The search is that of Wing & Gong 1993 with the undo stack and the
- * cache of configurations of Lowe 2017, on each partition apart (Horn & Kroening 2015).
+ * Checks whether each operation can have taken effect at one instant between its call and its return, in an order that
+ * the model allows (Herlihy & Wing 1990). It uses the search of Wing & Gong 1993, with the undo stack and the
+ * configuration cache of Lowe 2017. Each partition is searched separately (Horn & Kroening 2015).
  */
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -86,7 +86,9 @@ class Search<State, Input, Output> {
   readonly #cache: ConfigurationCache<State>;
   readonly #placed: Placed<State>[] = [];
   #state: State;
-  /** Returned operations that are not placed yet. The others may stay out for ever. */
+  /**
+   * The number of returned operations that are not placed yet. Operations of unknown outcome never have to be placed.
+   */
   #required: number;
   #longest: { readonly indexes: readonly number[]; readonly blocked: number } | null = null;
 
@@ -139,7 +141,10 @@ class Search<State, Input, Output> {
     return this.#end.next;
   }
 
-  /** Lets the operation of a call entry take effect now, if the model allows it and the outcome is not known to fail. */
+  /**
+   * Tries to linearize the call's operation next. Fails if the model forbids it, or if the search can prune this
+   * choice.
+   */
   #place(entry: Entry): 'placed' | 'next' | 'undo' {
     const operation = this.#operation(entry.index);
     const { completion, input } = operation;
@@ -152,7 +157,7 @@ class Search<State, Input, Output> {
       this.#note(skipped, entry.index);
       return 'next';
     }
-    // Where it has no effect, an operation that need not have happened would only lose its chance to have one later.
+    // Do not place an optional operation where it has no effect, because it could then no longer take effect later.
     if (idle && completion.kind === 'unknown') return 'next';
     // A legal read-only operation can always be placed first: in any order that continues from here, moving it to the
     // front changes nothing for the others. No alternative needs to be tried. Having no effect in this state only is
@@ -171,13 +176,18 @@ class Search<State, Input, Output> {
     return 'placed';
   }
 
-  /** A return whose call is not placed: whatever comes after it is too late. */
+  /**
+   * Handles a return whose call is not placed yet. No later entry may precede that operation, so the search backtracks.
+   */
   #block(entry: Entry): 'undo' {
     this.#note(entry.index);
     return 'undo';
   }
 
-  /** Remembers how far this order got, `last` included, before nothing could explain `blocked`. */
+  /**
+   * Records the current order, followed by `last`, if it is the longest so far. `blocked` is the operation that it
+   * cannot explain.
+   */
   #note(blocked: number, last?: number): void {
     const length = this.#placed.length + (last === undefined ? 0 : 1);
     if (this.#longest !== null && length <= this.#longest.indexes.length) return;
@@ -185,7 +195,7 @@ class Search<State, Input, Output> {
     this.#longest = { indexes: last === undefined ? indexes : [...indexes, last], blocked };
   }
 
-  /** Takes back the last choice; null if there was none left. */
+  /** Backtracks to the last choice that was not forced, and returns its entry. Returns null if no choice is left. */
   #undo(): Entry | null {
     for (;;) {
       const last = this.#placed.pop();

@@ -1,14 +1,14 @@
 import type { Version } from './version.ts';
 
 /**
- * What an object does when it is used by one caller at a time: the sequential specification against which a
- * concurrent history is judged (Herlihy & Wing 1990, section 2). A model is deterministic: state and input fix the
- * next state; the output only says whether this is what was seen.
+ * The sequential specification of an object, against which a concurrent history is checked (Herlihy & Wing 1990,
+ * section 2). A model is deterministic: the state and the input determine the next state. The output only determines
+ * whether the step is legal.
  */
 export interface Model<State, Input, Output> {
   readonly name: string;
   init(): State;
-  /** `output` is null when nobody saw the result: then every result is legal and only the effect counts. */
+  /** Applies an operation. A null `output` means that the result is unknown, so the step is legal with any result. */
   step(state: State, input: Input, output: Output | null): Step<State>;
   /**
    * Names the independent object that `input` works on. Histories of different objects are judged apart: a history is
@@ -28,22 +28,25 @@ export interface Model<State, Input, Output> {
   versionOf(output: Output): Version | undefined;
   /** The operation's effect, which is the same at every position in an order. A null output means no response. */
   effect(input: Input, output: Output | null): Effect;
-  /** One line for people: `set(a, "1")`, `get(a) -> "1"`. */
+  /** Formats an operation for display, for example `set(a, "1")` or `get(a) -> "1"`. */
   describe(input: Input, output: Output | null): string;
   /**
-   * True if every linearization of `rest` plus `operation` is still one after `operation` is taken out, so that a
-   * shrinker may drop it without making a violation of its own. All operations are of one partition.
+   * Returns true if every linearization of `rest` plus `operation` remains valid without `operation`. The shrinker may
+   * then drop it without introducing a violation. All operations belong to one partition.
    */
   droppable(operation: Operation<Input, Output>, rest: readonly Operation<Input, Output>[]): boolean;
 }
 
 export type Step<State> = { readonly ok: true; readonly state: State } | { readonly ok: false };
 
-/** What an operation needs of the value of its object and does to it. */
+/** The value that an operation reads from its object, and the value that it writes. */
 export interface Effect {
-  /** The value that it must find; `any` if what it finds matters in a way that no one value names. */
+  /** The value that the operation must find, or `any` if it depends on the current value in some other way. */
   readonly observes: { readonly value: string | null } | 'any' | 'nothing';
-  /** The value that it leaves; `any` if that depends on what it finds (an append); `nothing` if it leaves what it finds. */
+  /**
+   * The value that the operation writes. It is `any` if that depends on the current value, as for an append, and
+   * `nothing` if the operation does not write.
+   */
   readonly leaves: { readonly value: string | null } | 'any' | 'nothing';
 }
 
@@ -61,24 +64,26 @@ export interface Operation<Input, Output> {
 }
 
 /**
- * `returned` took effect at one instant between `callAt` and `at`. `unknown` may take effect at any instant after
- * `callAt`, or never. An operation that is known to have had no effect is no operation: leave it out.
+ * A `returned` operation took effect at one instant between `callAt` and `at`. An `unknown` operation may take effect
+ * at any instant after `callAt`, or never. Omit operations that are known to have had no effect.
  */
 export type Completion<Output> =
   | { readonly kind: 'returned'; readonly output: Output; readonly at: number }
   | { readonly kind: 'unknown' };
 
-/** When the operation was over; infinite for an unknown outcome. */
+/** Returns the time at which the operation returned, or infinity if its outcome is unknown. */
 export function returnAt(operation: Operation<unknown, unknown>): number {
   return operation.completion.kind === 'returned' ? operation.completion.at : Number.POSITIVE_INFINITY;
 }
 
-/** What the caller saw, or null for an unknown outcome. */
+/** Returns the operation's output, or null if its outcome is unknown. */
 export function outputOf<Output>(operation: Operation<unknown, Output>): Output | null {
   return operation.completion.kind === 'returned' ? operation.completion.output : null;
 }
 
-/** The operations of each independent object, smallest part first: a violation is found where it is cheapest. */
+/**
+ * Groups the operations by independent object. The smallest group comes first, because it is the cheapest to search.
+ */
 export function partitionOperations<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],

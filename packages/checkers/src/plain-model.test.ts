@@ -29,7 +29,7 @@ const register = (value: string, version: string): Shown => ({ type: 'register',
 const set = (value: string | null, version: string | null, options: Partial<Write> = {}): Write =>
   write({ type: 'register', value }, { version, ...options });
 
-test('of a register, the write with the last version is what shows', () => {
+test('a register must hold the write with the highest version', () => {
   const writes = [set('a', '1'), set('b', '2', { region: 1 })];
   expect(problems(register('b', '2'), writes)).toBe(0);
   expect(problems(register('a', '1'), writes)).toBe(1);
@@ -39,7 +39,7 @@ test('of a register, the write with the last version is what shows', () => {
   expect(problems(register('z', '0'), writes, { before: register('z', '0') })).toBe(1);
 });
 
-test('of a register, an undecided write may show or not', () => {
+test('a register may or may not hold an undecided write', () => {
   const writes = [set('a', '1'), set('b', null, { isApplied: false })];
   expect(problems(register('a', '1'), writes)).toBe(0);
   expect(problems(register('b', '2'), writes)).toBe(0);
@@ -50,7 +50,7 @@ test('a deleted register is gone unless it was set after that', () => {
   const [earlier, later] = [{ fromMs: 10 }, { fromMs: 20 }];
   expect(problems(null, [set('a', '1', earlier), set(null, null, later)])).toBe(0);
   expect(problems(register('a', '1'), [set('a', '1', earlier), set(null, null, later)])).toBe(1);
-  // From elsewhere, either may be the later one.
+  // A delete in another region may be ordered before or after the write.
   expect(problems(register('a', '1'), [set('a', '1', earlier), set(null, null, { ...later, region: 1 })])).toBe(0);
   expect(problems(null, [set(null, null, earlier), set('a', '1', later)])).toBe(1);
   expect(problems(null, [set('a', '1', later), set(null, '2', { ...earlier, region: 1 })])).toBe(0);
@@ -58,7 +58,7 @@ test('a deleted register is gone unless it was set after that', () => {
   expect(problems(register('z', '0'), [set(null, null)], { before: register('z', '0') })).toBe(1);
 });
 
-test('a counter is the sum of its increments, undecided ones counted or not', () => {
+test('a counter must equal the sum of its applied increments and any subset of its undecided ones', () => {
   const add = (amount: number, isApplied = true): Write => write({ type: 'counter', amount }, { isApplied });
   const total = (value: bigint): Shown => ({ type: 'counter', total: value });
   expect(problems(total(3n), [add(5), add(-2)])).toBe(0);
@@ -95,7 +95,7 @@ test('an element whose every addition was seen by a removal is gone', () => {
   expect(problems(elements('e'), [add(), remove({ fromMs: 20, isApplied: false })])).toBe(0);
   expect(problems(elements('e'), [remove()], { before: elements('e') })).toBe(1);
   expect(problems(elements('e'), [remove(), add({ region: 1 })], { before: elements('e') })).toBe(0);
-  // Of quorum-less ones only those of one session at one node are known to be in order.
+  // Quorum-less writes have a known order only if one session sends them to one node.
   const weak = { consistent: false } as const;
   expect(problems(elements('e'), [add(weak), remove({ ...weak, fromMs: 20 })])).toBe(0);
   expect(problems(elements('e'), [add({ ...weak, pinned: true }), remove({ ...weak, pinned: true, fromMs: 20 })])).toBe(
@@ -103,7 +103,7 @@ test('an element whose every addition was seen by a removal is gone', () => {
   );
 });
 
-test('an addition in a region that was cut off all the time was seen by no removal elsewhere', () => {
+test('a removal cannot have seen an addition in another region while either region was isolated', () => {
   const both = [add({ fromMs: 20 }), remove({ fromMs: 30, region: 1 })];
   const isolation = { fromMs: 10, toMs: 40 };
   expect(problems(elements(), both, { isolations: [{ ...isolation, region: 0 }] })).toBe(1);
@@ -112,7 +112,7 @@ test('an addition in a region that was cut off all the time was seen by no remov
   expect(problems(elements(), both, { isolations: [{ ...isolation, region: 0, toMs: 30 }] })).toBe(0);
 });
 
-test('a flag is enabled unless every enabling was seen', () => {
+test('a flag stays enabled unless a disable has seen every enable', () => {
   const flag = (enabled: boolean): Shown => ({ type: 'flag', enabled });
   const turn = (enabled: boolean, options: Partial<Write> = {}): Write => write({ type: 'flag', enabled }, options);
   expect(problems(flag(true), [turn(true)])).toBe(0);
@@ -122,7 +122,7 @@ test('a flag is enabled unless every enabling was seen', () => {
   expect(problems(null, [turn(false)])).toBe(0);
 });
 
-test('a multi-value register shows what nobody who read it replaced', () => {
+test('a multi-value register holds exactly the values that no write replaced', () => {
   const values = (...all: string[]): Shown => ({ type: 'multi', values: new Set(all) });
   const put = (value: string, replaces: string[], options: Partial<Write> = {}): Write =>
     write({ type: 'multi', value, replaces }, options);
@@ -137,7 +137,7 @@ test('a multi-value register shows what nobody who read it replaced', () => {
   expect(problems(values('b'), undecided, rest)).toBe(0);
 });
 
-test('a document has all edits, each once', () => {
+test('a document must contain every applied edit exactly once', () => {
   const edit = (action: 'put' | 'take' | 'insert', name: string, options: Partial<Write> = {}): Write =>
     write({ type: 'document', action, name }, options);
   const shown = (fields: string[], tokens: string[]): Shown => ({ type: 'document', fields: new Set(fields), tokens });
@@ -154,7 +154,7 @@ test('a document has all edits, each once', () => {
   expect(problems(shown(['f', 'kept'], ['s', 't', 'u']), writes, rest)).toBe(1);
 });
 
-test('the model shares no code with what it judges: it imports nothing', () => {
+test('the reference model imports nothing, so it shares no code with the store', () => {
   const source = readFileSync(new URL('plain-model.ts', import.meta.url), 'utf8');
   expect(source).toContain('export function judgeKey');
   expect(source).not.toMatch(/\bimport\b|\bfrom '/);

@@ -1,45 +1,50 @@
 /**
- * What a key may hold after many regions wrote it, computed from the meaning of its type alone (docs/concepts.md) and
- * from what the callers were told. It shares no code with the store: a dumb second opinion.
+ * A simple reference model that checks a key's value after writes in several regions. It uses only the semantics of the
+ * key's type (docs/concepts.md) and the responses that callers received. It shares no code with the store.
  */
 
-/** What a call was to do. Values, elements of multi-value registers, fields and tokens are unique in all the run. */
+/**
+ * The change that a call requested. Values, elements of multi-value registers, fields and tokens are unique within a
+ * run.
+ */
 export type Action =
-  /** null deletes. */
+  /** A null value deletes the key. */
   | { readonly type: 'register'; readonly value: string | null }
   | { readonly type: 'counter'; readonly amount: number }
   | { readonly type: 'set'; readonly action: 'add' | 'remove'; readonly element: string }
   | { readonly type: 'flag'; readonly enabled: boolean }
   /** Replaces exactly the values in `replaces`, which its caller had read. */
   | { readonly type: 'multi'; readonly value: string; readonly replaces: readonly string[] }
-  /** Puts a field, or takes one away that its caller had read; inserts a token into the document's text. */
+  /** Adds a field, removes a field that the caller had read, or inserts a token into the document's text. */
   | { readonly type: 'document'; readonly action: 'put' | 'take' | 'insert'; readonly name: string };
 
-/** A write that took effect, or may have. What certainly did not is not among them. */
+/** A write that took effect or may have. Writes that definitely had no effect are omitted. */
 export interface Write {
   readonly key: string;
   readonly action: Action;
-  /** Where it was sent; calls of one session go to one node, if `pinned`, or to any of its region. */
+  /**
+   * The region that received the write. A `pinned` session uses one node; other sessions use any node of their region.
+   */
   readonly region: number;
   readonly session: number;
   readonly pinned: boolean;
   readonly consistent: boolean;
-  /** It took effect at some moment between these; it is not known to have: no end. */
+  /** The write took effect between `fromMs` and `toMs`. If its outcome is unknown, `toMs` is infinite. */
   readonly fromMs: number;
   readonly toMs: number;
   readonly isApplied: boolean;
-  /** Of registers: its final one; null: not known. Later ones sort higher. */
+  /** The final version of a register write, or null if it is unknown. Later versions sort higher. */
   readonly version: string | null;
 }
 
-/** A time in which a region neither sent nor received anything. */
+/** A period during which a region neither sent nor received anything. */
 export interface Isolation {
   readonly region: number;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** What a key shows. A key that is not there is null. */
+/** A key's visible value. Callers use null for a key that does not exist. */
 export type Shown =
   | { readonly type: 'register'; readonly value: string; readonly version: string }
   | { readonly type: 'counter'; readonly total: bigint }
@@ -50,13 +55,13 @@ export type Shown =
 
 export interface KeyHistory {
   readonly type: Action['type'];
-  /** What all regions showed before the first of the writes. */
+  /** The value that all regions held before the first write. */
   readonly before: Shown | null;
   readonly writes: readonly Write[];
   readonly isolations: readonly Isolation[];
 }
 
-/** What of `after` cannot have come of the history; empty: it can. */
+/** Returns the ways in which the final value `after` contradicts the history. An empty list means that it is valid. */
 export function judgeKey(history: KeyHistory, after: Shown | null): string[] {
   const other = [history.before, after].find((shown) => shown !== null && shown.type !== history.type);
   if (other !== undefined) return [`a ${history.type} shows as a ${other?.type}`];
@@ -79,15 +84,15 @@ export function judgeKey(history: KeyHistory, after: Shown | null): string[] {
 type ShownOf<T extends Shown['type']> = Extract<Shown, { readonly type: T }>;
 type ActionOf<T extends Action['type']> = Extract<Action, { readonly type: T }>;
 
-/** `later` certainly took effect where `earlier` was visible already. */
+/** Returns true if `earlier` was definitely visible where `later` took effect. */
 function certainlySaw(later: Write, earlier: Write): boolean {
   if (!earlier.isApplied || earlier.toMs >= later.fromMs) return false;
   if (earlier.region === later.region && earlier.consistent && later.consistent) return true;
-  // One node shows its own writes, and promotes them before it serves a consistent call for their key.
+  // A node sees its own pending writes, and promotes them before it serves a consistent call for their key.
   return earlier.session === later.session && earlier.pinned && !earlier.consistent;
 }
 
-/** `later` may have taken effect where `earlier` was visible. */
+/** Returns true if `earlier` may have been visible where `later` took effect. */
 function mayHaveSeen(later: Write, earlier: Write, isolations: readonly Isolation[]): boolean {
   if (later.toMs < earlier.fromMs) return false;
   if (later.region === earlier.region) return true;
@@ -137,7 +142,7 @@ function judgeRegister({ before, writes }: KeyHistory, after: ShownOf<'register'
   return problems;
 }
 
-/** The sum of all increments. */
+/** Checks a counter: its value is the sum of all increments. */
 function judgeCounter({ before, writes }: KeyHistory, after: ShownOf<'counter'> | null): string[] {
   const amountOf = ({ action }: Write): bigint => BigInt((action as ActionOf<'counter'>).amount);
   const applied = writes.filter(({ isApplied }) => isApplied);
@@ -151,7 +156,7 @@ function judgeCounter({ before, writes }: KeyHistory, after: ShownOf<'counter'> 
   return [`its total is ${total}, not ${[...sums].slice(0, 8).join(' or ')}, with ${applied.length} increments`];
 }
 
-/** Add wins: an addition stays unless a removal saw it. */
+/** Checks an add-wins set: an addition stays unless a removal saw it. */
 function judgeSet(history: KeyHistory, after: ShownOf<'set'> | null): string[] {
   const initial = (history.before as ShownOf<'set'> | null)?.elements ?? new Set<string>();
   const shown = after?.elements ?? new Set<string>();
@@ -168,7 +173,7 @@ function judgeSet(history: KeyHistory, after: ShownOf<'set'> | null): string[] {
   });
 }
 
-/** Enable wins: as a set of one element. */
+/** Checks an enable-wins flag, which behaves like an add-wins set of one element. */
 function judgeFlag(history: KeyHistory, after: ShownOf<'flag'> | null): string[] {
   const isEnable = ({ action }: Write): boolean => (action as ActionOf<'flag'>).enabled;
   const problem = judgeObservedRemove(
@@ -203,7 +208,7 @@ function judgeObservedRemove(
     : `is gone, but no removal can have seen the addition of session ${survivor.session}`;
 }
 
-/** A write replaces what its caller had read, and nothing else. */
+/** Checks a multi-value register: a write replaces exactly the values that its caller had read. */
 function judgeMulti({ before, writes }: KeyHistory, after: ShownOf<'multi'> | null): string[] {
   const initial = (before as ShownOf<'multi'> | null)?.values ?? new Set<string>();
   const shown = after?.values ?? new Set<string>();
@@ -222,7 +227,7 @@ function judgeMulti({ before, writes }: KeyHistory, after: ShownOf<'multi'> | nu
   ];
 }
 
-/** The union of all edits, each once. */
+/** Checks a document: it contains every edit exactly once. */
 function judgeDocument({ before, writes }: KeyHistory, after: ShownOf<'document'> | null): string[] {
   const initial = before as ShownOf<'document'> | null;
   const problems: string[] = [];

@@ -8,7 +8,7 @@ const verdicts = existsSync(directory) ? verdictsIn(directory) : [];
 describe.skipIf(verdicts.length === 0)('all recorded etcd histories (skipped without ../shared/histories)', () => {
   it.each(verdicts)('%s is %s', (file, verdict) => expectVerdict(new URL(file, directory), verdict));
 
-  it('are checked, and their violations shrunk, in less than 10 s together', () => {
+  it('are checked and their violations shrunk in less than 10 s in total', () => {
     const startMs = performance.now();
     for (const [file, verdict] of verdicts) expectVerdict(new URL(file, directory), verdict);
     expect(performance.now() - startMs).toBeLessThan(10_000);

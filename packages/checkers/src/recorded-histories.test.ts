@@ -7,7 +7,7 @@ const verdicts = verdictsIn(directory);
 describe('recorded etcd histories', () => {
   it.each(verdicts)('%s is %s', (file, verdict) => expectVerdict(new URL(file, directory), verdict));
 
-  it('include both verdicts', () => {
+  it('include both linearizable and non-linearizable histories', () => {
     expect(new Set(verdicts.map(([, verdict]) => verdict))).toEqual(new Set(['violated', 'linearizable']));
   });
 });

@@ -41,12 +41,13 @@ const get = (key: string, value: string | null): [KeyValueInput, KeyValueOutput]
   { outcome: 'read', value },
 ];
 
-describe('a cut', () => {
-  it('never makes a violation of its own: what may be dropped leaves linearizable histories linearizable', () => {
+describe('shrinking a history', () => {
+  it('never introduces a violation by dropping an operation or a suffix', () => {
     const random = new SeededRandom(11);
     let droppedWrites = 0;
     for (let i = 0; i < 6000; i++) {
-      // Few values, so that a wrong rule would meet their coincidences; perturbed ones count if they are linearizable.
+      // Use few values, so that repeated values expose an unsound rule. Perturbed histories count if they are
+      // linearizable.
       const built = randomLinearizable(random, {
         operationCount: randomInt(random, 2, 6),
         keys: ['k'],
@@ -104,7 +105,7 @@ describe('shrinkViolation', () => {
     expect(shrunkCount).toBeGreaterThan(150);
   });
 
-  it('keeps of a stale read the write that it saw and the write that it missed', () => {
+  it('reduces a stale read to the read, the write that it saw and the write that it missed', () => {
     const operations = sequence(
       set('k', 'a'),
       get('k', 'a'),
@@ -126,7 +127,7 @@ describe('shrinkViolation', () => {
     expect(model.droppable(operations[0] as KeyValueOperation, operations.slice(1))).toBe(false);
   });
 
-  it('says that it is not minimal when the limit ends it', () => {
+  it('reports that the result is not minimal when it reaches the step limit', () => {
     const operations = sequence(set('k', 'a'), get('k', 'a'), set('k', 'b'), get('k', 'b'), get('k', 'a'));
     const shrunk = shrink(operations, { stepsMax: 1 });
     expect(shrunk.minimal).toBe(false);

@@ -3,11 +3,11 @@ import { stepsMaxDefault, type Limits } from './limits.ts';
 import { outputOf, partitionOperations, returnAt, type Model, type Operation } from './model.ts';
 
 export interface Shrunk<Input, Output> {
-  /** Not linearizable; of one partition, in order of their calls. */
+  /** Operations of one partition that are not linearizable, in the order of their calls. */
   readonly operations: readonly Operation<Input, Output>[];
-  /** The one whose return could not be explained. */
+  /** The operation that no order can explain. */
   readonly blocked: Operation<Input, Output>;
-  /** False if a limit ended the work, so that more might go. */
+  /** False if shrinking stopped at a limit, in which case a smaller counterexample may exist. */
   readonly minimal: boolean;
 }
 
@@ -18,17 +18,17 @@ export interface Found<Input, Output> {
 }
 
 /**
- * Makes a small counterexample of a history that is not linearizable. What is left is evidence against the whole,
- * because each cut keeps every linearization: were the whole linearizable, the rest would be.
+ * Shrinks a non-linearizable history to a small counterexample. Each reduction preserves linearizability, so a
+ * violation in the result proves a violation in the original history. The reductions are:
  *
- * - Other partitions go: a history is linearizable exactly when each object's part is (Herlihy & Wing 1990).
- * - A suffix goes: linearizability is prefix-closed, with calls that are open at the cut becoming unknown outcomes.
- *   So the shortest violating prefix is found by bisection.
- * - Reads and refused writes go, and writes whose value nobody left can have observed: `isDroppable` in
- *   models/effects.ts has the reason. A write that somebody may have observed stays: without it we would make a
- *   violation of our own.
+ * - Drop the other partitions. A history is linearizable exactly when each object's part is (Herlihy & Wing 1990).
+ * - Drop a suffix. Linearizability is prefix-closed if calls that are open at the cut become unknown outcomes, so
+ *   bisection finds the shortest violating prefix.
+ * - Drop reads, refused writes, and writes whose value no remaining operation can have observed (see `isDroppable` in
+ *   models/effects.ts). Dropping a write that may have been observed could introduce a violation.
  *
- * The result is minimal: no single one of these cuts leaves a violation. Limits can only make it larger.
+ * The result is minimal: any further single reduction makes it linearizable. Reaching a limit can only make the result
+ * larger.
  */
 export function shrinkViolation<State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -39,7 +39,7 @@ export function shrinkViolation<State, Input, Output>(
   let current: readonly Operation<Input, Output>[] =
     partitionOperations(model, found.operations).get(found.violation.partition) ?? [];
   for (;;) {
-    // Only the last round, which finds nothing more to cut, says whether the result is minimal.
+    // Only the last round, which finds nothing to remove, determines whether the result is minimal.
     judge.gaveUp = false;
     const cut = dropOperations(model, shortestPrefix(current, judge), judge);
     if (cut.length === current.length && lastReturn(cut) === lastReturn(current)) break;
@@ -48,7 +48,9 @@ export function shrinkViolation<State, Input, Output>(
   return { operations: current, blocked: judge.blocked, minimal: !judge.gaveUp };
 }
 
-/** What a history looked like at an instant: later calls gone, open ones of unknown outcome. */
+/**
+ * Returns the history as of time `at`. Later calls are dropped, and calls that are still open get an unknown outcome.
+ */
 export function cutAt<Input, Output>(
   operations: readonly Operation<Input, Output>[],
   at: number,
@@ -61,15 +63,18 @@ export function cutAt<Input, Output>(
 const candidateStepsMin = 50_000;
 const candidateStepsFactor = 2;
 
-/** Checks candidates within limits that all of them share, and keeps what was blocked in the last violation. */
+/** Checks candidate histories within a shared budget, and remembers the blocked operation of the last violation. */
 class Judge<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #limits: Limits;
-  /** A candidate that takes far longer to judge than the whole did is not worth the wait. */
+  /**
+   * The step limit for one candidate. A candidate that takes far longer to check than the original history is
+   * abandoned.
+   */
   readonly #stepsPerCandidate: number;
   #stepsLeft: number;
   blocked: Operation<Input, Output>;
-  /** True if a candidate could not be judged; it was then kept out. */
+  /** True if the check of a candidate reached a limit. That candidate was not used. */
   gaveUp = false;
 
   constructor(model: Model<State, Input, Output>, found: Found<Input, Output>, limits: Limits) {
@@ -99,7 +104,7 @@ function shortestPrefix<Input, Output>(
   operations: readonly Operation<Input, Output>[],
   judge: Violates<Input, Output>,
 ): Operation<Input, Output>[] {
-  // A violation appears with a return; between two returns nothing is added that must be explained.
+  // Only a return can introduce a violation, so it is enough to cut the history at returns.
   const returns = operations
     .map(returnAt)
     .filter(Number.isFinite)
@@ -119,7 +124,7 @@ function shortestPrefix<Input, Output>(
   return shortest;
 }
 
-/** Drops what may be dropped, first in large pieces, then singly until nothing single goes. */
+/** Removes droppable operations, first in large chunks and then one by one, until none can be removed. */
 function dropOperations<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],
@@ -129,7 +134,7 @@ function dropOperations<State, Input, Output>(
   let pieceSize = Math.ceil(operations.length / 2);
   for (;;) {
     const before = current.length;
-    // From the start: of several writes that could explain a read, the last one is the one to keep.
+    // Drop early operations first, so that the last of several writes that could explain a read is kept.
     for (const piece of pieces(current, pieceSize)) {
       const candidate = withoutDroppable(model, current, piece);
       if (candidate.length < current.length && judge.isViolation(candidate)) current = candidate;
@@ -145,14 +150,17 @@ function pieces<T>(list: readonly T[], size: number): T[][] {
   );
 }
 
-/** `operations` without those of `piece` that may go, each judged against what is left when its turn comes. */
+/**
+ * Removes the droppable operations of `piece` from `operations`. Each is tested against the operations that remain at
+ * that point.
+ */
 function withoutDroppable<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],
   piece: readonly Operation<Input, Output>[],
 ): readonly Operation<Input, Output>[] {
   let left = operations;
-  // Reads first: without its readers a write is easier to spare.
+  // Drop reads first, because a write is more likely to be droppable once its readers are gone.
   for (const operation of [...piece].sort((a, b) => Number(isRead(model, b)) - Number(isRead(model, a)))) {
     const rest = left.filter((other) => other !== operation);
     if (model.droppable(operation, rest)) left = rest;

@@ -39,8 +39,8 @@ function withAnotherVersion(random: Random, operations: readonly KeyValueOperati
   });
 }
 
-describe('the order of versions', () => {
-  it('changes no verdict: 10,000 small histories, the versions of half of them wrong', () => {
+describe('pruning the linearizability search by version order', () => {
+  it('agrees with brute force on 10,000 small histories, half of them with a changed version', () => {
     const random = new SeededRandom(361_943_849);
     const seen = { ok: 0, violated: 0 };
     for (let i = 0; i < 10_000; i++) {
@@ -65,7 +65,7 @@ describe('the order of versions', () => {
   const arrivals = Array.from({ length: countOf }, (_, i) => write(i, [10 + i, 100 + i], `v${i}`, `${200 + i}`));
   const unversioned: KeyValueOperation = { ...write(900, [1, 60], ''), input: { op: 'delete', key: 'k' } };
 
-  it('tells at once which of 32 open writes came before one whose answer has no version', () => {
+  it('orders 32 concurrent writes before a delete without a version, within 5,000 steps', () => {
     const history = [unversioned, ...arrivals, read(901, [200, 201], null)];
     const result = checkLinearizability(model, history, { stepsMax: 5_000 });
     expect(result.verdict).toBe('ok');
@@ -74,12 +74,12 @@ describe('the order of versions', () => {
     expect(order[countOf]).toEqual(unversioned);
   });
 
-  it('tells as soon that none of their orders will do', () => {
+  it('finds a violation among 32 concurrent writes within 5,000 steps', () => {
     const history = [unversioned, ...arrivals, read(901, [200, 201], 'v7')];
     expect(checkLinearizability(model, history, { stepsMax: 5_000 }).verdict).toBe('violated');
   });
 
-  it('names the operation that was skipped, and what came before it', () => {
+  it('reports the operation whose version is out of order, and the operations before it', () => {
     const late = write(2, [4, 5], 'b', '8');
     const history = [write(1, [0, 1], 'a', '7'), write(3, [2, 3], 'c', '9'), late];
     const result = checkLinearizability(model, history);

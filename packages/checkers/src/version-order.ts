@@ -27,7 +27,7 @@ export class VersionOrder {
     for (const [position, index] of this.#rising.entries()) this.#positions.set(index, position);
   }
 
-  /** An operation that would have no place any more if `index` came next; null if there is none. */
+  /** Returns an unplaced operation with a lower version than `index`, which could never be placed after it, or null. */
   skippedBy(index: number): number | null {
     const version = this.#versions[index];
     const lowest = this.#rising[this.#lowest];
@@ -36,7 +36,7 @@ export class VersionOrder {
     return compareVersions(lowestVersion, version) < 0 ? lowest : null;
   }
 
-  /** After `index` was linearized. */
+  /** Call this after operation `index` has been linearized. */
   placed(index: number): void {
     if (this.#rising[this.#lowest] !== index) return;
     while (this.#lowest < this.#rising.length && this.#linearized.has(this.#rising[this.#lowest] as number)) {
@@ -44,7 +44,7 @@ export class VersionOrder {
     }
   }
 
-  /** After that was taken back. */
+  /** Call this when the search backtracks over operation `index`. */
   takenBack(index: number): void {
     this.#lowest = Math.min(this.#lowest, this.#positions.get(index) ?? this.#lowest);
   }

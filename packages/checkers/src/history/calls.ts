@@ -4,11 +4,11 @@ import type { Operation } from '../model.ts';
 import type { Version } from '../version.ts';
 import type { History, HistoryEvent, InvokeEvent } from './events.ts';
 
-/** An invocation joined with what became of it. Times are positions in the history. */
+/** An invocation together with its outcome. Times are positions in the history. */
 export interface Call {
   readonly invoke: InvokeEvent;
   readonly invokedAt: number;
-  /** Of a quorum-less write: when its node acknowledged it. */
+  /** For a quorum-less write, the time at which its node acknowledged it. */
   readonly accepted: { readonly at: number; readonly version: Version | undefined } | null;
   readonly end: CallEnd;
 }

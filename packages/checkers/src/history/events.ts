@@ -1,9 +1,9 @@
 import type { KeyValueInput, KeyValueOutput } from '../models/key-value.ts';
 import type { Version } from '../version.ts';
 
-/** What clients saw of a run, in the order in which one recorder saw it: that order is real time for the checkers. */
+/** The events that clients observed during a run. The checkers treat their recorded order as real-time order. */
 export interface History {
-  /** What a key holds before anyone writes it. */
+  /** The value of every key before its first write. */
   readonly initial: string | null;
   readonly events: readonly HistoryEvent[];
 }
@@ -39,16 +39,16 @@ export interface InvokeEvent extends EventBase {
 interface EventBase {
   /** A client session. Its calls may overlap. */
   readonly process: string;
-  /** Numbers the call; an invocation and its completion share it. Unique in the history. */
+  /** The call's ID, unique in the history. An invocation and its completion have the same ID. */
   readonly call: number;
-  /** For people; the order of the events counts. */
+  /** For display only. The checkers use the order of the events. */
   readonly timeMs: number;
 }
 
-/** A history that cannot be read, and where. An operating failure: the input is bad. */
+/** Reports a line of a history that cannot be parsed. It indicates bad input, not a bug. */
 export class HistoryError extends Error {
   override readonly name = 'HistoryError';
-  /** From 1. */
+  /** Line numbers start at 1. */
   readonly lineNumber: number;
 
   constructor(lineNumber: number, problem: string) {

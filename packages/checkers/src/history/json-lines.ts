@@ -3,7 +3,10 @@ import type { History, HistoryEvent } from './events.ts';
 import { HistoryError } from './events.ts';
 import { linesOf } from './lines.ts';
 
-/** One event a line, flat: `{"process":"c1","call":3,"kind":"invoke","timeMs":12,"op":"set","key":"a","value":"1"}`. */
+/**
+ * Encodes each event as a line with one flat JSON object:
+ * `{"process":"c1","call":3,"kind":"invoke","timeMs":12,"op":"set","key":"a","value":"1"}`.
+ */
 export function encodeHistory(history: History): string {
   return history.events.map((event) => `${JSON.stringify(flatten(event))}\n`).join('');
 }
@@ -25,7 +28,7 @@ interface CallProgress {
   readonly state: 'invoked' | 'accepted' | 'completed';
 }
 
-/** The progress of a call after `event`, which must be its next. */
+/** Returns the state of a call after `event`. Throws if the event is not valid in the call's current state. */
 function follow(before: CallProgress | undefined, event: HistoryEvent, lineNumber: number): CallProgress {
   const { call, kind, process } = event;
   if (kind === 'invoke') {
@@ -116,7 +119,7 @@ function decodeOutput(fields: Fields): KeyValueOutput {
   }
 }
 
-/** The fields of one line, each with an error that says what was wanted. */
+/** Typed access to the fields of one line. An invalid field throws an error that names the expected type. */
 class Fields {
   readonly #record: Record<string, unknown>;
   readonly #lineNumber: number;
@@ -159,7 +162,7 @@ class Fields {
     return Number.isSafeInteger(value) && value >= 0 ? value : this.fail(name, 'a non-negative integer');
   }
 
-  /** An object with the field, or an empty one. */
+  /** Returns an object with only this field, or an empty object if the field is absent. */
   optionalText<Name extends string>(name: Name): { [K in Name]?: string } {
     return this.has(name) ? ({ [name]: this.text(name) } as { [K in Name]: string }) : {};
   }

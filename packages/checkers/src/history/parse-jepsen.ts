@@ -6,13 +6,13 @@ import { ProcessLog } from './process-log.ts';
 const linePattern = /^INFO\s+jepsen\.util\s+-\s+(\d+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.+)$/;
 const casPattern = /^\[(\d+) (\d+)\]$/;
 
-/** The one register of these logs, as a key. */
+/** These logs describe a single register, which the parsed history stores under this key. */
 export const registerKey = 'register';
 
 /**
- * The log of Jepsen's etcd test (a register with compare-and-swap), as it travels with ahorn/linearizability-checker
- * and porcupine. `:fail` of a compare-and-swap means that the old value did not match, so it says something about the
- * register; `:fail` of anything else means no effect. Throws {@link HistoryError}.
+ * Parses the log of Jepsen's etcd test (a register with compare-and-swap), as distributed with
+ * ahorn/linearizability-checker and porcupine. For a compare-and-swap, `:fail` means that the old value did not match,
+ * which is an observation of the register. For any other operation, it means no effect. Throws {@link HistoryError}.
  */
 export function parseJepsenLog(text: string): History {
   const log = new ProcessLog();
@@ -21,7 +21,7 @@ export function parseJepsenLog(text: string): History {
   return { initial: null, events: log.events };
 }
 
-/** A line of the log that tells no call of a client: what the nemesis did, or another part of Jepsen said. */
+/** Matches log lines that are not client calls, such as the output of the nemesis or of other parts of Jepsen. */
 const otherPattern = /^(?:(?:WARN|ERROR|DEBUG)\s|INFO\s+(?=\S)(?!jepsen\.util\s+-\s+\d))/;
 
 function parseLine(log: ProcessLog, line: string, lineNumber: number): void {

@@ -7,8 +7,8 @@ const linePattern =
   /^\{:process (\d+), :type :(invoke|ok|fail|info), :f :(get|put|append), :key ("(?:[^"\\]|\\.)*"), :value (nil|"(?:[^"\\]|\\.)*")\}$/;
 
 /**
- * The key-value logs of the porcupine project: `{:process 0, :type :invoke, :f :get, :key "4", :value nil}`, with put
- * and append on strings; a key holds the empty string at first. Throws {@link HistoryError}.
+ * Parses a key-value log of the porcupine project, whose lines look like `{:process 0, :type :invoke, :f :get, :key
+ * "4", :value nil}`. Values are strings, and every key starts as the empty string. Throws {@link HistoryError}.
  */
 export function parsePorcupineLog(text: string): History {
   const log = new ProcessLog();

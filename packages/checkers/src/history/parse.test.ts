@@ -19,27 +19,27 @@ function errorOf(text: string): string {
   return 'no error';
 }
 
-describe('the format', () => {
-  it('is told by the first line that is not blank', () => {
+describe('history parsing', () => {
+  it('detects the format from the first non-blank line', () => {
     expect(detectFormat(`\n\n${jepsen('0 :invoke :read nil')}`)).toBe('jepsen');
     expect(detectFormat(kv(0, 'invoke', 'get', ':key "4", :value nil'))).toBe('porcupine');
     expect(detectFormat('{"process":"c1"}')).toBe('skerry');
   });
 
-  it('is read with the line ends of all systems', () => {
+  it('accepts LF, CRLF and CR newlines', () => {
     const lines = [jepsen('0 :invoke :write 1'), jepsen('0 :ok :write 1')];
     for (const end of ['\n', '\r\n', '\r']) expect(parseHistory(lines.join(end)).events).toHaveLength(2);
     expect(errorOf([...lines, 'hello'].join('\r'))).toMatch(/^line 3: /);
   });
 
-  it('that is none is refused with its line', () => {
+  it('rejects empty input and unknown formats, with the line number', () => {
     expect(errorOf('')).toBe('line 1: the history is empty');
     expect(errorOf('\n  \nhello')).toMatch(/^line 3: unknown history format/);
   });
 });
 
-describe('a Jepsen log', () => {
-  it('may hold what tells no call, and is refused for a call that it does not know', () => {
+describe('the Jepsen log parser', () => {
+  it('skips lines that are not client calls, and rejects unknown operations', () => {
     const call = [jepsen('0 :invoke :write 1'), jepsen('0 :ok :write 1')];
     const others = ['WARN  jepsen.core - Process 4 crashed', 'INFO  jepsen.util - :nemesis :info :start nil'];
     expect(parseHistory([...others, ...call, 'INFO  jepsen.core - Run complete'].join('\n')).events).toHaveLength(2);
@@ -48,7 +48,7 @@ describe('a Jepsen log', () => {
     expect(errorOf([...call, 'and then?'].join('\n'))).toMatch(/^line 3: not a Jepsen line/);
   });
 
-  it('tells values, refusals and unknown outcomes', () => {
+  it('parses values, failed compare-and-swaps and unknown outcomes', () => {
     const { events, initial } = parseHistory(
       [
         jepsen('0 :invoke :write 1'),
@@ -85,11 +85,11 @@ describe('a Jepsen log', () => {
     [jepsen('9 :invoke :read nil'), /^line 2: process 9 invokes get while its previous call is still open/],
     [jepsen('9 :ok :write 3'), /^line 2: process 9 completes a different call from the one it invoked \(get\)/],
     [jepsen('9 :ok :read :timed-out'), /^line 2: an :ok event cannot have the value :timed-out/],
-  ])('with a bad line %j is refused with its number', (line, message) => {
+  ])('rejects the invalid line %j with its line number', (line, message) => {
     expect(errorOf(`${jepsen('9 :invoke :read nil')}\n${line}`)).toMatch(message);
   });
 
-  it('whose write ends with another value is refused', () => {
+  it('rejects a write that completes with a different value than it was invoked with', () => {
     expect(errorOf(`${jepsen('0 :invoke :write 1')}\n${jepsen('0 :ok :write 2')}`)).toMatch(
       /^line 2: process 0 completes a different call/,
     );
@@ -109,7 +109,7 @@ describe('a porcupine key-value log', () => {
       '',
     ].join('\n');
 
-  it('is judged with empty strings at first and appends that may be open', () => {
+  it('starts every key as the empty string, and lets an unfinished append take effect at most once', () => {
     expect(checkHistory(text('x \\"0\\" yz'))).toMatchObject({ verdict: 'linearizable' });
     expect(checkHistory(text('x \\"0\\" y'))).toMatchObject({ verdict: 'linearizable' });
     expect(checkHistory(text('z'))).toMatchObject({ verdict: 'violated', key: '4' });
@@ -124,13 +124,13 @@ describe('a porcupine key-value log', () => {
     [kv(9, 'ok', 'get', ':key "4", :value nil'), /^line 2: a get that is :ok needs a value/],
     [kv(9, 'ok', 'get', ':key "5", :value "1"'), /^line 2: process 9 completes a different call/],
     [kv(0, 'invoke', 'put', ':key "4", :value "\\q"'), /^line 2: bad escape/],
-  ])('with a bad line %j is refused with its number', (line, message) => {
+  ])('with the invalid line %j is rejected with the line number', (line, message) => {
     expect(errorOf(`${kv(9, 'invoke', 'get', ':key "4", :value nil')}\n${line}`)).toMatch(message);
   });
 });
 
-describe('JSON lines', () => {
-  it('read back what the recorder wrote', () => {
+describe('the JSON lines parser', () => {
+  it('returns the history that the recorder wrote', () => {
     let nowMs = 0;
     const recorder = new HistoryRecorder({ nowMs: () => nowMs++ });
     const first = recorder.invoke(
@@ -190,13 +190,13 @@ describe('JSON lines', () => {
       /^line 3: call 9 completes twice/,
     ],
     ['{"process":"d","call":9,"timeMs":1,"kind":"fail"}', /^line 2: call 9 belongs to process c, not d/],
-  ])('with a bad line %j are refused with its number', (line, message) => {
+  ])('rejects the invalid line %j with its line number', (line, message) => {
     expect(errorOf(`${invoke}\n${line}`)).toMatch(message);
   });
 });
 
-describe('the recorder', () => {
-  it('completes a call once', () => {
+describe('HistoryRecorder', () => {
+  it('throws if a completed call is completed or accepted again', () => {
     const call = new HistoryRecorder({ nowMs: () => 0 }).invoke('c', { op: 'get', key: 'a' });
     call.info();
     expect(() => {

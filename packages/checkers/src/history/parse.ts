@@ -6,7 +6,7 @@ import { parsePorcupineLog } from './parse-porcupine.ts';
 
 export type HistoryFormat = 'jepsen' | 'porcupine' | 'skerry';
 
-/** Reads a history in any of the known formats, told apart by its first line. Throws {@link HistoryError}. */
+/** Parses a history in any supported format, which it detects from the first line. Throws {@link HistoryError}. */
 export function parseHistory(text: string): History {
   switch (detectFormat(text)) {
     case 'jepsen':
@@ -18,7 +18,10 @@ export function parseHistory(text: string): History {
   }
 }
 
-/** Throws {@link HistoryError} if the first line that is not blank fits no format, or there is none. */
+/**
+ * Detects the format from the first non-blank line. Throws {@link HistoryError} if there is no such line, or if it
+ * matches no format.
+ */
 export function detectFormat(text: string): HistoryFormat {
   for (const { line, number } of linesOf(text)) {
     if (/^(INFO|WARN|ERROR|DEBUG)\s/.test(line)) return 'jepsen';

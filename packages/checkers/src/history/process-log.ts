@@ -1,7 +1,7 @@
 import type { KeyValueInput, KeyValueOutput } from '../models/key-value.ts';
 import { HistoryError, type HistoryEvent } from './events.ts';
 
-/** Builds events from logs that pair an invocation with its completion by process: each process has one call open. */
+/** Builds events from logs in which each process has at most one open call, so that the process identifies the call. */
 export class ProcessLog {
   readonly events: HistoryEvent[] = [];
   readonly #open = new Map<string, { readonly call: number; readonly input: KeyValueInput }>();
@@ -16,11 +16,11 @@ export class ProcessLog {
     }
     const call = this.#callNext++;
     this.#open.set(process, { call, input });
-    // These logs have no clock: the line stands in for it.
+    // These logs have no timestamps, so the line number serves as the time.
     this.events.push({ kind: 'invoke', process, call, timeMs: lineNumber, input });
   }
 
-  /** Ends the open call of `process`. `matches` says whether the line repeats what was invoked. */
+  /** Completes the open call of `process`. `matches` checks that the completion describes the call that was invoked. */
   complete(
     process: string,
     lineNumber: number,

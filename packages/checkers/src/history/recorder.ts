@@ -34,7 +34,7 @@ export class HistoryRecorder {
   }
 }
 
-/** The parts of a completion that the caller knows. */
+/** The fields of a completion event that the caller supplies. */
 type CompletionEvent =
   | { readonly kind: 'accepted'; readonly version?: Version | undefined }
   | { readonly kind: 'ok'; readonly output: KeyValueOutput }
@@ -50,7 +50,10 @@ export class OpenCall {
     this.#record = record;
   }
 
-  /** A quorum-less write was acknowledged by its node; complete it when its receipt tells its end. */
+  /**
+   * Records that a node acknowledged a quorum-less write. Complete the call later, when its receipt reports the
+   * outcome.
+   */
   accepted(version?: Version): void {
     assert(this.#state === 'open', 'a call is accepted once, before it is completed', { state: this.#state });
     this.#state = 'accepted';
@@ -61,7 +64,7 @@ export class OpenCall {
     this.#complete({ kind: 'ok', output });
   }
 
-  /** It had no effect and never will. When in doubt, {@link info}. */
+  /** Records that the call had no effect and never will. If that is not certain, use {@link info}. */
   fail(): void {
     this.#complete({ kind: 'fail' });
   }

@@ -1,6 +1,9 @@
 import { coversWrite, showSeen, type Dump, type DumpEntry, type Violation, type WriteFact } from './facts.ts';
 
-/** What I4 and I5 have in common: each node holds every acknowledged write of `wanted`, or a later one that somebody wrote. */
+/**
+ * The check shared by I4 and I5. For each acknowledged write that `isWanted` selects, every node must hold that write
+ * or a later write of some client.
+ */
 export function checkHeld(
   writes: readonly WriteFact[],
   dumps: readonly Dump[],

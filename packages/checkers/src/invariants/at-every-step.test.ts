@@ -5,7 +5,7 @@ import { LeaderChecker } from './i1-leaders.ts';
 import { RegionLogChecker } from './i10-region-logs.ts';
 import { LogChecker } from './i2-logs.ts';
 
-describe('I1', () => {
+describe('I1 (one leader per term)', () => {
   it('holds while each term of each partition has one leader', () => {
     const leaders = new LeaderChecker();
     expect(leaders.claims({ partition: 0, term: 1, node: 'n1' })).toBe('first');
@@ -24,10 +24,10 @@ describe('I1', () => {
   });
 });
 
-describe('I2', () => {
+describe('I2 (log safety)', () => {
   const place = { partition: 0, index: 7 };
 
-  it('holds when nodes have the same entry, or another one of another term that was not applied', () => {
+  it('holds when nodes have equal entries, or differ only in an unapplied entry of another term', () => {
     const logs = new LogChecker();
     expect(logs.entry({ ...place, term: 2, hash: 11, node: 'n1' })).toBeNull();
     expect(logs.entry({ ...place, term: 2, hash: 11, node: 'n2' })).toBeNull();
@@ -36,7 +36,7 @@ describe('I2', () => {
     expect(logs.applied({ ...place, hash: 5, node: 'n2' })).toBe('known');
   });
 
-  it('is violated by two entries of one index and term', () => {
+  it('is violated by two different entries with the same index and term', () => {
     const logs = new LogChecker();
     logs.entry({ ...place, term: 2, hash: 11, node: 'n1' });
     expect(logs.entry({ ...place, term: 2, hash: 12, node: 'n2' })?.message).toBe(
@@ -44,7 +44,7 @@ describe('I2', () => {
     );
   });
 
-  it('holds when a node that is alone changes its log, and is violated when it applies something else', () => {
+  it('allows a sole survivor to rewrite its log, but not to apply a different entry at the same index', () => {
     const logs = new LogChecker();
     logs.entry({ ...place, term: 2, hash: 11, node: 'n1' });
     logs.applied({ ...place, hash: 5, node: 'n1' });
@@ -53,7 +53,7 @@ describe('I2', () => {
     expect(logs.applied({ ...place, hash: 6, node: 'n1' })).toMatchObject({ invariant: 'I2' });
   });
 
-  it('is violated by a committed entry that another one replaced', () => {
+  it('is violated when two nodes apply different entries at the same index', () => {
     const logs = new LogChecker();
     logs.applied({ ...place, hash: 5, node: 'n1' });
     expect(logs.applied({ ...place, hash: 6, node: 'n2' })).toMatchObject({
@@ -63,7 +63,7 @@ describe('I2', () => {
   });
 });
 
-describe('equal state', () => {
+describe('the replica state invariant', () => {
   const at = (node: string, sum: number, records: [string, number][]): Parameters<StateChecker['holds']>[0] => ({
     partition: 0,
     applied: 9,
@@ -79,7 +79,7 @@ describe('equal state', () => {
     expect(states.holds({ ...at('n2', 4, [['k', 4]]), applied: 10 })).toBeNull();
   });
 
-  it('is violated by records that differ, and says which', () => {
+  it('is violated by replicas with different records, and names the keys that differ', () => {
     const states = new StateChecker({ explains: true });
     states.holds(at('n1', 3, [['k', 3]]));
     expect(
@@ -93,12 +93,12 @@ describe('equal state', () => {
   });
 });
 
-describe('clamped stamps', () => {
+describe('the timestamp clamping invariant', () => {
   const commit = (clamps: ClampChecker, index: number, wallMs: number): string | undefined =>
     clamps.committed({ partition: 0, index, key: 'k', wallMs, version: `${wallMs}`, limitMs: clamps.limitAt(0, index) })
       ?.message;
 
-  it('lie below the limit of their entry, or count on from what is committed', () => {
+  it("holds for a timestamp within its entry's limit, or just after the highest committed timestamp", () => {
     const clamps = new ClampChecker();
     clamps.limited({ partition: 0, index: 1, limitMs: 100 });
     clamps.limited({ partition: 0, index: 2, limitMs: 50 });
@@ -106,14 +106,14 @@ describe('clamped stamps', () => {
     expect(commit(clamps, 2, 101)).toBeUndefined();
   });
 
-  it('are violated by a stamp beyond it', () => {
+  it("is violated by a timestamp above the leader's limit", () => {
     const clamps = new ClampChecker();
     clamps.limited({ partition: 0, index: 1, limitMs: 100 });
     expect(commit(clamps, 1, 300)).toBe("k got the timestamp 300 at 0/1, 200 ms beyond the leader's limit");
   });
 });
 
-describe('I10', () => {
+describe('I10 (region logs apply in order)', () => {
   const origin = 77;
   const of = (node: string, generation = 0): Parameters<RegionLogChecker['stored']>[0] => ({
     node,
@@ -130,7 +130,7 @@ describe('I10', () => {
     expect(logs.positions(of('r2-n1'), [{ origin, first: 1, applied: 2 }])).toBeNull();
   });
 
-  it('lets a state exchange step over entries, and a snapshot begin where the log was cut', () => {
+  it('allows anti-entropy to skip entries, and a snapshot to start where the log was truncated', () => {
     const logs = new RegionLogChecker();
     expect(logs.positions(of('n1'), [{ origin, first: 41, applied: 40 }])).toBeNull();
     logs.stored(of('n1'), { origin, first: 41, hashes: [41] });
@@ -139,7 +139,7 @@ describe('I10', () => {
     expect(logs.positions(of('n2', 1), [{ origin, first: 41, applied: 41 }])).toBeNull();
   });
 
-  it('lets a node that deleted its copy rejoin from an older snapshot', () => {
+  it('allows a node that deleted its replica to rejoin from an older snapshot', () => {
     const logs = new RegionLogChecker();
     for (const node of ['n1', 'n2']) logs.positions(of(node), [{ origin, first: 41, applied: 40 }]);
     logs.deleted(of('n1'));
@@ -157,7 +157,7 @@ describe('I10', () => {
     });
   });
 
-  it('is violated by another order, or another numbering', () => {
+  it('is violated when two nodes store different entries under the same sequence number', () => {
     const logs = new RegionLogChecker();
     logs.stored(of('n1'), { origin, first: 1, hashes: [1, 2, 3] });
     expect(logs.stored(of('r2-n1'), { origin, first: 1, hashes: [1, 3] })?.message).toBe(
@@ -165,7 +165,7 @@ describe('I10', () => {
     );
   });
 
-  it('is violated by a position that falls', () => {
+  it("is violated when a node's applied position decreases", () => {
     const logs = new RegionLogChecker();
     logs.stored(of('n1'), { origin, first: 1, hashes: [1, 2, 3] });
     logs.positions(of('n1'), [{ origin, first: 1, applied: 3 }]);

@@ -6,11 +6,11 @@ import type { Violation } from './facts.ts';
  * by the limit.
  */
 export class ClampChecker {
-  /** By partition and index: entries of several terms may have stood there, so the highest limit counts. */
+  /** The limit for each partition and index. If entries of several terms had that index, the highest limit applies. */
   readonly #limits: Map<string, number> = new Map();
   /** The highest committed timestamp of each partition. */
   readonly #highestWallMs: Map<number, number> = new Map();
-  /** By partition: the highest limit of any entry. */
+  /** The highest limit of any entry of each partition. */
   readonly #highestLimitMs: Map<number, number> = new Map();
   readonly #promises: boolean;
 
@@ -22,7 +22,7 @@ export class ClampChecker {
     this.#promises = promises;
   }
 
-  /** An entry with that limit was written there. */
+  /** Records that a node wrote an entry with this timestamp limit at this index. */
   limited({ partition, index, limitMs }: { partition: number; index: number; limitMs: number }): void {
     const name = `${partition}/${index}`;
     this.#limits.set(name, Math.max(this.#limits.get(name) ?? 0, limitMs));

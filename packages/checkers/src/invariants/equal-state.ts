@@ -1,6 +1,6 @@
 import type { Violation } from './facts.ts';
 
-/** The records of one partition's applied state, each as a hash, and the sum of all. */
+/** A summary of one replica's applied state: a hash of each record, and a checksum of all records. */
 export interface StateSum {
   readonly partition: number;
   readonly applied: number;
@@ -9,9 +9,9 @@ export interface StateSum {
   readonly records: ReadonlyMap<string, number>;
 }
 
-/** Replicas of one region that applied up to the same index hold the same records: state is a function of the log (I2). */
+/** Checks that replicas in one region hold the same records whenever they have applied the same log index (I2). */
 export class StateChecker {
-  /** Keep what it takes to say which records differ. */
+  /** Whether to keep the hash of every record, so that a violation can name the records that differ. */
   readonly #explains: boolean;
   readonly #states: Map<
     string,

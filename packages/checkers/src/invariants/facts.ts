@@ -3,15 +3,15 @@ import type { History } from '../history/events.ts';
 import { compareVersions, type Version } from '../version.ts';
 
 /**
- * One write as its client knows it. Two writes of one key are told apart by their values where versions are missing, so
- * test clients should write each value once.
+ * One write, as its client observed it. Where versions are missing, the checkers identify a write by its key and value,
+ * so test clients should write each value only once.
  */
 export interface WriteFact {
   readonly process: string;
   readonly node: string | undefined;
   readonly region: string | undefined;
   readonly key: string;
-  /** What the key holds after it; null for a delete. */
+  /** The key's value after the write, or null for a delete. */
   readonly value: string | null;
   /** The version in the response. For a quorum-less write, the final version once its receipt has reported it. */
   readonly version: Version | undefined;
@@ -19,11 +19,14 @@ export interface WriteFact {
   /** `noEffect` covers `notApplied` and `refused`. `undecided` includes calls that never received a response. */
   readonly outcome: 'applied' | 'accepted' | 'noEffect' | 'undecided';
   readonly invokedAt: number;
-  /** When it was acknowledged: of a quorum-less write, by its node. Infinite if it was not. */
+  /**
+   * When the write was acknowledged, or infinity if it never was. For a quorum-less write, this is the node's
+   * acknowledgement, not the promotion.
+   */
   readonly acknowledgedAt: number;
 }
 
-/** What one read, or one swap that was refused, saw. */
+/** The value that a read or a refused swap observed. */
 export interface ReadFact extends Seen {
   readonly process: string;
   readonly node: string | undefined;
@@ -36,7 +39,7 @@ export interface ReadFact extends Seen {
   readonly returnedAt: number;
 }
 
-/** A value that somebody saw. Null is no such key, which need not have a version. */
+/** An observed value. Null means that the key did not exist, in which case the version may be missing. */
 export interface Seen {
   readonly value: string | null;
   readonly version: Version | undefined;
@@ -55,9 +58,9 @@ export interface DumpEntry {
 
 /** A violation of an invariant (docs/internals/testing.md). An empty list of violations is a pass. */
 export interface Violation {
-  /** `I1` to `I14`, or in a word what else must hold. */
+  /** An invariant number such as `I1`, or a one-word name for an invariant that has no number. */
   readonly invariant: string;
-  /** The key that it is about, if it is about one. */
+  /** The affected key, if the violation concerns a single key. */
   readonly key?: string;
   readonly message: string;
 }
@@ -67,7 +70,10 @@ export interface Facts {
   readonly reads: readonly ReadFact[];
 }
 
-/** Writes and reads of a recorded history. Appends are left out: what a key holds after one is not known from outside. */
+/**
+ * Extracts the writes and reads of a history. Appends are omitted, because the client does not know the resulting
+ * value.
+ */
 export function factsOf(history: History): Facts {
   const writes: WriteFact[] = [];
   const reads: ReadFact[] = [];
@@ -81,10 +87,12 @@ export function factsOf(history: History): Facts {
 }
 
 /**
- * True if what was `seen` is `write` or something later. Versions decide; where one is missing, it is enough that somebody
- * wrote what was seen with a version that is not known to be below. So without versions much passes: only I3 judges that.
- * A quorum-less write that was fenced at another node is shown by the one that holds it until that hears of it; that it is
- * in no log and no dump, I8 says.
+ * Returns true if `seen` is the value of `write` or of a later write. Versions decide if both are known. Otherwise it
+ * is enough that some write of the seen value is not known to be earlier. The check is therefore weak without versions,
+ * and only I3 covers that case.
+ *
+ * A quorum-less write that was fenced at another node counts too, because the node that holds it returns it until it
+ * learns of the fence. I8 checks that such a write is in no log and no dump.
  */
 export function coversWrite(seen: Seen, write: Seen & { readonly key: string }, writes: readonly WriteFact[]): boolean {
   // The value is the write itself. Clamping may have lowered its timestamp since it was accepted.
@@ -100,7 +108,7 @@ export function coversWrite(seen: Seen, write: Seen & { readonly key: string }, 
   );
 }
 
-/** Who may have written what was seen: long histories are too much to go through for each value. */
+/** An index of writes by key and value, which avoids a scan of the whole history for each observed value. */
 export class Writers {
   readonly #found = new Map<string, WriteFact[]>();
 
@@ -122,7 +130,7 @@ function nameOf(key: string, value: string | null): string {
   return JSON.stringify([key, value]);
 }
 
-/** `"1" @7` */
+/** Formats a value and its version, for example `"1" @7`. */
 export function showSeen(seen: Seen): string {
   const value = seen.value === null ? 'null' : JSON.stringify(seen.value);
   return seen.version === undefined ? value : `${value} @${seen.version}`;

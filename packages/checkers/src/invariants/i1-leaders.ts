@@ -1,17 +1,17 @@
 import type { Violation } from './facts.ts';
 
-/** Who sent what only the leader of a term sends. */
+/** Evidence that a node acted as leader: it sent a message that only the leader of that term may send. */
 export interface LeaderClaim {
   readonly partition: number;
   readonly term: number;
   readonly node: string;
 }
 
-/** I1: at most one leader per term and partition. To be told of every claim, at once. */
+/** Checks I1: each term of a partition has at most one leader. The caller must report every claim immediately. */
 export class LeaderChecker {
   readonly #leaders: Map<string, string> = new Map();
 
-  /** `first`: nobody led in that term before. */
+  /** Records a claim. Returns `first` if the term had no known leader. */
   claims({ partition, term, node }: LeaderClaim): 'first' | 'known' | Violation {
     const name = `${partition}/${term}`;
     const leader = this.#leaders.get(name);

@@ -1,41 +1,42 @@
 import type { Violation } from './facts.ts';
 
-/** Where a log is kept: the node and which of its states. */
+/** Identifies the replica that stores a log: its node, its partition and the generation of its state. */
 export interface LogPlace {
   readonly node: string;
   readonly partition: number;
   readonly generation: number;
 }
 
-/** How far a node's state has come in one origin's log. */
+/** A replica's progress in the log of one origin. */
 export interface LogPosition {
   readonly origin: number;
-  /** Entries up to here took effect. */
+  /** The last entry that has been applied. */
   readonly applied: number;
-  /** Entries from here on are kept; what lies below was dropped, or came by state exchange. */
+  /** The first entry that is still stored. Earlier entries were dropped, or were covered by anti-entropy. */
   readonly first: number;
 }
 
 interface Known {
-  /** All entries up to here were stored, or stepped over by a state exchange. */
+  /** All entries up to this number were stored, or were skipped by anti-entropy. */
   upTo: number;
   applied: number;
-  /** Entries that were stored behind `upTo`. */
+  /** Ranges of stored entries after `upTo`. */
   ahead: { readonly first: number; readonly last: number }[];
 }
 
 /**
- * I10: per origin, entries are taken in region-log order without gaps, and so take effect on each key in that order. To be told, of every node of every region, the
- * entries that it stores, and its positions whenever those become durable:
+ * Checks I10: the entries of each origin's log are applied in order and without gaps, and so take effect on each key in
+ * that order. For every node of every region, the caller reports the entries that the node stores, and its positions
+ * whenever they become durable. The checker requires that:
  *
- * - the entry of one number is the same everywhere, so that order and gaps cannot hide behind another numbering;
- * - a position moves over entries that the node has, or over what a state exchange brought, and over nothing else;
- * - a position never falls within one copy.
+ * - a sequence number identifies the same entry everywhere, so that renumbering cannot hide a gap or a reordering;
+ * - a position advances only over entries that the node stored or that anti-entropy covered;
+ * - a replica's position never decreases.
  */
 export class RegionLogChecker {
   readonly #entries: Map<string, { readonly hash: number; readonly node: string }> = new Map();
   readonly #known: Map<string, Map<number, Known>> = new Map();
-  /** Logs of which a number may stand for two entries. */
+  /** Logs in which a restore may have reused sequence numbers for different entries. */
   readonly #reused: Set<number> = new Set();
 
   /**
@@ -47,12 +48,12 @@ export class RegionLogChecker {
     for (const origin of logs) this.#reused.add(origin);
   }
 
-  /** The node has deleted this copy. If it left the partition, it may rejoin from a snapshot that is older than the copy. */
+  /** Records that a node deleted its replica. The node may later rejoin the partition from an older snapshot. */
   deleted(place: LogPlace): void {
     this.#known.delete(nameOf(place));
   }
 
-  /** `hashes`: of the entries from `first` on, which the node now has. */
+  /** Records that a node stored consecutive entries. `hashes` has one hash for each entry, starting at `first`. */
   stored(
     place: LogPlace,
     { origin, first, hashes }: { origin: number; first: number; hashes: readonly number[] },

@@ -2,9 +2,9 @@ import { compareVersions } from '../version.ts';
 import { showSeen, Writers, type Dump, type Facts, type Seen, type Violation, type WriteFact } from './facts.ts';
 
 /**
- * I11: nothing deleted comes back unless it is written again. After an acknowledged delete, a value is in order only if
- * some write of it may be later than the delete. Judged in every dump, and in the consistent reads of the region of the
- * delete that were asked for after its acknowledgement.
+ * Checks I11: a deleted key does not reappear unless it is written again. After an acknowledged delete, a value is
+ * valid only if some write of it may be later than the delete. The check covers every dump, and the consistent reads
+ * that started in the delete's region after its acknowledgement.
  */
 export function checkDeletedStaysDeleted({ writes, reads }: Facts, dumps: readonly Dump[]): Violation[] {
   const violations: Violation[] = [];
@@ -34,9 +34,10 @@ export function checkDeletedStaysDeleted({ writes, reads }: Facts, dumps: readon
 }
 
 /**
- * I11 by real time, where versions say nothing as other regions write too: a consistent read that was called after a
- * consistent delete was over does not show the value of a consistent write that was over before that delete was called.
- * Values are written once; a quorum-less write may come later than it was acknowledged, so nothing is said of it here.
+ * Checks I11 by real time, for runs in which writes of other regions make versions inconclusive. If a consistent write,
+ * a consistent delete and a consistent read follow each other without overlap, the read must not return the write's
+ * value. Each value must be written only once. Quorum-less writes are not checked, because they may take effect after
+ * their acknowledgement.
  */
 export function checkDeletedByTime({ writes, reads }: Facts): Violation[] {
   const writtenBy = new Map<string, number>();
@@ -69,7 +70,10 @@ function isWrittenAgain(seen: Seen, deletion: WriteFact, writers: Writers): bool
     .some((write) => write.outcome !== 'noEffect' && mayFollow(write, deletion));
 }
 
-/** Versions say it if both are known; else real time, for a write that was over before the delete began is earlier. */
+/**
+ * Returns true if the write may be later than the delete. Versions decide if both are known. Otherwise, a write that
+ * was acknowledged before the delete began is earlier.
+ */
 function mayFollow(write: WriteFact, deletion: WriteFact): boolean {
   if (write.version !== undefined && deletion.version !== undefined)
     return compareVersions(write.version, deletion.version) > 0;

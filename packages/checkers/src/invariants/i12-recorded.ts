@@ -1,20 +1,20 @@
 import type { Violation } from './facts.ts';
 
-/** What a merge discarded, as the conflict ledger has it. */
+/** An entry of the conflict ledger, which records a write that a merge discarded. */
 export interface LedgerEntry {
   readonly key: string;
-  /** Null: a delete, or a value of another type than the register. */
+  /** The discarded value. It is null for a delete, and for types other than register. */
   readonly loser: string | null;
 }
 
-/** A write that was acknowledged, and whose value no other write has. */
+/** An acknowledged write of a unique value. */
 export interface RecordedWrite {
   readonly key: string;
   readonly value: string | null;
   readonly process: string;
 }
 
-/** I12 for quorum-less writes: one that did not become the value (`state` of its receipt) is in the conflict ledger. */
+/** Checks I12 for quorum-less writes: each write whose receipt reports that it lost must be in the conflict ledger. */
 export function checkLosers(
   losers: readonly (RecordedWrite & { readonly state: string })[],
   ledger: readonly LedgerEntry[],
@@ -30,8 +30,8 @@ export function checkLosers(
 }
 
 /**
- * I12 between regions: no acknowledged effect disappears unrecorded. A write is visible in the end, or something was written
- * over it where it was visible (`replaced`), or it is in some region's ledger.
+ * Checks I12 across regions: no acknowledged write disappears without a record. Each write must be visible at the end,
+ * have been overwritten in a region where it was visible (`replaced`), or be in some region's conflict ledger.
  */
 export function checkDiscarded(
   applied: readonly RecordedWrite[],

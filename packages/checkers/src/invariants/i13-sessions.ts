@@ -1,6 +1,6 @@
 import { coversWrite, showSeen, type Facts, type ReadFact, type Seen, type Violation } from './facts.ts';
 
-/** Something that a session knows: what it wrote or saw. */
+/** A value that a session has written or read. */
 interface Known extends Seen {
   readonly process: string;
   readonly key: string;

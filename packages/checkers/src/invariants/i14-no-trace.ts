@@ -1,13 +1,15 @@
 import type { Violation } from './facts.ts';
 import type { Sighting } from './i8-outcomes.ts';
 
-/** What one transaction read of keys that are only ever written together, with one value. */
+/**
+ * The values that one transaction read from twins, which are keys that are always written together with the same value.
+ */
 export interface TwinsRead {
   readonly process: string;
   readonly values: readonly (string | null)[];
 }
 
-/** I14: a transaction leaves all of its trace or none: who reads both twins at once sees them equal. */
+/** Checks that transactions are atomic (I14): a transaction that reads all twins must see equal values. */
 export function checkTwins(reads: readonly TwinsRead[]): Violation[] {
   return reads
     .filter(({ values }) => values.some((value) => value !== values[0]))
@@ -17,13 +19,16 @@ export function checkTwins(reads: readonly TwinsRead[]): Violation[] {
     }));
 }
 
-/** What one transaction read of all accounts between which others move money. */
+/** The balances that one transaction read from all accounts of the bank test. */
 export interface AccountsRead {
   readonly process: string;
   readonly balances: readonly number[];
 }
 
-/** I14, as the bank test has it: no transfer makes money or loses it, so who reads all accounts at once sees the same sum. */
+/**
+ * Checks I14 with the bank test. Transfers preserve the total, so every transaction that reads all accounts must see
+ * the same sum.
+ */
 export function checkSum(total: number, reads: readonly AccountsRead[]): Violation[] {
   return reads
     .map((read) => ({ ...read, sum: read.balances.reduce((a, b) => a + b, 0) }))
@@ -34,14 +39,14 @@ export function checkSum(total: number, reads: readonly AccountsRead[]): Violati
     }));
 }
 
-/** A call that was refused, and what it would have written; nobody else wrote that value. */
+/** A refused call, and the unique value that it would have written. */
 export interface RefusedCall {
   readonly process: string;
   readonly key: string;
   readonly value: string | null;
 }
 
-/** I14: a request that fails leaves no trace, wherever one looks. */
+/** Checks I14: the value of a refused request must not appear in any sighting. */
 export function checkRefused(refused: readonly RefusedCall[], sightings: readonly Sighting[]): Violation[] {
   const seen = new Map(sightings.map((sighting) => [`${sighting.key}=${sighting.value}`, sighting] as const));
   return refused.flatMap(({ process, key, value }) => {

@@ -1,6 +1,6 @@
 import type { Violation } from './facts.ts';
 
-/** By content: equal hashes stand for equal bytes. */
+/** A Raft log entry on one node. Entries are compared by the hash of their bytes. */
 export interface LoggedEntry {
   readonly partition: number;
   readonly index: number;
@@ -9,14 +9,14 @@ export interface LoggedEntry {
 }
 
 /**
- * I2: logs that agree on (index, term) agree up to there; a committed entry is never lost or replaced. To be told of every
- * entry that a node writes, and of what each node made of the entry that it applied at an index.
+ * Checks I2: logs that agree on an index and term agree up to that index, and a committed entry is never lost or
+ * replaced. The caller reports every entry that a node writes, and the result of every entry that a node applies.
  */
 export class LogChecker {
   readonly #entries: Map<string, { readonly hash: number; readonly node: string }> = new Map();
   readonly #applied: Map<string, { readonly hash: number; readonly node: string }> = new Map();
 
-  /** Log matching: an entry of one index and term is the same everywhere. */
+  /** Checks log matching: entries with the same index and term are identical on all nodes. */
   entry(entry: LoggedEntry & { readonly term: number }): Violation | null {
     const name = `${entry.partition}/${entry.index}/${entry.term}`;
     const other = known(this.#entries, name, entry);
@@ -35,7 +35,10 @@ export class LogChecker {
     this.#entries.clear();
   }
 
-  /** State machine safety: nobody applies anything else at an index. `first`: nobody had applied that index before. */
+  /**
+   * Checks state machine safety: all nodes apply the same entry at an index. Returns `first` if no node had applied
+   * that index before.
+   */
   applied(entry: LoggedEntry): 'first' | 'known' | Violation {
     const name = `${entry.partition}/${entry.index}`;
     const other = known(this.#applied, name, entry);

@@ -4,8 +4,8 @@ import type { Limits } from '../limits.ts';
 import type { Violation } from './facts.ts';
 
 /**
- * I3: the consistent operations of a region are linearizable, promoted writes included as writes that end at their
- * promotion. `unknown` if a limit ended the search: no violation was found, and none was ruled out.
+ * Checks I3: the consistent operations of a region are linearizable. A promoted write counts as a write that ends at
+ * its promotion. Returns `unknown` if the search reached a limit before it could find or rule out a violation.
  */
 export function checkLinearizable(history: History, limits: Limits = {}): readonly Violation[] | 'unknown' {
   const result = judgeHistory(history, limits);

@@ -1,8 +1,8 @@
 import { coversWrite, showSeen, type Facts, type Violation } from './facts.ts';
 
 /**
- * I6: a node returns its own quorum-less write until it knows of a later one. A local read that a node was asked for
- * after it had acknowledged a write sees that write or a later one. Needs the node of each call.
+ * Checks I6: after a node has acknowledged a quorum-less write, its local reads return that write or a later one. The
+ * history must record the node of each call.
  */
 export function checkOwnWrites({ writes, reads }: Facts): Violation[] {
   const violations: Violation[] = [];

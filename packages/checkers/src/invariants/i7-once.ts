@@ -2,19 +2,21 @@ import { compareVersions, type Version } from '../version.ts';
 import type { Violation } from './facts.ts';
 
 /**
- * One version that a key went through, as a watch, a region log or a series of reads showed it. Values must be unique
- * per write (a value stands for its dot or client sequence), versions committed ones; records of several observers may
- * be put together if they show the same region.
+ * One version of a key, as observed by a watch, a region log or a series of reads. Each write must have a unique value,
+ * which identifies it in place of its dot or client sequence number. Versions must be committed. Records of several
+ * observers can be combined if they observed the same region.
  */
 export interface VersionRecord {
   readonly observer: string;
   readonly key: string;
-  /** Null is a delete; deletes are not told apart. */
+  /** Null means a delete. The checker cannot distinguish one delete from another. */
   readonly value: string | null;
   readonly version: Version;
 }
 
-/** I7: each write takes effect once. Seen from outside: a value has one version, and a version has one value. */
+/**
+ * Checks I7: each write takes effect once. For an observer, each value has one version and each version has one value.
+ */
 export function checkAppliedOnce(records: readonly VersionRecord[]): Violation[] {
   const violations: Violation[] = [];
   const versionOf = new Map<string, VersionRecord>();
@@ -42,11 +44,11 @@ export function checkAppliedOnce(records: readonly VersionRecord[]): Violation[]
   return violations;
 }
 
-/** A write of a value that nobody else writes, and what became of it. */
+/** A write of a unique value, and its outcome. */
 export interface PromotedWrite {
   readonly key: string;
   readonly value: string;
-  /** That of its receipt, if it says so; null: nobody knows. */
+  /** The version that the write's receipt reported, or null if it is unknown. */
   readonly version: Version | null;
 }
 
@@ -55,11 +57,11 @@ export interface CommittedChange {
   readonly key: string;
   readonly value: string | null;
   readonly version: Version;
-  /** In the log. */
+  /** The change's index in the Raft log. */
   readonly index: number;
 }
 
-/** I7: what was written in a region is committed there at most once, and at the version that its receipt tells. */
+/** Checks I7 in a region's log: each write is committed at most once, with the version that its receipt reports. */
 export function checkCommittedOnce(
   writes: readonly PromotedWrite[],
   committed: readonly CommittedChange[],

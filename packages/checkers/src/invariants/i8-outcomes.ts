@@ -3,13 +3,13 @@ import { coversWrite, showSeen, Writers, type Dump, type Seen, type Violation, t
 /** A value seen anywhere: in a read, a watch, a dump. */
 export interface Sighting extends Seen {
   readonly key: string;
-  /** For the message: who saw it. */
+  /** Describes the observer, for the violation's message. */
   readonly where: string;
 }
 
 /**
- * I8: `notApplied` was never and will never be applied; `applied` was. A value that only writes without effect wrote
- * (`notApplied`, `refused`) is seen nowhere; an applied write is in every dump, or a later one is.
+ * Checks I8: a `notApplied` write never takes effect, and an `applied` write did. A value that only `notApplied` or
+ * `refused` writes had must not appear anywhere. Every dump must contain each applied write, or a later one.
  */
 export function checkOutcomes(
   writes: readonly WriteFact[],
@@ -24,7 +24,7 @@ export function checkOutcomes(
   return [...forbiddenSightings(writes, [...evidence.sightings, ...inDumps]), ...missingWrites(writes, evidence.dumps)];
 }
 
-/** I8: a write of which its client was told that it is applied is in the log of its region. */
+/** Checks I8 in a region's log: every write that was reported to its client as applied must be committed. */
 export function checkCommitted(
   applied: readonly { readonly key: string; readonly value: string }[],
   committed: readonly { readonly key: string; readonly value: string | null }[],

@@ -35,7 +35,7 @@ function differenceOf(key: string, dumps: readonly Dump[]): string | null {
   return `nodes differ: ${[...groups].map(([held, nodes]) => `${held} on ${nodes.join(', ')}`).join('; ')}`;
 }
 
-/** A tombstone and its absence are one state: when it is collected is each node's own affair. */
+/** Treats a tombstone like a missing key, because nodes collect tombstones at different times. */
 function showEntry(entry: DumpEntry | undefined): string {
   return entry === undefined || entry.value === null ? 'nothing' : showSeen(entry);
 }
@@ -48,7 +48,7 @@ function mergeProblem(entry: DumpEntry | undefined, writes: readonly WriteFact[]
     const order = entry === undefined ? null : compareVersions(entry.version, winner.version);
     if (order !== null && order <= 0) return `holds ${showSeen(entry as DumpEntry)}, the merge is ${showSeen(winner)}`;
   }
-  // Only a write without a known version can have won unseen.
+  // Any other winner must be a write whose version is unknown.
   const unseen = writes.some(
     (write) => write.value === value && write.version === undefined && write.outcome !== 'noEffect',
   );

@@ -12,7 +12,7 @@ import { checkConvergence } from './i9-convergence.ts';
 import { checkDeletedStaysDeleted } from './i11-deleted.ts';
 import { checkSessions } from './i13-sessions.ts';
 
-/** Records calls on the key `k`, one after the other. */
+/** Records a sequential history of calls on the key `k`. */
 class Script {
   readonly recorder = new HistoryRecorder({ nowMs: () => 0 });
 
@@ -22,7 +22,7 @@ class Script {
     return this;
   }
 
-  /** A quorum-less write that its node acknowledged; its end is not known. */
+  /** Records a quorum-less write that its node acknowledged and whose final outcome is unknown. */
   accepted(process: string, value: string | null, version: string, options: CallOptions = {}): this {
     this.recorder.invoke(process, writeOf(value), { consistent: false, ...options }).accepted(version);
     return this;
@@ -64,8 +64,8 @@ function dump(node: string, entry?: DumpEntry): Dump {
 const messages = (violations: readonly Violation[]): string[] =>
   violations.map(({ invariant, message }) => `${invariant} ${message}`);
 
-describe('I3', () => {
-  it('takes a promoted write as one that ends at its promotion, not at its acknowledgement', () => {
+describe('I3 (linearizability)', () => {
+  it('treats a promoted write as ending at its promotion, not at its acknowledgement', () => {
     const promoted = script();
     const call = promoted.recorder.invoke('c1', { op: 'set', key: 'k', value: '1' }, { consistent: false });
     call.accepted('5');
@@ -80,7 +80,7 @@ describe('I3', () => {
     });
   });
 
-  it('leaves reads of a local view out', () => {
+  it('ignores local reads', () => {
     expect(
       checkLinearizable(script().wrote('c1', '1', '1').read('c2', null, { consistent: false }).recorder.history()),
     ).toEqual([]);
@@ -90,7 +90,7 @@ describe('I3', () => {
     expect(checkLinearizable(script().notApplied('c1', '1').read('c2', '1').recorder.history())).toHaveLength(1);
   });
 
-  it('is unknown, not held, when a limit ends the search', () => {
+  it('returns unknown instead of passing when the search reaches a limit', () => {
     expect(checkLinearizable(script().wrote('c1', '1', '1').recorder.history(), { stepsMax: 0 })).toBe('unknown');
   });
 });
@@ -100,7 +100,7 @@ const checkAcknowledgedWrites = (writes: Facts['writes'], dumps: readonly Dump[]
   ...checkQuorumlessWrites(writes, dumps),
 ];
 
-describe('I4 and I5', () => {
+describe('I4 and I5 (acknowledged writes are durable)', () => {
   const { writes } = script()
     .wrote('c1', '1', '8')
     .accepted('c2', '2', '10')
@@ -128,13 +128,13 @@ describe('I4 and I5', () => {
     ]);
   });
 
-  it('are violated by a value that nobody can have written', () => {
+  it('are violated by a value whose only write was not applied', () => {
     expect(messages(checkAcknowledgedWrites(writes.slice(0, 1), [dump('n1', { value: '4', version: '12' })]))).toEqual([
       'I4 write of "1" @8 by c1 was acknowledged, but n1 holds "4" @12, which nobody wrote',
     ]);
   });
 
-  it('let a later delete explain a missing key, and an earlier one not', () => {
+  it('allow a missing key after a later delete, but not after an earlier delete', () => {
     expect(
       checkAcknowledgedWrites(script().wrote('c1', '1', '8').wrote('c1', null, '9').facts.writes, [dump('n1')]),
     ).toEqual([]);
@@ -144,7 +144,7 @@ describe('I4 and I5', () => {
   });
 });
 
-describe('I6', () => {
+describe('I6 (a node returns its own quorum-less write)', () => {
   const own = (): Script => script().accepted('c1', '1', '5', { node: 'n1' });
   const local = { node: 'n1', consistent: false };
 
@@ -154,14 +154,14 @@ describe('I6', () => {
     expect(checkOwnWrites(own().read('c2', null, { node: 'n2', consistent: false }).facts)).toEqual([]);
   });
 
-  it('holds while the node shows a write that was fenced at another one, and of which it has not heard', () => {
+  it('holds when the node returns a quorum-less write before learning that another node fenced it', () => {
     const { recorder } = script().notApplied('c3', '2', { node: 'n1', consistent: false });
     recorder.invoke('c1', writeOf('1'), { node: 'n1', consistent: false }).accepted();
     recorder.invoke('c2', { op: 'get', key: 'k' }, local).ok({ outcome: 'read', value: '2', version: '6' });
     expect(checkOwnWrites(factsOf(recorder.history()))).toEqual([]);
   });
 
-  it('is violated when what the node shows was a consistent write without effect, or a fenced one that is older', () => {
+  it('is violated when the node returns a consistent write that was not applied, or an older fenced write', () => {
     const { recorder } = script().notApplied('c3', '2', { node: 'n1' });
     recorder.invoke('c1', writeOf('1'), { node: 'n1', consistent: false }).accepted();
     recorder.invoke('c2', { op: 'get', key: 'k' }, local).ok({ outcome: 'read', value: '2', version: '6' });
@@ -179,7 +179,7 @@ describe('I6', () => {
   });
 });
 
-describe('I7', () => {
+describe('I7 (writes take effect once)', () => {
   const record = (value: string | null, version: string, observer = 'watch'): VersionRecord => ({
     observer,
     key: 'k',
@@ -187,7 +187,7 @@ describe('I7', () => {
     version,
   });
 
-  it('holds when each value has one version, however many saw it', () => {
+  it('holds when each value has one version, even with several observers', () => {
     expect(
       checkAppliedOnce([
         record('a', '1'),
@@ -211,7 +211,7 @@ describe('I7', () => {
     ]);
   });
 
-  it('is judged for counters by their totals', () => {
+  it("requires a counter's total to match its applied and undecided increments", () => {
     const additions = [
       { key: 'k', amount: 2, outcome: 'applied' },
       { key: 'k', amount: 3, outcome: 'undecided' },
@@ -227,10 +227,10 @@ describe('I7', () => {
   });
 });
 
-describe('I8', () => {
+describe('I8 (reported outcomes are true)', () => {
   const { writes } = script().wrote('c1', '1', '5').notApplied('c2', '2').undecided('c3', '3').facts;
 
-  it('holds when applied writes stand and notApplied ones are nowhere', () => {
+  it('holds when applied writes are present and notApplied writes are absent', () => {
     const evidence = {
       sightings: [{ key: 'k', value: '3', version: undefined, where: 'a read' }],
       dumps: [dump('n1', { value: '1', version: '5' })],
@@ -254,7 +254,7 @@ describe('I8', () => {
     ]);
   });
 
-  it('excuses a value that another write, which may have been applied, wrote too', () => {
+  it('allows the value of a notApplied write if an undecided write had the same value', () => {
     const both = script().notApplied('c1', '1').undecided('c1', '1').facts.writes;
     expect(
       checkOutcomes(both, { sightings: [{ key: 'k', value: '1', version: undefined, where: 'a read' }], dumps: [] }),
@@ -262,10 +262,10 @@ describe('I8', () => {
   });
 });
 
-describe('I9', () => {
+describe('I9 (convergence)', () => {
   const { writes } = script().wrote('c1', '1', '9').wrote('c2', '2', '10').undecided('c3', '3').facts;
 
-  it('holds when all nodes hold the merge', () => {
+  it('holds when all nodes hold the merge of the acknowledged writes', () => {
     expect(
       checkConvergence(writes, [dump('n1', { value: '2', version: '10' }), dump('n2', { value: '2', version: '10' })]),
     ).toEqual([]);
@@ -285,7 +285,7 @@ describe('I9', () => {
     ).toEqual(['I9 nodes differ: "2" @10 on n1; nothing on n2; "2" @11 on n3']);
   });
 
-  it('is violated by a state that all hold and that is not the merge', () => {
+  it('is violated when the nodes agree on a state that is not the merge of the writes', () => {
     expect(messages(checkConvergence(writes, [dump('n1', { value: '1', version: '9' })]))).toEqual([
       'I9 n1 holds "1" @9, the merge is "2" @10',
     ]);
@@ -299,7 +299,7 @@ describe('I9', () => {
   });
 });
 
-describe('I11', () => {
+describe('I11 (deleted keys stay deleted)', () => {
   const deleted = (): Script => script().wrote('c1', '1', '5').wrote('c1', null, '6');
 
   it('holds when the key is gone or was written again', () => {
@@ -317,7 +317,7 @@ describe('I11', () => {
     ).toEqual([]);
   });
 
-  it('is violated by the deleted value in a dump or a later read, be it under a new version', () => {
+  it('is violated by the deleted value in a dump or a later read, even under a new version', () => {
     expect(messages(checkDeletedStaysDeleted(deleted().facts, [dump('n1', { value: '1', version: '5' })]))).toEqual([
       'I11 deleted @6 by c1, but n1 shows "1" @5',
     ]);
@@ -327,7 +327,7 @@ describe('I11', () => {
     ]);
   });
 
-  it('tells earlier writes by real time where versions are missing', () => {
+  it('orders a write and a delete by real time when their versions are missing', () => {
     const noVersions = script();
     noVersions.recorder.invoke('c1', { op: 'set', key: 'k', value: '1' }).ok({ outcome: 'applied' });
     noVersions.recorder.invoke('c1', { op: 'delete', key: 'k' }).ok({ outcome: 'applied' });
@@ -335,8 +335,8 @@ describe('I11', () => {
   });
 });
 
-describe('I13', () => {
-  it('holds when each read has what the session knew, or later', () => {
+describe('I13 (session guarantees)', () => {
+  it('holds when each read returns the value that its session last saw, or a later one', () => {
     const session = script().wrote('c1', '1', '9').read('c1', '1', { version: '9' }).wrote('c2', '2', '10');
     expect(checkSessions(session.read('c1', '2', { version: '10' }).read('c3', '1', { version: '9' }).facts)).toEqual(
       [],
@@ -360,13 +360,13 @@ describe('I13', () => {
     ).toHaveLength(1);
   });
 
-  it('excuses an answer that says it is behind, once', () => {
+  it('exempts a response that is marked behind, but not the next read', () => {
     const excused = script().wrote('c1', '1', '9').read('c1', null, { behind: true });
     expect(checkSessions(excused.facts)).toEqual([]);
     expect(checkSessions(excused.read('c1', null).facts)).toHaveLength(1);
   });
 
-  it('asks nothing of a read that began before the session knew', () => {
+  it("allows a stale read that started before the session's write was acknowledged", () => {
     const overlapping = script();
     const read = overlapping.recorder.invoke('c1', { op: 'get', key: 'k' });
     overlapping.wrote('c1', '1', '9');

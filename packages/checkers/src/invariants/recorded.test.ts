@@ -14,8 +14,8 @@ const committed = [
   { key: 'k', value: null, version: '6', index: 4 },
 ];
 
-describe('I7 in the log', () => {
-  it('holds when a write is there once, as its receipt says, or not at all', () => {
+describe('I7 (writes take effect once), checked in the log,', () => {
+  it('holds when a write is committed at most once, with the version on its receipt', () => {
     expect(
       checkCommittedOnce(
         [
@@ -28,20 +28,20 @@ describe('I7 in the log', () => {
     ).toEqual([]);
   });
 
-  it('is violated by a write that is there twice', () => {
+  it('is violated by a write that is committed twice', () => {
     const twice = [...committed, { key: 'k', value: 'a', version: '5', index: 8 }];
     const writes = [{ key: 'k', value: 'a', version: '5' }];
     expect(messages(checkCommittedOnce(writes, twice))).toEqual(['I7 k=a was committed 2 times, at 3, 8']);
   });
 
-  it('is violated by a receipt that tells another version', () => {
+  it('is violated by a receipt whose version differs from the committed version', () => {
     expect(messages(checkCommittedOnce([{ key: 'k', value: 'a', version: '7' }], committed))).toEqual([
       'I7 the receipt of k=a says 7, the log says 5',
     ]);
   });
 });
 
-describe('I8 in the log', () => {
+describe('I8 (reported outcomes are true), checked in the log,', () => {
   it('is violated by an applied write that was never committed', () => {
     expect(checkCommitted([{ key: 'k', value: 'a' }], committed)).toEqual([]);
     expect(messages(checkCommitted([{ key: 'k', value: 'b' }], committed))).toEqual([
@@ -50,7 +50,7 @@ describe('I8 in the log', () => {
   });
 });
 
-describe('I11 by real time', () => {
+describe('I11 (deleted keys stay deleted), checked by real time,', () => {
   const write = (value: string | null, invokedAt: number): WriteFact => ({
     process: 'c1',
     node: undefined,
@@ -76,20 +76,20 @@ describe('I11 by real time', () => {
     returnedAt: invokedAt + 1,
   });
 
-  it('holds for reads that may come before the delete, and for what was written after it', () => {
+  it('holds for reads that may precede the delete, and for values written after it', () => {
     const writes = [write('a', 0), write(null, 10), write('b', 20)];
     expect(checkDeletedByTime({ writes, reads: [read('a', 9), read(null, 15), read('b', 30)] })).toEqual([]);
   });
 
-  it('is violated by a later read of what was deleted', () => {
+  it('is violated by a read that returns the value after its delete', () => {
     expect(messages(checkDeletedByTime({ writes: [write('a', 0), write(null, 10)], reads: [read('a', 12)] }))).toEqual([
       'I11 k=a was deleted by c1, but c2 read it later',
     ]);
   });
 });
 
-describe('I12', () => {
-  it('is violated by a quorum-less write that lost and is in no ledger', () => {
+describe('I12 (no write is lost without a record)', () => {
+  it('is violated by a superseded quorum-less write that is not in the conflict ledger', () => {
     const loser = { key: 'k', value: 'a', process: 'c1', state: 'superseded' };
     expect(checkLosers([loser], [{ key: 'k', loser: 'a' }])).toEqual([]);
     expect(messages(checkLosers([loser], [{ key: 'k', loser: 'b' }]))).toEqual([
@@ -97,7 +97,7 @@ describe('I12', () => {
     ]);
   });
 
-  it('holds between regions for what is visible, was replaced where it was seen, or is recorded', () => {
+  it('holds across regions only if each write is visible, was overwritten, or is in the conflict ledger', () => {
     const applied = ['a', 'b', 'c'].map((value) => ({ key: 'k', value, process: 'c1' }));
     const evidence = {
       visible: [{ key: 'k', value: 'a' }],
@@ -111,22 +111,22 @@ describe('I12', () => {
   });
 });
 
-describe('I14', () => {
-  it('is violated by twins that differ in one transaction', () => {
+describe('I14 (failed requests leave no trace)', () => {
+  it('is violated when a transaction reads different values from keys that are always written together', () => {
     expect(checkTwins([{ process: 'c1', values: ['a', 'a'] }])).toEqual([]);
     expect(messages(checkTwins([{ process: 'c1', values: ['a', null] }]))).toEqual([
       'I14 twins differ in one transaction of c1: a and ',
     ]);
   });
 
-  it('is violated by accounts that hold more in one transaction than in the others', () => {
+  it('is violated when a transaction reads account balances with the wrong total', () => {
     expect(checkSum(200, [{ process: 'c1', balances: [90, 110] }])).toEqual([]);
     expect(messages(checkSum(200, [{ process: 'c1', balances: [90, 100] }]))).toEqual([
       'I14 the accounts hold 190 instead of 200 in one transaction of c1: 90, 100',
     ]);
   });
 
-  it('is violated by what a refused call would have written', () => {
+  it('is violated when the value of a refused write appears in the log', () => {
     const sighting = { key: 'k', value: 'a', version: '5', where: 'the log at 0/3' };
     expect(checkRefused([{ process: 'c1', key: 'k', value: 'b' }], [sighting])).toEqual([]);
     expect(messages(checkRefused([{ process: 'c1', key: 'k', value: 'a' }], [sighting]))).toEqual([

@@ -2,7 +2,7 @@ import { returnAt, type Effect, type Operation } from '../model.ts';
 
 export interface TimedEffect extends Effect {
   readonly callAt: number;
-  /** Infinite if it may never happen. */
+  /** Infinite if the operation's outcome is unknown. */
   readonly returnAt: number;
 }
 
@@ -30,10 +30,11 @@ export function timed(operation: Operation<unknown, unknown>, effect: Effect): T
 export function isDroppable(candidate: TimedEffect, rest: readonly TimedEffect[]): boolean {
   const { leaves } = candidate;
   if (leaves === 'nothing') return true;
-  // An append leaves what everyone after it sees a part of.
+  // An append cannot be dropped, because its text is part of the value that later reads return.
   if (leaves === 'any') return false;
   const later = rest.filter((other) => other.leaves !== 'nothing' && candidate.returnAt < other.callAt);
-  // The one of them that is over first shields the most observers. An operation that may never happen shields none.
+  // The later write that returns first hides the candidate's value from the most observers. A write of unknown outcome
+  // hides it from none, because it may never happen.
   const shieldedFrom = Math.min(Number.POSITIVE_INFINITY, ...later.map((other) => other.returnAt));
   const earliestTwin = Math.min(
     ...rest.filter((other) => leavesValue(other, leaves.value)).map((other) => other.callAt),

@@ -28,16 +28,18 @@ export type KeyValueOutput =
       readonly version?: Version | undefined;
     };
 
-/** What one key holds. */
+/** The state of one key. */
 export interface KeyValueState {
   readonly value: string | null;
   /** The version of the value, once a response has reported it. */
   readonly version: Version | undefined;
-  /** The last version known before: that of the value is above it. */
+  /** The last known version before the current value. The current value's version must be higher. */
   readonly above: Version | undefined;
 }
 
-/** One register per key. `initial` is what a key holds before anyone writes: null, or '' in porcupine's histories. */
+/**
+ * A model with one register per key. `initial` is the value of an unwritten key: null, or '' in porcupine's histories.
+ */
 export function keyValueModel(options: { readonly initial: string | null } = { initial: null }): KeyValueModel {
   const { initial } = options;
   return {
@@ -48,7 +50,7 @@ export function keyValueModel(options: { readonly initial: string | null } = { i
     equal: (a, b) => a.value === b.value && a.version === b.version && a.above === b.above,
     hash: (state) => hashOf(state.value) ^ Math.imul(hashOf(state.version), 31) ^ Math.imul(hashOf(state.above), 17),
     readOnly: (_input, output) => output.outcome !== 'applied',
-    // Each step with a version leaves the key at that version, and what the key is at, or above, never sinks.
+    // A step with a version leaves the key at that version, and the key's version never decreases.
     versionOf: (output) => output.version,
     effect: keyValueEffect,
     describe: describeKeyValue,
@@ -69,7 +71,7 @@ function keyValueStep(state: KeyValueState, input: KeyValueInput, output: KeyVal
   return writes ? written(state, step.state, output?.version) : seen(state, output?.version);
 }
 
-/** Each write takes a version above all before it. */
+/** Applies a write, whose version must be higher than all earlier versions. */
 function written(state: KeyValueState, value: string | null, version: Version | undefined): Step<KeyValueState> {
   const above = state.version ?? state.above;
   return isAbove(version, above) ? { ok: true, state: { value, version, above } } : illegal;
@@ -109,7 +111,7 @@ function keyValueEffect(input: KeyValueInput, output: KeyValueOutput | null): Ef
   return registerEffect(registerInput(input), output);
 }
 
-/** One line: `get("a") -> "1" @7`. */
+/** Formats an operation for display, for example `get("a") -> "1" @7`. */
 export function describeKeyValue(input: KeyValueInput, output: KeyValueOutput | null): string {
   const call = describeInput(input);
   if (output === null) return `${call} -> ?`;

@@ -11,7 +11,7 @@ import {
 
 type Call = Operation<PartitionInput, PartitionOutput>;
 
-/** Changes one after the other: the one at `index` is called at 2 · index + 1 and over at 2 · index + 2. */
+/** Builds sequential changes. Change `index` is called at time 2 · index + 1 and returns at 2 · index + 2. */
 function changes(all: readonly (readonly [string, KeyChange])[]): Call[] {
   return all.map(([key, change], index) => ({
     id: index,
@@ -35,7 +35,7 @@ function reading(values: Record<string, KeyValue>, { from = 0, to = 100 } = {}):
 
 const verdictOf = (calls: readonly Call[]): string => checkLinearizability(partitionModel, calls).verdict;
 
-test('a reading of all keys is of one moment, though each key alone had its value', () => {
+test('a read of all keys must be a snapshot of one instant, even if each value is valid by itself', () => {
   const history = changes([
     ['a', { kind: 'put', value: '1' }],
     ['b', { kind: 'put', value: '1' }],
@@ -46,11 +46,11 @@ test('a reading of all keys is of one moment, though each key alone had its valu
     expect(verdictOf([...history, reading(values)]), JSON.stringify(values)).toBe('ok');
   for (const values of [{ b: '1' }, { a: '2' }, { a: '1', b: '2' }])
     expect(verdictOf([...history, reading(values)]), JSON.stringify(values)).toBe('violated');
-  // Right, and not when it was asked for.
+  // This snapshot did exist, but only before the read began.
   expect(verdictOf([...history, reading({ a: '1' }, { from: 5 })])).toBe('violated');
 });
 
-test('counters, sets, lists and deletes are what their changes come to', () => {
+test('the partition model applies changes to counters, sets and lists, and deletes keys', () => {
   const history = changes([
     ['count', { kind: 'add', amount: 2 }],
     ['tags', { kind: 'include', element: 'b' }],

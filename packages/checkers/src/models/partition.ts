@@ -1,9 +1,9 @@
 import { hashText } from '@skerry/base';
 import { illegal, type Model, type Step } from '../model.ts';
 
-/** What a write does to its key. A counter, a set or a list that is not there is made by its first change. */
+/** A write's change to its key. The first change to a missing counter, set or list creates it. */
 export type KeyChange =
-  /** null: the key is gone. */
+  /** A null value deletes the key. */
   | { readonly kind: 'put'; readonly value: string | null }
   | { readonly kind: 'add'; readonly amount: number }
   | { readonly kind: 'include' | 'exclude' | 'append'; readonly element: string };
@@ -16,20 +16,20 @@ export type PartitionOutput =
   | { readonly outcome: 'applied' }
   | { readonly outcome: 'read'; readonly values: PartitionValues };
 
-/** By key; those that are not there are not in it. */
+/** The value of each existing key. */
 export type PartitionValues = ReadonlyMap<string, KeyValue>;
 /** Elements of sets are sorted. */
 export type KeyValue = string | number | readonly string[];
 
 export interface PartitionState {
   readonly values: PartitionValues;
-  /** Of all keys with their values, whatever their order. */
+  /** A hash of all keys and values that does not depend on their order. */
   readonly hash: number;
 }
 
 /**
- * All keys of a partition as one object: changes of single keys, and readings of all at one moment, as a backup is one. Judged key
- * by key, a reading that has one key of an earlier moment than another one would pass.
+ * Models a whole partition as one object, with changes to single keys and snapshot reads of all keys, such as a backup.
+ * A key-by-key check would accept a snapshot whose keys come from different instants.
  */
 export const partitionModel: Model<PartitionState, PartitionInput, PartitionOutput> = {
   name: 'partition',
@@ -52,7 +52,7 @@ export const partitionModel: Model<PartitionState, PartitionInput, PartitionOutp
   hash: (state) => state.hash,
   readOnly: (input) => input.op === 'readAll',
   versionOf: () => undefined,
-  // What one key holds says nothing of the others.
+  // The state is not a single value, so every operation is treated as depending on all of it.
   effect: (input) => ({ observes: 'any', leaves: input.op === 'readAll' ? 'nothing' : 'any' }),
   describe: (input) =>
     input.op === 'readAll' ? `read all of ${input.partition}` : `${input.key}: ${JSON.stringify(input.change)}`,

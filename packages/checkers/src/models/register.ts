@@ -14,7 +14,7 @@ export type RegisterOutput =
   /** The old value did not match. `current` is the actual value, if the response included it. */
   | { readonly outcome: 'refused'; readonly current?: string | null | undefined };
 
-/** One register with compare-and-swap, empty at first: what Jepsen's etcd histories use. */
+/** A single register with compare-and-swap that starts empty. Jepsen's etcd histories use this model. */
 export const registerModel: Model<string | null, RegisterInput, RegisterOutput> = {
   name: 'register',
   init: () => null,
@@ -38,7 +38,7 @@ export const registerModel: Model<string | null, RegisterInput, RegisterOutput> 
   droppable: (operation, rest) => isDroppable(effectOf(operation), rest.map(effectOf)),
 };
 
-/** The step of a register; the key-value model is this per key. */
+/** Applies an operation to a register. The key-value model uses this for each key. */
 export function registerStep(
   state: string | null,
   input: RegisterInput,
@@ -80,7 +80,7 @@ export function registerEffect(input: RegisterInput, output: RegisterOutput | nu
   }
 }
 
-/** A value as people read it. */
+/** Formats a value for display. */
 export function show(value: string | null): string {
   return value === null ? 'null' : JSON.stringify(value);
 }

@@ -1,8 +1,8 @@
 import { outputOf, returnAt, type Model, type Operation } from '../model.ts';
 
 /**
- * The dumb second opinion: tries every order that real time allows, and for operations of unknown outcome every choice
- * of whether they happened. No cache, no list, no undo. For a handful of operations.
+ * A naive reference checker for histories of a few operations. It tries every order that real time allows, and includes
+ * or omits each operation of unknown outcome. It has none of the real checker's optimizations.
  */
 export function isLinearizableByBruteForce<State, Input, Output>(
   model: Model<State, Input, Output>,

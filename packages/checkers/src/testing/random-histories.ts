@@ -8,7 +8,7 @@ export interface RandomHistoryOptions {
   readonly values: readonly string[];
   /** Whether responses carry versions. */
   readonly versions: boolean;
-  /** How many time units a call takes at most: the longer, the more overlap. */
+  /** The maximum duration of a call, in time units. Longer calls overlap more. */
   readonly durationMax: number;
 }
 
@@ -28,7 +28,7 @@ interface Planned {
  */
 export function randomLinearizable(random: Random, options: RandomHistoryOptions): KeyValueOperation[] {
   const planned = Array.from({ length: options.operationCount }, (): Planned => {
-    // Fractions keep all instants apart.
+    // Random fractions make all instants distinct.
     const callAt = randomInt(random, 0, options.operationCount * 3) + random.uint32() / 2 ** 33;
     const returnAt = callAt + 0.5 + randomInt(random, 0, options.durationMax) + random.uint32() / 2 ** 33;
     const answered = randomChance(random, 0.8);

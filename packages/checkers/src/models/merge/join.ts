@@ -3,22 +3,22 @@ import { isSpent, newer, slotOf, type Living, type Stored } from './records.ts';
 import type { Region } from './region.ts';
 import type { Stamp } from './stamps.ts';
 
-/** What somebody knows of one key. */
+/** One side's knowledge of a key in a merge. */
 export interface View {
   readonly living: Living;
-  /** Does he know how this name stands? Then it is gone if it has no record in `living`. */
+  /** Whether this side has seen the dot. A dot that was seen and has no record in `living` has been removed. */
   readonly saw: (name: Name) => boolean;
 }
 
 /**
- * The merge rule: names (dots) record what each side has seen, and timestamps break ties.
+ * The merge rule: dots record which writes each side has seen, and timestamps break ties.
  *
  * - A record that both sides have is kept.
- * - A record that only one side has is kept if the other side has never seen its name. Otherwise the other side has
- *   seen it removed, and it is removed here too.
+ * - A record that only one side has is kept if the other side has never seen its dot. Otherwise the other side has seen
+ *   it removed, and it is removed here too.
  * - Timestamps then select among the remaining registers, and the last remembered delete competes with them.
  *
- * A write, a log entry, a late promotion and a page of state are all applied as a join. Returns the names that this
+ * A write, a log entry, a late promotion and a page of state are all applied as a join. Returns the dots that this
  * region rejected because of a delete or an ended document. Other regions may not know of the rejection and must be
  * notified.
  */
@@ -52,7 +52,7 @@ export function join(region: Region, key: number, theirs: View & { readonly dele
 }
 
 /**
- * Keeps the latest record of each slot, unless it is older than the delete. Returns the names that the delete rejected.
+ * Keeps the latest record of each slot, unless it is older than the delete. Returns the dots that the delete rejected.
  */
 function choose(region: Region, key: number): Name[] {
   const { living, deleted } = region.key(key);
@@ -72,20 +72,20 @@ function choose(region: Region, key: number): Name[] {
   return refused;
 }
 
-/** The record goes and its name stays, so it cannot come back. */
+/** Removes a record. Its dot stays in `seen`, so the record cannot reappear. */
 export function drop(region: Region, key: number, name: Name): void {
   region.key(key).living.delete(name);
   region.seen.add(name);
 }
 
-/** It goes although nobody who had seen it took it away: this region has decided so, and keeps it in its ledger. */
+/** Discards a record that lost a conflict in this region, and adds it to the region's conflict ledger. */
 function lose(region: Region, key: number, [name, record]: readonly [Name, Stored]): void {
   if (record.kind === 'item' && region.ledger.has(name)) region.witness.hasLostTwice = true;
   region.ledger.set(name, record);
   drop(region, key, name);
 }
 
-/** Changes of a document live as long as those that began what they build on. */
+/** Returns true if the record is a change to a document whose initial change the other side has seen removed. */
 function isOrphan(record: Stored, { living, saw }: View): boolean {
   if (record.kind === 'total' || record.begun.length === 0) return false;
   const lives = (first: Name): boolean =>
@@ -93,7 +93,10 @@ function isOrphan(record: Stored, { living, saw }: View): boolean {
   return record.begun.some((first) => saw(first) && !lives(first));
 }
 
-/** Somebody saw this total end, and has not seen its last increment: that one is lost. */
+/**
+ * Returns true if the record is a counter total with an increment that the other side has not seen. If that side has
+ * already removed the total, the increment is lost.
+ */
 function countsOn(record: Stored, { saw }: View): boolean {
   return record.kind === 'total' && !isSpent(record) && !saw(record.last);
 }

@@ -4,9 +4,9 @@ import { deedsOf, isSpent, type Call, type Stored, type Total } from './records.
 import type { Entry, KeptLog, Region } from './region.ts';
 
 /**
- * Appends the current state of `names` to the region's log: each name with its record, or as removed. The entry also
- * carries the key's registers and the documents that build on one of the names, so that a region learns of a removal
- * and of its replacement in the same entry.
+ * Appends the current state of the dots in `names` to the region's log: each dot with its record, or as removed. The
+ * entry also carries the key's registers and the documents that build on one of the dots, so that a region learns of a
+ * removal and of its replacement in the same entry.
  */
 export function tell(region: Region, key: number, said: { names: readonly Name[]; deeds?: readonly Call[] }): void {
   const { names, deeds = [] } = said;
@@ -36,7 +36,11 @@ export function hear(region: Region, log: Writer, { first, entries }: KeptLog): 
   return true;
 }
 
-/** Others may have forgotten the delete that refused something here, and a total that is reset needs the word of the region that counts. */
+/**
+ * Appends a log entry if a join has results that other regions need. They must learn of rejected writes, because they
+ * may have forgotten the delete that rejected them. They also cannot drop a reset counter total until its owner closes
+ * it.
+ */
 export function answer(region: Region, key: number, refused: readonly Name[]): void {
   if (refused.length > 0 || [...region.key(key).living.values()].some((record) => isEnding(region, record)))
     tell(region, key, { names: refused });
@@ -61,7 +65,7 @@ function append(region: Region, log: Writer, entry: Entry): void {
   region.positions.set(log, position);
 }
 
-/** Of a total that is reset nothing is left to know, once the region that counts has said so. */
+/** Returns true if a counter total can be dropped: it is fully reset, and its owner is this region or has closed it. */
 function isEnding(region: Region, record: Stored): record is Total {
   return record.kind === 'total' && isSpent(record) && (record.isClosed || record.log === region.log);
 }
@@ -77,7 +81,10 @@ function endTotals(region: Region, key: number): Map<Name, Total> {
   return ended;
 }
 
-/** Regions that are taken off the list will never say that they have heard of a reset: nobody waits for that. */
+/**
+ * Drops the fully reset counter totals of other regions. It models an eviction, after which those regions will never
+ * confirm the reset.
+ */
 export function forgetNotes(region: Region): void {
   for (const [key, { living }] of region.keys.entries())
     for (const [name, record] of living)

@@ -2,7 +2,7 @@ import type { Branded } from '@skerry/base';
 
 /** A source of writes with its own sequence numbers: a node, or one incarnation of a region. */
 export type Writer = Branded<number, 'Writer'>;
-/** The n-th write of a writer: what one write is called everywhere, for ever. */
+/** A dot: the permanent, globally unique ID of a write. It consists of a writer and a sequence number. */
 export type Name = Branded<number, 'Name'>;
 
 const namesPerWriter = 2 ** 32;
@@ -17,13 +17,13 @@ export function writerOf(name: Name): Writer {
 }
 
 interface Known {
-  /** All names up to this number are in the set. */
+  /** All dots up to this sequence number are in the set. */
   upTo: number;
-  /** Numbers above it that are in the set, too. */
+  /** The sequence numbers above `upTo` that are also in the set. */
   readonly beyond: Set<number>;
 }
 
-/** A set of names that stays small: a number for each writer, and the exceptions above it. */
+/** A compact set of dots. For each writer, it stores a contiguous prefix and the individual dots above it. */
 export class Names {
   readonly #byWriter = new Map<Writer, Known>();
 
@@ -57,7 +57,7 @@ export class Names {
     return copy;
   }
 
-  /** Runs of numbers without a gap, of all writers: so much it takes to write the set down. */
+  /** The number of contiguous ranges over all writers, which measures the size of the encoded set. */
   get size(): number {
     let size = 0;
     for (const { beyond } of this.#byWriter.values()) {

@@ -12,23 +12,23 @@ const write = (name: string, leaves: RuledWrite['leaves'], more: Partial<RuledWr
   ...more,
 });
 
-describe('the second opinion on elements', () => {
+describe('judgeByRule on set elements', () => {
   const writes = [write('c', null, { takes: ['a'] }), write('a', 'element'), write('b', 'element')];
 
-  it('wants exactly those that nobody took away, in whatever order it hears of them', () => {
+  it('requires exactly the elements that no write removed, in any order of the writes', () => {
     expect(judgeByRule(writes, ['b'])).toEqual([]);
     expect(judgeByRule(writes, ['a', 'b'])).toEqual(['a is there, and was taken away by who had seen it']);
     expect(judgeByRule(writes, [])).toEqual(['b is gone, and nobody took it away']);
   });
 
-  it('leaves open what a write did that may be lost', () => {
+  it('accepts either outcome for a write that may have been lost', () => {
     const unsure = [write('a', 'element'), write('b', 'element', { takes: ['a'], isSure: false })];
     for (const alive of [['a'], ['b']]) expect(judgeByRule(unsure, alive)).toEqual([]);
   });
 });
 
-describe('the second opinion on registers', () => {
-  it('wants the latest, and the loser in a ledger', () => {
+describe('judgeByRule on registers', () => {
+  it('requires the latest write to win, and the loser to be in a conflict ledger', () => {
     const writes = [write('a', 'register', { isInLedger: true }), write('b', 'register')];
     expect(judgeByRule(writes, ['b'])).toEqual([]);
     expect(judgeByRule(writes, ['a'])).toEqual(['b is gone, and is the latest']);
@@ -37,7 +37,7 @@ describe('the second opinion on registers', () => {
     ]);
   });
 
-  it('does not judge a write by the stamp of a copy that a restore may have lost', () => {
+  it('ignores the timestamp of a duplicate write that a restore may have lost', () => {
     const lostCopy = write('a', 'register', { version: 'c', isSure: false });
     const others = [lostCopy, write('b', 'register', { isInLedger: true })];
     expect(judgeByRule([...others, write('a', 'register', { isInLedger: true })], ['b'])).toEqual([]);
@@ -49,7 +49,7 @@ describe('the second opinion on registers', () => {
     ]);
   });
 
-  it('lets an older write live that a delete had not seen, and no other', () => {
+  it('allows an older write to survive a delete only if the delete had not seen it', () => {
     const writes = [write('a', 'register'), write('b', 'register'), write('c', 'tombstone', { takes: ['b'] })];
     expect(judgeByRule(writes, ['a'])).toEqual([]);
     expect(judgeByRule(writes, ['b'])).toContain('b is there, and was taken away by who had seen it');

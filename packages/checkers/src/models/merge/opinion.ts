@@ -3,7 +3,7 @@ import { nameOf, type Name, type Writer } from './names.ts';
 import type { Call, Item } from './records.ts';
 import { Region } from './region.ts';
 
-/** A write of one key that a real region committed, in the words of the rule. */
+/** A write to one key that a real region committed, translated into the terms of the merge model. */
 export interface RuledWrite {
   readonly name: string;
   /** The write's timestamp, as a sortable string. */
@@ -13,14 +13,14 @@ export interface RuledWrite {
    * wins.
    */
   readonly leaves: 'element' | 'register' | 'tombstone' | null;
-  /** Names of what its writer saw and took away. */
+  /** The dots of the writes that this write observed and removed. */
   readonly takes: readonly string[];
-  /** False: it may have been lost with its region's disks, before any other region had it. */
+  /** False if the write may have been lost with its region's disks before another region received it. */
   readonly isSure: boolean;
   readonly isInLedger: boolean;
 }
 
-/** Which of the writes count, and in what. */
+/** Selects the writes whose records are applied (`leaves`), and the writes whose removals are applied (`takes`). */
 interface Reading {
   readonly leaves: (write: RuledWrite) => boolean;
   readonly takes: (write: RuledWrite) => boolean;
@@ -35,8 +35,8 @@ const every = (): boolean => true;
 const sure = ({ isSure }: RuledWrite): boolean => isSure;
 
 /**
- * Returns the violations in `alive`, the names that the real regions hold at a key after they have converged. Names
- * that belong to no write are ignored. The rule allows several outcomes only where they depend on when tombstones were
+ * Returns the violations in `alive`, the dots that the real regions hold at a key after they have converged. Dots that
+ * belong to no write are ignored. The rule allows several outcomes only where they depend on when tombstones were
  * collected, or on writes that may have been lost (`isSure` is false).
  */
 export function judgeByRule(writes: readonly RuledWrite[], alive: readonly string[]): string[] {
@@ -44,7 +44,7 @@ export function judgeByRule(writes: readonly RuledWrite[], alive: readonly strin
   const must = joined(writes, { leaves: sure, takes: every, choose: false });
   const byStamp: Reading = { leaves: every, takes: () => false, choose: true };
   const chosen = joined(writes, byStamp);
-  // A restored region promotes a pending write from its backup again, under the same name and possibly with a lower
+  // A restored region promotes a pending write from its backup again, under the same dot and possibly with a lower
   // timestamp.
   const isLatest = (write: RuledWrite): boolean => {
     if (!chosen.has(write.name)) return false;
@@ -66,7 +66,7 @@ export function judgeByRule(writes: readonly RuledWrite[], alive: readonly strin
   return [...problems];
 }
 
-/** The names that live in a region of the model which has joined all these writes. */
+/** Merges all the writes into one model region, and returns the dots of the records that survive. */
 function joined(writes: readonly RuledWrite[], reading: Reading): Set<string> {
   const names = new Map<string, Name>();
   const named = (text: string): Name => {

@@ -5,11 +5,11 @@ import type { Opening, Region } from './region.ts';
 import type { Stamp } from './stamps.ts';
 import type { KeyWitness } from './witness.ts';
 
-/** All that a region has at one key, and what it knows at that moment. */
+/** One page of a state transfer: a region's records for one key, with its causal context at that moment. */
 export interface Page extends Opening {
   readonly key: number;
   readonly digest: string;
-  /** null: the same as the receiver had when it asked, by its digest. */
+  /** Null if the digests showed that the receiver had the same records when it requested the page. */
   readonly living: Living | null;
   readonly deleted: Stamp;
   readonly witness: KeyWitness;
@@ -32,7 +32,7 @@ export function pageOf(region: Region, key: number, isShort: boolean): Page {
   };
 }
 
-/** The same for two regions that have the same at a key. */
+/** Returns a digest that is equal in two regions if they hold the same records for the key. */
 export function digestOf(region: Region, key: number): string {
   const lines = [...region.key(key).living].map(([name, record]) => {
     const rest = record.kind === 'total' ? [record.count, record.cut.count, ...record.singles.keys()] : [];
@@ -47,17 +47,17 @@ export function beginTaking(region: Region, id: number, opening: Opening): void 
 }
 
 /**
- * Takes the next page; anything else is left alone. After the last one the names and positions of the opening are the region's own: not
- * before, or records on pages that are still to come would count as gone.
+ * Applies the next page of a state transfer, and ignores any other page. The region adopts the sender's dots and log
+ * positions only after the last page. If it did so earlier, it would treat the records on later pages as removed.
  */
 export function takePage(region: Region, id: number, page: Page): void {
   const { taking } = region;
   const { key, seen, positions } = page;
   if (taking === null || taking.id !== id || taking.next !== key) return;
-  // The sender was restored from a backup meanwhile, and may lack records whose names it had seen. The exchange must
+  // The sender was restored from a backup meanwhile, and may lack records whose dots it had seen. The exchange must
   // restart.
   if (taking.life !== page.life) return;
-  // What was the same when the page was asked for has changed since.
+  // The sender omitted the records because the digests matched, but this region's records have changed since.
   if (page.living === null && page.digest !== digestOf(region, key)) return;
   const living = page.living ?? new Map(region.key(key).living);
   const refused = join(region, key, { living, saw: (name) => seen.has(name), deleted: page.deleted });

@@ -4,48 +4,48 @@ import type { Stamp } from './stamps.ts';
 
 export type ValueType = 'register' | 'siblings' | 'set' | 'flag' | 'counter' | 'document';
 
-/** What a client asked for once, however many nodes it asked. */
+/** The ID of a client request. Retries at other nodes have the same ID. */
 export type Call = Branded<number, 'Call'>;
 
-/** What one write left at its key. */
+/** The record that one write stored at its key. */
 export interface Item {
   readonly kind: 'item';
   readonly type: ValueType;
-  /** null: a mark. An empty set, a flag that is off and a counter at zero are there, too. */
+  /** Null for a marker record, which keeps the key in existence as an empty set, a disabled flag or a zero counter. */
   readonly value: string | number | null;
-  /** Of a document: the changes that began what this one builds on. Empty for other types. */
+  /** For a document change, the dots of the initial changes that it builds on. It is empty for other types. */
   readonly begun: readonly Name[];
   readonly stamp: Stamp;
-  /** For the judge: the deed that it is. */
+  /** The ID of the operation that wrote this record. Only the checker reads it. */
   readonly deed: Call;
 }
 
-/** How much of a running total somebody saw who reset the counter. */
+/** The prefix of a running total that a counter reset has observed. */
 export interface Cut {
   readonly count: number;
   readonly sum: number;
 }
 
 /**
- * All of one region's increments to a counter, stored under the name of the first. Only that region changes `count`,
+ * All of one region's increments to a counter, stored under the dot of the first. Only that region changes `count`,
  * `sum` and `last`. A reset records the increments that it saw in `cut` and `singles`.
  */
 export interface Total {
   readonly kind: 'total';
   readonly type: 'counter';
-  /** The log of the region that counts. */
+  /** The log of the region that owns this total. */
   readonly log: Writer;
   readonly count: number;
   readonly sum: number;
   readonly cut: Cut;
-  /** Increments above the cut that were reset without those before them: amount by number. */
+  /** Increments after `cut` that were reset individually. It maps each increment's number to its amount. */
   readonly singles: ReadonlyMap<number, number>;
-  /** Name of the last increment. */
+  /** The dot of the last increment. */
   readonly last: Name;
-  /** The region that counts has seen that all is reset, and begins a new total with the next increment. */
+  /** True once the owning region has seen the total fully reset. Its next increment starts a new total. */
   readonly isClosed: boolean;
   readonly stamp: Stamp;
-  /** For the judge: all increments. */
+  /** The IDs of all increments in the total. Only the checker reads them. */
   readonly deeds: readonly Call[];
 }
 
@@ -63,7 +63,7 @@ export function deedsOf(record: Stored): readonly Call[] {
   return record.kind === 'total' ? record.deeds : [record.deed];
 }
 
-/** Of two states of what has one name. */
+/** Merges two states of the record with the same dot. */
 export function newer(mine: Stored, theirs: Stored): Stored {
   if (mine.kind === 'total' && theirs.kind === 'total') return mergeTotals(mine, theirs);
   return mine.stamp >= theirs.stamp ? mine : theirs;
@@ -76,14 +76,14 @@ function mergeTotals(mine: Total, theirs: Total): Total {
   return { ...counted, cut, singles, isClosed: mine.isClosed || theirs.isClosed };
 }
 
-/** What a total adds to the value of its counter. */
+/** Returns the total's contribution to the counter's value: its sum without the increments that were reset. */
 export function amountOf({ sum, cut, singles }: Total): number {
   let amount = sum - cut.sum;
   for (const single of singles.values()) amount -= single;
   return amount;
 }
 
-/** Is the whole total reset? */
+/** Returns true if the record is a counter total whose increments have all been reset. */
 export function isSpent(record: Stored): boolean {
   return record.kind === 'total' && record.count === record.cut.count + record.singles.size;
 }

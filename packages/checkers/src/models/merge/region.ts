@@ -4,39 +4,39 @@ import type { Call, Living, Stored } from './records.ts';
 import type { Stamp } from './stamps.ts';
 import { Witness } from './witness.ts';
 
-/** What a region has at one key. */
+/** A region's state for one key. */
 export interface KeyState {
-  /** A name that was seen and has no record here is gone, and cannot come back. */
+  /** The live records by dot. A dot that was seen and has no record here is removed, and cannot reappear. */
   readonly living: Map<Name, Stored>;
   /** The timestamp of the last delete. It is only a hint: it may be forgotten at any time, which resets it to 0. */
   deleted: Stamp;
 }
 
-/** One effect in a region's log: how some names stand since then, with their records or gone. */
+/** An entry of a region log. It gives the new state of each dot in `names`: its record in `living`, or removed. */
 export interface Entry {
   readonly key: number;
   readonly living: Living;
   readonly names: readonly Name[];
   readonly deleted: Stamp;
-  /** For the judge: what had its effect. */
+  /** The operations that took effect with this entry. Only the checker reads them. */
   readonly deeds: readonly Call[];
 }
 
-/** What is left of a log: `entries` from the number `first` on. */
+/** The retained part of a log. `first` is the sequence number of `entries[0]`. */
 export interface KeptLog {
   first: number;
   entries: readonly Entry[];
 }
 
-/** What a region says before its state: all names that it has seen, and how far it is in each log. */
+/** The header of a state transfer: all dots that the sender has seen, and its position in each log. */
 export interface Opening {
-  /** Under which it writes its own names at the moment. */
+  /** The sender's current writer ID, which changes when it is restored from a backup. */
   readonly life: Writer;
   readonly seen: Names;
   readonly positions: ReadonlyMap<Writer, number>;
 }
 
-/** The state of another region, of which all keys before `next` are taken. */
+/** An incoming state transfer. The pages of all keys before `next` have been applied. */
 export interface Taking extends Opening {
   readonly id: number;
   next: number;
@@ -44,35 +44,38 @@ export interface Taking extends Opening {
 
 /** The outcome of a call, kept for its duplicates and for later writes that saw one of them. */
 export interface Outcome {
-  /** Absent: somebody who saw it took its place before it came. */
+  /** The write's dot. It is absent if a later write replaced this one before it arrived. */
   readonly name?: Name;
   readonly stamp?: Stamp;
-  /** An increment: its number in the total `name`. */
+  /** For an increment, its number within the total that `name` identifies. */
   readonly number?: number;
   readonly begun?: readonly Name[];
 }
 
-/** All that a region keeps. The rule is in `join.ts`; this file only says what there is. */
+/** The complete state of a region in the model. The merge rule itself is in `join.ts`. */
 export class Region {
-  /** Names the region's log. */
+  /** The ID of the region's own log. */
   log: Writer;
-  /** Names what the region writes itself: another one in each of its lives. */
+  /** The writer ID in the region's own dots. Each restore from a backup assigns a new ID. */
   writer: Writer;
   #drawn = 0;
   readonly keys: readonly KeyState[];
-  /** Every name of which the region has ever known how it stands. */
+  /** Every dot that the region has seen, whether its record is live or removed. */
   readonly seen: Names;
-  /** Writes that its nodes have handed in, under the names that those gave them. Of no interest to other regions. */
+  /** The original dots of the writes that the region's nodes have submitted. They are not sent to other regions. */
   readonly handedIn: Names;
   /** An upper bound on every timestamp that the region has ever held. */
   clock: Stamp = 0;
   readonly outcomes: Map<Call, Outcome>;
-  /** By calls that have not come yet: what changes that came before them call the beginning of their document. */
+  /**
+   * For each call that has not arrived yet, the dots by which changes that arrived earlier identify the start of its
+   * document.
+   */
   readonly beginnings: Map<Call, readonly Name[]>;
-  /** By log: how many of its entries are applied. */
+  /** The number of applied entries of each log. */
   readonly positions: Map<Writer, number>;
   readonly logs: Map<Writer, KeptLog>;
-  /** What was lost by a decision of this region. */
+  /** The conflict ledger: the records that this region discarded in conflicts. */
   readonly ledger: Map<Name, Stored>;
   taking: Taking | null = null;
   readonly witness: Witness;
@@ -101,7 +104,7 @@ export class Region {
     return assertPresent(this.keys[index], 'no such key', { index });
   }
 
-  /** A name for a write of the region's own. */
+  /** Allocates a dot for one of the region's own writes. */
   drawName(): Name {
     return nameOf(this.writer, ++this.#drawn);
   }
@@ -111,8 +114,8 @@ export class Region {
   }
 
   /**
-   * Does the region know how this name stands at this key? While it takes the state of another one, the names of that one count for the
-   * keys that are through.
+   * Returns true if the region has seen the dot. During a state transfer, the sender's dots also count for the keys
+   * whose pages have been applied.
    */
   hasSeen(key: number, name: Name): boolean {
     if (this.seen.has(name)) return true;
@@ -125,7 +128,7 @@ export class Region {
 }
 
 /**
- * Restores all nodes of a region from `backup`. Subsequent writes get new names. A region that is notified of the
+ * Restores all nodes of a region from `backup`. Subsequent writes get new dots. A region that is notified of the
  * restore (`isTold`) starts a new log immediately. Otherwise it starts one when it learns that another region has more
  * entries of its log than it has itself (`hearOfOwnLog`).
  */

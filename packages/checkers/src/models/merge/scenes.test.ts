@@ -5,8 +5,8 @@ const add = (value: number) => ({ type: 'counter', action: 'add', value }) as co
 const reset = { type: 'counter', action: 'reset' } as const;
 const change = (value: string) => ({ type: 'document', action: 'change', value }) as const;
 
-describe('a region that was away', () => {
-  test('r1 deletes x. After a month, when nobody remembers the delete, r3 returns with x: it is gone there, too', () => {
+describe('the merge model, when a region reconnects:', () => {
+  test('a deleted value does not reappear after its tombstone is collected', () => {
     const scene = new Scene();
     const { r1, r3 } = scene;
     r1.sets('x');
@@ -21,7 +21,7 @@ describe('a region that was away', () => {
     scene.heal();
   });
 
-  test('r3 writes y over x, which r1 has deleted and forgotten: y is new to r1, and lives', () => {
+  test('a write survives a concurrent delete whose tombstone is already collected', () => {
     const scene = new Scene();
     const { r1, r3 } = scene;
     r1.sets('x');
@@ -36,7 +36,7 @@ describe('a region that was away', () => {
     expect(r3.shows()).toEqual(['y']);
   });
 
-  test('r1 remembers a delete that is later than y, and r2 has forgotten it: r1 says that it refused y, and y goes at r2', () => {
+  test("a write that one region's tombstone rejects is also removed where the tombstone was collected", () => {
     const scene = new Scene();
     const { r1, r2, r3 } = scene;
     r3.sets('y');
@@ -52,7 +52,7 @@ describe('a region that was away', () => {
     scene.heal();
   });
 
-  test('r1 and r2 take each other off their lists, write, delete and cut all logs: they join, and that is all', () => {
+  test('regions that evicted each other and truncated their logs converge through state transfer', () => {
     const scene = new Scene({ keys: 4 });
     const { r1, r2 } = scene;
     for (const key of [0, 1, 2]) r1.sets(`old ${key}`, key);
@@ -72,7 +72,7 @@ describe('a region that was away', () => {
     scene.heal();
   });
 
-  test('r1 has cut the entry that r2 needs next: r2 takes none of the later ones, but the state', () => {
+  test('a region that misses a truncated log entry skips the later entries, and catches up by state transfer', () => {
     const scene = new Scene({ keys: 2 });
     const { r1, r2 } = scene;
     r1.sets('x', 0);
@@ -86,8 +86,8 @@ describe('a region that was away', () => {
   });
 });
 
-describe('a state that comes in pages', () => {
-  test('r2 has the page of k0, from which x is gone. Then an old entry comes, with x: r2 does not take it', () => {
+describe('the merge model, during a paged state transfer:', () => {
+  test('an old log entry does not bring back a value that an applied page showed as deleted', () => {
     const scene = new Scene({ keys: 2 });
     const { r1, r2 } = scene;
     r1.sets('x');
@@ -101,7 +101,7 @@ describe('a state that comes in pages', () => {
     scene.heal();
   });
 
-  test('r2 had the same as r1 when it asked for k0, and has heard of x since, which is gone at r1: it asks again', () => {
+  test('a page without records is ignored if the receiver changed the key after the digests matched', () => {
     const scene = new Scene();
     const { r1, r2, r3 } = scene;
     r3.sets('x');
@@ -117,7 +117,7 @@ describe('a state that comes in pages', () => {
     scene.heal();
   });
 
-  test('r1 has y on its second page: r2 takes on the names of r1 after the last page, or y would count as gone', () => {
+  test('a record on a later page is not mistaken for a deleted record', () => {
     const scene = new Scene({ keys: 2 });
     const { r1, r2 } = scene;
     r1.sets('y', 1);
@@ -128,7 +128,7 @@ describe('a state that comes in pages', () => {
     scene.heal();
   });
 
-  test('r1 is put back to a backup between two pages, does not know it, and writes as much as before: r2 begins anew', () => {
+  test('a page is ignored if the sender was restored from a backup after the transfer began', () => {
     const scene = new Scene({ isTold: false });
     const { r1, r2, r3 } = scene;
     r1.backsUp();
@@ -145,10 +145,10 @@ describe('a state that comes in pages', () => {
   });
 });
 
-describe('stamps', () => {
+describe('timestamps in the merge model:', () => {
   // The region deleted a value with a future timestamp and then forgot the delete. Its next write must still be later
   // than the delete that other regions remember.
-  test('r2 deletes what a node with a clock ahead wrote, forgets that, and writes y: r1 remembers the delete, and takes y', () => {
+  test("a write is ordered after its region's delete of a future-dated value, even without the tombstone", () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r2.node(1).hasItsClockAhead();
@@ -162,9 +162,9 @@ describe('stamps', () => {
     scene.heal();
   });
 
-  // If x kept its old name, its new timestamp would beat z at r1. Then x would be removed too, because r2 has seen that
-  // name removed, and both values would be lost.
-  test('r1 is put back to a backup, and promotes x once more, with another stamp: it is a new write, with a name of its own', () => {
+  // If x kept its old dot, its new timestamp would beat z at r1. Then x would be removed too, because r2 has seen that
+  // dot removed, and both values would be lost.
+  test('a write that a restored region promotes again with a different timestamp gets a new dot', () => {
     const scene = new Scene({ isTold: false });
     const { r1, r2 } = scene;
     r1.node(1).hasItsClockAhead();
@@ -182,7 +182,7 @@ describe('stamps', () => {
     expect([...r1.lost, ...r2.lost]).toContain('z');
   });
 
-  test('x, of a clock ahead, wins over z at r2. The client writes y over its other copy of x: y is later than x, and than z', () => {
+  test('overwriting a duplicate of a future-dated write also beats the values that the original beat', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r1.node(0).hasItsClockAhead();
@@ -201,8 +201,8 @@ describe('stamps', () => {
   });
 });
 
-describe('a client that hears nothing, and asks another node', () => {
-  test('both nodes hand in the increment: it counts once', () => {
+describe('the merge model, when a client retries at another node:', () => {
+  test('an increment that both nodes submit counts once', () => {
     const scene = new Scene();
     const { r1 } = scene;
     const increment = r1.node(0).takes(add(5));
@@ -213,7 +213,7 @@ describe('a client that hears nothing, and asks another node', () => {
     scene.heal();
   });
 
-  test('the second node saw more when it deleted the key: that is gone, too', () => {
+  test('a retried delete also removes the elements that only the second node had seen', () => {
     const scene = new Scene();
     const { r1 } = scene;
     r1.node(0).isCutOff();
@@ -227,7 +227,7 @@ describe('a client that hears nothing, and asks another node', () => {
     scene.heal();
   });
 
-  test('a write that was deleted before it came stays away', () => {
+  test('a write that was deleted before its promotion stays deleted', () => {
     const scene = new Scene();
     const { r1 } = scene;
     const x = r1.node(0).takes({ type: 'set', action: 'add', value: 'x' });
@@ -240,8 +240,8 @@ describe('a client that hears nothing, and asks another node', () => {
   });
 });
 
-describe('backups', () => {
-  test('a region that is put back draws new names: what it writes then is new to those who know its other life', () => {
+describe('backups in the merge model:', () => {
+  test('a restored region uses new dots, so other regions accept its new writes', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r1.backsUp();
@@ -254,8 +254,8 @@ describe('backups', () => {
   });
 });
 
-describe('counters and documents', () => {
-  test('r2 resets a counter of which it has seen two increments, and r1 a third one: that one is left', () => {
+describe('counters and documents in the merge model:', () => {
+  test('a counter reset keeps a concurrent increment that it had not seen', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r1.does(add(1));
@@ -269,7 +269,7 @@ describe('counters and documents', () => {
     expect(r2.shows()).toEqual([4]);
   });
 
-  test('r2 deletes a document while r1 changes it: the change goes with it, to the ledger', () => {
+  test('deleting a document moves a concurrent change to the conflict ledger', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     r1.does(change('begun'));
@@ -282,7 +282,7 @@ describe('counters and documents', () => {
     expect(r2.shows()).toEqual([]);
   });
 
-  test('a client sends change b to two nodes. One compacts it, the other has c built on its copy of b: c stays', () => {
+  test('a change that builds on a retried change survives when another node compacts its own duplicate', () => {
     const scene = new Scene();
     const { r1 } = scene;
     r1.node(1).takes(change('a'));
@@ -296,7 +296,7 @@ describe('counters and documents', () => {
     scene.heal();
   });
 
-  test('a client sends change a to two nodes. b, built on one copy, comes before the other: who deletes b deletes a', () => {
+  test('deleting a document also removes a late duplicate of its first change', () => {
     const scene = new Scene();
     const { r1, r2 } = scene;
     const a = r1.node(0).takes(change('a'));

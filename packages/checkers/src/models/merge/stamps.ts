@@ -1,6 +1,6 @@
 import type { Writer } from './names.ts';
 
-/** A time and who took it, as one number: a total order. 0 is before all. */
+/** A timestamp and its writer, encoded as one number so that timestamps are totally ordered. 0 precedes all of them. */
 export type Stamp = number;
 
 const stampsPerTick = 1_000;

@@ -3,20 +3,22 @@ import type { Call } from './records.ts';
 import type { Stamp } from './stamps.ts';
 
 export interface KeyWitness {
-  /** Deeds that have had their effect here. */
+  /** The operations that have taken effect on this key in this region. */
   readonly deeds: Set<Call>;
   /** The timestamp of the last delete. Unlike `KeyState.deleted`, it is never forgotten. */
   lastDelete: Stamp;
-  /** How far others were in each log when pages of this key were read there. */
+  /** The highest position in each log at which another region read a page of this key for this region. */
   readonly readAt: Map<Writer, number>;
 }
 
-/** Goes wherever the state of a region goes, and is for the judge alone: the rule never reads it. */
+/**
+ * Bookkeeping for the checker, which is copied and transferred with a region's state. The merge rule never reads it.
+ */
 export class Witness {
   readonly keys: readonly KeyWitness[];
-  /** Keys at which something has happened since the judge looked. */
+  /** The keys that have changed since the last check. */
   readonly touched: Set<number> = new Set();
-  /** Something was written into the ledger that was there already. */
+  /** True if a record was added to the conflict ledger a second time. */
   hasLostTwice = false;
 
   constructor(from: number | Witness) {
@@ -42,7 +44,7 @@ export class Witness {
     key.lastDelete = Math.max(key.lastDelete, stamp);
   }
 
-  /** A page came with what its giver knew of the key, and how far he was in each log. */
+  /** Merges the sender's witness of a key, and the sender's log positions, when a page is applied. */
   takePage(index: number, theirs: KeyWitness, positions: ReadonlyMap<Writer, number>): void {
     this.hear(index, theirs.deeds);
     this.noteDelete(index, theirs.lastDelete);

@@ -11,7 +11,7 @@ const worldsUsual = 2_000;
 const worlds = Number(env['MERGE_SEEDS'] ?? worldsUsual);
 
 test(
-  'regions that follow the merge rule lose nothing unrecorded, bring nothing back, and come together',
+  'in random runs of the merge model, regions converge, record every discarded write and keep deleted values deleted',
   () => {
     const seen = new Map<string, number>();
     for (let seed = first; seed < first + worlds; seed++) {
@@ -27,7 +27,7 @@ test(
   Math.max(60_000, 20 * worlds),
 );
 
-test('a failing world is shrunk to the steps that it needs', () => {
+test('a failing run of the merge model is shrunk to the steps that cause the failure', () => {
   const plan = planOf(1);
   const needed: Plan['steps'] = [
     ['backUp', [1, 2, 3, 4]],

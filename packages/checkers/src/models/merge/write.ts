@@ -5,15 +5,18 @@ import { newer, slotOf, type Call, type Cut, type Item, type Stored, type Total 
 import type { Outcome, Region } from './region.ts';
 import { latestAt, stampAfter, ticksAheadMax, type Stamp } from './stamps.ts';
 
-/** A write without a quorum that another one takes the place of, as the node of that one saw it. */
+/** A pending write that a later write replaces, as the later write's node saw it. */
 export interface Overtaken {
   readonly call: Call;
   readonly begun: readonly Name[];
-  /** Of an increment; else 0. */
+  /** The amount of an increment, or 0 for other writes. */
   readonly amount: number;
 }
 
-/** A write on its way into its region: with a quorum at once, without one when it is promoted, be it years later. */
+/**
+ * A write that is submitted to its region. A consistent write is submitted immediately. A quorum-less write is
+ * submitted at its promotion, which may be arbitrarily late.
+ */
 export interface Write {
   readonly call: Call;
   readonly key: number;
@@ -21,17 +24,23 @@ export interface Write {
   readonly name: Name;
   readonly stamp: Stamp;
   readonly makes: Omit<Item, 'stamp' | 'deed'> | null;
-  /** An increment by so much; else 0. */
+  /** The amount of an increment, or 0 for other writes. */
   readonly adds: number;
-  /** What is gone with it: committed records, writes without a quorum, and what its writer saw of totals. */
+  /**
+   * The committed records that the write removes. It also removes the pending writes in `overtakes`, and the observed
+   * parts of counter totals in `resets`.
+   */
   readonly takes: readonly Name[];
   readonly overtakes: readonly Overtaken[];
   readonly resets: ReadonlyMap<Name, Cut>;
-  /** `parts`: it is there to take something away; `key`: all of the key; null: what it takes the place of is by the way. */
+  /**
+   * `parts` for an explicit removal of some records, and `key` for a delete of the key. It is null if the write removes
+   * records only by overwriting them.
+   */
   readonly removes: 'parts' | 'key' | null;
-  /** Calls by the names of the writes without a quorum that its document builds on. */
+  /** Maps the dots of the pending writes that this write builds on to their calls. */
   readonly copies: ReadonlyMap<Name, Call>;
-  /** For the judge: the deed that it is. */
+  /** The ID of this write's operation. Only the checker reads it. */
   readonly deed: Call;
 }
 
@@ -83,7 +92,7 @@ function applyCopy(region: Region, write: Write): Stamp {
   };
   const taken = takenBy(region, write);
   const gone = taken.gone.filter((one) => slotAt(one) === null || (removes === 'key' && slotAt(one) === 'register'));
-  // What those registers had won over stays lost.
+  // Use the registers' latest timestamp for the delete, so that the writes that lost to them cannot reappear.
   const won = gone.filter((one) => slotAt(one) !== null).map((one) => here.get(one)?.stamp ?? 0);
   const deleted = Math.max(0, ...won);
   carryOut(region, write, { living: taken.living, gone: [name, ...gone], deleted: removes === 'key' ? deleted : 0 });
@@ -101,7 +110,7 @@ const noTotal: Omit<Total, 'log' | 'last' | 'stamp'> = {
   deeds: [],
 };
 
-/** The running total that this region keeps at a key. */
+/** Returns the counter total that this region owns at a key, if there is one. */
 function totalAt(region: Region, key: number): [Name, Total] | null {
   for (const [name, record] of region.key(key).living)
     if (record.kind === 'total' && record.log === region.log) return [name, record];
@@ -119,7 +128,10 @@ function carryOut(region: Region, { key, deed }: Write, { living, gone, deleted 
   tell(region, key, { names: [...gone, ...living.keys(), ...refused], deeds: [deed] });
 }
 
-/** What a write takes the place of, as things stand in the region now: names that are gone, and totals with what is reset of them. */
+/**
+ * Resolves a write's removals against the region's current state. Returns the removed dots, and the counter totals with
+ * their resets applied.
+ */
 function takenBy(region: Region, write: Write): { gone: Name[]; living: Map<Name, Stored> } {
   const here = region.key(write.key).living;
   const living = new Map<Name, Stored>();
@@ -130,7 +142,8 @@ function takenBy(region: Region, write: Write): { gone: Name[]; living: Map<Name
   };
   for (const { call, begun, amount } of write.overtakes) {
     const before = region.outcomes.get(call);
-    // When it comes at last, it is a second copy: it writes nothing.
+    // The replaced write has not arrived yet. Record an outcome now, so that it later counts as a duplicate and writes
+    // nothing.
     if (before === undefined) region.outcomes.set(call, { begun: begunBy(region, write, begun) });
     else if (before.name === undefined) continue;
     else if (before.number !== undefined && here.has(before.name))
@@ -159,10 +172,10 @@ export function finalStamp(region: Region, { key, name, stamp, takes, overtakes 
 }
 
 /**
- * Where timestamps decide, a name must keep one timestamp forever, so a write whose final timestamp differs from the
- * one that its node assigned needs a new name. Otherwise a region that is restored from a backup could promote the
- * write again and clamp it to a different timestamp. The write would then beat the value that replaced it elsewhere,
- * and be removed itself because its name was seen removed.
+ * Where timestamps decide, a dot must keep one timestamp forever, so a write whose final timestamp differs from the one
+ * that its node assigned needs a new dot. Otherwise a region that is restored from a backup could promote the write
+ * again and clamp it to a different timestamp. The write would then beat the value that replaced it elsewhere, and be
+ * removed itself because its dot was seen removed.
  */
 export function needsNewName({ makes, removes, stamp }: Write, final: Stamp): boolean {
   if (removes === 'key') return final !== stamp;
@@ -170,8 +183,9 @@ export function needsNewName({ makes, removes, stamp }: Write, final: Stamp): bo
 }
 
 /**
- * What a change builds on, as its region knows it. Other copies of a write may have come first: of the one that it is, or of those that it
- * takes the place of. Changes that were built on these, of which its node knows nothing, are of the same document.
+ * Returns the dots of the initial changes that a document change builds on, as its region knows them. Duplicates of
+ * this write, or of the writes that it replaces, may have arrived first. Changes that build on those duplicates belong
+ * to the same document, although this write's node has not seen them.
  */
 function beginningsOf(region: Region, write: Write, begun: readonly Name[]): readonly Name[] {
   const replaced = write.overtakes.flatMap(({ call }) => region.outcomes.get(call)?.begun ?? []);
@@ -179,7 +193,10 @@ function beginningsOf(region: Region, write: Write, begun: readonly Name[]): rea
   return [...new Set([...begunBy(region, write, begun), ...replaced, ...own])];
 }
 
-/** A document that was begun by a write without a quorum is known by the copy of that write of which the region heard first. */
+/**
+ * Translates the dots of initial changes. If a quorum-less write created a document and was retried, the region
+ * identifies the document by the first of the duplicates that it learned of.
+ */
 function begunBy(region: Region, { copies }: Write, begun: readonly Name[]): readonly Name[] {
   return begun.flatMap((first) => {
     const call = copies.get(first);

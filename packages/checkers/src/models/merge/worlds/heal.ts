@@ -7,7 +7,10 @@ import { handIn } from './writing.ts';
 
 const roundsMax = 8;
 
-/** Everything heals and is exchanged: by logs as far as they are kept, by states where regions still differ. Then the world is judged. */
+/**
+ * Heals all faults, replicates until the regions agree, and runs the final checks. Regions exchange their retained logs
+ * first, and use state transfers only if they still differ.
+ */
 export function heal(world: World): void {
   for (const place of world.places) {
     place.isCut = false;
@@ -17,7 +20,7 @@ export function heal(world: World): void {
       node.held = [];
     }
   }
-  // What was on its way all the time comes now.
+  // Deliver all messages that are still in flight.
   for (const letter of world.mail.splice(0)) letter.read();
   for (const { region } of world.places) region.taking = null;
   for (let round = 0; !exchangeAll(world); round++)
@@ -45,7 +48,7 @@ function exchangeAll(world: World): boolean {
   return apart.length === 0;
 }
 
-/** The whole state at once. */
+/** Transfers the whole state of one region to another in a single step. */
 export function takeState(world: World, to: Region, from: Region): void {
   const id = ++world.exchanges;
   beginTaking(to, id, openingOf(from));

@@ -3,7 +3,7 @@ import type { Region } from '../region.ts';
 import type { Stamp } from '../stamps.ts';
 import type { Deed, Place, World } from './world.ts';
 
-/** A promise that a world has broken. `kind` names the promise: shrinking keeps to it. */
+/** A violated guarantee. `kind` identifies the guarantee, so that shrinking can preserve the same kind of failure. */
 export class Broken extends Error {
   override readonly name = 'Broken';
   readonly kind: 'lost' | 'twice' | 'back' | 'apart' | 'stamps' | 'count' | 'names';
@@ -14,14 +14,14 @@ export class Broken extends Error {
   }
 }
 
-/** A deed as it is known somewhere. */
+/** An operation, as one region or node knows it. */
 export interface Fact extends Pick<Deed, 'id' | 'key' | 'asked' | 'saw' | 'after' | 'documents' | 'stamp'> {
-  /** It waits for its quorum, so it is in no ledger yet. */
+  /** True if the write is still pending, in which case it cannot be in a conflict ledger yet. */
   readonly isWaiting?: boolean;
 }
 
 export interface Shown {
-  /** Deeds that are there. */
+  /** The operations whose records are present. */
   readonly alive: ReadonlySet<Call>;
   /** The timestamp of the last delete that was ever known at that location. */
   readonly lastDelete: Stamp;
@@ -54,12 +54,12 @@ export function explain(world: World, facts: readonly Fact[], { alive, lastDelet
   }
 }
 
-/** Counters are judged by their value. */
+/** Returns true if the operation stores a record. Counters are excluded, because they are checked by their value. */
 function leavesSomething({ asked: { type, action } }: Fact): boolean {
   return type !== 'counter' && ['set', 'add', 'enable', 'change', 'compact'].includes(action);
 }
 
-/** Documents that somebody has deleted, and those that were written on together with one of them. */
+/** Returns the documents that were deleted, and all documents that a change has merged with one of them. */
 function endedDocuments(world: World, key: number): Set<Call> {
   const deeds = world.deeds.filter((one) => one.key === key);
   const ended = new Set<Call>();
@@ -87,7 +87,7 @@ function isInLedger(world: World, deed: Call): boolean {
   );
 }
 
-/** What must hold at any time. Looks at the keys where something has happened. */
+/** Checks the invariants that must hold after every step, on the keys that have changed. */
 export function judgeNow(world: World, areAllLevel = false): void {
   // A log continues from a backup and no region has noticed. Other regions may lack writes until states are exchanged.
   if (!world.options.isTold && world.mayBeLost.size > 0 && !areAllLevel) return;
@@ -109,7 +109,8 @@ function judgeKey(world: World, place: Place, key: number): void {
   for (const one of items) if (gone.has(one)) throw new Broken('back', `#${one} shows at ${name} once more`);
   for (const one of place.shown[key] as Set<Call>) if (!items.has(one)) gone.add(one);
   place.shown[key] = items;
-  // A page was ahead of entries that are still to come: what these take away may show until then.
+  // A page reflected log entries that have not arrived yet. The records that those entries remove may remain until
+  // then.
   if ([...readAt].some(([log, n]) => region.position(log) < n)) return;
   region.witness.touched.delete(key);
   if (deeds.size > 0) judgeGone(world, { facts, items, where: name });
@@ -136,7 +137,7 @@ function takenForGood(world: World, facts: readonly Fact[]): Set<Call> {
   return takenBy(facts.filter(({ id }) => !world.mayBeLost.has(id)));
 }
 
-/** What must hold once all regions have had everything from each other. */
+/** Checks the invariants that must hold once the regions have exchanged everything. */
 export function judgeLevel(world: World): void {
   judgeNow(world, true);
   const { region } = world.places[0] as Place;
@@ -154,9 +155,12 @@ export function judgeLevel(world: World): void {
   }
 }
 
-/** Every deed has reached somebody. What somebody took away before it came needs to reach nobody. */
+/**
+ * Checks that every operation has reached a region, unless it was overwritten first or may have been lost with a disk.
+ */
 function judgeArrival(world: World): void {
-  // Where a log has numbers of another life, what lost at once may be known in one region alone.
+  // If a restored region may have reused log sequence numbers, a write that lost immediately may be known in only one
+  // region.
   const places = world.options.isTold ? world.places.slice(0, 1) : world.places;
   const known = new Set<Call>();
   for (const { region } of places)
@@ -166,9 +170,12 @@ function judgeArrival(world: World): void {
     if (!known.has(id) && !world.mayBeLost.has(id)) throw new Broken('lost', `#${id} has reached nobody`);
 }
 
-/** What a region remembers for ever stays small: a number for each writer, and one for each write that was given a new name. */
+/**
+ * Checks that each region's set of seen dots stays small: one range per writer, plus one for each write that got a new
+ * dot.
+ */
 function judgeNames(world: World): void {
-  // What was on a lost disk alone leaves gaps, too.
+  // Writes that existed only on a lost disk also leave gaps between the ranges.
   if (world.mayBeLost.size > 0) return;
   const sizeMax = world.writers + world.deeds.filter(({ hasNewName }) => hasNewName).length;
   for (const { name, region } of world.places)
@@ -178,7 +185,7 @@ function judgeNames(world: World): void {
 
 function judgeCounter(world: World, region: Region, key: number): void {
   const isReset = ({ asked: { action } }: Deed): boolean => action === 'reset' || action === 'delete';
-  // Of a reset that a restored region knows nothing of any more, a part may have had its effect.
+  // A reset that was lost in a restore may have taken effect in part, so the counter's value cannot be predicted.
   if (world.deeds.some((one) => one.key === key && isReset(one) && world.mayBeLost.has(one.id))) return;
   const facts = factsAt(world, region, key);
   const taken = takenForGood(world, facts);

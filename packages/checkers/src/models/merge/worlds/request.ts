@@ -4,33 +4,33 @@ import type { Region } from '../region.ts';
 import type { Stamp } from '../stamps.ts';
 import type { Write } from '../write.ts';
 
-/** What a client asks for. */
+/** A client's request. */
 export type Request =
   | { readonly type: 'register'; readonly action: 'set'; readonly value: string | number }
-  /** `isBlind`: the client has not read the values that are there, and replaces none. */
+  /** With `isBlind`, the client has not read the existing values, so it replaces none of them. */
   | { readonly type: 'siblings'; readonly action: 'set'; readonly value: string | number; readonly isBlind: boolean }
   | { readonly type: 'set'; readonly action: 'add' | 'remove'; readonly value: string | number }
   | { readonly type: 'flag'; readonly action: 'enable' | 'disable' }
   | { readonly type: 'counter'; readonly action: 'add'; readonly value: number }
   | { readonly type: 'counter'; readonly action: 'reset' }
-  /** `compact`: one change takes the place of all that are there. */
+  /** `compact` replaces all existing changes with a single change. */
   | { readonly type: 'document'; readonly action: 'change' | 'compact'; readonly value: string | number }
   | { readonly type: 'key'; readonly action: 'delete' };
 
-/** A write, and for the judge what its writer knew. */
+/** A write, together with the operations that its writer had seen. Only the checker reads the added fields. */
 export interface WitnessedWrite extends Write {
-  /** Deeds that it takes the place of. */
+  /** The operations that this write replaces. */
   readonly saw: ReadonlySet<Call>;
-  /** All deeds that had their effect where it was made. */
+  /** All operations that had taken effect on the key where this write was made. */
   readonly after: ReadonlySet<Call>;
 }
 
-/** One thing that a node shows at a key. */
+/** One record in a node's view of a key. */
 export interface Sight {
-  /** null: a delete that waits for its quorum. */
+  /** Null for a pending delete. */
   readonly record: Stored | null;
   readonly stamp: Stamp;
-  /** The write that made it, if that has no quorum yet. */
+  /** The write that created the record, if that write is still pending. */
   readonly held: WitnessedWrite | null;
 }
 
@@ -85,7 +85,7 @@ function layOn(sights: Map<Name, Sight>, write: WitnessedWrite): void {
   }
 }
 
-/** The type of what a key shows: of several, that of the latest. */
+/** Returns the key's type. If records of several types exist, the latest record decides. */
 export function typeAt(sights: Sights): ValueType | null {
   let latest: Sight | null = null;
   for (const sight of sights.values()) {
@@ -95,16 +95,16 @@ export function typeAt(sights: Sights): ValueType | null {
   return latest?.record?.type ?? null;
 }
 
-/** What a request comes to for somebody who sees `sights`. */
+/** The effect of a request on a node's view of a key. */
 export interface Meaning {
   readonly makes: Write['makes'];
   readonly adds: number;
-  /** What it takes the place of. */
+  /** The records that the request replaces. */
   readonly over: readonly (readonly [Name, Sight])[];
   readonly removes: Write['removes'];
 }
 
-/** null: there is nothing to do. */
+/** Returns the effect of a request on the view `sights`, or null if the request has no effect. */
 export function meaningOf(request: Request, sights: Sights): Meaning | null {
   const those = (test: (record: Stored | null) => boolean): [Name, Sight][] =>
     [...sights].filter(([, { record }]) => test(record));

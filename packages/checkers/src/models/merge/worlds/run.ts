@@ -5,7 +5,7 @@ import { Broken, judgeNow } from './judge.ts';
 import { steps, stepsBeyondLogs, type Dice, type StepKind } from './steps.ts';
 import { World, type WorldOptions } from './world.ts';
 
-/** A world before it has run. */
+/** The options and steps of one run of the model. */
 export interface Plan {
   readonly options: WorldOptions;
   readonly steps: readonly (readonly [StepKind, Dice])[];
@@ -22,7 +22,9 @@ const troubles: Weights = {
 
 const allTypes: readonly ValueType[] = ['register', 'siblings', 'set', 'flag', 'counter', 'document'];
 
-/** The world of a seed. Each has some kinds of trouble, and those often: so that they meet. */
+/**
+ * Generates the plan for a seed. Each plan uses only some kinds of fault, but uses them often, so that they interact.
+ */
 export function planOf(seed: number): Plan {
   const random = new SeededRandom(seed);
   const some = (weights: Weights, probability: number): Weights =>
@@ -43,7 +45,7 @@ export function planOf(seed: number): Plan {
   return { options, steps: Array.from({ length }, () => [randomPick(random, bag), diceFrom(random.uint32())]) };
 }
 
-/** Six bits for each. */
+/** Splits random bits into four numbers of six bits each. */
 function diceFrom(bits: number): Dice {
   return [bits & 63, (bits >>> 6) & 63, (bits >>> 12) & 63, (bits >>> 18) & 63];
 }
@@ -56,12 +58,14 @@ function optionsFrom(random: Random): WorldOptions {
     types,
     forgetsNotes: randomChance(random, 1 / 4),
     isSkewed: randomChance(random, 1 / 3),
-    // Known limit: a region loses increments if it continues a running total that an earlier incarnation named.
+    // Known limit: a region loses increments if it continues a running total that an earlier incarnation started.
     isTold: randomChance(random, 1 / 2) || types.includes('counter'),
   };
 }
 
-/** Runs a world and judges it after each step, and once more when all has healed. null: every promise is kept. */
+/**
+ * Runs a plan, and checks the invariants after each step and after the final healing. Returns null if all of them hold.
+ */
 export function runPlan(plan: Plan, say: (sentence: string, kind: StepKind) => void = () => {}): Broken | null {
   const world = new World(plan.options);
   try {

@@ -15,7 +15,10 @@ export interface SceneOptions {
   readonly isTold?: boolean;
 }
 
-/** Three regions on which a test plays a scene. The judge looks after each step, and `heal` ends it: all is exchanged, and judged again. */
+/**
+ * A scripted scenario with three regions. The invariants are checked after each step. Call `heal` at the end to let the
+ * regions converge and run the final checks.
+ */
 export class Scene {
   readonly world: World;
   readonly r1: Player;
@@ -36,12 +39,12 @@ export class Scene {
   }
 }
 
-/** Asks for the page of a key as it is now; the test says when it arrives. */
+/** A state transfer that a test controls. `asksFor` reads a key's page immediately, and `arrives` delivers it. */
 interface Exchange {
   readonly asksFor: (key: number) => { readonly arrives: () => void };
 }
 
-/** A region, as scenes speak of it. Where no key is said, it is the first. */
+/** The actions of one region in a scenario. The `key` parameter defaults to the first key. */
 export class Player {
   readonly #world: World;
   readonly #place: Place;
@@ -51,7 +54,7 @@ export class Player {
     this.#place = place;
   }
 
-  /** A write with a quorum. */
+  /** Performs a consistent write. */
   does(request: Request, key = 0): void {
     this.#step(() => assertPresent(writeAt(this.#world, this.#place, { key, ask: () => request }), 'nothing to do'));
   }
@@ -64,13 +67,13 @@ export class Player {
     this.does({ type: 'key', action: 'delete' }, key);
   }
 
-  /** One of its two nodes, which takes writes without a quorum. */
+  /** Returns one of the region's two nodes, which accepts quorum-less writes. */
   node(index: 0 | 1): NodePlayer {
     const node = assertPresent(this.#place.nodes[index], 'no such node');
     return new NodePlayer((action) => this.#step(action), { world: this.#world, place: this.#place, node });
   }
 
-  /** Entries that another region has kept, of whichever log: all, or so many of each. */
+  /** Applies the first `count` retained entries of each log that another region stores. */
   hears(other: Player, count: number = Infinity): void {
     this.#step(() => {
       for (const [log, { first, entries }] of other.#place.region.logs)
@@ -78,12 +81,12 @@ export class Player {
     });
   }
 
-  /** Takes the whole state of another region. */
+  /** Applies a complete state transfer from another region. */
   joins(other: Player): void {
     this.#step(() => takeState(this.#world, this.#place.region, other.#place.region));
   }
 
-  /** Begins to take the state of another region, key by key. */
+  /** Starts a key-by-key state transfer from another region. */
   beginsToJoin(other: Player): Exchange {
     const id = ++this.#world.exchanges;
     this.#step(() => beginTaking(this.#place.region, id, openingOf(other.#place.region)));
@@ -102,7 +105,7 @@ export class Player {
     });
   }
 
-  /** Of each log the last `kept` entries are left. */
+  /** Truncates each log to its last `kept` entries. */
   cutsLogs(kept = 0): void {
     const { region } = this.#place;
     this.#step(() => {
@@ -119,7 +122,7 @@ export class Player {
     this.#step(() => this.#world.restore(this.#place, assertPresent(this.#place.backup, 'no backup')));
   }
 
-  /** Values that are there, in order; of a counter its value. */
+  /** Returns the key's values, sorted. For a counter, it returns the total. */
   shows(key = 0): (string | number)[] {
     const records = [...this.#place.region.key(key).living.values()];
     const totals = records.flatMap((record) => (record.kind === 'total' ? [amountOf(record)] : []));
@@ -141,7 +144,7 @@ export class Player {
   }
 }
 
-/** In the order of their text. */
+/** Returns the values of the records, sorted as strings. */
 function valuesOf(records: readonly Stored[]): (string | number)[] {
   return records
     .flatMap((record) => (record.kind === 'item' && record.value !== null ? [record.value] : []))
@@ -167,7 +170,7 @@ export class NodePlayer {
     this.#at.node.base = new Region(region.writer, region);
   }
 
-  /** Takes a write without a quorum; or the retry of one that another node has taken. */
+  /** Accepts a quorum-less write, or the retry of a write that another node has accepted. */
   takes(asked: Request | Deed): Deed {
     const { world, place, node } = this.#at;
     const ask = 'asked' in asked ? asked : (): Request => asked;
@@ -178,7 +181,7 @@ export class NodePlayer {
     return this.takes({ type: 'register', action: 'set', value });
   }
 
-  /** It hears from the others again, and hands in what it holds, from the write `first` on. */
+  /** Reconnects the node to its region, and submits its pending writes, starting at index `first`. */
   handsIn(first: number = 0): void {
     const { world, place, node } = this.#at;
     this.#step(() => {

@@ -1,7 +1,7 @@
 import type { Broken } from './judge.ts';
 import { runPlan, type Plan } from './run.ts';
 
-/** A smaller world that breaks the same promise: no single step can be left out of it. */
+/** Shrinks a failing plan until no single step can be removed. The result violates the same guarantee. */
 export function shrinkPlan(plan: Plan, run: (plan: Plan) => Broken | null = runPlan): Plan {
   const kind = run(plan)?.kind;
   if (kind === undefined) return plan;
@@ -20,7 +20,7 @@ export function shrinkPlan(plan: Plan, run: (plan: Plan) => Broken | null = runP
   return withoutSteps(smallest, fails);
 }
 
-/** Leaves steps out, many at once first, until each that is left is needed. */
+/** Removes steps, in large chunks first, until the failure needs every remaining step. */
 function withoutSteps(plan: Plan, fails: (smaller: Plan) => boolean): Plan {
   let current = plan;
   for (let size = Math.ceil(plan.steps.length / 2); ;) {
@@ -35,7 +35,7 @@ function withoutSteps(plan: Plan, fails: (smaller: Plan) => boolean): Plan {
   }
 }
 
-/** The shrunk world, told as a scene, a sentence for each step. */
+/** Shrinks a failing plan, and describes each remaining step in one sentence. */
 export function tellScene(plan: Plan): string {
   const sentences: string[] = [];
   const broken = runPlan(shrinkPlan(plan), (sentence) => sentences.push(sentence));

@@ -8,7 +8,7 @@ import { typeAt, type Request, type Sights } from './request.ts';
 import type { Deed, Node, Place, World } from './world.ts';
 import { acceptAt, handIn, writeAt, type Ask } from './writing.ts';
 
-/** Numbers below 64 that say where a step happens, and what exactly. */
+/** Random numbers below 64 that select a step's region, node and parameters. */
 export type Dice = readonly [number, number, number, number];
 
 export type StepKind =
@@ -33,12 +33,14 @@ export type StepKind =
   | 'restore'
   | 'rest';
 
-/** What a step did, in a sentence; null: there was nothing to do. */
+/** Performs a step. Returns a sentence that describes it, or null if the step had nothing to do. */
 type Step = (world: World, dice: Dice) => string | null;
 
-/** All that may happen in a world. Any step may be left out, and the others still mean something: so a failing world can be made smaller. */
+/**
+ * All kinds of step. Each step remains valid when other steps are removed, which allows a failing plan to be shrunk.
+ */
 export const steps: Readonly<Record<StepKind, Step>> = {
-  /** A write with a quorum. Its node hands in first what it holds of the key. */
+  /** Performs a consistent write. The node first submits its pending writes to the key. */
   write(world, [a, b, c, d]) {
     const place = pick(world.places, a);
     const key = b % world.options.keys;
@@ -48,7 +50,7 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     return deed && `${place.name}: ${told(deed)}`;
   },
 
-  /** One node takes a write without a quorum. */
+  /** One node accepts a quorum-less write. */
   accept(world, [a, b, c, d]) {
     const place = pick(world.places, a);
     const node = pick(place.nodes, c);
@@ -70,7 +72,7 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     return `${place.name}: node ${node.writer} alone takes the retry of ${told(deed)}`;
   },
 
-  /** A node gives another one what it holds. */
+  /** A node replicates its pending writes to another node of its region. */
   push(world, [a, b]) {
     const { nodes, name } = pick(world.places, a);
     const from = pick(nodes, b);
@@ -101,7 +103,7 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     return `${name}: node ${node.writer} is ${node.base === null ? 'back' : 'cut off'}`;
   },
 
-  /** A disk is lost, and with it what its node held alone. */
+  /** A node loses its disk, and with it the pending writes that no other node holds. */
   replaceNode(world, [a, b]) {
     const { nodes, name } = pick(world.places, a);
     const old = pick(nodes, b);
@@ -149,7 +151,7 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     return letter === undefined ? null : `${letter.says} for ${letter.to.name} are lost on the way`;
   },
 
-  /** A region begins to take the whole state of another one. */
+  /** A region starts a state transfer from another region. */
   open(world, [a, b, c]) {
     const [to, from] = [pick(world.places, a), pick(world.places, b)];
     const isBusy = to.region.taking !== null && c % 8 > 0;
@@ -193,12 +195,12 @@ export const steps: Readonly<Record<StepKind, Step>> = {
     const key = b % world.options.keys;
     if (region.key(key).deleted === 0) return null;
     region.key(key).deleted = 0;
-    // What had lost to something that the delete took away may show here now, if it comes: only digests tell.
+    // A write that lost to the deleted value may now arrive here and become visible. Only anti-entropy detects that.
     world.hasAllLogs = false;
     return `${name} forgets that k${key} was deleted`;
   },
 
-  /** Other regions are taken off the list here. */
+  /** A region evicts the other regions. */
   evict(world, [a]) {
     if (!world.options.forgetsNotes) return null;
     const { region, name } = pick(world.places, a);
@@ -234,7 +236,7 @@ export const steps: Readonly<Record<StepKind, Step>> = {
   },
 };
 
-/** After these, logs alone need not bring the regions together. */
+/** After any of these steps, log replication may not be enough for the regions to converge. */
 export const stepsBeyondLogs: ReadonlySet<StepKind> = new Set(['open', 'cutLog', 'evict', 'restore']);
 
 function askForState(world: World, { to, from, isQuick }: { to: Place; from: Place; isQuick: boolean }): string {
@@ -249,7 +251,7 @@ function askForState(world: World, { to, from, isQuick }: { to: Place; from: Pla
   return `${to.name} ${isQuick ? 'begins to take' : 'asks for'} the state of ${from.name}`;
 }
 
-/** Something that suits what the client sees. */
+/** Returns a generator of requests that match the key's current type. */
 function draw({ deeds, options }: World, what: number, how: number): Ask {
   return (sights: Sights): Request => {
     if (how % 6 === 0) return { type: 'key', action: 'delete' };
@@ -282,7 +284,7 @@ function pick<T>(list: readonly T[], n: number): T {
   return list[n % list.length] as T;
 }
 
-/** One of those where there is something to do, if there are any. */
+/** Picks an item that passes `test`, or any item if none passes. */
 function pickWhere<T>(list: readonly T[], n: number, test: (one: T) => boolean): T {
   const some = list.filter(test);
   return pick(some.length > 0 ? some : list, n);

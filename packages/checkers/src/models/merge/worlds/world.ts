@@ -9,7 +9,7 @@ export interface WorldOptions {
   readonly regions: number;
   readonly keys: number;
   readonly types: readonly ValueType[];
-  /** Regions forget what they noted of counters for others that they take off their list. */
+  /** Whether a region that evicts other regions drops their fully reset counter totals. */
   readonly forgetsNotes: boolean;
   /** Some nodes have clocks that are far ahead. */
   readonly isSkewed: boolean;
@@ -17,28 +17,30 @@ export interface WorldOptions {
   readonly isTold: boolean;
 }
 
-/** Something that was done to a key, as the judge remembers it. Most are what a client asked for, and are named by the call. */
+/**
+ * The checker's record of one operation on a key. Most operations are client requests, and have the ID of their call.
+ */
 export interface Deed {
   readonly id: Call;
   readonly key: number;
-  /** `copy`: a second copy came, and took away what its node had seen. */
+  /** The request. `copy` means that a duplicate of a request arrived and removed the records that its node had seen. */
   readonly asked: Request | { readonly type: 'key'; readonly action: 'copy' };
   readonly place: Place;
-  /** The node that took it without a quorum. */
+  /** The node that accepted a quorum-less write, or null for any other operation. */
   readonly node: Node | null;
-  /** Deeds that it took the place of, in the eyes of who did it. */
+  /** The operations that this one observed and replaced. */
   saw: ReadonlySet<Call>;
-  /** Deeds that were known where it was done: it can lose to none of them. */
+  /** The operations that were known where this one was made. It must not lose a conflict to any of them. */
   after: ReadonlySet<Call>;
-  /** Of a document: the deeds that began what it belongs to. */
+  /** For a document change, the operations that created its document. */
   documents: ReadonlySet<Call>;
   stamp: Stamp;
-  /** It has had its effect somewhere. */
+  /** True once the operation has taken effect in some region. */
   isHere: boolean;
   hasNewName: boolean;
   /** The client has given up, because its region was restored from a backup. */
   isOver: boolean;
-  /** The separate `Deed` that was recorded when a restored region promoted this write again under another name. */
+  /** The separate `Deed` that was recorded when a restored region promoted this write again under another dot. */
   again: Call | null;
 }
 
@@ -46,11 +48,11 @@ export interface Node {
   readonly writer: Writer;
   drawn: number;
   clock: Stamp;
-  /** Ticks by which its clock is ahead. */
+  /** The number of ticks by which the node's clock is ahead. */
   ahead: number;
-  /** Writes without a quorum. */
+  /** The quorum-less writes that the node stores. */
   held: readonly WitnessedWrite[];
-  /** What was committed when it was cut off; null: it is not. */
+  /** The region's committed state when the node was partitioned from it, or null if the node is connected. */
   base: Region | null;
 }
 
@@ -60,21 +62,21 @@ export interface Place {
   nodes: Node[];
   backup: { readonly region: Region; readonly held: readonly (readonly WitnessedWrite[])[] } | null;
   isCut: boolean;
-  /** Name of the region whose state it takes, or took last. */
+  /** The name of the sender of the current or most recent state transfer. */
   takesFrom: string | null;
-  /** By key: what showed at the last look, and what has gone since it showed. */
+  /** For each key, the records that were visible at the last check, and (in `gone`) those that have disappeared. */
   shown: Set<Call>[];
   gone: Set<Call>[];
 }
 
-/** Something on its way to a region. */
+/** A message in flight to a region. */
 export interface Letter {
   readonly to: Place;
   readonly says: string;
   readonly read: () => void;
 }
 
-/** Regions that follow the rule, their nodes, what is on its way between them, and all that was done. */
+/** One run of the merge model: its regions, their nodes, the messages in flight, and the history of operations. */
 export class World {
   readonly options: WorldOptions;
   readonly places: readonly Place[];
@@ -82,15 +84,15 @@ export class World {
   readonly deeds: Deed[] = [];
   readonly mail: Letter[] = [];
   exchanges = 0;
-  /** All that regions have had of each other are logs, and all of these are there. */
+  /** True while the regions have exchanged only log entries, and no entry has been dropped. */
   hasAllLogs = true;
-  /** Deeds in ledgers of which only a backup is left. */
+  /** The operations that were in a region's conflict ledger before the region was restored from a backup. */
   readonly oldLedgers: Set<Call> = new Set();
-  /** Deeds that may have been on a lost disk alone. */
+  /** The operations that may have existed only on a lost disk. */
   readonly mayBeLost: Set<Call> = new Set();
-  /** Deeds by the names under which they were written first. */
+  /** Maps the original dot of each write to its operation. */
   readonly named: Map<Name, Call> = new Map();
-  /** Nodes and lives of regions that there have been. */
+  /** The number of writer IDs allocated so far, one for each node and each incarnation of a region. */
   writers = 0;
 
   constructor(options: WorldOptions) {
@@ -112,7 +114,7 @@ export class World {
 
   newNode(): Node {
     const writer = this.newWriter();
-    // Far ahead for the whole life of a world, or so that time catches up.
+    // A skewed clock is ahead by 500 ticks, which outlasts the run, or by 25, so that true time catches up.
     const ahead = !this.options.isSkewed || writer % 3 > 0 ? 0 : writer % 2 === 0 ? 500 : 25;
     return { writer, drawn: 0, clock: 0, ahead, held: [], base: null };
   }
@@ -121,7 +123,7 @@ export class World {
     return assertPresent(this.deeds[id], 'no such deed', { id });
   }
 
-  /** Puts a region back to its last backup, with new disks. */
+  /** Restores a region from a backup onto new disks. */
   restore(place: Place, { region, held }: NonNullable<Place['backup']>): void {
     const { isTold, keys } = this.options;
     for (const record of place.region.ledger.values()) for (const deed of deedsOf(record)) this.oldLedgers.add(deed);

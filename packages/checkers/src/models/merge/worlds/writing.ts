@@ -6,10 +6,10 @@ import { explain } from './judge.ts';
 import { look, meaningOf, typeAt, type Meaning, type Request, type Sights, type WitnessedWrite } from './request.ts';
 import type { Deed, Node, Place, World } from './world.ts';
 
-/** What a client asks for once it has seen what is there. */
+/** Chooses a client's request from the records that the client sees. */
 export type Ask = (sights: Sights) => Request;
 
-/** A write with a quorum. null: there was nothing to do. */
+/** Performs a consistent write. Returns null if the request has no effect. */
 export function writeAt(world: World, place: Place, { key, ask }: { key: number; ask: Ask }): Deed | null {
   const { region } = place;
   const { sights } = look(region, key, []);
@@ -26,8 +26,8 @@ export function writeAt(world: World, place: Place, { key, ask }: { key: number;
 }
 
 /**
- * One node takes a write without a quorum; it may be cut off from the others. With a deed instead of a question, the client has heard
- * nothing from another node, and asks this one.
+ * Lets one node, which may be partitioned from its region, accept a quorum-less write. If `ask` is a `Deed`, the client
+ * is retrying that operation because another node did not respond.
  */
 export function acceptAt(
   world: World,
@@ -57,7 +57,7 @@ export function acceptAt(
   return deed;
 }
 
-/** The node shows what it has acknowledged. */
+/** Checks that a node's view of a key accounts for every write that the node has acknowledged. */
 function judgeNode(world: World, { place, node }: { place: Place; node: Node }, key: number): void {
   const base = node.base ?? place.region;
   const { sights, waiting } = look(base, key, node.held);
@@ -72,7 +72,7 @@ function judgeNode(world: World, { place, node }: { place: Place; node: Node }, 
 
 type Begin = Pick<WitnessedWrite, 'call' | 'key' | 'name' | 'stamp' | 'after'>;
 
-/** The write as it goes to the state machine of its region. */
+/** Builds the write that is submitted to the region's state machine. */
 function prepare(world: World, seen: { meaning: Meaning; sights: Sights }, begin: Begin): WitnessedWrite {
   const { makes, adds, removes, over } = seen.meaning;
   const takes: Name[] = [];
@@ -158,7 +158,7 @@ export function handIn(world: World, place: Place, write: WitnessedWrite): boole
   const deed = world.deed(write.call);
   const seen = whatItSaw(world, place, write);
   if (region.outcomes.has(write.call)) {
-    // A second copy that takes something away is a deed of its own.
+    // A duplicate that removes records counts as a separate operation.
     const isMore = deed.isHere && write.removes !== null;
     const copy = isMore ? note(world, { ...deed, node: null, asked: { type: 'key', action: 'copy' } }, seen) : deed;
     const stamp = apply(region, { ...write, deed: copy.id }, world.now);
@@ -176,7 +176,8 @@ export function handIn(world: World, place: Place, write: WitnessedWrite): boole
     Object.assign(done, { stamp: final, isHere: true });
     deed.again = done.id;
   } else {
-    // In the other life it may have come too late to take anything away.
+    // Before the restore, the write may have arrived too late to remove anything, so add the removals of this
+    // promotion.
     deed.saw = new Set([...deed.saw, ...seen.saw]);
     deed.stamp = Math.max(deed.stamp, final);
   }
@@ -184,7 +185,7 @@ export function handIn(world: World, place: Place, write: WitnessedWrite): boole
   return true;
 }
 
-/** What a write has seen, as the judge takes it when the write comes into its region. */
+/** Returns the operations that the checker treats as seen by a write, at the time that its region commits it. */
 function whatItSaw(world: World, { region }: Place, write: WitnessedWrite): Seen {
   const [saw, after] = [new Set(write.saw), new Set(write.after)];
   for (const { call } of write.overtakes) {
