@@ -6,7 +6,7 @@ import { defineConfig, type Plugin } from 'vite';
 
 const outDir = fileURLToPath(new URL('dist/page', import.meta.url));
 
-/** Leaves each file compressed only: nodes hand it out as it is. */
+/** Replaces each output file with its gzip version, which nodes serve unchanged. */
 function compressed(): Plugin {
   return {
     name: 'compressed',
@@ -40,16 +40,16 @@ function moduleList(): Plugin {
 
 export default defineConfig({
   root: fileURLToPath(new URL('.', import.meta.url)),
-  // Under whatever path a proxy shows it.
+  // Use relative URLs, so that the page works under any proxy path.
   base: './',
-  // The sources of our own packages: the page needs no other build before its own.
+  // Resolve workspace packages to their sources, so that they need not be built before the page.
   resolve: { conditions: ['skerry:source', 'module', 'browser', 'production'] },
   build: {
     outDir,
     emptyOutDir: true,
     target: 'es2023',
     modulePreload: { polyfill: false },
-    // As a file each, since the page may load nothing from `data:`.
+    // Emit every asset as a file, because the page's content security policy forbids `data:` URLs.
     assetsInlineLimit: 0,
     reportCompressedSize: false,
     chunkSizeWarningLimit: 8_000,

@@ -9,7 +9,8 @@ const nodes = new Nodes();
 const databases = new Databases(nodes);
 const fleetStore = followFleet(nodes, databases);
 nodes.start();
-// Keys needs this module to show documents. It is loaded now, because the node that served the page may die before it is used.
+// The Keys view needs this module to show documents. It is loaded now, because the node that served the page may die
+// before it is used.
 void loadDocumentEngine().catch(() => {});
 const place = document.getElementById('console');
 if (place !== null) {

@@ -4,16 +4,16 @@ import { pageUrl } from './page-url.ts';
 import { finishSignIn, refresh, revoke, type SignedIn } from './sign-in.ts';
 import { Store } from './store.ts';
 
-/** The keys of this tab's session storage. It has a token that was entered, or a login, or neither. */
+/** The keys in this tab's session storage. It holds either a token that the user entered, or a login, or neither. */
 const [tokenKey, loginKey] = ['skerry-access-token', 'skerry-login'];
 /** The pause after a refresh that failed. */
 const refreshAgainMs = 3_000;
-/** Signing out does not wait longer for the provider. */
+/** The maximum time that signing out waits for the provider to revoke the token. */
 const revokeMsMax = 2_000;
-/** A refusal by another node than the page's own counts only if no node has accepted a request for this long. */
+/** A 401 from a node that did not serve the page counts only if no node has accepted a request for this long. */
 const acceptedMsMax = 5_000;
 
-/** Set when the console needs a token. `problem` says why the last one, or the last sign-in, failed. */
+/** Set when the console needs a token. `problem` explains why the last token or sign-in failed. */
 export const tokenWanted: Store<{ readonly problem: string | null } | null> = new Store(null);
 
 let acceptedMs = performance.now();

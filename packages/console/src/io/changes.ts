@@ -33,7 +33,10 @@ export interface Changes {
 }
 
 const lockKey = /^skerry\/(?:lock|election)\//;
-/** The node cannot filter, so a search for rare changes stops after this many for each requested one. */
+/**
+ * Nodes cannot filter history, so the page does. It scans at most this many changes for each change that it should
+ * show.
+ */
 const scannedPerChangeMax = 400;
 const scanPageChanges = 256;
 
@@ -77,7 +80,7 @@ export async function readChanges(db: Client, query: ChangeQuery): Promise<Chang
 
 function matches({ key, author }: Change<Uint8Array>, { name, filter }: ChangeQuery): boolean {
   if (filter === undefined) return true;
-  // A prefix within the locks requests them explicitly.
+  // Locks are shown despite the filter if the requested prefix is itself among the lock keys.
   if (!filter.showsLocks && lockKey.test(key) && !lockKey.test(name)) return false;
   return (author ?? '').toLowerCase().includes(filter.author.toLowerCase());
 }

@@ -16,7 +16,7 @@ export interface Processes {
   readonly replication: number;
 }
 
-/** A process that is to be made a member. */
+/** A node that has been started but is not a member of its region yet. */
 export interface StartedNode {
   readonly node: string;
   readonly peerUrl: string;
@@ -42,12 +42,12 @@ export class Chaos {
     );
   }
 
-  /** Throws where there is no supervisor. */
+  /** Lists the dev cluster's processes. Throws if the cluster has no supervisor. */
   processes(): Promise<Processes> {
     return this.#nodes.ask(this.#teller(), 'chaos/nodes');
   }
 
-  /** One more process for a region. */
+  /** Starts an additional node process for a region. */
   async add(region: string): Promise<StartedNode> {
     const { started } = await this.#nodes.ask<{ readonly started: StartedNode }>(this.#teller(), 'chaos/nodes', {
       action: 'add',
@@ -66,25 +66,25 @@ export class Chaos {
     this.#nodes.refresh();
   }
 
-  /** Kills all nodes of a region, and removes the cuts towards it, which no longer matter. */
+  /** Kills all nodes of a region, and removes the injected partitions between it and the other regions. */
   async killRegion(region: string): Promise<void> {
     await this.#actOnRegion('kill', region);
     await this.#healTowards(region);
   }
 
-  /** Starts the nodes of a region that are not running, and removes the cuts towards it. */
+  /** Removes the injected partitions towards a region, and starts its nodes that are not running. */
   async restoreRegion(region: string): Promise<void> {
     await this.#healTowards(region);
     await this.#actOnRegion('restart', region);
   }
 
-  /** Cuts a region off from all others, both ways. */
+  /** Partitions a region from all other regions, in both directions. */
   async cutRegion(name: string): Promise<void> {
     const others = [...new Set(this.#running().map(({ region }) => region))].filter((region) => region !== name);
     await this.#each((node) => ({ regions: node.region === name ? others : [name] }));
   }
 
-  /** Cuts a node off from the others of its region, both ways. */
+  /** Partitions a node from the rest of its region, in both directions. */
   async cutNode({ name, region }: NodeFact): Promise<void> {
     const members = this.#nodes.cluster.value.nodes.filter((node) => node.region === region).map((node) => node.name);
     const others = members.filter((member) => member !== name);

@@ -50,7 +50,7 @@ export class Databases {
     const endpoints = nodes.flatMap((node) => this.#nodes.clientAddresses(node));
     const made = access.open({ endpoints, region, failover: false, discover: false, connectTimeoutMs });
     this.#open.set(name, { client: made, nodes: nodes.map(({ id }) => id) });
-    // The next caller connects again.
+    // Forget a failed connection, so that the next caller connects again.
     made.catch(() => this.#open.get(name)?.client === made && this.#open.delete(name));
     return made;
   }

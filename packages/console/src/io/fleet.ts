@@ -9,10 +9,16 @@ import { Store } from './store.ts';
 
 /** Each attempt loads all reports, so the pause after a failure doubles up to the limit. */
 const againMs = { first: 1_000, max: 15_000 } as const;
-/** A browser can delay a connection for much longer, and the page must not look calm meanwhile. */
+/**
+ * After this time, the state becomes unknown. A browser can delay a connection for much longer, and the page must not
+ * suggest meanwhile that there is no problem.
+ */
 const checkingMsMax = 8_000;
 
-/** Follows the applies, instances and rollouts of all prefixes in the guide's region, while the page is visible and signed in. */
+/**
+ * Follows the applies, instances and rollouts of all prefixes in the default region (see `Cluster.guide`), while the
+ * page is visible and signed in.
+ */
 export function followFleet(nodes: Nodes, databases: Databases): Store<Fleet> {
   const fleet = new Store<Fleet>({ state: 'checking' });
   let following: { readonly region: string; readonly stop: AbortController } | null = null;

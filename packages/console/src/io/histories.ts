@@ -3,7 +3,7 @@ import type { NodeHistory, Sample } from '../model/traffic.ts';
 import type { Nodes } from './nodes.ts';
 
 const keptMs = 16 * 60_000;
-/** The samples of a slower node appear in the next round. */
+/** How long a read waits for all nodes. The samples of a slower node appear in the next round. */
 const patienceMs = 100;
 
 const known = new WeakMap<Nodes, Histories>();
@@ -15,7 +15,7 @@ export function historiesOf(nodes: Nodes): Histories {
   return histories;
 }
 
-/** The histories of all nodes; only what is new is asked for. */
+/** Caches the metric samples of all nodes, and fetches only the samples that it does not have yet. */
 class Histories {
   readonly #nodes: Nodes;
   readonly #samples = new Map<string, readonly Sample[]>();

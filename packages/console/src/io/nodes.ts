@@ -8,7 +8,10 @@ import { Store } from './store.ts';
 
 const everyMs = 1_000;
 const timeoutMs = 3_000;
-/** Polls that time out are news too, so without this gap an overloaded browser would keep polling every node. */
+/**
+ * The minimum number of rounds between two polls of all nodes. A timeout also counts as a change, so without this gap
+ * an overloaded browser would keep polling every node.
+ */
 const refreshGapRounds = 3;
 /** Validating a page of stored values can take seconds. */
 const clientApiTimeoutMs = 30_000;

@@ -38,7 +38,10 @@ export function needsFinalization(error: unknown): boolean {
   return error instanceof SkerryError && error.code === 'UPGRADE_FIRST';
 }
 
-/** Yields the status as it changes. For a token without `watch` it yields once, because that token's watch would be empty. */
+/**
+ * Yields the status whenever it changes. If the token lacks the `watch` right, it yields only once, because the watch
+ * would deliver nothing.
+ */
 export async function* followStatus(
   { nodes, database }: RolloutSource,
   prefix: string,
@@ -51,7 +54,7 @@ export async function* followStatus(
   else yield await rolloutStatus(db, prefix, { ...patience, signal });
 }
 
-/** Null if the changes are no longer kept. */
+/** Reads a rollout's changes. Returns null if they are no longer stored. */
 export async function readChanges(
   { database }: RolloutSource,
   { prefix, id }: RolloutName,
@@ -82,7 +85,7 @@ export async function sendUndo(
   });
 }
 
-/** Rejects if the rollout with this ID is no longer the open one. */
+/** Promotes or aborts a rollout. Rejects if the rollout with this ID is no longer open. */
 export async function sendCommand(
   { nodes, database }: RolloutSource,
   { prefix, id }: RolloutName,
@@ -101,7 +104,10 @@ export async function sendCommand(
   return abortRollout(db, prefix, { ...options, ...(command.reason !== '' && { reason: command.reason }) });
 }
 
-/** Null if the node does not respond, which must not prevent an abort. */
+/**
+ * Reads the caller's identity and rights. Returns null if the node does not respond, because that must not prevent an
+ * abort.
+ */
 export function readCaller(nodes: Nodes): Promise<Caller | null> {
   return nodes.readClientApi<Caller>('v1/access/self').catch(() => null);
 }

@@ -3,7 +3,7 @@ import { type Nodes, RefusedError } from './nodes.ts';
 
 export interface SchemaSummary {
   readonly name: string;
-  /** Set if a manifest gave the schema to this prefix. */
+  /** Set if the schema comes from the manifest of this prefix. */
   readonly prefix?: string;
   readonly keys: readonly string[];
   /** Null means that the key's extension decides. */

@@ -37,7 +37,7 @@ export async function readIssuers(): Promise<readonly LoginIssuer[]> {
   return response.ok ? ((await response.json()) as LoginOptions).issuers : [];
 }
 
-/** Leaves the page for the provider's, in the authorization code flow with PKCE. */
+/** Redirects the browser to the identity provider, which starts the authorization code flow with PKCE. */
 export async function beginSignIn(issuer: LoginIssuer): Promise<void> {
   if (!isSecureContext) throw new Error('a browser allows this only if the console uses HTTPS');
   const config = await discover(issuer);
@@ -58,7 +58,10 @@ export async function beginSignIn(issuer: LoginIssuer): Promise<void> {
   location.assign(url);
 }
 
-/** Exchanges the code with which the provider has sent the browser back. Null if the page was opened in another way, or leaves again. */
+/**
+ * Exchanges the authorization code from the provider's redirect for tokens. Returns null if the page was not opened by
+ * such a redirect, or if it redirects to the provider again.
+ */
 export async function finishSignIn(): Promise<SignedIn | null> {
   const redirected = new URL(location.href);
   if (!redirected.searchParams.has('state')) return null;
@@ -107,7 +110,7 @@ async function discover(issuer: LoginIssuer, onRefreshToken?: OnRefreshToken): P
       ...request,
     );
   };
-  // A node accepts such an issuer only on loopback.
+  // Plain HTTP is safe to allow here, because a node accepts an `http:` issuer only on loopback.
   const execute = url.startsWith('http:') ? [oidc.allowInsecureRequests] : [];
   try {
     const options = { [oidc.customFetch]: send, execute, timeout: timeoutSeconds };

@@ -26,7 +26,7 @@ export class Store<T> {
   }
 }
 
-/** The value as it is now; the component is drawn again when it changes. */
+/** Returns the store's current value, and re-renders the component when it changes. */
 export function useStore<T>(store: Store<T>): T {
   const [, redraw] = useState({});
   useEffect(() => store.listen(() => redraw({})), [store]);

@@ -14,8 +14,8 @@ export async function validate(db: Client, values: readonly ValueToValidate[]): 
 }
 
 /**
- * The keys whose values must be hidden: all of them, if the node cannot be queried. Load this together with the values, so that
- * none is drawn before its secrecy is known.
+ * Returns the keys whose values must be hidden. If the node cannot be queried, all keys count as secret. Load this
+ * together with the values, so that no value is rendered before it is known whether it is secret.
  */
 export async function secretKeys(db: Client, keys: readonly string[]): Promise<ReadonlySet<string>> {
   const values = [...new Set(keys)].map((key) => ({ key, value: null }));

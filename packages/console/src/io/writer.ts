@@ -6,9 +6,9 @@ export interface Tally {
   readonly isRunning: boolean;
   readonly answered: number;
   readonly failed: number;
-  /** Why the last one that failed did. */
+  /** The error message of the last failed call. */
   readonly problem: string | null;
-  /** Of the last seconds, or since it began. */
+  /** The rate of successful calls over the last `windowMs`, or since the start if that is more recent. */
   readonly perSecond: number;
   readonly slowestMs: number;
 }

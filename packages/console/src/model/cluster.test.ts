@@ -4,15 +4,15 @@ import { emptyCluster, isForTrying, regionNames, told } from './cluster.ts';
 
 const shape = { a: 3, b: 1 };
 
-describe('what the console knows of the cluster', () => {
-  test('one answer names all nodes, of which the others are not called silent', () => {
+describe("the console's cluster model", () => {
+  test('learns all nodes from one response, and does not mark unpolled nodes as unreachable', () => {
     const cluster = told(emptyCluster, { kind: 'answered', status: statusOf(shape, 'a-1'), isHost: true });
     expect(cluster.nodes.map(({ name }) => name)).toEqual(nodesOf(shape));
     expect(cluster.nodes.map(({ silentSinceMs }) => silentSinceMs)).toEqual([null, null, null, null]);
     expect([cluster.host, cluster.guide]).toEqual(['a/a-1', 'a/a-1']);
   });
 
-  test('goes on with another node of the region when the one that it asks falls silent, and stays there', () => {
+  test('switches to another node when its default node stops responding, and does not switch back', () => {
     const moved = silence(clusterOf(shape), 'a-1');
     expect(moved.guide).toBe('a/a-2');
     const back = told(moved, { kind: 'answered', status: statusOf(shape, 'a-1'), isHost: true });
@@ -20,7 +20,7 @@ describe('what the console knows of the cluster', () => {
     expect(silence(clusterOf(shape), 'a-1', 'a-2', 'a-3').guide).toBe('b/b-1');
   });
 
-  test('says since when nobody answers', () => {
+  test('records since when no node has responded, until one responds again', () => {
     const lost = silence(clusterOf(shape), ...nodesOf(shape));
     expect(lost.lostSinceMs).toBe(1_000);
     expect(told(lost, { kind: 'answered', status: statusOf(shape, 'b-1'), isHost: false })).toMatchObject({
@@ -30,7 +30,7 @@ describe('what the console knows of the cluster', () => {
     expect(told(emptyCluster, { kind: 'silent', id: null, atMs: 7 }).lostSinceMs).toBe(7);
   });
 
-  test('forgets a node that its own region no longer lists, whatever other regions have heard', () => {
+  test('forgets a node that its own region no longer lists', () => {
     const fewer = { a: 2, b: 1 };
     const cluster = told(clusterOf(shape), { kind: 'answered', status: statusOf(fewer, 'a-1'), isHost: true });
     expect(cluster.nodes.map(({ name }) => name)).toEqual(nodesOf(fewer));
@@ -38,7 +38,7 @@ describe('what the console knows of the cluster', () => {
     expect(older.nodes.map(({ name }) => name)).toEqual(nodesOf(fewer));
   });
 
-  test('is one to play with only if every node takes orders to fail', () => {
+  test('offers the fault demonstrations only if every node has fault injection enabled', () => {
     expect(isForTrying(emptyCluster)).toBe(false);
     expect(isForTrying(clusterOf(shape))).toBe(true);
     expect(isForTrying(clusterOf(shape, { 'b-1': { faultInjection: false } }))).toBe(false);
@@ -53,7 +53,7 @@ describe('what the console knows of the cluster', () => {
     expect(cluster.nodes.map(({ id }) => id)).toEqual(['a/n1', 'b/n1']);
   });
 
-  test('orders regions as people count', () => {
+  test('sorts region names numerically, with r-2 before r-10', () => {
     expect(regionNames(clusterOf({ 'r-10': 1, 'r-2': 1 }))).toEqual(['r-2', 'r-10']);
   });
 });

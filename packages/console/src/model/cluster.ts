@@ -22,7 +22,7 @@ export interface Cluster {
   readonly nodes: readonly NodeFact[];
   /** The id of the node that served the page. Null until a node responds. */
   readonly host: string | null;
-  /** The id of the node whose region the views show by default. */
+  /** The id of the guide, which is the node whose region the views show by default. */
   readonly guide: string | null;
   /** When the last node stopped responding. Null while any node responds. */
   readonly lostSinceMs: number | null;
@@ -69,7 +69,7 @@ function answered(
     events: events.length === 0 ? (own?.events ?? []) : [...(own?.events ?? []), ...events].slice(-eventsPerNodeMax),
   });
   const all = [...known.values()];
-  // The search reads every node's report, so it runs only while a silent node may belong to an evicted region.
+  // Finding evicted regions reads every node's report, so do it only if an unresponsive node may belong to one.
   const notEvicted = new Set(status.regions.flatMap(({ region, state }) => (state === 'evicted' ? [] : region)));
   const evicted = all.every((node) => answers(node) || notEvicted.has(node.region)) ? [] : evictedRegions(all);
   const nodes = all
@@ -78,7 +78,10 @@ function answered(
   return guided({ ...cluster, nodes, host: isHost ? id : cluster.host, guide: cluster.guide ?? id, lostSinceMs: null });
 }
 
-/** A node is the authority on its own region's members. Its lists of other regions may be older, and count only if those are silent. */
+/**
+ * Merges a node's member lists into the known nodes. A node is authoritative for its own region. Its lists of other
+ * regions may be stale, and are used only for regions in which no node responds.
+ */
 function withMembers(nodes: readonly NodeFact[], status: NodeStatus): Map<string, NodeFact> {
   const known = new Map(nodes.map((node) => [node.id, node]));
   const responding = new Set(nodes.filter(answers).map(({ region }) => region));
@@ -132,7 +135,7 @@ export function evictedRegions(nodes: readonly NodeFact[]): string[] {
   return [...evicted].toSorted(compareNames);
 }
 
-/** Replaces a silent guide with another node, from the same region if possible. */
+/** Replaces a guide that does not respond with another node, from the same region if possible. */
 function guided(cluster: Cluster): Cluster {
   const guide = cluster.nodes.find(({ id }) => id === cluster.guide);
   if (guide !== undefined && answers(guide)) return cluster;

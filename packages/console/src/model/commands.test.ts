@@ -6,6 +6,6 @@ test.each([
   ["bob's  $(shop)/", "skerry rollout undo 'bob'\\''s  $(shop)/' a1"],
   ['-x/', "skerry rollout undo -- '-x/' a1"],
   ["a\n'\u202e1\\/", "skerry rollout undo $'a\\012\\'\\342\\200\\2561\\\\/' a1"],
-])('a suggested command has the prefix %j as one word', (prefix, command) => {
+])('a suggested shell command quotes the prefix %j as one argument', (prefix, command) => {
   expect(rolloutCommand('undo', prefix, { id: 'a1' })).toBe(command);
 });

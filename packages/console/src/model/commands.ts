@@ -16,7 +16,7 @@ export function shellWord(text: string): string {
 
 interface Words {
   readonly id?: string;
-  /** Already quoted. */
+  /** Flags that are already quoted for the shell. */
   readonly flags?: string;
 }
 
@@ -32,7 +32,10 @@ export function rolloutCommand(
   return ['skerry rollout', verb, ...words].filter((word) => word !== undefined).join(' ');
 }
 
-/** A refusal ends with advice for a user of the CLI, who has just typed the prefix. This replaces it with a complete command. */
+/**
+ * Replaces the advice at the end of an error message with a complete command. The original advice is written for a CLI
+ * user, who has just typed the prefix.
+ */
 export function withCommand(
   refusal: string,
   prefix: string,

@@ -13,11 +13,11 @@ test.each<[string | null, string | null, string[]]>([
   ['a', 'a', ['note The value is unchanged']],
   ['{"a":1,"b":2}', '{"a":1,"b":3}', ['same {', 'same "a": 1,', 'removed "b": 2', 'added "b": 3', 'same }']],
   ['{"a":1}', '{"a": 1}', ['removed {"a":1}', 'added {"a": 1}']],
-])('the diff of %j and %j', (from, to, expected) => {
+])('diffOf returns the expected lines for a change from %j to %j', (from, to, expected) => {
   expect(linesOf(from, to)).toEqual(expected);
 });
 
-test('a long diff is truncated, and says so', () => {
+test('a long diff is truncated, with a note that counts the omitted lines', () => {
   const lines = linesOf('a\n'.repeat(600), 'b\n'.repeat(600));
   expect([lines.length, lines.at(-1)]).toEqual([401, expect.stringContaining('802 more lines')]);
 });

@@ -7,13 +7,19 @@ export interface DiffLine {
   readonly text: string;
 }
 
-/** The time of a diff grows with the square of the changed lines. Beyond this, all old and all new lines are shown. */
+/**
+ * The time to compute a diff is quadratic in the changed lines. Above this many edits, the page shows all old and all
+ * new lines instead.
+ */
 const editsMax = 1_000;
 const linesMax = 400;
 const lineLengthMax = 2_000;
 const kinds: Readonly<Record<string, DiffLine['kind']>> = { ' ': 'same', '-': 'removed', '+': 'added' };
 
-/** The changed lines with their context. Null means that the key does not exist. JSON is compared indented. */
+/**
+ * Returns the changed lines with their context. A null value means that the key does not exist. JSON is indented before
+ * it is compared.
+ */
 export function diffOf(
   from: Uint8Array | null,
   to: Uint8Array | null,

@@ -35,7 +35,7 @@ test('problems are added up by kind, and a failed rollout is not also counted as
   ]);
 });
 
-test('only the right to read the empty prefix covers all instances', () => {
+test('a token sees all instances only if it may read the empty prefix', () => {
   const scopeWith = (prefix: string, action: string): Scope =>
     scopeOf({ author: null, isOn: true, rules: [{ prefix, allow: [action] }] });
   const scopes = [scopeWith('', 'read'), scopeWith('a/', 'read'), scopeWith('', 'operate'), scopeOf(null)];

@@ -72,7 +72,7 @@ export function concernsOf(fleet: Fleet): Concern[] {
   });
 }
 
-/** Why the console knows the health of no instance, or null. */
+/** Returns the reason why the console cannot see the health of any instance, or null if it can. */
 export function blindnessOf(fleet: Fleet): string | null {
   if (fleet.state === 'unknown') return fleet.why;
   return fleet.state === 'known' && fleet.scope === 'none' ? 'your token may not read any prefix' : null;

@@ -3,7 +3,7 @@ import { behind, childrenOf, type ListKeys } from './folders.ts';
 
 const utf8 = (text: string): Buffer => Buffer.from(text);
 
-/** A node's listing: keys in order of their bytes, page by page. */
+/** Simulates a node's paginated listing, in the byte order of the keys, and counts the calls. */
 function listing(all: readonly string[]): { readonly list: ListKeys; readonly calls: () => number } {
   const sorted = all.map((key) => ({ key, bytes: utf8(key) })).toSorted((a, b) => a.bytes.compare(b.bytes));
   let calls = 0;
@@ -21,8 +21,8 @@ function listing(all: readonly string[]): { readonly list: ListKeys; readonly ca
 
 const many = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 
-describe('what stands below a prefix', () => {
-  test('are keys and folders, each once, in order; a key may be named as a folder is', async () => {
+describe('listing the children of a prefix', () => {
+  test('returns each key and directory once and in order, even if they share a name', async () => {
     const { list } = listing(['a', 'a/b', 'a/c/d', 'b', 'a0', '/x']);
     const children = async (prefix: string): Promise<string[]> =>
       (await childrenOf(list, prefix, { count: 100 })).children.map(({ kind, path }) => `${kind} ${path}`);
@@ -30,14 +30,14 @@ describe('what stands below a prefix', () => {
     expect(await children('a/')).toEqual(['key a/b', 'folder a/c/']);
   });
 
-  test('takes a page for each folder, however much it holds', async () => {
+  test('reads one page per directory, however many keys it contains', async () => {
     const { list, calls } = listing([...many('a/', 5_000), ...many('b/', 5_000), ...many('c/', 5_000), 'd']);
     const { children, next } = await childrenOf(list, '', { count: 100 });
     expect(children.map(({ path }) => path)).toEqual(['a/', 'b/', 'c/', 'd']);
     expect([next, calls()]).toEqual([null, 4]);
   });
 
-  test('comes in parts that leave nothing out and repeat nothing', async () => {
+  test('paginates without omitting or repeating a child', async () => {
     const folders = many('f', 200).flatMap((name) => many(`${name}/`, 70));
     const { list } = listing([...folders, ...many('k', 150)]);
     const seen: string[] = [];
@@ -51,7 +51,7 @@ describe('what stands below a prefix', () => {
     expect(new Set(seen).size).toBe(350);
   });
 
-  test('what is behind a folder is a key that a node takes', () => {
+  test('skips a directory with a cursor that fits the key size limit and precedes the next key', () => {
     expect(utf8(behind(`${'a'.repeat(1_020)}/`)).length).toBeLessThanOrEqual(1_024);
     expect(Buffer.compare(utf8(behind('a/')), utf8('a0'))).toBe(-1);
   });

@@ -5,11 +5,11 @@ export type Child =
 
 export interface Children {
   readonly children: readonly Child[];
-  /** Pass as `after` for more; null: that was all. */
+  /** The `after` value for the next page, or null if there are no more children. */
   readonly next: string | null;
 }
 
-/** Keys with a prefix in order of their bytes, above `after`; `next` null: that was all. */
+/** Lists the keys with a prefix that follow `after`, in byte order. `next` is null on the last page. */
 export type ListKeys = (
   prefix: string,
   options: { readonly after: string | null; readonly limit: number },

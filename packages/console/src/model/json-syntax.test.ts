@@ -8,7 +8,7 @@ test.each([
   ['{\n  "a": 1\n\n', 2],
   ['', 1],
   ['['.repeat(60_000), null],
-])('invalid JSON %# has its error in the right line', (text, line) => {
+])('invalid JSON %# is reported with the line of its error', (text, line) => {
   expect(jsonProblem(text)).toEqual({ line, message: expect.any(String) });
 });
 

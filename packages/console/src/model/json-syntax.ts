@@ -2,15 +2,18 @@ import { parse } from 'lossless-json';
 import { prettyJson } from './value.ts';
 
 export interface SyntaxProblem {
-  /** From 1, or null if it is unknown. */
+  /** The 1-based line number, or null if it is unknown. */
   readonly line: number | null;
   readonly message: string;
 }
 
-/** What the key's name or previous value suggests about a new value: that it replaces JSON, should be JSON, or neither. */
+/**
+ * Returns why a new value should be JSON: it `replaces` a JSON value, or the key is `named` *.json. Returns null if
+ * JSON is not expected.
+ */
 export function jsonExpectation(key: string, previous: string | null): 'replaces' | 'named' | null {
   const isNamed = /\.json$/i.test(key);
-  // Under other names, a plain number or word is no sign of JSON.
+  // If the key does not end in .json, only an object or an array counts as JSON.
   const wasJson =
     previous !== null && (isNamed ? jsonProblem(previous) === null : prettyJson(withoutMark(previous)) !== null);
   return wasJson ? 'replaces' : isNamed ? 'named' : null;

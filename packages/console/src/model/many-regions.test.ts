@@ -95,7 +95,7 @@ test('a relayed link is a warning, and its voters count as connected, also after
   expect(tilesOf(overviewOf(cluster))[3]).toMatchObject({ value: '3 of 3' });
 });
 
-test('a quiet round polls at most nine regions, and the rounds reach every region', () => {
+test('a polling round without changes polls at most nine regions, and successive rounds cover all regions', () => {
   const cluster = clusterOf(shapeOf(48));
   const rounds = [0, 1, 2, 3, 4, 5].map((round) => nodesOfRound(cluster, round).map(({ region }) => region));
   for (const round of rounds) expect([round.length <= 9, round.includes('r1')]).toEqual([true, true]);

@@ -32,7 +32,7 @@ test.each<readonly [string, Faults, number]>([
   expect(regionsOf(clusterWith(five, faults)).map(toleratedFailures)).toEqual([expected]);
 });
 
-test('the leader of a partition is the one that the latest term with a quorum names', () => {
+test('the map shows the leader that the nodes with a quorum name in the latest term', () => {
   const members = ['a-1', 'a-2', 'a-3'];
   const old = { partitions: [partitionOf('a-1', members, { term: 2 })] };
   const newer = (node: string): object => ({ partitions: [partitionOf(node, members, { term: 3, leader: 'a-2' })] });
@@ -44,7 +44,7 @@ const shape = { a: 3, b: 1, c: 1 };
 const tiles = (faults: Faults, of: Shape = shape): Record<string, string> =>
   Object.fromEntries(tilesOf(overviewOf(clusterWith(of, faults))).map(({ label, value }) => [label, value]));
 
-test('the writes of a dead region are unknown, and those of the survivors are counted', () => {
+test('the count of unconfirmed writes is unknown for a dead region, and known for the surviving regions', () => {
   const { links } = overviewOf(clusterWith(shape, { dead: ['b-1'], backlog: 7 }));
   expect(links.filter(({ from, to }) => from !== 'c' && to !== 'c')).toMatchObject([
     { from: 'a', state: 'down', unconfirmed: 7, oldestSeconds: 7 },
@@ -60,7 +60,7 @@ test('the writes of a dead region are unknown, and those of the survivors are co
   expect(tiles({ dead: ['b-1'] })['Unconfirmed writes']).toBe('unknown');
 });
 
-test('figures that 0.2 does not report are unknown', () => {
+test('figures that nodes of version 0.2 do not report are shown as unknown', () => {
   const old = (node: string): object => ({
     votingRegions: undefined,
     regions: statusOf({ a: 1, b: 1 }, node).regions.map((report) => ({ ...report, unconfirmed: undefined })),

@@ -139,7 +139,10 @@ function partitionsOf(nodes: readonly NodeStatus[]): PartitionView[] {
     });
 }
 
-/** Within one term, the leader's report is the most current, and that of a node without a replica the least. */
+/**
+ * Ranks reports of the same term. The leader's report is the most current, and the report of a node without a replica
+ * is the least.
+ */
 function distance({ role }: PartitionStatus): number {
   return role === 'leader' ? 0 : role === 'elsewhere' ? 2 : 1;
 }
@@ -149,7 +152,7 @@ export function ledBy({ partitions }: RegionView, node: string): number {
   return partitions.filter(({ leader }) => leader === node).length;
 }
 
-/** The fewest voters, over all partitions, beyond those that a quorum needs. Negative if a partition has too few. */
+/** Returns how many voters the weakest partition has beyond a quorum. It is negative if a partition has no quorum. */
 export function spareVoters(
   { nodes, partitions }: RegionView,
   counts: (node: NodeView, partition: PartitionView) => boolean,

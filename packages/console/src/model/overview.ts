@@ -9,11 +9,14 @@ export interface Overview {
   /** The same links, by source and then by destination. */
   readonly linksFrom: ReadonlyMap<string, ReadonlyMap<string, LinkView>>;
   readonly evicted: readonly string[];
-  /** Null if no responding node reports them, as with version 0.2. */
+  /** The voting regions. Null if no responding node reports them, as with version 0.2. */
   readonly voting: VotingRegions | null;
 }
 
-/** The incidents and the views need the overview of the same cluster, and the views are drawn more often than it changes. */
+/**
+ * Caches the overview of each cluster state, because the incidents and the views share it, and views render more often
+ * than it changes.
+ */
 const overviews = new WeakMap<Cluster, Overview>();
 
 export function overviewOf(cluster: Cluster): Overview {

@@ -5,8 +5,9 @@ import type { NodeStatus } from './status.ts';
 const regionsPerRound = 8;
 
 /**
- * The nodes to poll in a round in which nothing is known to have changed. The regions take turns, and the nodes of one region are polled
- * together, so that their reports agree. The guide's region is in every round, because it reports the state of all others.
+ * Returns the nodes to poll in a round without known changes. The regions take turns, and the nodes of one region are
+ * polled together, so that their reports agree. The guide's region is polled in every round, because it reports the
+ * state of all other regions.
  */
 export function nodesOfRound(cluster: Cluster, round: number): NodeFact[] {
   const names = regionNames(cluster);

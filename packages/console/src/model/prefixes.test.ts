@@ -14,7 +14,7 @@ function rowsOf(prefixes: Readonly<Record<string, Partial<PrefixOverview>>>): Pr
 
 const aborted = { state: 'aborted', id: 'a1', timeMs: 1, isUnresolved: true, reason: null } as const;
 
-test('problems come first, then open rollouts, then other commits', () => {
+test('the prefix table lists problems first, then open rollouts, then prefixes on other commits', () => {
   const { rows } = tableOf(
     rowsOf({
       calm: {},
@@ -34,7 +34,7 @@ test('problems come first, then open rollouts, then other commits', () => {
   expect(rows.filter(({ hasProblem }) => hasProblem).map(({ prefix }) => prefix)).toEqual(problems);
 });
 
-test('a prefix is on another commit only if it has one that differs from that of most prefixes', () => {
+test('a prefix is marked as on another commit only if its commit differs from the most common commit', () => {
   const others = (prefixes: Parameters<typeof rowsOf>[0]): string[] =>
     filterRows(tableOf(rowsOf(prefixes)).rows, { group: 'other-commit', text: '' }).map(({ prefix }) => prefix);
   const none = { applied: { author: null, message: null, timeMs: 1 } };
@@ -44,7 +44,7 @@ test('a prefix is on another commit only if it has one that differs from that of
   expect(tableOf(rowsOf({ x: none, y: { applied: null } })).common).toBeNull();
 });
 
-test('the filter needs each word in the prefix, the subject or at the start of the hash', () => {
+test('the prefix filter requires each word to match the prefix, the commit subject or the start of the hash', () => {
   const { rows } = tableOf(
     rowsOf({ 'prod/shop/': { unhealthy: 1 }, 'prod/cart/': on('b', { subject: 'Fix (.*)' }), 'staging/shop/': {} }),
   );
@@ -54,7 +54,7 @@ test('the filter needs each word in the prefix, the subject or at the start of t
   expect([found('bbbb'), found('.*'), found('b')]).toEqual([['prod/cart/'], ['prod/cart/'], []]);
 });
 
-test('a filter survives in the query of an address', () => {
+test("the prefix filter round-trips through the URL's query string", () => {
   const filter = { group: 'open', text: 'a&b=c #%/?+ ü' } as const;
   expect(filterIn(queryOf(filter))).toEqual(filter);
   expect(queryOf(filterIn('show=constructor&x=%'))).toBe('');

@@ -14,14 +14,14 @@ export interface PrefixFilter {
 export interface PrefixRow extends PrefixOverview {
   readonly commit: Commit | null;
   readonly hasProblem: boolean;
-  /** It has a commit, which is not the most common one. */
+  /** True if the prefix has a commit, and it is not the most common commit. */
   readonly isOnOtherCommit: boolean;
 }
 
 export interface PrefixTable {
   /** Problems come first, then open rollouts, then other commits. Equally urgent rows keep their order. */
   readonly rows: readonly PrefixRow[];
-  /** The commit of most prefixes. The later commit wins a tie. */
+  /** The commit that the most prefixes are on. The later commit wins a tie. */
   readonly common: { readonly commit: Commit; readonly count: number } | null;
 }
 

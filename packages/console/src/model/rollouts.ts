@@ -46,7 +46,10 @@ const reasonTexts: Readonly<Record<EndReason, string | null>> = {
   unknown: null,
 };
 
-/** Null if the rollout is open, or if its controller stored no reason. The reason of a later release is shown as it is. */
+/**
+ * Describes why a rollout ended. Returns null if it is open, or if its controller stored no reason. An unknown reason,
+ * from a later release, is returned unchanged.
+ */
 export function reasonText(reason: EndReason | null): string | null {
   return reason !== null && Object.hasOwn(reasonTexts, reason) ? reasonTexts[reason] : reason;
 }

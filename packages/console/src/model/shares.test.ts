@@ -3,7 +3,7 @@ import { clusterOf, partitionOf } from '../testing/statuses.ts';
 import { regionsOf } from './map.ts';
 import { sharesOf } from './shares.ts';
 
-test('a node that is told of a partition by others believes its leader rather than hearsay', () => {
+test("the placement table prefers the leader's report of a partition to that of a node without a replica", () => {
   const everybody = ['a-1', 'a-2', 'a-3'];
   const first = (node: string): ReturnType<typeof partitionOf> => partitionOf(node, everybody);
   const moved = { partition: 1, leader: 'a-2', voters: ['a-2', 'a-1'], learners: ['a-3'], term: 5 };

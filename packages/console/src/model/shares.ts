@@ -6,7 +6,7 @@ export type Part = 'leads' | 'follows' | 'learns' | 'none';
 /** The replicas that one node hosts. */
 export interface Share {
   readonly node: string;
-  /** Of each partition, in order. */
+  /** The node's role in each partition, in partition order. */
   readonly parts: readonly Part[];
   readonly held: number;
   readonly led: number;

@@ -64,7 +64,7 @@ export interface NodeEvent {
   readonly active?: boolean;
   readonly partitions?: readonly number[];
   readonly regions?: readonly string[];
-  /** On the browser's clock. */
+  /** The event's time, converted to the browser's clock. */
   readonly atMs: number;
 }
 
@@ -91,7 +91,7 @@ export interface RegionStatus {
   readonly clockOffsetMs: number | null;
   /** The reporting region's writes that this region has not confirmed. Null means unknown. */
   readonly unconfirmed?: { readonly writes: number | null; readonly oldestMs: number | null };
-  /** Only for `self`. */
+  /** Whether the region has synchronized. It is present only if `state` is `self`. */
   readonly synchronized?: boolean;
 }
 

@@ -3,14 +3,14 @@ import { typeNameOf } from './views.ts';
 
 type Record = Conflict<Uint8Array>;
 
-/** A record of the ledger in words. */
+/** A plain-language explanation of a conflict ledger record. */
 export interface Story {
   readonly lost: string;
   readonly to: string;
   readonly why: string;
 }
 
-/** `lineOf` puts a value of the record's key in one line. */
+/** Explains a ledger record. `lineOf` formats a value of the record's key as one line. */
 export function storyOf(record: Record, lineOf: (view: View<Uint8Array>) => string): Story {
   const { reason, loser, winner, loserRegion, winnerRegion } = record;
   const describe = (view: View<Uint8Array> | null, none: string): string =>

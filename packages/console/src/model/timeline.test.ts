@@ -50,6 +50,6 @@ test('an outage and an eviction are merged across regions', () => {
   ]);
 });
 
-test('an event of a later version is left out', () => {
+test('the timeline omits an unknown kind of event from a later version', () => {
   expect(texts({ 'a-1': [{ kind: 'future', subject: '', atMs: 0 } as never] })).toEqual([]);
 });

@@ -30,7 +30,7 @@ const node = (name: string, ...samples: Sample[]): NodeHistory => ({ node: name,
 const ends = ({ series }: ReturnType<typeof callsPerSecond>): unknown =>
   series.map(({ label, values }) => [label, ...values.slice(-3)]);
 
-test('calls are counted per second over all nodes, and a node that was started anew counts from 0', () => {
+test('the request rate is summed over all nodes, and a restarted node counts from 0', () => {
   const nodes = [
     node(
       'a1',
@@ -47,7 +47,7 @@ test('calls are counted per second over all nodes, and a node that was started a
   ]);
 });
 
-test('what is older than a quarter of an hour is left out', () => {
+test('charts omit samples older than 15 minutes', () => {
   const { times, series } = callsPerSecond(
     [node('a1', sample(200, { requests: { get: 1 } }), sample(190, { requests: { get: 9 } }))],
     nowMs,
@@ -55,14 +55,14 @@ test('what is older than a quarter of an hour is left out', () => {
   expect([times.length, times.at(-1), series]).toEqual([180, nowMs / 1_000, []]);
 });
 
-test('the latency is that of the slowest node', () => {
+test('the latency chart shows the slowest node', () => {
   const slow = (highMs: number): Partial<Sample> => ({ latencies: { writes: { medianMs: 1, highMs } } });
   expect(ends(slowCalls([node('a1', sample(0, slow(3))), node('a2', sample(0, slow(9)))], nowMs))).toEqual([
     ['writes', null, null, 9],
   ]);
 });
 
-test('unconfirmed writes that no node knows are a gap, and not zero', () => {
+test('the chart shows a gap, not zero, when no node knows the number of unconfirmed writes', () => {
   const of = (writes: number | null): Partial<Sample> => ({ unconfirmed: { b: { writes, seconds: null } } });
   const nodes = [
     node('a1', sample(1, of(7)), sample(0, of(null))),
@@ -71,7 +71,7 @@ test('unconfirmed writes that no node knows are a gap, and not zero', () => {
   expect(ends(unconfirmed('writes')(nodes, nowMs))).toEqual([['a → b', null, 7, null]]);
 });
 
-test('errors and elections are summed over nodes, and a 0.2 node adds nothing', () => {
+test('errors and elections are summed over nodes, and a node of version 0.2 adds nothing', () => {
   const samples = [sample(1, { errors: {}, elections: 1 }), sample(0, { errors: { NO_LEADER: 10 }, elections: 3 })];
   const nodes = [node('a1', ...samples), node('a2', ...samples), node('b1', sample(1), sample(0))];
   expect(ends(errorsPerSecond(nodes, nowMs))).toEqual([
@@ -81,7 +81,7 @@ test('errors and elections are summed over nodes, and a 0.2 node adds nothing', 
   expect(ends(elections(nodes, nowMs))).toEqual([['a', null, null, 4]]);
 });
 
-test('quorum-less writes are not counted once for each node', () => {
+test('quorum-less writes that several nodes report are counted once', () => {
   const samples = [sample(1, { settled: 10 }), sample(0, { settled: 20, pending: 4 })];
   expect(ends(promotions([node('a1', ...samples), node('a2', ...samples)], nowMs))).toEqual([
     ['pending', null, 0, 4],

@@ -1,7 +1,7 @@
 import { compareNames } from './cluster.ts';
 import { fewRegionsMax } from './overview.ts';
 
-/** What the console reads of a node's `/admin/history`; totals count from the node's start. */
+/** The fields of a node's `/admin/history` sample that the console reads. Totals count from the node's start. */
 export interface Sample {
   readonly atMs: number;
   readonly requests: Readonly<Record<string, number>>;
@@ -22,14 +22,14 @@ export interface NodeHistory {
   readonly samples: readonly Sample[];
 }
 
-/** One line of a chart; null where nothing is known. */
+/** One line of a chart. A null value means that there is no data for that step. */
 export interface Series {
   readonly label: string;
   readonly values: readonly (number | null)[];
 }
 
 export interface ChartData {
-  /** Seconds since 1970, evenly apart. */
+  /** Evenly spaced Unix times, in seconds. */
   readonly times: readonly number[];
   readonly series: readonly Series[];
   /** How many further series were left out, because their peaks are lower. */
@@ -69,7 +69,7 @@ export function latestOf({ values }: Series): number | null {
   return values.slice(-3).findLast((value) => value !== null) ?? null;
 }
 
-/** The 15 minutes before `nowMs`. `join` combines the values of several nodes. */
+/** Builds a chart of the 15 minutes before `nowMs`. `join` combines the values of several nodes. */
 function chart(
   nodes: readonly NodeHistory[],
   nowMs: number,
@@ -153,7 +153,10 @@ export function elections(nodes: readonly NodeHistory[], nowMs: number): ChartDa
   return chart(nodes, nowMs, { of, join: sum });
 }
 
-/** The number of unconfirmed writes, or the age of the oldest, by pair of regions. Many sources show only their slowest destination. */
+/**
+ * Charts the number of unconfirmed writes, or the age of the oldest, by pair of regions. With many regions, each source
+ * shows only its slowest destination.
+ */
 export function unconfirmed(figure: 'writes' | 'seconds'): (nodes: readonly NodeHistory[], nowMs: number) => ChartData {
   return (nodes, nowMs) => {
     const isByPair = new Set(nodes.map(({ region }) => region)).size <= fewRegionsMax;
@@ -177,7 +180,7 @@ export function promotions(nodes: readonly NodeHistory[], nowMs: number): ChartD
   return chart(nodes, nowMs, { of, join: Math.max });
 }
 
-/** By node, in KiB a second. */
+/** Charts each node's disk writes, in KiB per second. */
 export function diskWrites(nodes: readonly NodeHistory[], nowMs: number): ChartData {
   const of: Of = ({ sample, previous, from }) => {
     if (previous === null) return [];

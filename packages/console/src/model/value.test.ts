@@ -5,7 +5,7 @@ import { contentOf, hexLines, lineEndsOf, prettyJson } from './value.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-describe('a value is shown as what it is:', () => {
+describe('displaying a value:', () => {
   test.each([
     ['<script>alert(1)</script>', 'text'],
     ['{"a":1}', 'json'],
@@ -13,7 +13,7 @@ describe('a value is shown as what it is:', () => {
     ['{"a":1', 'text'],
     ['12', 'text'],
     ['', 'text'],
-  ])('%j is %s', (text, kind) => expect(contentOf(bytes(text))).toMatchObject({ kind, text }));
+  ])('%j is classified as %s', (text, kind) => expect(contentOf(bytes(text))).toMatchObject({ kind, text }));
 
   test('bytes that are not UTF-8 are binary', () => {
     expect(contentOf(Uint8Array.of(0xff, 0x41))).toMatchObject({ kind: 'binary', bytes: 2 });
@@ -21,19 +21,19 @@ describe('a value is shown as what it is:', () => {
     expect(hexLines(new Uint8Array(100), 20).split('\n')).toHaveLength(2);
   });
 
-  test('JSON is set in lines only where nothing is lost by it', () => {
+  test('JSON is indented only if that changes no number and drops no duplicate key', () => {
     expect(prettyJson('{"a": [1,"b c"]}')).toBe('{\n  "a": [\n    1,\n    "b c"\n  ]\n}');
     for (const text of ['{"id":12345678901234567890}', '{"a":1,"a":2}', '{"a":1.0}'])
       expect(prettyJson(text)).toBe(text);
   });
 
-  test('line ends that a text field would change are known', () => {
+  test('newlines are classified as Unix, Windows or mixed', () => {
     expect(['a\nb', 'a\r\nb\r\n', 'a\r\nb\n', 'a\rb'].map(lineEndsOf)).toEqual(['unix', 'windows', 'mixed', 'mixed']);
   });
 });
 
-describe('text', () => {
-  test('that would turn the rest around is named in its place', () => {
+describe('splitting text for display', () => {
+  test('replaces a right-to-left override with its code point', () => {
     expect(piecesOf('ab\u202Etxt.exe')).toEqual([
       { text: 'ab' },
       { mark: 'U+202E', means: 'right-to-left override' },
@@ -41,7 +41,7 @@ describe('text', () => {
     ]);
   });
 
-  test('is whole in its pieces, and none of them hides anything', () => {
+  test('loses no character, and leaves no invisible character in a text piece', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (text) => {
         const pieces = piecesOf(text);
@@ -54,7 +54,7 @@ describe('text', () => {
     );
   });
 
-  test('keeps line breaks, tabs, and emoji that are joined', () => {
+  test('keeps newlines, tabs and joined emoji unchanged', () => {
     const text = 'a\n\tb 👩‍💻 שלום';
     expect(piecesOf(text)).toEqual([{ text }]);
   });

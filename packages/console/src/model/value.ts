@@ -43,7 +43,7 @@ export function lineEndsOf(text: string): 'unix' | 'windows' | 'mixed' {
   return returns === windows && breaks === windows ? 'windows' : 'mixed';
 }
 
-/** Offsets, bytes and what of them is ASCII; 16 to a line. */
+/** Formats a hex dump with offsets and ASCII characters, 16 bytes per line. */
 export function hexLines(data: Uint8Array, bytesMax: number): string {
   const lines: string[] = [];
   for (let at = 0; at < Math.min(data.length, bytesMax); at += 16) {

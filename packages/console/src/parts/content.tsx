@@ -19,7 +19,7 @@ export function RegisterContent({ name, value }: { readonly name: string; readon
   );
 }
 
-/** Bytes as text, JSON in lines, or what binary data looks like. */
+/** Shows a value as text, as indented JSON or as a hex dump. */
 export function ContentOf({ content }: { readonly content: Content }): JSX.Element {
   const [isWhole, setWhole] = useState(false);
   if (content.kind === 'binary') {

@@ -11,7 +11,10 @@ import { isEncryptedFile, lineOf } from '../model/views.ts';
 import { type Asked, whyOf } from './asked.ts';
 import { Shown } from './shown.tsx';
 
-/* What the page shows in place of the value of a key whose name says that it is encrypted. */
+/*
+ * The lazily loaded module that describes encrypted files. The page shows its description instead of an encrypted
+ * value.
+ */
 
 const describer = new Store<Asked<typeof encrypted>>({ state: 'waiting' });
 
@@ -32,7 +35,7 @@ function pendingText(asked: Asked<unknown>): string {
   return asked.state === 'failed' ? 'The file cannot be described. Reload the page' : 'Reading the file…';
 }
 
-/** Returns the function that puts a value of this key in one line. */
+/** Returns a function that formats a value of this key as one line. */
 export function useLineOf(name: string): (view: View<Uint8Array> | null) => string {
   const asked = useDescriber(name);
   return (view) => {
@@ -80,7 +83,7 @@ export function EncryptedFile({ name, value }: { readonly name: string; readonly
 interface NameListProps {
   readonly label: string;
   readonly names: readonly string[];
-  /** It includes the names that were left out. */
+  /** The total number of names, including those that `names` omits. */
   readonly count: number;
 }
 

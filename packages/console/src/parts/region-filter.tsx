@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from 'preact';
 import { goTo } from '../io/route.ts';
 
 interface FilterProps {
-  /** The view whose address names the region. */
+  /** The view to navigate to when the user selects a region. */
   readonly view: string;
   readonly regions: readonly string[];
   readonly region: string;

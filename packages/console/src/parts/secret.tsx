@@ -14,7 +14,7 @@ interface SecretProps {
   readonly children: ComponentChildren;
 }
 
-/** Keeps the values of a secret key out of the page, and has the button that shows them everywhere on it. */
+/** Hides the values of a secret key, and renders a button that reveals them throughout the page. */
 export function Secret({ name, isSecret, children }: SecretProps): JSX.Element {
   const names = useStore(revealed);
   const isRevealed = names.includes(name);

@@ -18,7 +18,7 @@ export function Shown({ text }: { readonly text: string }): JSX.Element {
   );
 }
 
-/** The same in one line, cut where it is long. */
+/** Like {@link Shown}, but on one line and truncated to `lengthMax` characters. */
 export function Preview({ text, lengthMax = 60 }: { readonly text: string; readonly lengthMax?: number }): JSX.Element {
   const line = text.slice(0, lengthMax * 2).replaceAll(/\s+/g, ' ');
   const isCut = line.length > lengthMax || text.length > lengthMax * 2;

@@ -1,7 +1,7 @@
 import { type RefObject } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-/** The width of an element as it is now, in CSS pixels; `first` until it is known. */
+/** Tracks an element's width in CSS pixels. The width is `first` until it has been measured. */
 export function useWidth<E extends HTMLElement>(first: number): readonly [RefObject<E | null>, number] {
   const element = useRef<E>(null);
   const [width, setWidth] = useState(first);

@@ -1,7 +1,7 @@
 import { emptyCluster, idOf, told, type Cluster } from '../model/cluster.ts';
 import type { NodeStatus, PartitionStatus, RegionStatus } from '../model/status.ts';
 
-/** Regions and their nodes, as `a: 3` for a-1, a-2, a-3. */
+/** The number of nodes in each region. For example, `a: 3` means the nodes a-1, a-2 and a-3. */
 export type Shape = Readonly<Record<string, number>>;
 
 export function nodesOf(shape: Shape): string[] {

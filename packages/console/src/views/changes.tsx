@@ -6,7 +6,7 @@ import { RegionFilter } from '../parts/region-filter.tsx';
 import { ChangeList } from './history/list.tsx';
 import type { ViewProps } from './props.ts';
 
-/** The recent changes of a region. The address names the region. */
+/** Shows the recent changes of the region that the URL names. */
 export function ChangesView({ cluster, databases, rest }: ViewProps): JSX.Element {
   const regions = regionNames(cluster);
   const region = regions.find((name) => name === rest) ?? guideOf(cluster)?.region ?? '';

@@ -19,7 +19,7 @@ interface Ledger {
   readonly hasMore: boolean;
 }
 
-/** The ledger of a region, as it grows. The address names the region. */
+/** Shows the conflict ledger of the region that the URL names, and refreshes it periodically. */
 export function ConflictsView({ cluster, databases, rest }: ViewProps): JSX.Element {
   const regions = regionNames(cluster);
   const region = regions.find((name) => name === rest) ?? guideOf(cluster)?.region ?? '';

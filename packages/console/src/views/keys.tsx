@@ -10,7 +10,7 @@ import { KeyTree } from './keys/tree.tsx';
 import { TreeModel } from './keys/tree-model.ts';
 import type { ViewProps } from './props.ts';
 
-/** By region, for as long as the page is open. */
+/** The key tree of each region, cached for as long as the page is open. */
 const trees = new Map<string, TreeModel>();
 
 function treeOf(region: string, databases: Databases): TreeModel {
@@ -26,7 +26,7 @@ function treeOf(region: string, databases: Databases): TreeModel {
 
 const open = (key: string): void => goTo('keys', key);
 
-/** All keys on one side, one of them on the other. */
+/** Shows the key tree, and the selected key next to it. */
 export function KeysView({ cluster, databases, rest }: ViewProps): JSX.Element {
   const region = guideOf(cluster)?.region ?? '';
   const tree = useMemo(() => treeOf(region, databases), [region]);

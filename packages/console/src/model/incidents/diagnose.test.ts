@@ -27,7 +27,7 @@ function seeing(node: string, change: Readonly<Record<string, Partial<RegionStat
 describe.each([
   ['open before the faults', false],
   ['opened after the faults', true],
-])('a page that was %s', (_, isOpenedLate) => {
+])('a console page that was %s', (_, isOpenedLate) => {
   test.each<readonly [string, Faults, readonly string[]]>([
     ['no fault', {}, []],
     ['a dead node', { dead: ['a-1'] }, ['Node a-1 is down']],
@@ -60,16 +60,16 @@ describe.each([
 });
 
 describe('a region that does not respond', () => {
-  test('is not called dead on the word of nodes that have lost NATS', () => {
+  test('is not reported as down based on nodes that have lost NATS', () => {
     const faults = { hidden: regionB, nats: oneNats, deadNats: ['nats://x'], isOpenedLate: true };
     expect(titles(faults)).toEqual(['The NATS server nats://x is down', 'This browser cannot reach b']);
   });
 
-  test('may only be unreachable if the browser also misses running nodes', () => {
+  test('is reported as down or unreachable if the browser also cannot reach running nodes', () => {
     expect(titles({ dead: regionB, hidden: ['c-1'] })[0]).toBe('Region b is down or unreachable');
   });
 
-  test('leaves a majority of three regions, and does not blame the network', () => {
+  test('is reported with a working majority among three regions, and without blaming the network', () => {
     const { effect, nextStep } = only({ dead: regionB });
     expect(effect).toContain('work in a and c. Global locks work');
     expect(effect).toContain('their number is unknown');
@@ -77,7 +77,7 @@ describe('a region that does not respond', () => {
     expect(effect + nextStep).not.toMatch(/network|link/);
   });
 
-  test('leaves no majority of two regions, so its eviction must be forced', () => {
+  test('is reported as blocking the majority of two regions, with advice to force its eviction', () => {
     const { effect, nextStep } = only({ dead: regionB }, { a: 3, b: 3 });
     expect(effect).toContain('are blocked everywhere. Global locks are unavailable.');
     expect(nextStep).toContain('`skerry region evict b --force`');
@@ -93,21 +93,21 @@ describe('a region that does not respond', () => {
   });
 });
 
-test('a partition says on which side majority calls work, and which writes are at risk', () => {
+test("a partition's incident names the side on which majority calls work, and the writes at risk", () => {
   const { effect } = only({ cutLinks: ['a b', 'b c'], backlog: 12 });
   expect(effect).toContain('work in a and c, and are blocked in b.');
   expect(effect).toContain('12 writes of b');
 });
 
-test('broken links block majority calls, but not global locks', () => {
+test('the incident for broken links reports that majority calls are blocked, but global locks work', () => {
   expect(only({ cutLinks: ['a b', 'a c', 'b c'] }).effect).toContain('are blocked everywhere. Global locks work');
 });
 
-test('a broken link between running NATS servers points at their connections', () => {
+test('the incident for a broken link between running NATS servers advises checking their connections', () => {
   expect(only({ cutLinks: ['a b'], nats: ownNats }).nextStep).toContain('between their NATS servers');
 });
 
-test('NATS is not called down while other nodes are connected to it', () => {
+test('NATS is not reported as down while other nodes are connected to it', () => {
   const change = { 'a-2': { nats: { servers: ['nats://x'], connected: false } } };
   expect(only({ nats: oneNats, change })).toMatchObject({
     severity: 'warning',
@@ -118,7 +118,7 @@ test('NATS is not called down while other nodes are connected to it', () => {
 test.each([
   [false, 'cannot connect to nats://b: Authorization Violation'],
   [true, 'Permissions Violation for Publish to "x"'],
-])('a NATS server that rejects a node is not called down (%#)', (connected, linkError) => {
+])('a NATS server that rejects a node is not reported as down (%#)', (connected, linkError) => {
   const change = { 'b-1': { nats: { servers: ['nats://b'], connected }, linkError } };
   expect(only({ nats: ownNats, cutLinks: ['a b', 'b c'], change }, { a: 1, b: 1, c: 1 })).toMatchObject({
     severity: 'critical',
@@ -127,7 +127,7 @@ test.each([
   });
 });
 
-test('an injected partition is named as such, before the nodes notice it', () => {
+test('an injected partition is reported as fault injection, even before the nodes detect it', () => {
   expect(titles({ change: { 'b-1': { cutRegions: ['a', 'c'] } } })).toEqual([
     'Region b is partitioned from a and c (fault injection)',
   ]);

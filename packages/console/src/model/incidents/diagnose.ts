@@ -31,7 +31,10 @@ function noResponse(sinceMs: number): Finding {
   };
 }
 
-/** During an outage, the outage is the reason why the voters cannot change. */
+/**
+ * Reports voting regions that do not match the cluster's regions. It reports nothing during an outage, because the
+ * outage is then the root cause.
+ */
 function pendingVoters(overview: Overview): Finding[] {
   const { voting, regions, links } = overview;
   if (voting?.pending == null || !regions.every(isServing) || links.some(isBroken)) return [];

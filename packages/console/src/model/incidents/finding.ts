@@ -34,7 +34,10 @@ export function faultStarts(observers: readonly NodeFact[], kind: NodeEvent['kin
   });
 }
 
-/** A fault starts when its last observer notices it. An earlier observer may have had a problem of its own. */
+/**
+ * Returns the latest start time. A fault starts when its last observer notices it, because an earlier observer may have
+ * had a problem of its own.
+ */
 export function latest(times: readonly number[]): number | null {
   return times.length === 0 ? null : Math.max(...times);
 }
@@ -50,7 +53,7 @@ export function namesOf(named: readonly { readonly name: string }[]): string {
   return shortListText(named.map(({ name }) => name));
 }
 
-/** Joins the sentences that apply. */
+/** Joins sentences, and skips the parts that are false or empty. */
 export function sentences(...parts: readonly (string | false)[]): string {
   return parts.filter((part) => part !== false && part !== '').join(' ');
 }

@@ -17,7 +17,7 @@ import {
 } from './finding.ts';
 import { hasLostNats, natsFindings } from './of-nats.ts';
 
-/** More faults of one kind than this form a single finding. */
+/** If there are more faults of one kind than this, they are merged into a single finding. */
 const findingsMax = 3;
 
 /** The default of the setting `timing.maxClockSkewMs`. */

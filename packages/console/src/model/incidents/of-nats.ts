@@ -14,7 +14,7 @@ export function hasLostNats({ name, nodes, partitions }: RegionView, { links }: 
   return isDisconnected || (leaders.length > 0 && links.some((link) => link.from === name && isBroken(link)));
 }
 
-/** A server that objects to a node's credentials, certificate or permissions is running. */
+/** Returns true if the NATS server is running, but rejects the node's credentials, certificate or permissions. */
 function isRejected({ status }: NodeView): boolean {
   const reason = status?.linkError?.replace(/^cannot connect to \S+/, '') ?? '';
   return status?.nats?.connected === true || /auth|permission|certificate|credential/i.test(reason);

@@ -17,7 +17,10 @@ import {
 /** A disk write that has been pending for longer than this counts as stalled. */
 const diskMsMax = 1_000;
 
-/** The faults inside one region. A larger fault replaces the smaller ones that it consists of. */
+/**
+ * Returns the faults inside one region. A larger fault, such as a lost quorum, replaces the node failures that cause
+ * it.
+ */
 export function regionFindings(region: RegionView, overview: Overview): Finding[] {
   if (region.state === 'down') return [regionDown(region, overview)];
   if (region.state === 'hidden' || region.state === 'connecting') return [];
@@ -40,7 +43,7 @@ function regionDown(region: RegionView, overview: Overview): Finding {
   const { name, nodes } = region;
   const survivors = overview.regions.filter(isServing);
   const everyNode = overview.regions.flatMap((each) => each.nodes);
-  // A browser that misses running nodes cannot tell a dead region from a broken link.
+  // A browser that cannot reach some running nodes cannot distinguish a dead region from a broken link.
   const isCertain = nodes.length > 0 && !everyNode.some(({ presence }) => presence === 'hidden');
   const force = overview.voting !== null && regionsWithMajority(overview).length === 0 ? ' --force' : '';
   return {

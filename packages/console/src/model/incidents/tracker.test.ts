@@ -44,7 +44,7 @@ test('a page that is opened during an outage shows it immediately, with the star
     expect(watch({ ...faults, events, isOpenedLate: true })[0]?.open).toMatchObject([{ startedAtMs: 40_000 }]);
 });
 
-test('a start that no running node recorded is unknown', () => {
+test('an incident has an unknown start time if no running node recorded its start', () => {
   const events = { 'a-1': [down(10_000), { kind: 'started', subject: '', atMs: 20_000 } as const] };
   expect(watch({ dead: ['b-1'], events, isOpenedLate: true })[0]?.open).toMatchObject([{ startedAtMs: null }]);
 });

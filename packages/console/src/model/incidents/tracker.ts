@@ -29,7 +29,7 @@ export const noIncidents: Incidents = {
 
 /** Longer than an election, and than the 3 s plus one poll after which other regions report a dead region. */
 const confirmMs = 5_000;
-/** A finding from the first polls did not arise just now, so it needs no confirmation. */
+/** Findings from the first polls need no confirmation, because their faults began before the page started polling. */
 const firstPollsMs = 1_500;
 /** A hidden tab does not poll. After a longer gap, a finding with a known id may be a new occurrence. */
 const gapMsMax = 10_000;

@@ -19,13 +19,13 @@ interface RecordsProps {
   readonly records: readonly Record[];
   /** The keys whose values are secret. */
   readonly secrets: ReadonlySet<string>;
-  /** Whose ledger it is. */
+  /** The region whose ledger contains the records. */
   readonly region: string;
   readonly databases: Databases;
   readonly withKeys?: boolean;
 }
 
-/** Records of the ledger, the newest first; each says more when it is opened. */
+/** Lists ledger records, newest first. Each record expands to show its details. */
 export function Records({ records, withKeys = false, ...rest }: RecordsProps): JSX.Element {
   return (
     <ul class="records">

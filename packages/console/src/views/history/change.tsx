@@ -79,7 +79,8 @@ function Details({ change, isLatest, isSecret, showsKey, region, databases, onWr
   const { key, revision, value, purged, baseline } = change;
   const previous = useAsked(() => valueBefore(change, databases, region), [key, revision, purged]);
   const known = previous.state === 'here' ? previous.value : null;
-  // Fixed when the line opens, because a rollback adds a later change and must not relabel its own button.
+  // This is captured when the line is expanded, because a rollback adds a later change and must not relabel its own
+  // button.
   const [isUndo] = useState(isLatest);
   return (
     <div class="explained">

@@ -13,7 +13,7 @@ interface RollbackProps {
   readonly isSecret: boolean;
   readonly revision: number;
   readonly label: string;
-  /** For the history. */
+  /** The message to record in the history. */
   readonly message: string;
   readonly region: string;
   readonly databases: Databases;

@@ -13,7 +13,7 @@ interface DiscardedProps {
   readonly title?: string;
 }
 
-/** What merges have discarded of this key. */
+/** Lists the writes to this key that merges have discarded. */
 export function DiscardedWrites({ name, region, databases, title = 'Discarded writes' }: DiscardedProps): JSX.Element {
   const id = useId();
   const asked = useAsked(

@@ -24,7 +24,7 @@ export interface KeyProps {
 
 const everyMs = 2_000;
 
-/** One key: its value, where it is, and what it was. */
+/** Shows one key: its value, its history, its value in each region and node, and its discarded writes. */
 export function KeyView({ name, region, cluster, databases, onGone }: KeyProps): JSX.Element {
   const [reads, setReads] = useState(0);
   const refresh = (): void => setReads((count) => count + 1);

@@ -17,7 +17,10 @@ const bounded = { blocking: false, timeoutMs: 5_000 } as const;
 /** The part of a write's response that the editors use. */
 type Written = Promise<{ readonly outcome?: string }>;
 
-/** Changes of these types merge with those of others, so they need no comparison. */
+/**
+ * Returns the last error, and a function that performs a write. Changes to these types merge with concurrent changes,
+ * so they need no version check.
+ */
 function useChange({
   databases,
   region,
@@ -133,7 +136,7 @@ export function FlagEditor(props: OpenKey & { readonly enabled: boolean }): JSX.
   );
 }
 
-/** More elements are counted, not drawn. */
+/** The page renders at most this many elements, and shows only the number of the rest. */
 const elementsMax = 500;
 
 export function SetEditor(props: OpenKey & { readonly elements: readonly Uint8Array[] }): JSX.Element {

@@ -12,7 +12,7 @@ interface NewKeyProps {
 
 const empty: Draft = { key: '', base: null, text: '', isWindows: false, message: '' };
 
-/** Creates a key if there is none of that name. */
+/** A form that creates a key, unless the key already exists. */
 export function NewKey({ database, onMade }: NewKeyProps): JSX.Element {
   const [draft, setDraft] = useState(empty);
   const [isOpen, setOpen] = useState(false);

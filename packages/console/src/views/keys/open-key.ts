@@ -6,7 +6,7 @@ export interface OpenKey {
   readonly name: string;
   readonly region: string;
   readonly databases: Databases;
-  /** null: there is no such key. */
+  /** Null if the key does not exist. */
   readonly entry: Entry<Uint8Array> | null;
   readonly isSecret: boolean;
   /** Reads the key again. */

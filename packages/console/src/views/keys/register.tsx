@@ -93,7 +93,7 @@ function StoredValue({ content, takesFocus, onEdit }: StoredValueProps): JSX.Ele
 function editableText(content: Content | null): { readonly text: string } | { readonly readOnly: string } {
   if (content === null) return { text: '' };
   if (content.kind === 'binary') return { readOnly: 'Binary values' };
-  // JSON of several lines keeps its layout, so that it can still equal its file.
+  // Multi-line JSON keeps its formatting, so that the saved value can still equal its source file.
   const text = content.kind === 'json' && !content.text.trim().includes('\n') ? content.pretty : content.text;
   if (text.length > editedMax) return { readOnly: 'Values of this size' };
   return lineEndsOf(text) === 'mixed' ? { readOnly: 'Text with mixed newline styles' } : { text };

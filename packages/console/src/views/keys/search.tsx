@@ -9,7 +9,7 @@ import { countText, numberText } from '../../model/text.ts';
 interface SearchProps {
   readonly database: () => Promise<Client>;
   readonly open: (key: string) => void;
-  /** Shown while nothing is searched for. */
+  /** Shown while the search field is empty. */
   readonly children: ComponentChildren;
 }
 
@@ -17,7 +17,7 @@ interface Found {
   readonly starts: readonly string[];
   readonly contains: readonly string[];
   readonly seen: number;
-  /** `searching`, `done`, `enough`; or why it ended. */
+  /** `searching`, `done`, `enough` (the result limit was reached), or an error message. */
   readonly state: string;
 }
 

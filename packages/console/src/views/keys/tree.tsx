@@ -6,7 +6,7 @@ import { useStore } from '../../io/store.ts';
 import { Shown } from '../../parts/shown.tsx';
 import type { Folder, TreeModel } from './tree-model.ts';
 
-/** As the component knows it. `id`: what kind it is, and its path. */
+/** A node of the tree component. Its `id` consists of its kind and its path. */
 interface Node {
   readonly id: string;
   readonly name: string;
@@ -68,7 +68,7 @@ export function KeyTree({ tree, selected, open }: TreeProps): JSX.Element {
 
 function nodesOf(folders: ReadonlyMap<string, Folder>, path: string): Node[] {
   const folder = folders.get(path);
-  // Nothing that could be focused, and would be gone a moment later.
+  // Show no placeholder while the directory loads, because it could take the focus and then disappear.
   if (folder === undefined) return [];
   if (folder.problem !== null) return [{ id: `wait ${path}`, name: folder.problem }];
   const nodes = folder.children.map((child): Node => {

@@ -13,7 +13,7 @@ import type { OpenKey } from './open-key.ts';
 import { BoundedCounterEditor, CounterEditor, FlagEditor, MultiEditor, SetEditor } from './merging.tsx';
 import { RegisterEditor } from './register.tsx';
 
-/** The value by its type, with what can be done to it. */
+/** Shows a key's value with the editor for its type. */
 export function Value(open: OpenKey): JSX.Element {
   const view = viewOf(open.entry);
   if (view === null || view.type === 'register')
@@ -29,7 +29,10 @@ export function Value(open: OpenKey): JSX.Element {
   );
 }
 
-/** It has no editor, because any edit would damage the file, or store a secret unencrypted. */
+/**
+ * Describes an encrypted value. There is no editor, because any edit would damage the file or store a secret
+ * unencrypted.
+ */
 function EncryptedValue({ name, entry }: OpenKey): JSX.Element {
   return (
     <>

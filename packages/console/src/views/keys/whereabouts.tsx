@@ -36,7 +36,10 @@ interface Sight {
 
 const everyMs = 2_000;
 
-/** The key as this region has committed it, as each of its nodes knows it, and as the other regions have it. */
+/**
+ * Compares the key's committed value in this region with the local view of each of its nodes, and with the other
+ * regions.
+ */
 export function Whereabouts({
   name,
   region,
@@ -86,7 +89,7 @@ export function Whereabouts({
 
 function columnsOf(name: string, sights: readonly Sight[], lineOf: (view: Sight['view']) => string): Column<Sight>[] {
   const [reference] = sights;
-  // A region that is cut off may not know the schema yet.
+  // Hide the value if any location reports it as secret, because a partitioned region may not know the schema yet.
   const isSecret = sights.some((sight) => sight.isSecret);
   return [
     { heading: 'Location', cell: ({ where }) => where },

@@ -59,7 +59,7 @@ function Explanation(): JSX.Element {
   );
 }
 
-/** Every direction between a few regions. */
+/** The table of all links, one row per direction, for a cluster of few regions. */
 export function Links({ links }: { readonly links: readonly LinkView[] }): JSX.Element {
   return (
     <section class="card" aria-labelledby="links">
@@ -70,7 +70,7 @@ export function Links({ links }: { readonly links: readonly LinkView[] }): JSX.E
   );
 }
 
-/** A longer list of links in one state starts collapsed. */
+/** A group with more links than this starts collapsed. */
 const openLinksMax = 4;
 
 /** The links of one region among many, grouped by state so that the exceptions stand out. */

@@ -8,7 +8,7 @@ import { State, type Tone } from '../../parts/state.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { countText, durationText, numberText } from '../../model/text.ts';
 
-/** A longer list of partitions starts collapsed. */
+/** A list with more partitions than this starts collapsed. */
 const partitionsOpenMax = 4;
 
 const states: Readonly<Record<RegionView['state'], readonly [Tone, string]>> = {

@@ -10,7 +10,7 @@ import { Shown } from '../../parts/shown.tsx';
 import { State } from '../../parts/state.tsx';
 import { Diff } from '../history/diff.tsx';
 
-/** The diffs of further keys are computed when the user opens them. */
+/** The number of diffs that start expanded. The others are computed when the user opens them. */
 const openAtFirst = 3;
 const secretsEveryMs = 5_000;
 
@@ -125,7 +125,8 @@ function RevealedDiff(props: ChangeProps): JSX.Element {
 
 function KeyDiff({ change, label }: ChangeProps): JSX.Element {
   const { key, from, to, omitted } = change;
-  // Every status has new copies of the values. They change only by arriving late, or by being erased.
+  // Every status update has new copies of the values, so memoize on `omitted`. A value changes only when it arrives
+  // late or is erased.
   return useMemo(
     () =>
       omitted ? (

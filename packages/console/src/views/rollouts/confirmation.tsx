@@ -12,7 +12,7 @@ interface ConfirmationProps {
   readonly field?: string;
   readonly onConfirm: (text: string) => void;
   readonly onCancel: () => void;
-  /** What the user must know before confirming. */
+  /** Information that the user must see before confirming. */
   readonly children?: ComponentChildren;
 }
 

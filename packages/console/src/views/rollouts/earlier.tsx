@@ -61,7 +61,7 @@ export function EarlierRollouts({
 
 function Details(props: Place & { readonly summary: RolloutSummary }): JSX.Element {
   const section = useRef<HTMLElement>(null);
-  // The table can be longer than the screen.
+  // Move the focus to the details, because they may be off screen below a long table.
   useLayoutEffect(() => section.current?.focus(), []);
   return (
     <section ref={section} tabIndex={-1} class="earlier" aria-label="Earlier rollout">

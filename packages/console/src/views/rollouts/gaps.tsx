@@ -13,7 +13,7 @@ export function hasGaps({ keys, instances }: Gaps): boolean {
   return keys.length > 0 || instances.length > 0;
 }
 
-/** What a promotion would deliver without a test. */
+/** Lists the keys that a promotion would deliver untested, and the instances that would run them. */
 export function GapList({ gaps }: { readonly gaps: Gaps }): JSX.Element | null {
   if (!hasGaps(gaps)) return null;
   const namesOf = (isElsewhere: boolean): string[] =>

@@ -18,7 +18,7 @@ export function Outcome({ outcome }: { readonly outcome: RolloutOutcome }): JSX.
         </>
       ) : (
         <>
-          {/* The summary names the untested keys. */}
+          {/* The untested keys are omitted here, because the summary lists them. */}
           <GapList gaps={{ keys: [], instances: gaps.instances }} />
           <Names label="Counted without a health check" names={unchecked} />
           <Names label="Counted without a confirmation, because they run 0.4" names={unconfirmed} />

@@ -52,7 +52,7 @@ function KnownPrefixes({ overview: { prefixes, isComplete }, isPartial }: KnownP
   const [count, setCount] = useState(pageRows);
   const table = useMemo(() => tableOf(prefixes), [prefixes]);
   const rows = useMemo(() => filterRows(table.rows, filter), [table, query]);
-  // The page is drawn again with each poll of the nodes, which changes no row.
+  // Memoize the rows, because every poll of the nodes re-renders the page without changing them.
   const shown = useMemo(() => <PrefixRows rows={rows.slice(0, count)} />, [rows, count]);
   const { common } = table;
   return (

@@ -85,7 +85,7 @@ interface ObstaclesProps {
   readonly hasFailed: boolean;
 }
 
-/** What keeps an open rollout from finishing, and what it does not test. */
+/** Explains why an open rollout cannot finish, and lists the regions and keys that it does not test. */
 function Obstacles({ prefix, open, hasFailed }: ObstaclesProps): JSX.Element {
   const { hotfix, unattended, settings, leftOut, gaps, tally, stages } = open;
   const abort = <code class="command">{rolloutCommand('abort', prefix)}</code>;
@@ -131,7 +131,7 @@ function Obstacles({ prefix, open, hasFailed }: ObstaclesProps): JSX.Element {
 
 function Ending({ summary }: { readonly summary: RolloutSummary }): JSX.Element {
   const { failure, abort, promotion, untested } = summary;
-  // An operator gives the reason in words of their own.
+  // If an operator aborted the rollout, show the operator's own reason instead of the standard text.
   const isByOperator = summary.reason === 'operator';
   const reason = isByOperator ? null : reasonText(summary.reason);
   return (

@@ -49,7 +49,7 @@ export function Undo({ source, prefix, summary: { id, state, canUndo } }: UndoPr
   return (
     <>
       {state === 'promoted' && (
-        // The button is there even if the undo is impossible, because its refusal says why.
+        // The button is shown even if the undo is impossible, because the resulting error explains why.
         <p class="buttons">
           <button ref={opener} type="button" aria-expanded={step.kind === 'asking'} onClick={preview}>
             Undo…

@@ -14,13 +14,13 @@ interface ViolationsProps {
   readonly schema: string;
 }
 
-/** The sum of the pages so far. */
+/** The accumulated results of the pages that have been checked so far. */
 interface Scan extends ViolationPage {
   readonly isRunning: boolean;
   readonly failure: string | null;
 }
 
-/** A scan pauses when it has found this many more. */
+/** A scan pauses each time it has found this many new violations. */
 const pageViolations = 100;
 const start: Scan = { checked: 0, violations: [], next: '', isRunning: true, failure: null };
 

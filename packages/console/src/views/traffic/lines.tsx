@@ -14,7 +14,7 @@ interface LinesProps {
 type Size = Pick<uPlot.Options, 'width' | 'height'>;
 
 const height = 180;
-/** Colours by number, in the style sheet. */
+/** The number of series colours that the style sheet defines. */
 const colourCount = 8;
 const number = new Intl.NumberFormat(undefined, { maximumSignificantDigits: 3 });
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short' });
@@ -47,7 +47,7 @@ export function Lines({ title, unit, none, data }: LinesProps): JSX.Element {
       dark.removeEventListener('change', redraw);
       plot.current = null;
       made.destroy();
-      // Otherwise, the bitmap stays in memory until the next garbage collection.
+      // Free the canvas bitmap now. Otherwise it stays in memory until the next garbage collection.
       made.ctx.canvas.width = 0;
     };
   }, [labels]);
@@ -157,7 +157,7 @@ function optionsOf({ series }: ChartData, size: Size, colours: Colours): uPlot.O
         label,
         stroke: () => colours.of(`--colour-${i % colourCount}`),
         width: 2,
-        // A value between two gaps has no line.
+        // Draw points too, because a value between two gaps has no line segment.
         points: { show: true, size: 2, width: 0, fill: () => colours.of(`--colour-${i % colourCount}`) },
       })),
     ],

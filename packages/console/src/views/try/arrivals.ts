@@ -1,7 +1,7 @@
 import type { Databases } from '../../io/databases.ts';
 import type { NodeFact } from '../../model/cluster.ts';
 
-/** Watches a key at every node, each by a connection of its own, and says when each one shows a value. */
+/** Watches a key on every node, over separate connections, and reports when each node delivers a value. */
 export class Arrivals {
   readonly #databases: Databases;
   readonly #key: string;
@@ -14,7 +14,7 @@ export class Arrivals {
     this.#onShown = onShown;
   }
 
-  /** Begins to watch those that are not watched yet. */
+  /** Starts a watch on each node that does not have one yet. */
   watch(nodes: readonly NodeFact[]): void {
     for (const node of nodes) {
       if (this.#watched.has(node.name)) continue;
@@ -22,7 +22,7 @@ export class Arrivals {
       this.#watched.set(node.name, abort);
       void this.#follow(node, abort.signal)
         .catch(() => {})
-        // A node that went away is watched again when it is back.
+        // Forget a watch that has ended, so that the node is watched again when it returns.
         .finally(() => this.#watched.delete(node.name));
     }
   }

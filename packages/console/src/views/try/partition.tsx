@@ -16,7 +16,7 @@ const callNames: Readonly<Record<Kind, string>> = { consistent: 'consistent set'
 /** The demonstration limits each call, although an application can wait indefinitely. */
 const timeoutMs = 2_000;
 
-/** One call on one side, and what became of it. */
+/** A call on one side of the partition, and its outcome. */
 interface Call {
   readonly side: string;
   readonly kind: Kind;
@@ -25,7 +25,7 @@ interface Call {
   readonly end: { readonly tone: Tone; readonly text: string; readonly tookMs: number } | null;
 }
 
-/** Cut the cluster in two, write on both sides, heal it, and see what became of each write. */
+/** A demonstration that partitions the cluster, writes on both sides, heals it, and shows the outcome of each write. */
 export function Partition({ cluster, databases, chaos }: DemonstrationProps): JSX.Element {
   const targets = targetsOf(cluster);
   const [chosen, setChosen] = useState('');

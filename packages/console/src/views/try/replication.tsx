@@ -12,7 +12,7 @@ import type { DemonstrationProps } from './props.ts';
 
 const key = 'console/replication';
 
-/** One write, and when each node showed it. */
+/** One write, and the time until it was visible on each node. */
 interface Run {
   readonly value: string;
   readonly startedMs: number;
@@ -22,7 +22,7 @@ interface Run {
   readonly shown: Readonly<Record<string, number>>;
 }
 
-/** Write a key, and see it pass from node to node and from region to region. */
+/** A demonstration that writes a key, and shows how it replicates to each node and region. */
 export function Replication(props: DemonstrationProps): JSX.Element {
   const { cluster, databases } = props;
   const regions = regionsOf(cluster);

@@ -12,13 +12,15 @@ import { Writes } from './scaling/writes.tsx';
 
 const everyMs = 2_000;
 const nodesMax = 9;
-/** A cluster whose partitions move, on ports of its own. */
+/**
+ * The command and console URL of a second dev cluster, on other ports, that places each partition on only some nodes.
+ */
 const besides = {
   command: './skerry dev --regions 1 --replication 3 --base-port 8000 --data .skerry/scaling',
   console: 'http://127.0.0.1:8112/#/try/scaling',
 };
 
-/** Add nodes to a region and drain them while it is written to, and see where its partitions go. */
+/** A demonstration that adds and drains nodes under a write load, and shows how the partitions move. */
 export function Scaling(props: DemonstrationProps): JSX.Element {
   const { cluster, databases, chaos } = props;
   const regions = regionsOf(cluster);
@@ -80,7 +82,7 @@ function Explained({
 interface OrdersProps extends DemonstrationProps {
   readonly region: RegionView;
   readonly processes: Processes;
-  /** null: there is one region. */
+  /** The region selector, or null if there is only one region. */
   readonly choose: { readonly names: readonly string[]; readonly set: (name: string) => void } | null;
 }
 

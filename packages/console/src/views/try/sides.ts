@@ -2,7 +2,7 @@ import type { Client } from '@skerry/client';
 import type { Databases } from '../../io/databases.ts';
 import { answers, type Cluster, type NodeFact, regionNames } from '../../model/cluster.ts';
 
-/** What can be cut off: a whole region, or a node from its region. */
+/** The part of the cluster to isolate: a whole region, or one node from its region. */
 export type Target =
   | { readonly kind: 'region'; readonly name: string }
   | { readonly kind: 'node'; readonly node: NodeFact };
@@ -14,7 +14,7 @@ export interface Side {
   readonly database: () => Promise<Client>;
 }
 
-/** Regions only where there are several, nodes only where the others can have a majority without them. */
+/** Lists the possible targets: regions if there are several, and each node whose region keeps a majority without it. */
 export function targetsOf(cluster: Cluster): Target[] {
   const regions = regionNames(cluster);
   const sizeOf = (region: string): number => cluster.nodes.filter((node) => node.region === region).length;
@@ -28,7 +28,7 @@ export function nameOf(target: Target): string {
   return target.kind === 'region' ? target.name : target.node.name;
 }
 
-/** The side that is cut off, and the rest. */
+/** Returns the isolated side and one representative of the other side. */
 export function sidesOf(target: Target, cluster: Cluster, databases: Databases): Side[] {
   if (target.kind === 'region') {
     const other = regionNames(cluster).find((name) => name !== target.name) ?? target.name;

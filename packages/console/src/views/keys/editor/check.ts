@@ -12,16 +12,16 @@ export interface Check extends Validation {
   readonly value: string;
   /** Why the node did not validate the value; null if it did. */
   readonly failure: string | null;
-  /** Set if no schema objects, but JSON is expected and the value is not JSON. */
+  /** Set if the value violates no schema, but is not valid JSON although JSON is expected. */
   readonly notJson: (SyntaxProblem & { readonly replacesJson: boolean }) | null;
-  /** What applications may refuse or read differently, although it is valid. */
+  /** Parts of a valid value that applications may reject or parse differently. */
   readonly warnings: readonly SyntaxProblem[];
 }
 
 export const encryptedAdvice =
   'Encrypted files cannot be written here. Encrypt the file with age or sops, and run skerry apply, or: skerry kv set KEY - < FILE';
 
-/** Schemas can change during an edit. */
+/** The check is repeated at this interval, because schemas can change during an edit. */
 const everyMs = 5_000;
 
 /** The latest check, which lags behind the draft during typing. Null until there is one. */
@@ -50,7 +50,10 @@ async function check(database: () => Promise<Client>, draft: Draft): Promise<Che
   return withAdvice({ ...result, notJson });
 }
 
-/** Adds the cause of a mistake in JSON, or the warnings. Neither prevents saving, so the check stands if the parsers cannot be loaded. */
+/**
+ * Adds the likely cause of a JSON error, or the warnings. Neither prevents saving, so the check is returned unchanged
+ * if the parsers cannot be loaded.
+ */
 async function withAdvice(found: Check): Promise<Check> {
   const { key, value, secret, schemas, violations, notJson } = found;
   const hasSchema = schemas.length > 0;
@@ -69,7 +72,7 @@ function notJsonOf({ key, base, text }: Draft, isSecret: boolean): Check['notJso
   const expectation = jsonExpectation(key, base?.value == null ? null : new TextDecoder().decode(base.value));
   const problem = expectation === null ? null : jsonProblem(text);
   if (problem === null) return null;
-  // The parser's message quotes the value.
+  // Hide the parser's message for a secret, because it quotes the value.
   const message = isSecret ? 'The value is not valid JSON' : problem.message;
   return { line: problem.line, message, replacesJson: expectation === 'replaces' };
 }

@@ -6,10 +6,10 @@ export interface Draft {
   readonly key: string;
   /** The entry that is being edited, or null for a new key. Saving succeeds only if the key still has its version. */
   readonly base: Entry<Uint8Array> | null;
-  /** As in the text field, whose newlines are always LF. */
+  /** The content of the text field, whose newlines are always LF. */
   readonly text: string;
   readonly isWindows: boolean;
-  /** For the history. */
+  /** The message to record in the history. */
   readonly message: string;
 }
 

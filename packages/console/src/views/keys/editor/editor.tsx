@@ -11,7 +11,7 @@ interface EditorProps {
   readonly draft: Draft;
   readonly database: () => Promise<Client>;
   readonly onChange: (draft: Draft) => void;
-  /** Its error is shown. */
+  /** Saves the draft. If it rejects, the editor shows the error. */
   readonly save: () => Promise<void>;
   readonly onCancel: () => void;
   /** The field for the name of a new key. */

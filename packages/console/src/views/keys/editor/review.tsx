@@ -12,7 +12,7 @@ interface ReviewProps {
   readonly draft: Draft;
   readonly check: Check;
   readonly onChange: (draft: Draft) => void;
-  /** Its error is shown. */
+  /** Saves the draft. If it rejects, the review shows the error. */
   readonly save: () => Promise<void>;
   readonly onBack: () => void;
 }
@@ -22,7 +22,7 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
   const [isSaving, setSaving] = useState(false);
   const [problem, setProblem] = useState('');
   const heading = useRef<HTMLHeadingElement>(null);
-  // Not the message field, where a repeated Enter would save.
+  // Focus the heading and not the message field, where a repeated Enter would save.
   useLayoutEffect(() => heading.current?.focus(), []);
   const value = valueOf(draft);
   const bytes = useMemo(() => new TextEncoder().encode(value), [value]);

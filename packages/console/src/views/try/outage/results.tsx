@@ -13,7 +13,10 @@ interface WritesProps {
   readonly databases: Databases;
 }
 
-/** What the application was told about each write, and what a majority read in another region finds. */
+/**
+ * Shows the result of each write as the application saw it, and whether a majority read in another region finds the
+ * write.
+ */
 export function Writes({ writes, reader, databases }: WritesProps): JSX.Element {
   const asked = useAsked(
     async () => {

@@ -15,7 +15,7 @@ export interface Write {
   readonly value: string;
   readonly isMajority: boolean;
   readonly isAfterCut: boolean;
-  /** What the application was told. */
+  /** The result that the application received. */
   readonly result: string;
   readonly isAcknowledged: boolean;
 }
@@ -81,7 +81,7 @@ export class OutageRun {
       await this.#chaos.cutRegion(region);
       await this.#writeBoth(true);
       this.#killedAtMs = performance.now();
-      // Closing releases nothing, just like a crash.
+      // Closing the client does not resign the leadership, so it behaves like a crash.
       this.#closeApplication(region, 'killed');
       await this.#chaos.killRegion(region);
     } catch (error) {

@@ -5,7 +5,10 @@ import type { Databases } from '../../../io/databases.ts';
 type Change = Parameters<Client['changeMembers']>[0];
 type Spec = NonNullable<Change['add']>[number];
 
-/** Adds and drains nodes of a region by the calls of `skerry member`; the supervisor of the dev cluster starts and ends their processes. */
+/**
+ * Adds and drains the nodes of a region with the same calls as `skerry member`. The dev cluster's supervisor starts and
+ * stops their processes.
+ */
 export class Members {
   readonly #region: string;
   readonly #databases: Databases;

@@ -57,7 +57,7 @@ export function Shares({ region, nodes }: { readonly region: RegionView; readonl
   );
 }
 
-/** The columns beside it say the same in numbers. */
+/** Draws one square per partition. It is hidden from screen readers, because the adjacent columns give the numbers. */
 function Parts({ parts }: { readonly parts: readonly Part[] }): JSX.Element {
   return (
     <span class="parts" aria-hidden="true">
