@@ -13,7 +13,7 @@ export const clientBugs: readonly PlantedBug[] = [
     what: 'What belongs to the home region alone, leases and locks, goes on in the region that a client is in.',
     edits: [
       {
-        file: 'packages/client/src/operations/key-calls.ts',
+        file: 'packages/client/src/operations/call-runner.ts',
         find: 'region: region ?? (isOfHome(operation, failover ?? this.#regions.failover) ? this.#regions.home : null),',
         replace:
           "region: region ?? (isOfHome(operation, failover ?? true) && operation.kind === 'changeMembers' ? this.#regions.home : null),",

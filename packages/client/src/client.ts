@@ -14,7 +14,7 @@ import { deletePrefix } from './operations/delete-prefix.ts';
 import { DocumentEditor, DocumentOf, type DocumentOptions } from './crdts/document.ts';
 import { SkerryError } from './errors.ts';
 import type { Host, Runtime } from './host.ts';
-import { itself, KeyCalls, type CallDefaults, type ReadOfKey } from './operations/key-calls.ts';
+import { itself, CallRunner, type CallDefaults, type ReadOfKey } from './operations/call-runner.ts';
 import { requireFresh } from './operations/staleness.ts';
 import { Lease, type LeaseOptions } from './operations/lease.ts';
 import { Renewals } from './operations/renewals.ts';
@@ -23,7 +23,7 @@ import { Receipt } from './operations/receipt.ts';
 import type { KnownRegion } from './connection-types.ts';
 import type { Regions } from './failover/regions.ts';
 import { toTxnResponse, TxnBuilder, txnOperation, type Txn, type TxnResponse } from './operations/txn.ts';
-import { HistoryCalls } from './operations/history-calls.ts';
+import { HistoryCalls } from './operations/history.ts';
 import type { TypedCalls } from './crdts/typed.ts';
 import type {
   CallOptions,
@@ -81,7 +81,7 @@ export type RegionClient = Omit<Client, 'close' | 'setHome' | 'inRegion' | 'know
 export class Client extends HistoryCalls {
   readonly #host: Host;
   readonly #regions: Regions;
-  readonly #calls: KeyCalls;
+  readonly #calls: CallRunner;
   readonly #leases = new Set<Lease>();
   readonly #renewals: Renewals;
   readonly #editors = new Map<string, DocumentEditor>();
@@ -94,7 +94,7 @@ export class Client extends HistoryCalls {
     this.#host = host;
     this.#regions = regions;
     this.#defaults = defaults;
-    this.#calls = new KeyCalls(regions, defaults);
+    this.#calls = new CallRunner(regions, defaults);
     this.#renewals = new Renewals({
       host,
       partitionCount: () => regions.welcome?.partitionCount ?? 1,

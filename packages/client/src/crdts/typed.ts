@@ -2,7 +2,7 @@ import type { ValueChange, ValueType, ValueView } from '@skerry/protocol';
 import { wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
-import type { Confirmation } from '../operations/key-calls.ts';
+import type { Confirmation } from '../operations/call-runner.ts';
 import type {
   Followed,
   FollowOptions,

@@ -1,6 +1,6 @@
 import { checkKinds, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
-import { itself, type KeyCalls } from './key-calls.ts';
+import { itself, type CallRunner } from './call-runner.ts';
 import type { Txn, TxnResponse } from './txn.ts';
 import type {
   CallOptions,
@@ -26,7 +26,7 @@ interface Store {
 
 interface Parts {
   readonly db: Store;
-  readonly calls: KeyCalls;
+  readonly calls: CallRunner;
   readonly nowMs: () => number;
 }
 

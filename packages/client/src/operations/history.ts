@@ -13,7 +13,7 @@ import { checkKnownOptions, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, Form, GetOptions, MessageOptions, Response, ValueOf } from '../types.ts';
 import { checkKey, checkPrefix, responseIn, responseOf, toEntry } from '../values.ts';
-import { SchemaCalls } from './schema-calls.ts';
+import { SchemaCalls } from './validate.ts';
 import type {
   Change,
   DiffOptions,

@@ -58,7 +58,7 @@ export function itself<T>(value: T): T {
  * Calls, and what is known of the keys they were about. Each makes one promise, whatever is made of its result: a second
  * one for each layer takes more time than the rest of a call.
  */
-export class KeyCalls {
+export class CallRunner {
   readonly #regions: Regions;
   readonly #seen: SeenVersions;
   readonly #regionCount: RegionCount;
