@@ -16,8 +16,11 @@ export interface KeepaliveOptions {
   readonly lateness?: Lateness;
 }
 
-/** The loop was late by more than this: the silence may be this process's own. */
-const ownPauseMs = 100;
+/**
+ * A timer that is later than this shows that this process was paused. The node may then seem silent only because the
+ * client has not read its socket yet.
+ */
+export const ownPauseMs = 100;
 /** A frame or a part of one that is worth to be waited for. */
 const largeBytes = 16 * 1_024;
 /** What a pong may take beyond the wait of a line without any distance. Two: a lost packet is repeated after more than one. */

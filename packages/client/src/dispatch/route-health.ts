@@ -1,5 +1,6 @@
 import type { Answer, ErrorCode } from '@skerry/protocol';
 import type { Connector } from '../connection/connector.ts';
+import { ownPauseMs } from '../connection/keepalive.ts';
 import type { CallEntry } from './call-entry.ts';
 import type { Route } from './route.ts';
 import type { Routes } from './routes.ts';
@@ -8,8 +9,6 @@ import { isForLeader } from './traits.ts';
 const stallMsMax = 30_000;
 /** A slow response lengthens the time that the next calls may take, up to this multiple of the configured time. */
 const slowStallTimesMax = 4;
-/** A check that is later than this follows a pause of this process. */
-const ownPauseMs = 100;
 
 interface RouteHealthParts {
   readonly routes: Routes;
