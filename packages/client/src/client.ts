@@ -1,34 +1,59 @@
-import { randomHex, type RegionId } from '@skerry/base';
-import { stampFromText } from '@skerry/crdt';
-import {
-  parseReceipt,
-  parseTicket,
-  type ClientLimits,
-  type ControlOperation,
-  type Member,
-  type Operation,
+/*
+ * The public surface of the client. This file declares and documents the calls. A simple call builds its request here,
+ * and a call with more logic delegates to a module in `operations/`. All requests except those of watches go through
+ * `CallRunner`.
+ */
+import type { NodeId, RegionId } from '@skerry/base';
+import type {
+  ClientLimits,
+  HistoryStatus,
+  LockRegionRule,
+  Member,
+  MemberSpec,
+  NodeStatus,
+  RegionStatus,
+  Validation,
 } from '@skerry/protocol';
-import { answerOf, expect, mustBeApplied, promised, signalOf } from './answers.ts';
-import { checkKinds, checkText } from './arguments.ts';
-import { deletePrefix } from './operations/delete-prefix.ts';
-import { DocumentEditor, DocumentOf, type DocumentOptions } from './crdts/document.ts';
-import { SkerryError } from './errors.ts';
-import type { Host, Runtime } from './host.ts';
-import { itself, CallRunner, type CallDefaults, type ReadOfKey } from './operations/call-runner.ts';
-import { requireFresh } from './operations/staleness.ts';
-import { Lease, type LeaseOptions } from './operations/lease.ts';
-import { Renewals } from './operations/renewals.ts';
-import type { CallResult } from './dispatch/call-entry.ts';
-import { Receipt } from './operations/receipt.ts';
+import { answerOf, promised } from './answers.ts';
 import type { KnownRegion } from './connection-types.ts';
-import type { Regions } from './failover/regions.ts';
-import { toTxnResponse, TxnBuilder, txnOperation, type Txn, type TxnResponse } from './operations/txn.ts';
-import { HistoryCalls } from './operations/history.ts';
+import { DocumentEditors, DocumentOf, type DocumentOptions } from './crdts/document.ts';
+import { TypedValues } from './crdts/typed-values.ts';
 import type { TypedCalls } from './crdts/typed.ts';
+import { SkerryError } from './errors.ts';
+import type { Regions } from './failover/regions.ts';
+import type { Host, Runtime } from './host.ts';
+import { CallRunner, itself, type CallDefaults, type ReadOfKey } from './operations/call-runner.ts';
+import { deletePrefix } from './operations/delete-prefix.ts';
+import type {
+  DiffOptions,
+  DiffResponse,
+  HistoryOptions,
+  HistoryPage,
+  PurgeResponse,
+  RollbackOptions,
+  RollbackResponse,
+} from './operations/history-types.ts';
+import {
+  getAtRevision,
+  purgeHistory,
+  readDiff,
+  readHistory,
+  readHistoryStatus,
+  restorePastValues,
+  switchHistory,
+} from './operations/history.ts';
+import type { Lease, LeaseOptions } from './operations/lease.ts';
+import { Leases } from './operations/leases.ts';
+import { untilChanged, type MemberChange } from './operations/member-change.ts';
+import { awaitReplication, resolveTicket, trackReceipt } from './operations/outcomes.ts';
+import { listConflicts, listKeys } from './operations/pages.ts';
+import type { Receipt } from './operations/receipt.ts';
+import { toTxnResponse, TxnBuilder, txnOperation, type Txn, type TxnResponse } from './operations/txn.ts';
+import { validateValues, type ValueToValidate } from './operations/validate.ts';
+import { watchBatches } from './operations/watch.ts';
+import { WholeWatcher } from './operations/whole-watch.ts';
 import type {
   CallOptions,
-  CatchUpOptions,
-  Conflict,
   ConflictPage,
   ConflictsOptions,
   DeleteOptions,
@@ -39,34 +64,18 @@ import type {
   GetOptions,
   ListOptions,
   Page,
-  ReceiptStatus,
   ReplicatedResponse,
   Response,
   SetOptions,
   SwapOptions,
   TxnOptions,
   ValueOf,
+  Voters,
   WatchBatch,
   WatchOptions,
 } from './types.ts';
-import {
-  checkKey,
-  checkPrefix,
-  checkRegion,
-  formOf,
-  toBytes,
-  toBytesOrNull,
-  toEntry,
-  responseIn,
-  toShown,
-} from './values.ts';
-import { watchBatches } from './operations/watch.ts';
-import { WholeWatcher } from './operations/whole-watch.ts';
+import { checkKey, checkPrefix, checkRegion, formOf, toBytes, toBytesOrNull, toEntry, responseIn } from './values.ts';
 import type { WholeWatch, WholeWatchOptions } from './whole-watch-types.ts';
-
-const listLimitDefault = 256;
-/** Documents whose editor is remembered. */
-const editorsMax = 1_000;
 
 type FormOf<V extends string | Uint8Array | null> = Extract<V, Uint8Array> extends never ? 'text' : 'bytes';
 
@@ -78,15 +87,14 @@ export type RegionClient = Omit<Client, 'close' | 'setHome' | 'inRegion' | 'know
  * in the same event-loop iteration. A failed call rejects with a {@link SkerryError}, or with a `TypeError` if an
  * argument has the wrong type.
  */
-export class Client extends HistoryCalls {
+export class Client extends TypedValues {
   readonly #host: Host;
   readonly #regions: Regions;
-  readonly #calls: CallRunner;
-  readonly #leases = new Set<Lease>();
-  readonly #renewals: Renewals;
-  readonly #editors = new Map<string, DocumentEditor>();
-  readonly #regionClients = new Map<RegionId, Client>();
   readonly #defaults: CallDefaults;
+  readonly #calls: CallRunner;
+  readonly #leases: Leases;
+  readonly #editors: DocumentEditors;
+  readonly #regionClients = new Map<RegionId, Client>();
   protected override readonly typed: TypedCalls;
 
   constructor(host: Host, regions: Regions, defaults: CallDefaults) {
@@ -95,11 +103,8 @@ export class Client extends HistoryCalls {
     this.#regions = regions;
     this.#defaults = defaults;
     this.#calls = new CallRunner(regions, defaults);
-    this.#renewals = new Renewals({
-      host,
-      partitionCount: () => regions.welcome?.partitionCount ?? 1,
-      ask: (operation, signal, region) => this.ask(operation, { signal }, region),
-    });
+    this.#leases = new Leases(host, this.#calls);
+    this.#editors = new DocumentEditors(host.random);
     this.typed = {
       host,
       read: (key, type, options) => {
@@ -120,6 +125,8 @@ export class Client extends HistoryCalls {
     };
   }
 
+  // Keys
+
   /**
    * Reads a key. If the key does not exist, `valid` is true and `value` is null. With `consistent: false`, the value is
    * never older than what this client has already seen, unless `behind` is set. Rejects with `WRONG_TYPE` if the key is
@@ -129,7 +136,7 @@ export class Client extends HistoryCalls {
     try {
       const { consistent = true, r, as: form = 'text' as F, revision } = options;
       checkKey(key);
-      if (revision != null) return this.getAt(key, { ...options, revision });
+      if (revision != null) return getAtRevision(this.#calls, key, { ...options, revision });
       const operation: ReadOfKey =
         r === undefined ? { kind: 'get', key, consistent } : { kind: 'get', key, consistent, r };
       return this.#calls.read(operation, options, responseIn(form));
@@ -213,38 +220,9 @@ export class Client extends HistoryCalls {
     return deletePrefix({ db: this, calls: this.#calls, nowMs: () => this.#host.nowMs() }, prefix, options);
   }
 
-  /** Returns a handle to the Automerge document at `key`. A new document starts as `options.initial`. */
-  document<T extends object = Record<string, unknown>>(key: string, options: DocumentOptions<T> = {}): DocumentOf<T> {
-    return new DocumentOf<T>(this.typed, checkKey(key), { ...options, editor: this.#editorOf(key) });
-  }
-
   /** Lists one page of the keys that start with `prefix`, sorted by their UTF-8 bytes. */
-  async list<F extends Form = 'text'>(prefix: string, options: ListOptions<F> = {}): Promise<Page<ValueOf<F>>> {
-    const form = options.as ?? ('text' as F);
-    const { consistent = true, after = '', keysOnly = false, limit = listLimitDefault } = options;
-    const limitMax = this.#regions.welcome?.limits.listLimitMax ?? limit;
-    const result = await this.ask(
-      {
-        kind: 'list',
-        prefix: checkPrefix(prefix),
-        after: checkPrefix(after, 'after'),
-        limit: Math.min(limit, limitMax),
-        consistent,
-        keysOnly,
-      },
-      options,
-    );
-    if (result.settlement.kind === 'expired') return { entries: [], next: null, timeout: true, region: result.region };
-    const { entries, next, timeout, stalenessMs } = expect(result.settlement.answer, 'list');
-    if (!consistent && !timeout) requireFresh(stalenessMs, options);
-    return {
-      entries: entries.map((entry) => toEntry(entry, form)),
-      next,
-      timeout,
-      region: result.region,
-      ...(result.behind && !timeout ? { behind: true } : {}),
-      ...(stalenessMs !== undefined && { stalenessMs }),
-    };
+  list<F extends Form = 'text'>(prefix: string, options: ListOptions<F> = {}): Promise<Page<ValueOf<F>>> {
+    return listKeys(this.#calls, prefix, options);
   }
 
   /** Yields all entries under `prefix`, page by page, not as one snapshot. Throws `TIMEOUT` if a page times out. */
@@ -261,6 +239,23 @@ export class Client extends HistoryCalls {
       after = page.next;
     }
   }
+
+  /** Starts building an atomic transaction: `db.txn().if(…).then(…).else(…).commit()`. */
+  txn(): TxnBuilder;
+  /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
+  txn(txn: Txn, options?: TxnOptions): Promise<TxnResponse>;
+  txn(txn?: Txn, options: TxnOptions = {}): TxnBuilder | Promise<TxnResponse> {
+    return txn === undefined ? new TxnBuilder((parts, its) => this.#txn(parts, its)) : this.#txn(txn, options);
+  }
+
+  async #txn(txn: Txn, options: CallOptions): Promise<TxnResponse> {
+    const result = await this.#calls.ask(txnOperation(txn), options);
+    const response = toTxnResponse(result);
+    if (response.outcome === 'applied') for (const { key, version } of response.results) this.#calls.saw(key, version);
+    return response;
+  }
+
+  // Watches
 
   /** Watches a key, or a prefix with `prefix: true`. The watch resumes automatically after a disconnect. */
   watch<F extends Form = 'text'>(
@@ -279,143 +274,235 @@ export class Client extends HistoryCalls {
     return new WholeWatcher({ regions: this.#regions, host: this.#host }, targets, options);
   }
 
-  /** Starts building an atomic transaction: `db.txn().if(…).then(…).else(…).commit()`. */
-  txn(): TxnBuilder;
-  /** Runs an atomic transaction: `then` if all conditions in `if` hold, and `else` otherwise. */
-  txn(txn: Txn, options?: TxnOptions): Promise<TxnResponse>;
-  txn(txn?: Txn, options: TxnOptions = {}): TxnBuilder | Promise<TxnResponse> {
-    return txn === undefined ? new TxnBuilder((parts, its) => this.#txn(parts, its)) : this.#txn(txn, options);
+  // Documents and leases. `TypedValues` has the handles to the other value types.
+
+  /** Returns a handle to the Automerge document at `key`. A new document starts as `options.initial`. */
+  document<T extends object = Record<string, unknown>>(key: string, options: DocumentOptions<T> = {}): DocumentOf<T> {
+    return new DocumentOf<T>(this.typed, checkKey(key), { ...options, editor: this.#editors.of(key) });
   }
 
   /** Waits until the home region grants a lease with a TTL of `ttlMs` milliseconds, then keeps renewing it. */
-  async lease(ttlMs: number, options: LeaseOptions): Promise<Lease> {
-    checkKinds(options, 'options (such as { key })');
-    const id = options.id ?? randomHex(this.#host.random, 16);
-    const key = checkKey(options.key);
-    const granted = await this.ask({ kind: 'leaseGrant', lease: id, ttlMs, key }, signalOf(options));
-    mustBeApplied(granted, 'granting the lease');
-    // Another region knows nothing of it.
-    const { region, sentMs } = granted;
-    const lease: Lease = new Lease(
-      { id, key, ttlMs },
-      {
-        host: this.#host,
-        grantedMs: sentMs ?? this.#host.nowMs(),
-        calls: {
-          keepAlive: (signal) => this.#renewals.renew({ lease: id, key, region }, signal),
-          revoke: async (signal) => {
-            mustBeApplied(
-              await this.ask({ kind: 'leaseRevoke', lease: id, key }, { signal }, region),
-              'revoking the lease',
-            );
-          },
-          onEnded: () => this.#leases.delete(lease),
-        },
-      },
-    );
-    this.#leases.add(lease);
-    return lease;
+  lease(ttlMs: number, options: LeaseOptions): Promise<Lease> {
+    return this.#leases.grant(ttlMs, options);
   }
+
+  // Outcomes of earlier writes
 
   /** Returns a handle for tracking a quorum-less write, given the `receipt` from its response. */
   receipt(text: string): Receipt {
-    checkText(text, 'receipt');
-    return new Receipt(text, async (wait, options): Promise<ReceiptStatus> => {
-      const result = await this.ask(
-        { kind: 'receipt', receipt: text, wait },
-        options,
-        parseReceipt(text)?.region ?? null,
-      );
-      const { state, reason = null, version, replicatedTo, timeout } = answerOf(result, 'receipt');
-      const status = { state, reason, version, region: result.region };
-      return { ...status, ...(replicatedTo && { replicatedTo }), ...(timeout && { timeout }) };
-    });
+    return trackReceipt(this.#calls, text);
+  }
+
+  /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
+  resolve(ticket: string, options: { readonly signal?: AbortSignal } = {}): Promise<Response<Uint8Array>> {
+    return resolveTicket(this.#calls, ticket, options);
   }
 
   /**
    * Waits until `regions` regions (`'majority'` by default) have everything that this session has written or read,
    * including its quorum-less writes, and everything else that the responding region has committed so far.
    */
-  async replicated(options: CallOptions = {}): Promise<ReplicatedResponse> {
-    checkKinds(options);
-    const waiting = { ...options, regions: options.regions ?? 'majority', catchUpMs: Number.POSITIVE_INFINITY };
-    const { settlement, region } = await this.ask({ kind: 'replicated' }, waiting);
-    if (settlement.kind === 'expired') return { valid: false, timeout: true, replicatedTo: [], region };
-    const { replicatedTo, timeout } = expect(settlement.answer, 'replicated');
-    return { valid: !timeout, timeout, replicatedTo, region };
-  }
-
-  /** Waits for the outcome of an `undecided` write. Rejects with `TICKET_UNKNOWN` if the ticket has expired. */
-  async resolve(ticket: string, options: { readonly signal?: AbortSignal } = {}): Promise<Response<Uint8Array>> {
-    checkText(ticket, 'ticket');
-    const parsed = parseTicket(ticket);
-    const result = await this.ask({ kind: 'resolve', ticket }, options, parsed?.region ?? null);
-    if (result.settlement.kind === 'expired') throw new SkerryError({ code: 'TIMEOUT', ticket });
-    const { answer } = result.settlement;
-    const outcome = 'outcome' in answer ? answer.outcome : undefined;
-    if (answer.kind === 'key') return responseIn('bytes')({ ...answer, region: result.region });
-    const timeout = 'timeout' in answer && answer.timeout;
-    return {
-      valid: outcome === 'applied',
-      timeout,
-      value: null,
-      version: null,
-      stamp: null,
-      region: result.region,
-      ...(outcome === undefined ? {} : { outcome }),
-    };
+  replicated(options: CallOptions = {}): Promise<ReplicatedResponse> {
+    return awaitReplication(this.#calls, options);
   }
 
   /** Reads one page of the conflict ledger for the keys under `prefix`, newest first. */
-  async conflicts<F extends Form = 'text'>(
+  conflicts<F extends Form = 'text'>(
     prefix: string,
     options: ConflictsOptions<F> = {},
   ): Promise<ConflictPage<ValueOf<F>>> {
-    const form = options.as ?? ('text' as F);
-    const { limit = listLimitDefault, before, ...call } = options;
-    const result = await this.ask(
-      { kind: 'conflicts', prefix: checkPrefix(prefix), limit, ...(before === undefined ? {} : { before }) },
-      call,
-    );
-    const { entries, next } = answerOf(result, 'conflicts');
-    const shown = (view: (typeof entries)[number]['loser']): Conflict<ValueOf<F>>['loser'] =>
-      view === null ? null : toShown(view, form);
-    const all = entries.map((entry) => ({
-      ...entry,
-      loser: shown(entry.loser),
-      loserStamp: stampFromText(entry.loserVersion),
-      winner: shown(entry.winner),
-      winnerStamp: stampFromText(entry.winnerVersion),
-    }));
-    return { entries: all, next, region: result.region, ...(result.behind && { behind: true }) };
+    return listConflicts(this.#calls, prefix, options);
   }
 
-  /** The members of the current region, as last reported by its nodes. */
-  get members(): readonly Member[] {
-    return this.#regions.welcome?.members ?? [];
+  // History and schemas
+
+  /** Lists one page of the changes of a key, or of a prefix with `prefix: true`, as the home region committed them. */
+  history<F extends Form = 'text'>(key: string, options: HistoryOptions<F> = {}): Promise<HistoryPage<ValueOf<F>>> {
+    return readHistory(this.#calls, key, options);
   }
+
+  /** Compares a key, or a prefix with `prefix: true`, at a past revision or time with its current values. */
+  diff<F extends Form = 'text'>(key: string, options: DiffOptions<F>): Promise<DiffResponse<ValueOf<F>>> {
+    return readDiff(this.#calls, key, options);
+  }
+
+  /**
+   * Restores the values that a key, or a prefix with `prefix: true`, had at a past revision or time. The rollback is an ordinary
+   * conditional write, which is refused if one of its keys changes meanwhile. A deadline applies to each of its requests.
+   */
+  rollback<F extends Form = 'text'>(
+    key: string,
+    options: RollbackOptions<F> = {},
+  ): Promise<RollbackResponse<ValueOf<F>>> {
+    return restorePastValues(this.#calls, key, options);
+  }
+
+  /**
+   * Erases the past values of a key from the history and the rollout records of every region. The current value is kept, so overwrite
+   * or delete it first: `version` is null if the key has none. Pass `regions: 'all'` to wait until every region has the purge.
+   */
+  purge(key: string, options: CallOptions = {}): Promise<PurgeResponse> {
+    return purgeHistory(this.#calls, key, options);
+  }
+
+  /** Reports whether the home region records history, and how far it reaches back. */
+  historyStatus(options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {}): Promise<HistoryStatus> {
+    return readHistoryStatus(this.#calls, options);
+  }
+
+  /** Turns the home region's history on or off. Turning it off deletes it. */
+  setHistory(enabled: boolean, options: CallOptions = {}): Promise<HistoryStatus> {
+    return switchHistory(this.#calls, enabled, options);
+  }
+
+  /** Validates values as a write would, and writes nothing. It needs read access to the keys, and returns one result for each. */
+  validate(
+    values: readonly ValueToValidate[],
+    options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal' | 'failover'> = {},
+  ): Promise<Validation[]> {
+    return validateValues(this.#calls, values, options);
+  }
+
+  // Cluster administration
+
+  /** Returns the status of the connected node. Rejects with `TIMEOUT` if no node responds within `timeoutMs`. */
+  async status(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<NodeStatus> {
+    return answerOf(await this.#calls.ask({ kind: 'status' }, { blocking: false, ...options }), 'status').status;
+  }
+
+  /**
+   * Transfers the leadership of `partition` to the node `to`, or to any other node if `to` is omitted. Without
+   * `partition`, it transfers every partition that both `to` and the connected node host. Without either option, it
+   * transfers every partition that the connected node leads.
+   *
+   * The client does not retry this call. After `CONNECTION_LOST`, the transfer may or may not have happened.
+   */
+  async transferLeadership({
+    partition = null,
+    to = null,
+    ...options
+  }: { readonly partition?: number | null; readonly to?: string | null } & CallOptions = {}): Promise<void> {
+    answerOf(
+      await this.#calls.ask({ kind: 'transferLeadership', partition, to: to as NodeId | null }, options),
+      'done',
+    );
+  }
+
+  /** Adds and removes nodes of the home region. If the connection is lost, the client retries what remains. */
+  async changeMembers({
+    add = [],
+    remove = [],
+    ...options
+  }: { readonly add?: readonly MemberSpec[]; readonly remove?: readonly string[] } & CallOptions): Promise<void> {
+    const ask = async (change: MemberChange): Promise<void> => {
+      answerOf(await this.#calls.ask({ kind: 'changeMembers', ...change }, options), 'done');
+    };
+    await untilChanged({ add, remove: remove as readonly NodeId[] }, ask);
+  }
+
+  /** Doubles the partitions until the home region has `count`, then resolves. Other regions follow automatically. */
+  async splitPartitions(count: number, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.#calls.ask({ kind: 'splitPartitions', count }, options), 'done');
+  }
+
+  /** Returns the state and replication lag of every region, as seen by the connected node. */
+  async regions(options: Pick<CallOptions, 'timeoutMs' | 'signal'> = {}): Promise<readonly RegionStatus[]> {
+    return answerOf(await this.#calls.ask({ kind: 'regions' }, { blocking: false, ...options }), 'regions').regions;
+  }
+
+  /**
+   * Returns the voting regions, as confirmed by the quorum of `region`. The default is the current region.
+   * A rebuilt region's claim to be the only voter is replaced by the voters that this client knows.
+   */
+  async voters(
+    options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> & { readonly region?: string } = {},
+  ): Promise<Voters> {
+    const asked = (options.region ?? null) as RegionId | null;
+    const result = await this.#calls.ask({ kind: 'voters' }, options, asked);
+    const region = result.region ?? this.home;
+    const { kind: _, ...voters } = answerOf(result, 'voters');
+    if (asked !== null && asked !== region)
+      throw new SkerryError({ code: 'REGION_UNKNOWN', detail: `no node of ${asked} is known` });
+    return { ...voters, region };
+  }
+
+  /**
+   * Adds `region` to the voting regions or removes it, without a majority of them. Use this only if a majority is lost
+   * for good: majority reads can then miss earlier majority writes, and a global lock can have two holders.
+   */
+  async forceVoters(region: string, { voting, ...options }: { readonly voting: boolean } & CallOptions): Promise<void> {
+    answerOf(await this.#calls.ask({ kind: 'forceVoters', region: region as RegionId, voting }, options), 'done');
+  }
+
+  /**
+   * Adds a region to the cluster. `urls` are the addresses at which this region links to its nodes. The client does not
+   * retry this call. After `CONNECTION_LOST`, the region may or may not have been added.
+   * With `voting: false`, the region becomes a non-voter, which needs cluster version 0.5.
+   */
+  async addRegion(
+    region: string,
+    urls: readonly string[],
+    { voting, ...options }: { readonly voting?: false } & CallOptions = {},
+  ): Promise<void> {
+    const kind = voting === false ? 'addNonVoter' : 'addRegion';
+    answerOf(await this.#calls.ask({ kind, region: region as RegionId, urls }, options), 'done');
+  }
+
+  /**
+   * Decides whether `region` votes, and overrides its setting. It resolves once the decision is durable; `voters()` shows when the
+   * voting regions have followed. It needs cluster version 0.5. The client does not retry this call.
+   */
+  async setVoting(region: string, voting: boolean, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.#calls.ask({ kind: 'setVoting', region: region as RegionId, voting }, options), 'done');
+  }
+
+  /**
+   * Evicts a region, so that the cluster no longer waits for it or retains changes for it. If the region returns, its
+   * unreplicated writes are merged. The client does not retry this call. After `CONNECTION_LOST`, the region may or may
+   * not have been evicted.
+   */
+  async evictRegion(region: string, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.#calls.ask({ kind: 'evictRegion', region: region as RegionId }, options), 'done');
+  }
+
+  /**
+   * Removes an evicted region that neither votes nor is a lock region. The cluster then refuses that region until `addRegion` uses
+   * its name again. It needs cluster version 0.5. After `CONNECTION_LOST`, it is safe to repeat the call.
+   */
+  async removeRegion(region: string, options: CallOptions = {}): Promise<void> {
+    answerOf(await this.#calls.ask({ kind: 'removeRegion', region: region as RegionId }, options), 'done');
+  }
+
+  /** Returns the rules that name the region in which the etcd and Consul APIs grant locks, and whether each is in effect. */
+  async lockRegions(options: CallOptions = {}): Promise<readonly LockRegionRule[]> {
+    return answerOf(await this.#calls.ask({ kind: 'lockRegions' }, options), 'lockRegions').rules;
+  }
+
+  /**
+   * Assigns the keys under `prefix` to a lock region or to `'any'`, or removes the rule if `region` is null. It resolves when
+   * the home region has stored the change, and {@link lockRegions} shows when that is in effect. The client does not retry
+   * this call, but repeating it is safe.
+   */
+  async setLockRegion(prefix: string, region: string | null, options: CallOptions = {}): Promise<void> {
+    answerOf(
+      await this.#calls.ask({ kind: 'setLockRegion', prefix, region: region as RegionId | null }, options),
+      'done',
+    );
+  }
+
+  // Session and connection
 
   /** Returns an opaque session token. Pass it to `connect({ token })` to get read-your-writes in another process. */
   token(): string {
     return this.#regions.token.text(this.#regions.welcome?.cluster ?? '');
   }
 
-  /** The regions that this client knows, in order of preference. */
-  get knownRegions(): readonly KnownRegion[] {
-    return this.#regions.known;
-  }
-
   /**
    * The home region: the `region` given to `connect()`, or else the region of the endpoints. Calls go to another region
    * only while it is unreachable. `connection.region` is the region currently in use.
    */
-  override get home(): string {
+  get home(): string {
     return this.#regions.home;
-  }
-
-  /** The option `failover` of `connect()`: whether calls and watches may leave the home region while it is unreachable. */
-  get failover(): boolean {
-    return this.#regions.failover;
   }
 
   /**
@@ -425,6 +512,11 @@ export class Client extends HistoryCalls {
    */
   setHome(region: string): void {
     this.#regions.setHome(checkRegion(region));
+  }
+
+  /** The option `failover` of `connect()`: whether calls and watches may leave the home region while it is unreachable. */
+  get failover(): boolean {
+    return this.#regions.failover;
   }
 
   /**
@@ -442,9 +534,14 @@ export class Client extends HistoryCalls {
     return client;
   }
 
-  /** The clock, timers and random numbers of this client, for libraries that build on it. */
-  get runtime(): Runtime {
-    return this.#host;
+  /** The regions that this client knows, in order of preference. */
+  get knownRegions(): readonly KnownRegion[] {
+    return this.#regions.known;
+  }
+
+  /** The members of the current region, as last reported by its nodes. */
+  get members(): readonly Member[] {
+    return this.#regions.welcome?.members ?? [];
   }
 
   /** The node that the client is connected to, or null while it is disconnected. */
@@ -460,39 +557,21 @@ export class Client extends HistoryCalls {
       : { cluster: welcome.cluster, region: welcome.region, node: welcome.node, url: endpoint };
   }
 
+  /** The limits of the connected node, or null while there is none. */
+  get limits(): ClientLimits | null {
+    return this.#calls.limits;
+  }
+
+  /** The clock, timers and random numbers of this client, for libraries that build on it. */
+  get runtime(): Runtime {
+    return this.#host;
+  }
+
   /** Closes the client. Open calls reject with `CLOSED`. Leases are no longer renewed, and expire after their TTL. */
   close(): Promise<void> {
-    for (const lease of this.#leases) lease.stop();
+    this.#leases.stopAll();
     for (const client of this.#regionClients.values()) void client.close();
     this.#regions.close();
     return Promise.resolve();
-  }
-
-  #editorOf(key: string): DocumentEditor {
-    const editor = this.#editors.get(key) ?? new DocumentEditor(this.#host.random);
-    this.#editors.delete(key);
-    this.#editors.set(key, editor);
-    const [oldest] = this.#editors.keys();
-    if (this.#editors.size > editorsMax && oldest !== undefined) this.#editors.delete(oldest);
-    return editor;
-  }
-
-  async #txn(txn: Txn, options: CallOptions): Promise<TxnResponse> {
-    const result = await this.ask(txnOperation(txn), options);
-    const response = toTxnResponse(result);
-    if (response.outcome === 'applied') for (const { key, version } of response.results) this.#calls.saw(key, version);
-    return response;
-  }
-
-  override get limits(): ClientLimits | null {
-    return this.#regions.welcome?.limits ?? null;
-  }
-
-  protected override ask(
-    operation: Operation | ControlOperation,
-    options: CallOptions & CatchUpOptions,
-    region: RegionId | null = null,
-  ): Promise<CallResult> {
-    return this.#calls.ask(operation, options, region);
   }
 }

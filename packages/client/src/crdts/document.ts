@@ -13,6 +13,8 @@ const compactChunksMin = 32;
 const compactChunksMax = 96;
 const compactTimeoutMs = 5_000;
 const compactPauseMs = 30_000;
+/** How many documents a client keeps an editor for. */
+const editorsMax = 1_000;
 
 /** What an editor of a document remembers between its changes. One per key and client. */
 export class DocumentEditor {
@@ -77,6 +79,26 @@ export class DocumentEditor {
 
   #isIn(chunks: readonly Uint8Array[]): boolean {
     return chunks.some((chunk) => [this.#last, this.#holder].some((own) => own !== null && equalBytes(chunk, own)));
+  }
+}
+
+/** The editors of the documents that a client has used most recently. */
+export class DocumentEditors {
+  readonly #random: Random;
+  /** Ordered from the least to the most recently used. */
+  readonly #editors = new Map<string, DocumentEditor>();
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  of(key: string): DocumentEditor {
+    const editor = this.#editors.get(key) ?? new DocumentEditor(this.#random);
+    this.#editors.delete(key);
+    this.#editors.set(key, editor);
+    const [oldest] = this.#editors.keys();
+    if (this.#editors.size > editorsMax && oldest !== undefined) this.#editors.delete(oldest);
+    return editor;
   }
 }
 

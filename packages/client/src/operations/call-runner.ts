@@ -4,6 +4,7 @@ import {
   ProtocolError,
   queueOf,
   skippingSchemas,
+  type ClientLimits,
   type ControlOperation,
   type Operation,
 } from '@skerry/protocol';
@@ -67,6 +68,20 @@ export class CallRunner {
     this.#regionCount = regionCount;
     this.#regions = regions;
     this.#seen = new SeenVersions(seenKeysMax);
+  }
+
+  get home(): string {
+    return this.#regions.home;
+  }
+
+  /** The limits of the connected node, or null while there is none. */
+  get limits(): ClientLimits | null {
+    return this.#regions.welcome?.limits ?? null;
+  }
+
+  /** The number of partitions of the current region, or 1 until a node has reported it. */
+  get partitionCount(): number {
+    return this.#regions.welcome?.partitionCount ?? 1;
   }
 
   /** What is read, and not older than what this client saw of the key, or `behind`; as `shape` makes it. */
@@ -140,7 +155,7 @@ export class CallRunner {
   ask(
     operation: Operation | ControlOperation,
     options: CallOptions & CatchUpOptions,
-    region: RegionId | null,
+    region: RegionId | null = null,
   ): Promise<CallResult> {
     const request = this.#requestOf(operation, options, region);
     checkKinds(operation);
@@ -188,7 +203,7 @@ export class CallRunner {
     const { blocking = true, timeoutMs = timeoutMsDefault, catchUpMs, signal, failover, message } = options;
     const noted = message == null ? given : withMessage(given, message);
     const operation = options.skipSchema === true ? skippingSchemas(noted) : noted;
-    const traits = traitsOf(operation, this.#regions.welcome?.partitionCount ?? 1);
+    const traits = traitsOf(operation, this.partitionCount);
     const { partition, others, write, resolvable, repeatable, patient, shows, byLeader, bytes } = traits;
     return {
       operation,

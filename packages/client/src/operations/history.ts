@@ -1,3 +1,4 @@
+/* The calls on the history of registers. Revisions belong to one region, so these calls never fail over. */
 import { utf8Decode } from '@skerry/base';
 import {
   historyStatusOf,
@@ -13,7 +14,7 @@ import { checkKnownOptions, wrongKind } from '../arguments.ts';
 import { SkerryError } from '../errors.ts';
 import type { CallOptions, Form, GetOptions, MessageOptions, Response, ValueOf } from '../types.ts';
 import { checkKey, checkPrefix, responseIn, responseOf, toEntry } from '../values.ts';
-import { SchemaCalls } from './validate.ts';
+import type { CallRunner } from './call-runner.ts';
 import type {
   Change,
   DiffOptions,
@@ -31,153 +32,157 @@ const historyNames = ['prefix', 'since', 'limit', 'before', 'consistent', 'as', 
 const diffNames = ['prefix', 'revision', 'time', 'as', ...callNames];
 const rollbackNames = ['dryRun', 'atomic', 'all', 'ifVersion', 'message', 'skipSchema', ...diffNames];
 
-/** The client's calls on the history of registers. Revisions belong to one region, so these calls never fail over. */
-export abstract class HistoryCalls extends SchemaCalls {
-  /** Lists one page of the changes of a key, or of a prefix with `prefix: true`, as the home region committed them. */
-  async history<F extends Form = 'text'>(
-    key: string,
-    options: HistoryOptions<F> = {},
-  ): Promise<HistoryPage<ValueOf<F>>> {
-    checkKnownOptions(options, historyNames);
-    const { prefix = false, consistent = true, since, limit = pageLimitDefault } = options;
-    const form = options.as ?? ('text' as F);
-    const query = {
-      key: checkName(key, prefix),
-      prefix,
-      consistent,
-      ...(since != null && { sinceMs: timeOf(since, 'since') }),
-    };
-    const wanted = Math.min(limit, this.limits?.listLimitMax ?? limit);
-    // Access rules can empty a page, so the call continues until it has something to return.
-    for (let before = options.before ?? null; ;) {
-      const result = await this.ask(
-        { kind: 'history', ...query, limit: wanted, ...(before !== null && { before }) },
-        options,
-      );
-      const { entries, next, conflicts, timeout } = answerOf(result, 'history');
-      if (timeout) throw new SkerryError({ code: 'TIMEOUT' });
-      before = next;
-      if (entries.length === 0 && next !== null) continue;
-      const changes = entries.map((entry): Change<ValueOf<F>> => ({
-        ...toEntry(entry, form),
-        time: new Date(entry.timeMs),
-      }));
-      return { entries: changes, next, conflicts, region: result.region, ...(result.behind && { behind: true }) };
-    }
-  }
-
-  /** Compares a key, or a prefix with `prefix: true`, at a past revision or time with its current values. */
-  async diff<F extends Form = 'text'>(key: string, options: DiffOptions<F>): Promise<DiffResponse<ValueOf<F>>> {
-    checkKnownOptions(options, diffNames);
-    const past = pastOf(key, options);
-    const form = options.as ?? ('text' as F);
-    const entries = await readDifferences(this.#asking(options), past, this.limits?.listLimitMax ?? pageLimitDefault);
-    if ('kind' in entries) throw new SkerryError(entries);
-    const changes = entries.map(({ key: changed, value, current, purged, otherType }) => ({
-      key: changed,
-      from: textOrBytes(value, form),
-      to: textOrBytes(current?.value ?? null, form),
-      version: current?.version ?? null,
-      ...(purged && { purged }),
-      ...(otherType && { otherType }),
-    }));
-    return { changes, region: this.home };
-  }
-
-  /**
-   * Restores the values that a key, or a prefix with `prefix: true`, had at a past revision or time. The rollback is an ordinary
-   * conditional write, which is refused if one of its keys changes meanwhile. A deadline applies to each of its requests.
-   */
-  async rollback<F extends Form = 'text'>(
-    key: string,
-    options: RollbackOptions<F> = {},
-  ): Promise<RollbackResponse<ValueOf<F>>> {
-    checkKnownOptions(options, rollbackNames);
-    const past = pastOf(key, options);
-    const { dryRun, atomic, all, ifVersion, message } = options;
-    if (past.prefix && key === '' && all !== true && dryRun !== true)
-      throw new TypeError('prefix: an empty prefix rolls back every key; pass { all: true } to confirm');
-    // The first response brings the node's limits.
-    if (this.limits === null) await this.#status(options);
-    const limits = this.limits ?? { txnOperationsMax: 2, frameBytesMax: 0, listLimitMax: 1 };
-    const request = { ...past, dryRun, atomic, ifVersion, message: message ?? undefined, limits };
-    const result = await rollback(this.#asking(options), request);
-    if (result.kind === 'error') throw new SkerryError(result);
-    const { kind: _, changes, ...rest } = result;
-    const form = options.as ?? ('text' as F);
-    return {
-      ...rest,
-      valid: !rest.timeout && (rest.outcome === 'applied' || rest.outcome === 'planned'),
-      changes: changes.map(({ flags: __, ...change }) => ({
-        ...change,
-        from: textOrBytes(change.from, form),
-        to: textOrBytes(change.to, form),
-      })),
-      region: this.home,
-    };
-  }
-
-  /**
-   * Erases the past values of a key from the history and the rollout records of every region. The current value is kept, so overwrite
-   * or delete it first: `version` is null if the key has none. Pass `regions: 'all'` to wait until every region has the purge.
-   */
-  async purge(key: string, options: CallOptions = {}): Promise<PurgeResponse> {
-    checkKnownOptions(options, callNames);
-    const { settlement, ticket, region } = await this.ask({ kind: 'purge', key: checkKey(key) }, options);
-    if (settlement.kind !== 'expired') {
-      const response = responseOf<never>({ ...expect(settlement.answer, 'key'), region }, null);
-      // The purge has happened, so a read that fails, for example without read access, must not fail the call.
-      const query = { limit: 1, consistent: false, blocking: false, ...(options.signal && { signal: options.signal }) };
-      const page = await this.history(key, query).catch(() => null);
-      return page?.conflicts === true ? { ...response, conflicts: true } : response;
-    }
-    const outcome = settlement.outcome ?? 'undecided';
-    const expired = { valid: false, timeout: true, value: null, version: null, outcome, region };
-    return responseOf<never>({ ...expired, ...(ticket !== null && { ticket }) }, null);
-  }
-
-  /** Reports whether the home region records history, and how far it reaches back. */
-  async historyStatus(options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal'> = {}): Promise<HistoryStatus> {
-    checkKnownOptions(options, callNames);
-    return this.#status(options);
-  }
-
-  async #status(options: CallOptions): Promise<HistoryStatus> {
-    return historyStatusOf(
-      answerOf(await this.ask({ kind: 'historyStatus' }, { ...options, regions: 1 }), 'historyStatus'),
+/** Implements `Client.history`. */
+export async function readHistory<F extends Form>(
+  calls: CallRunner,
+  key: string,
+  options: HistoryOptions<F>,
+): Promise<HistoryPage<ValueOf<F>>> {
+  checkKnownOptions(options, historyNames);
+  const { prefix = false, consistent = true, since, limit = pageLimitDefault } = options;
+  const form = options.as ?? ('text' as F);
+  const query = {
+    key: checkName(key, prefix),
+    prefix,
+    consistent,
+    ...(since != null && { sinceMs: timeOf(since, 'since') }),
+  };
+  const wanted = Math.min(limit, calls.limits?.listLimitMax ?? limit);
+  // Access rules can empty a page, so the call continues until it has something to return.
+  for (let before = options.before ?? null; ;) {
+    const result = await calls.ask(
+      { kind: 'history', ...query, limit: wanted, ...(before !== null && { before }) },
+      options,
     );
+    const { entries, next, conflicts, timeout } = answerOf(result, 'history');
+    if (timeout) throw new SkerryError({ code: 'TIMEOUT' });
+    before = next;
+    if (entries.length === 0 && next !== null) continue;
+    const changes = entries.map((entry): Change<ValueOf<F>> => ({
+      ...toEntry(entry, form),
+      time: new Date(entry.timeMs),
+    }));
+    return { entries: changes, next, conflicts, region: result.region, ...(result.behind && { behind: true }) };
   }
+}
 
-  /** Turns the home region's history on or off. Turning it off deletes it. */
-  async setHistory(enabled: boolean, options: CallOptions = {}): Promise<HistoryStatus> {
-    checkKnownOptions(options, callNames);
-    return historyStatusOf(answerOf(await this.ask({ kind: 'setHistory', enabled }, options), 'historyStatus'));
-  }
+/** Implements `Client.diff`. */
+export async function readDiff<F extends Form>(
+  calls: CallRunner,
+  key: string,
+  options: DiffOptions<F>,
+): Promise<DiffResponse<ValueOf<F>>> {
+  checkKnownOptions(options, diffNames);
+  const past = pastOf(key, options);
+  const form = options.as ?? ('text' as F);
+  const entries = await readDifferences(
+    requester(calls, options),
+    past,
+    calls.limits?.listLimitMax ?? pageLimitDefault,
+  );
+  if ('kind' in entries) throw new SkerryError(entries);
+  const changes = entries.map(({ key: changed, value, current, purged, otherType }) => ({
+    key: changed,
+    from: textOrBytes(value, form),
+    to: textOrBytes(current?.value ?? null, form),
+    version: current?.version ?? null,
+    ...(purged && { purged }),
+    ...(otherType && { otherType }),
+  }));
+  return { changes, region: calls.home };
+}
 
-  protected async getAt<F extends Form>(
-    key: string,
-    options: GetOptions<F> & { readonly revision: number },
-  ): Promise<Response<ValueOf<F>>> {
-    const { revision, consistent = true } = options;
-    const query = { key, prefix: false, after: '', limit: 1, consistent, changedOnly: false, revision };
-    const { settlement, region } = await this.ask({ kind: 'range', ...query }, options);
-    const page = settlement.kind === 'expired' ? null : expect(settlement.answer, 'range');
-    const { value = null, version = null, purged = false } = page?.entries[0] ?? {};
-    if (purged)
-      throw new SkerryError({ code: 'HISTORY_TRIMMED', detail: `the value at revision ${revision} was purged` });
-    const timeout = page?.timeout ?? true;
-    return responseIn(options.as ?? ('text' as F))({ valid: !timeout, timeout, value, version, region });
-  }
+/** Implements `Client.rollback`. */
+export async function restorePastValues<F extends Form>(
+  calls: CallRunner,
+  key: string,
+  options: RollbackOptions<F>,
+): Promise<RollbackResponse<ValueOf<F>>> {
+  checkKnownOptions(options, rollbackNames);
+  const past = pastOf(key, options);
+  const { dryRun, atomic, all, ifVersion, message } = options;
+  if (past.prefix && key === '' && all !== true && dryRun !== true)
+    throw new TypeError('prefix: an empty prefix rolls back every key; pass { all: true } to confirm');
+  // The first response brings the node's limits.
+  if (calls.limits === null) await readStatus(calls, options);
+  const limits = calls.limits ?? { txnOperationsMax: 2, frameBytesMax: 0, listLimitMax: 1 };
+  const request = { ...past, dryRun, atomic, ifVersion, message: message ?? undefined, limits };
+  const result = await rollback(requester(calls, options), request);
+  if (result.kind === 'error') throw new SkerryError(result);
+  const { kind: _, changes, ...rest } = result;
+  const form = options.as ?? ('text' as F);
+  return {
+    ...rest,
+    valid: !rest.timeout && (rest.outcome === 'applied' || rest.outcome === 'planned'),
+    changes: changes.map(({ flags: __, ...change }) => ({
+      ...change,
+      from: textOrBytes(change.from, form),
+      to: textOrBytes(change.to, form),
+    })),
+    region: calls.home,
+  };
+}
 
-  #asking(options: CallOptions & MessageOptions): AskOperation {
-    return async (operation): Promise<Answer> => {
-      const { settlement, ticket } = await this.ask(operation, { ...options, failover: false });
-      if (settlement.kind !== 'expired') return settlement.answer;
-      if (operation.kind !== 'txn') throw new SkerryError({ code: 'TIMEOUT' });
-      const outcome = settlement.outcome ?? 'undecided';
-      return { kind: 'txn', timeout: true, outcome, succeeded: false, results: [], ...(ticket !== null && { ticket }) };
-    };
+/** Implements `Client.purge`. */
+export async function purgeHistory(calls: CallRunner, key: string, options: CallOptions): Promise<PurgeResponse> {
+  checkKnownOptions(options, callNames);
+  const { settlement, ticket, region } = await calls.ask({ kind: 'purge', key: checkKey(key) }, options);
+  if (settlement.kind !== 'expired') {
+    const response = responseOf<never>({ ...expect(settlement.answer, 'key'), region }, null);
+    // The purge has happened, so a read that fails, for example without read access, must not fail the call.
+    const query = { limit: 1, consistent: false, blocking: false, ...(options.signal && { signal: options.signal }) };
+    const page = await readHistory(calls, key, query).catch(() => null);
+    return page?.conflicts === true ? { ...response, conflicts: true } : response;
   }
+  const outcome = settlement.outcome ?? 'undecided';
+  const expired = { valid: false, timeout: true, value: null, version: null, outcome, region };
+  return responseOf<never>({ ...expired, ...(ticket !== null && { ticket }) }, null);
+}
+
+/** Implements `Client.historyStatus`. */
+export async function readHistoryStatus(calls: CallRunner, options: CallOptions): Promise<HistoryStatus> {
+  checkKnownOptions(options, callNames);
+  return readStatus(calls, options);
+}
+
+/** Implements `Client.setHistory`. */
+export async function switchHistory(calls: CallRunner, enabled: boolean, options: CallOptions): Promise<HistoryStatus> {
+  checkKnownOptions(options, callNames);
+  return historyStatusOf(answerOf(await calls.ask({ kind: 'setHistory', enabled }, options), 'historyStatus'));
+}
+
+/** Implements `Client.get` with the option `revision`. */
+export async function getAtRevision<F extends Form>(
+  calls: CallRunner,
+  key: string,
+  options: GetOptions<F> & { readonly revision: number },
+): Promise<Response<ValueOf<F>>> {
+  const { revision, consistent = true } = options;
+  const query = { key, prefix: false, after: '', limit: 1, consistent, changedOnly: false, revision };
+  const { settlement, region } = await calls.ask({ kind: 'range', ...query }, options);
+  const page = settlement.kind === 'expired' ? null : expect(settlement.answer, 'range');
+  const { value = null, version = null, purged = false } = page?.entries[0] ?? {};
+  if (purged)
+    throw new SkerryError({ code: 'HISTORY_TRIMMED', detail: `the value at revision ${revision} was purged` });
+  const timeout = page?.timeout ?? true;
+  return responseIn(options.as ?? ('text' as F))({ valid: !timeout, timeout, value, version, region });
+}
+
+async function readStatus(calls: CallRunner, options: CallOptions): Promise<HistoryStatus> {
+  return historyStatusOf(
+    answerOf(await calls.ask({ kind: 'historyStatus' }, { ...options, regions: 1 }), 'historyStatus'),
+  );
+}
+
+/** Returns the function through which the diff and rollback algorithms of `@skerry/protocol` send their requests. */
+function requester(calls: CallRunner, options: CallOptions & MessageOptions): AskOperation {
+  return async (operation): Promise<Answer> => {
+    const { settlement, ticket } = await calls.ask(operation, { ...options, failover: false });
+    if (settlement.kind !== 'expired') return settlement.answer;
+    if (operation.kind !== 'txn') throw new SkerryError({ code: 'TIMEOUT' });
+    const outcome = settlement.outcome ?? 'undecided';
+    return { kind: 'txn', timeout: true, outcome, succeeded: false, results: [], ...(ticket !== null && { ticket }) };
+  };
 }
 
 /** One binary value must neither fail a whole prefix nor look like a missing key. */

@@ -1,10 +1,10 @@
-import { validateEntriesMax, type ClientLimits, type ValidateOperation, type Validation } from '@skerry/protocol';
+import { validateEntriesMax, type ValidateOperation, type Validation } from '@skerry/protocol';
 import { answerOf } from '../answers.ts';
 import { wrongKind } from '../arguments.ts';
 import { entryBytes } from '../dispatch/txn-traits.ts';
 import type { CallOptions } from '../types.ts';
 import { checkKey, toBytesOrNull } from '../values.ts';
-import { ClusterCalls } from './cluster-calls.ts';
+import type { CallRunner } from './call-runner.ts';
 
 /** A value for `db.validate()`. A null value only asks which schemas apply to the key. */
 export interface ValueToValidate {
@@ -15,23 +15,18 @@ export interface ValueToValidate {
 /** A larger value travels in a request of its own. */
 const requestBytesMax = 512 * 1_024;
 
-/** The client's calls on schemas. */
-export abstract class SchemaCalls extends ClusterCalls {
-  /** The limits of the connected node, or null while there is none. */
-  abstract get limits(): ClientLimits | null;
-
-  /** Validates values as a write would, and writes nothing. It needs read access to the keys, and returns one result for each. */
-  async validate(
-    values: readonly ValueToValidate[],
-    options: Pick<CallOptions, 'blocking' | 'timeoutMs' | 'signal' | 'failover'> = {},
-  ): Promise<Validation[]> {
-    if (!Array.isArray(values)) throw wrongKind('values', 'an array of { key, value }', values);
-    const all = values.map(({ key, value }) => ({ key: checkKey(key), value: toBytesOrNull(value, 'value') }));
-    const results: Validation[] = [];
-    for (const entries of batchesOf(all))
-      results.push(...answerOf(await this.ask({ kind: 'validate', entries }, options), 'validation').results);
-    return results;
-  }
+/** Implements `Client.validate`. It sends as many requests as the number and size of the values require. */
+export async function validateValues(
+  calls: CallRunner,
+  values: readonly ValueToValidate[],
+  options: CallOptions,
+): Promise<Validation[]> {
+  if (!Array.isArray(values)) throw wrongKind('values', 'an array of { key, value }', values);
+  const all = values.map(({ key, value }) => ({ key: checkKey(key), value: toBytesOrNull(value, 'value') }));
+  const results: Validation[] = [];
+  for (const entries of batchesOf(all))
+    results.push(...answerOf(await calls.ask({ kind: 'validate', entries }, options), 'validation').results);
+  return results;
 }
 
 function* batchesOf(entries: ValidateOperation['entries']): Generator<ValidateOperation['entries']> {

@@ -1,0 +1,61 @@
+import { randomHex } from '@skerry/base';
+import { mustBeApplied, signalOf } from '../answers.ts';
+import { checkKinds } from '../arguments.ts';
+import type { Host } from '../host.ts';
+import { checkKey } from '../values.ts';
+import type { CallRunner } from './call-runner.ts';
+import { Lease, type LeaseOptions } from './lease.ts';
+import { Renewals } from './renewals.ts';
+
+/** Requests the leases of one client, and tracks the active leases so that closing the client stops their renewal. */
+export class Leases {
+  readonly #host: Host;
+  readonly #calls: CallRunner;
+  readonly #renewals: Renewals;
+  readonly #active = new Set<Lease>();
+
+  constructor(host: Host, calls: CallRunner) {
+    this.#host = host;
+    this.#calls = calls;
+    this.#renewals = new Renewals({
+      host,
+      partitionCount: () => calls.partitionCount,
+      ask: (operation, signal, region) => calls.ask(operation, { signal }, region),
+    });
+  }
+
+  /** Implements `Client.lease`. */
+  async grant(ttlMs: number, options: LeaseOptions): Promise<Lease> {
+    checkKinds(options, 'options (such as { key })');
+    const id = options.id ?? randomHex(this.#host.random, 16);
+    const key = checkKey(options.key);
+    const granted = await this.#calls.ask({ kind: 'leaseGrant', lease: id, ttlMs, key }, signalOf(options));
+    mustBeApplied(granted, 'granting the lease');
+    // A lease exists only in the region that granted it, so its renewals and its revocation must go there.
+    const { region, sentMs } = granted;
+    const lease: Lease = new Lease(
+      { id, key, ttlMs },
+      {
+        host: this.#host,
+        grantedMs: sentMs ?? this.#host.nowMs(),
+        calls: {
+          keepAlive: (signal) => this.#renewals.renew({ lease: id, key, region }, signal),
+          revoke: async (signal) => {
+            mustBeApplied(
+              await this.#calls.ask({ kind: 'leaseRevoke', lease: id, key }, { signal }, region),
+              'revoking the lease',
+            );
+          },
+          onEnded: () => this.#active.delete(lease),
+        },
+      },
+    );
+    this.#active.add(lease);
+    return lease;
+  }
+
+  /** Stops renewing all leases, which then expire after their TTL. */
+  stopAll(): void {
+    for (const lease of this.#active) lease.stop();
+  }
+}

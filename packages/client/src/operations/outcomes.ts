@@ -1,0 +1,59 @@
+/* The calls that report the outcome and the replication of earlier writes. */
+import { parseReceipt, parseTicket } from '@skerry/protocol';
+import { answerOf, expect } from '../answers.ts';
+import { checkKinds, checkText } from '../arguments.ts';
+import { SkerryError } from '../errors.ts';
+import type { CallOptions, ReceiptStatus, ReplicatedResponse, Response } from '../types.ts';
+import { responseIn } from '../values.ts';
+import type { CallRunner } from './call-runner.ts';
+import { Receipt } from './receipt.ts';
+
+/** Implements `Client.receipt`. The handle queries the region that issued the receipt. */
+export function trackReceipt(calls: CallRunner, text: string): Receipt {
+  checkText(text, 'receipt');
+  return new Receipt(text, async (wait, options): Promise<ReceiptStatus> => {
+    const result = await calls.ask(
+      { kind: 'receipt', receipt: text, wait },
+      options,
+      parseReceipt(text)?.region ?? null,
+    );
+    const { state, reason = null, version, replicatedTo, timeout } = answerOf(result, 'receipt');
+    const status = { state, reason, version, region: result.region };
+    return { ...status, ...(replicatedTo && { replicatedTo }), ...(timeout && { timeout }) };
+  });
+}
+
+/** Implements `Client.resolve`. It queries the region that issued the ticket. */
+export async function resolveTicket(
+  calls: CallRunner,
+  ticket: string,
+  options: CallOptions,
+): Promise<Response<Uint8Array>> {
+  checkText(ticket, 'ticket');
+  const parsed = parseTicket(ticket);
+  const result = await calls.ask({ kind: 'resolve', ticket }, options, parsed?.region ?? null);
+  if (result.settlement.kind === 'expired') throw new SkerryError({ code: 'TIMEOUT', ticket });
+  const { answer } = result.settlement;
+  const outcome = 'outcome' in answer ? answer.outcome : undefined;
+  if (answer.kind === 'key') return responseIn('bytes')({ ...answer, region: result.region });
+  const timeout = 'timeout' in answer && answer.timeout;
+  return {
+    valid: outcome === 'applied',
+    timeout,
+    value: null,
+    version: null,
+    stamp: null,
+    region: result.region,
+    ...(outcome === undefined ? {} : { outcome }),
+  };
+}
+
+/** Implements `Client.replicated`. */
+export async function awaitReplication(calls: CallRunner, options: CallOptions): Promise<ReplicatedResponse> {
+  checkKinds(options);
+  const waiting = { ...options, regions: options.regions ?? 'majority', catchUpMs: Number.POSITIVE_INFINITY };
+  const { settlement, region } = await calls.ask({ kind: 'replicated' }, waiting);
+  if (settlement.kind === 'expired') return { valid: false, timeout: true, replicatedTo: [], region };
+  const { replicatedTo, timeout } = expect(settlement.answer, 'replicated');
+  return { valid: !timeout, timeout, replicatedTo, region };
+}

@@ -1,0 +1,67 @@
+/* The calls that read one page of a prefix: its keys, or its entries in the conflict ledger. */
+import { stampFromText } from '@skerry/crdt';
+import { answerOf, expect } from '../answers.ts';
+import type { Conflict, ConflictPage, ConflictsOptions, Form, ListOptions, Page, ValueOf } from '../types.ts';
+import { checkPrefix, toEntry, toShown } from '../values.ts';
+import type { CallRunner } from './call-runner.ts';
+import { requireFresh } from './staleness.ts';
+
+const listLimitDefault = 256;
+
+/** Implements `Client.list`. */
+export async function listKeys<F extends Form>(
+  calls: CallRunner,
+  prefix: string,
+  options: ListOptions<F>,
+): Promise<Page<ValueOf<F>>> {
+  const form = options.as ?? ('text' as F);
+  const { consistent = true, after = '', keysOnly = false, limit = listLimitDefault } = options;
+  const limitMax = calls.limits?.listLimitMax ?? limit;
+  const result = await calls.ask(
+    {
+      kind: 'list',
+      prefix: checkPrefix(prefix),
+      after: checkPrefix(after, 'after'),
+      limit: Math.min(limit, limitMax),
+      consistent,
+      keysOnly,
+    },
+    options,
+  );
+  if (result.settlement.kind === 'expired') return { entries: [], next: null, timeout: true, region: result.region };
+  const { entries, next, timeout, stalenessMs } = expect(result.settlement.answer, 'list');
+  if (!consistent && !timeout) requireFresh(stalenessMs, options);
+  return {
+    entries: entries.map((entry) => toEntry(entry, form)),
+    next,
+    timeout,
+    region: result.region,
+    ...(result.behind && !timeout ? { behind: true } : {}),
+    ...(stalenessMs !== undefined && { stalenessMs }),
+  };
+}
+
+/** Implements `Client.conflicts`. */
+export async function listConflicts<F extends Form>(
+  calls: CallRunner,
+  prefix: string,
+  options: ConflictsOptions<F>,
+): Promise<ConflictPage<ValueOf<F>>> {
+  const form = options.as ?? ('text' as F);
+  const { limit = listLimitDefault, before, ...call } = options;
+  const result = await calls.ask(
+    { kind: 'conflicts', prefix: checkPrefix(prefix), limit, ...(before === undefined ? {} : { before }) },
+    call,
+  );
+  const { entries, next } = answerOf(result, 'conflicts');
+  const shown = (view: (typeof entries)[number]['loser']): Conflict<ValueOf<F>>['loser'] =>
+    view === null ? null : toShown(view, form);
+  const all = entries.map((entry) => ({
+    ...entry,
+    loser: shown(entry.loser),
+    loserStamp: stampFromText(entry.loserVersion),
+    winner: shown(entry.winner),
+    winnerStamp: stampFromText(entry.winnerVersion),
+  }));
+  return { entries: all, next, region: result.region, ...(result.behind && { behind: true }) };
+}
