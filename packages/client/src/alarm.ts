@@ -1,9 +1,9 @@
 import type { Host } from './host.ts';
 
-/** What is due within a few milliseconds of each other is run at once. */
+/** Timers that are due within this many milliseconds of each other fire together. */
 export const graceMs = 5;
 
-/** Runs something at the earliest of the times that it was asked for. */
+/** A timer that runs one callback at the earliest of all requested times. */
 export class Alarm {
   readonly #host: Host;
   readonly #run: () => void;
@@ -15,10 +15,12 @@ export class Alarm {
     this.#run = run;
   }
 
-  /** At once if that has passed, else not within the next few milliseconds. */
+  /**
+   * Schedules the callback. It runs immediately if `atMs` has passed, and otherwise no sooner than `graceMs` from now.
+   */
   at(atMs: number): void {
     if (this.#stopped || atMs === Number.POSITIVE_INFINITY) return;
-    // Asked for by every call: mostly there is an earlier one, which takes no look at the clock.
+    // Every call schedules the alarm. Usually an earlier timer is already set, and this check avoids reading the clock.
     if (this.#timer !== null && this.#timer.dueMs <= atMs) return;
     const nowMs = this.#host.nowMs();
     const dueMs = atMs <= nowMs ? nowMs : Math.max(atMs, nowMs + graceMs);

@@ -36,7 +36,10 @@ export function mustBeApplied({ settlement, ticket }: CallResult, what: string):
   });
 }
 
-/** What a caller did wrong rejects, as everything else does. Not by an async function: the usual call makes one promise. */
+/**
+ * Turns an exception from `make` into a rejection, so that invalid arguments fail like any other error. An async
+ * function would do the same, but would create a second promise for every call.
+ */
 export function promised<T>(make: () => Promise<T>): Promise<T> {
   try {
     return make();

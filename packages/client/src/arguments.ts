@@ -1,9 +1,9 @@
 /*
- * What callers hand over, looked at before anything is made of it: TypeScript does not check a program in JavaScript, nor
- * what came out of JSON. One call with a Blob for a value would reach the node as a frame that it cannot read.
+ * Runtime checks of the callers' arguments. TypeScript checks neither JavaScript applications nor values parsed from
+ * JSON. Without these checks, a value such as a Blob would reach the node as a frame that it cannot decode.
  */
 
-/** What is to be done about a value that is often handed over by mistake. */
+/** The advice in the error message for each type that callers often pass as a value by mistake. */
 const cures: Readonly<Record<string, string>> = {
   number: 'use String(value), or a counter',
   bigint: 'use String(value), or a counter',
@@ -16,17 +16,21 @@ const cures: Readonly<Record<string, string>> = {
   SharedArrayBuffer: 'use new Uint8Array(buffer)',
 };
 
-/** The error for an argument of a wrong kind; it names the argument, and what it got. */
+/**
+ * Builds the error for an argument of the wrong type. The message names the argument and describes the received value.
+ */
 export function wrongKind(what: string, expected: string, got: unknown): TypeError {
   return new TypeError(`${what}: expected ${expected}, got ${shown(got)}`);
 }
 
-/** Of an argument that must be there. */
+/** Throws a TypeError unless a required argument is a string. */
 export function checkText(given: string, what: string): void {
   if (typeof given !== 'string') throw wrongKind(what, 'a string', given);
 }
 
-/** Bytes of another realm too, as test runners and sandboxes have them. Buffers are Uint8Arrays. */
+/**
+ * True for a Uint8Array or a Buffer, even if it comes from another JavaScript realm, as in test runners and sandboxes.
+ */
 export function isBytes(value: unknown): value is Uint8Array {
   return (
     value instanceof Uint8Array ||
@@ -34,12 +38,15 @@ export function isBytes(value: unknown): value is Uint8Array {
   );
 }
 
-/** Objects that have a byte in each place, beside the Uint8Array: what `fetch`, files and canvases give. */
+/** The other byte containers that are accepted as values. `fetch`, files and canvases return these types. */
 const otherBytes: ReadonlySet<string> = new Set(['ArrayBuffer', 'Int8Array', 'Uint8ClampedArray']);
 
-/** A copy of bytes, since their owner may write into them before the turn ends; null: it is something else. */
+/**
+ * Copies a byte container, because the caller may modify it before the request is sent at the end of the event-loop
+ * iteration. Returns null if the value is not a byte container.
+ */
 export function copyOfBytes(value: unknown): Uint8Array | null {
-  // The `slice` of a Buffer copies nothing.
+  // `Buffer.slice` returns a view instead of a copy, so use the constructor.
   if (isBytes(value)) return new Uint8Array(value);
   return otherBytes.has(kindOf(value)) ? new Uint8Array(value as ArrayBuffer).slice() : null;
 }
@@ -85,7 +92,6 @@ const abortSignal: Kind = {
   test: (value) => typeof (value as AbortSignal).addEventListener === 'function',
 };
 
-/** Programs in JavaScript write null for what is absent: `{ lease: lease?.id ?? null }`. */
 const pems: Kind = {
   expected: 'an object with ca, cert and key, each holding the contents of a PEM file',
   test: (value) =>
@@ -98,11 +104,15 @@ const pems: Kind = {
     ),
 };
 
+/** Accepts null too, because JavaScript applications often pass it for an absent option: `{ lease: lease?.id ?? null }`. */
 function orNull({ expected, test }: Kind): Kind {
   return { expected, test: (value) => value === null || test(value) };
 }
 
-/** Options and other arguments by their names, which mean the same in every call. Whether a number is too small, nodes say. */
+/**
+ * The expected type of each option or argument, by name. A name means the same in every call. The nodes check the
+ * remaining limits on numbers.
+ */
 const kinds: ReadonlyMap<string, Kind> = new Map(
   Object.entries({
     consistent: yesOrNo,
@@ -146,7 +156,7 @@ const kinds: ReadonlyMap<string, Kind> = new Map(
   }),
 );
 
-/** Throws a TypeError for what is of a wrong kind. Names that no call knows are let be, and undefined is absent. */
+/** Throws a TypeError if a property has the wrong type. It ignores unknown names and undefined values. */
 export function checkKinds(given: object, what = 'options'): void {
   if (typeof given !== 'object' || given === null) throw wrongKind(what, 'an object', given);
   for (const name in given) {
@@ -164,7 +174,7 @@ export function checkKnownOptions(given: object, known: readonly string[]): void
       throw new TypeError(`${name}: unknown option; expected one of ${known.join(', ')}`);
 }
 
-/** `a number (5)`, `a Blob`, `null`. */
+/** Describes a value for an error message, such as `a number (5)`, `a Blob` or `null`. */
 function shown(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   if (typeof value === 'string') return `the string '${value.length > 20 ? `${value.slice(0, 20)}…` : value}'`;

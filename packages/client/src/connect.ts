@@ -124,7 +124,7 @@ export interface ClientTiming {
 }
 
 const connectTimeoutMsDefault = 10_000;
-/** What a node says that will say the same another time. */
+/** The errors with which a node would reject every later connection attempt too. */
 const lastingRefusals: ReadonlySet<ErrorCode> = new Set(['WRONG_CLUSTER', 'PROTOCOL_VERSION', 'UNAUTHENTICATED']);
 
 export const defaultTiming: ClientTiming = {
@@ -231,7 +231,7 @@ function firstWelcome(
   });
 }
 
-/** Until there is a node to carry out calls: of the home region, or of the next one when that is found to be gone. */
+/** Waits until the client is connected to a node that can serve calls, in the home region or in a failover region. */
 function untilUp(
   host: Host,
   regions: Regions,
@@ -286,7 +286,10 @@ const setTimer = withLongDelays((delayMs, run) => {
   };
 });
 
-/** After the timers and sockets that are ready now: setImmediate in Node, a message to itself in a browser. */
+/**
+ * Returns a function that runs a callback after the timers and socket events that are ready now. It uses `setImmediate`
+ * in Node.js, and a `MessageChannel` in a browser.
+ */
 function planEndOfTurn(): (run: () => void) => void {
   const { setImmediate: immediate } = globalThis as { readonly setImmediate?: (run: () => void) => void };
   if (immediate !== undefined)

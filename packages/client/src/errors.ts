@@ -40,7 +40,10 @@ export class SkerryError extends Error {
   }
 }
 
-/** Leases, members, receipts and tickets are of one region: that it has none says nothing of the others. */
+/**
+ * The "not found" errors for leases, members, receipts and tickets. These exist in only one region, so another region
+ * may have the item.
+ */
 const ofOneRegion: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'LEASE_NOT_FOUND',
   'MEMBER_UNKNOWN',

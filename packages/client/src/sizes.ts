@@ -6,14 +6,17 @@ export interface SizeRefusal {
   readonly detail: string;
 }
 
-/** Limits of a node that bound what one request may be; of nodes that are not known yet there are none. */
+/** The limits of a node on the size of one request. No limit applies until the client has connected to a node. */
 export type SizeLimits = Pick<ClientLimits, 'keyBytesMax' | 'valueBytesMax' | 'frameBytesMax'>;
 
 const unlimited: SizeLimits = { keyBytesMax: Infinity, valueBytesMax: Infinity, frameBytesMax: Infinity };
 
 /**
- * Why a request can never be sent, whatever else is open; null: it can. Whether a node takes what can be sent, it says itself: each
- * may have limits of its own. The smallest limit that is passed is named, so that nobody raises one after the other.
+ * Returns the reason why a request is too large to ever be sent, or null if it can be sent. The node may still reject a
+ * request that can be sent, because each node has its own limits.
+ *
+ * The reason names the smallest limit that is exceeded, so that users do not have to raise the limits one after
+ * another.
  */
 export function refusalOfSize(
   { operation, bytes }: { readonly operation: Operation | ControlOperation; readonly bytes: number },

@@ -2,11 +2,11 @@ import { headerLimitHint, subprotocolToken } from '@skerry/base';
 import { unlessOversized } from './connection/token-refusal.ts';
 import type { OpenSocket, Socket, SocketListener, SocketOptions } from './host.ts';
 
-/** The global WebSocket of a browser, which has certificates of its own. */
+/** Opens sockets with the browser's global WebSocket, which uses the browser's certificate store. */
 export function socketOpener({ tls, accessToken }: SocketOptions = {}): OpenSocket {
   if (tls !== undefined)
     throw new TypeError('tls: this option is available only in Node.js; a browser uses its own certificate store');
-  // A page can set no header; so the token is offered as a protocol behind the one that is taken.
+  // A web page cannot set headers, so it offers the token as a second subprotocol. The node selects the first.
   const protocols = accessToken === undefined ? [] : ['skerry', `skerry.token.${subprotocolToken(accessToken)}`];
   // A browser hides the status of a refused upgrade.
   const hint = headerLimitHint(accessToken ?? '');
@@ -27,7 +27,7 @@ function openSocket(
     listener.onOpen();
   };
   socket.onmessage = ({ data }: MessageEvent<unknown>) => {
-    // A text frame is not of this protocol; no bytes make no frame, so the codec says so.
+    // The protocol has no text frames. Pass an empty frame instead, which the decoder rejects as malformed.
     listener.onFrame(data instanceof ArrayBuffer ? new Uint8Array(data) : new Uint8Array(0));
   };
   socket.onclose = ({ code, reason }) => {

@@ -4,27 +4,28 @@ import { closeAsUnauthenticated, unlessOversized } from './connection/token-refu
 import type { OpenSocket, Socket, SocketListener, SocketOptions } from './host.ts';
 
 /**
- * After so many bytes a ping of the WebSocket goes between them, in the middle of a message too (RFC 6455, section 5.4).
- * The pongs tell how far a large write has come, which the kernel does not: it takes megabytes at once and is silent while
- * they cross a slow line. At 1 Mbit/s it is a quarter of a second.
+ * The client sends a WebSocket ping after this many bytes, even in the middle of a message (RFC 6455, section 5.4). The
+ * pongs show the progress of a large write. The kernel does not, because it accepts megabytes immediately and reports
+ * nothing while they cross a slow link. At 1 Mbit/s, one piece takes a quarter of a second.
  */
 const pieceBytes = 32 * 1_024;
 /**
- * Pings under way; what is behind them waits. 1.5 MiB fill 50 Mbit/s over 250 ms. The other side's `ws` ends a connection
- * on which 60 of its pongs wait to be sent.
+ * The maximum number of pings without a pong. Further data waits. This allows 1.5 MiB in transit, which fills a 50
+ * Mbit/s link with a round trip of 250 ms. The node's `ws` library closes a connection on which 60 pongs are waiting to
+ * be sent.
  */
 const pongsDueMax = 48;
 
-/** Of a refused upgrade's body, this much is read to find the cause. */
+/** If the upgrade is refused, the client reads this much of the response body to find the cause. */
 const refusalLengthMax = 4_096;
 
 interface Piece {
   readonly bytes: Uint8Array;
-  /** The last one of its message. */
+  /** True for the last piece of a message. */
   readonly fin: boolean;
 }
 
-/** `ws`: faster than the WebSocket that newer versions of Node have. */
+/** Opens sockets with the `ws` library, which is faster than the built-in WebSocket of newer Node.js versions. */
 export function socketOpener(options: SocketOptions = {}): OpenSocket {
   return unlessOversized(options.accessToken, (url, listener) => openSocket(url, { ...options, listener }));
 }
@@ -36,17 +37,17 @@ function openSocket(
   const socket = dial(url, {
     skipUTF8Validation: true,
     tls,
-    // Nodes that know of no tokens leave it unread.
+    // A node without access control ignores this header.
     headers: accessToken === undefined ? {} : { authorization: `Bearer ${headerToken(accessToken)}` },
   });
   let failure = '';
   /** Set if the upgrade was refused for the size of the token. */
   let tokenProblem: string | null = null;
   let transport: { readonly bytesRead: number } | null = null;
-  /** Since the last ping. */
+  /** The number of bytes sent since the last ping. */
   let unaskedBytes = 0;
   let pongsDue = 0;
-  /** What waits for pongs, and its bytes. */
+  /** The pieces that cannot be sent until more pongs arrive, and their total size. */
   let waiting: Piece[] = [];
   let waitingBytes = 0;
   const send = ({ bytes, fin }: Piece): void => {
@@ -97,7 +98,7 @@ function openSocket(
         if (body.length >= refusalLengthMax) conclude();
       });
   });
-  // Always followed by 'close'.
+  // A 'close' event always follows, and reports the failure to the listener.
   socket.on('error', (error) => {
     if (failure === '') failure = dialFailure(error, url);
   });
@@ -107,7 +108,7 @@ function openSocket(
   });
   return {
     send: (bytes) => {
-      // Nothing goes over a connection that is ending.
+      // Drop the message if the connection is closing.
       if (socket.readyState !== socket.OPEN) return;
       if (bytes.length <= pieceBytes && waiting.length === 0 && pongsDue < pongsDueMax) {
         send({ bytes, fin: true });

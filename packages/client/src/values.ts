@@ -6,11 +6,16 @@ import { checkText, copyOfBytes, wrongValue } from './arguments.ts';
 import { SkerryError } from './errors.ts';
 import type { Form, Response, ValueOf, View } from './types.ts';
 
-/** Up to this length, memory of its own would cost a text more than copying it. */
+/**
+ * Strings up to this length are encoded into a shared buffer, because a separate allocation would cost more than the
+ * copy.
+ */
 const sharedTextLengthMax = 512;
 const slab = new Slab();
 
-/** The value as it is sent; `what` names the argument. Throws a TypeError for what is neither text nor bytes. */
+/**
+ * Encodes a value for a request. Throws a TypeError, which names the argument `what`, unless it is a string or bytes.
+ */
 export function toBytes(value: string | Uint8Array, what = 'value'): Uint8Array {
   if (typeof value !== 'string') {
     const bytes = copyOfBytes(value);
@@ -23,7 +28,7 @@ export function toBytes(value: string | Uint8Array, what = 'value'): Uint8Array 
     const bytes = writer.finish();
     if (isAscii) return bytes;
   }
-  // UTF-8 would carry U+FFFD in its place: another value than was given.
+  // UTF-8 encoding would replace a lone surrogate with U+FFFD, and so store a different value than the caller gave.
   if (!isWellFormed(value)) throw new SkerryError({ code: 'BAD_REQUEST', detail: `the ${what} has a lone surrogate` });
   return utf8Encode(value);
 }
@@ -38,7 +43,7 @@ export function checkKey(key: string, what = 'key'): string {
   return key;
 }
 
-/** A key, or the beginning of one, which may be empty. */
+/** Checks that a prefix is a well-formed string. Unlike a key, it may be empty. */
 export function checkPrefix(prefix: string, what = 'prefix'): string {
   checkText(prefix, what);
   if (!isWellFormed(prefix))
@@ -57,7 +62,10 @@ export function formOf(...values: readonly (string | Uint8Array | null)[]): Form
   return values.some((value) => typeof value !== 'string' && value !== null) ? 'bytes' : 'text';
 }
 
-/** `bytes` in the form asked for; a copy, so that a small value does not keep a whole frame in memory. */
+/**
+ * Converts `bytes` to the requested form. The result is a copy, so that a small value does not keep a whole frame in
+ * memory.
+ */
 export function fromBytes<F extends Form>(bytes: Uint8Array | null, form: F): ValueOf<F> | null {
   if (bytes === null) return null;
   if (form === 'bytes') return bytes.slice() as ValueOf<F>;
@@ -87,7 +95,7 @@ export function responseOf<V>(answer: KeyResult, value: V | null): Response<V> {
     stamp: version === null ? null : stampFromText(version),
     region,
   };
-  // One by one: this is made for every call, and spreading empty objects takes its time.
+  // This runs for every call, and assigning the fields individually is faster than spreading empty objects.
   if (outcome !== undefined) response.outcome = outcome;
   if (receipt !== undefined) response.receipt = receipt;
   if (ticket !== undefined) response.ticket = ticket;
@@ -144,7 +152,7 @@ export function notText(view: View | null | undefined): View<Uint8Array> | null 
   return shown?.type === 'notText' ? shown.bytes : null;
 }
 
-/** {@link toView}; what is not text, though text was asked for, is shown as {@link NotText}. */
+/** Like {@link toView}, but returns {@link NotText} if text was requested and the value is not UTF-8. */
 export function toShown<F extends Form>(view: ValueView, form: F): View<ValueOf<F>> {
   try {
     return toView(view, form);
@@ -155,7 +163,7 @@ export function toShown<F extends Form>(view: ValueView, form: F): View<ValueOf<
   }
 }
 
-/** What a listing or a watch says of a key, in the form asked for. */
+/** Converts an entry of a listing, or an event of a watch, to the requested form. */
 export function toEntry<F extends Form, E extends { readonly value: Uint8Array | null; readonly view?: ValueView }>(
   { value, view, ...entry }: E,
   form: F,

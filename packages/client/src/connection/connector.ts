@@ -8,55 +8,63 @@ import { Link, type LinkEnd, type LinkOptions } from './link.ts';
 
 /** Supplies the addresses to dial. The connector calls these functions each time, because their results can change. */
 export interface Addresses {
-  /** The region to connect to; null: that of the first welcome. */
+  /** The region to connect to. Null accepts the region of the first node that completes the handshake. */
   readonly region: () => RegionId | null;
-  /** In order of preference. */
+  /** The endpoints, in order of preference. */
   readonly urls: () => readonly string[];
-  /** How far the region is, if that is known. */
+  /** The round-trip time to the region, or null if it is unknown. */
   readonly roundTripMs: () => number | null;
 }
 
 export interface ConnectorListener {
-  /** From now on requests go over this link. */
+  /** Called when a link has completed its handshake and becomes the link for all requests. */
   readonly onUp: (link: Link, welcome: WelcomeMessage) => void;
   readonly onMessages: (link: Link, messages: readonly ServerMessage[]) => void;
-  /** `end`: null when another link took its place. */
+  /** Called when the current link has closed. `end` is null if another link replaced it. */
   readonly onDown: (link: Link, end: LinkEnd | null) => void;
-  /** An attempt to connect failed; nothing is connected. */
+  /** Called when a connection attempt fails while there is no current link. */
   readonly onFailure: (end: LinkEnd, url: string) => void;
   /** No node accepted a connection, and at least one rejected the access token. Called after each such round. */
   readonly onUnauthenticated: (detail: string) => void;
-  /** A node of another region than the one that is wanted took the call. */
+  /** Called when the node at `url` turns out to belong to a different region than the requested one. */
   readonly onForeign: (url: string, region: RegionId) => void;
 }
 
-/** After so long without a welcome a node is passed over in the first round of all endpoints; doubles with each round. */
+/**
+ * In the first round over the endpoints, the connector stops waiting for a node's handshake after this long. The time
+ * doubles with each failed round.
+ */
 const hastyOpenMs = 250;
-/** What a greeting takes on a line whose length is known, with some to spare. */
+/** The number of round trips allowed for a handshake if the round-trip time is known. It includes a margin. */
 const openRoundTrips = 5;
 /**
- * After so many rounds in which nobody welcomed, nodes have twice as long, after twice as many four times, and so on: the line may be
- * long, and a browser lets new connections wait for up to five seconds after many have failed.
+ * The handshake timeout doubles after each run of this many failed rounds, up to `farTimesMax` times its setting. The
+ * link may have a high latency, and a browser delays new connections by up to five seconds after many have failed.
  */
 const farAfterRounds = 4;
 const farTimesMax = 8;
-/** After so long without a welcome the next endpoint is dialled beside: as many round trips as a greeting takes, within these. */
+/**
+ * If a handshake is incomplete after this many round trips, the connector dials the next endpoint in parallel. The next
+ * two constants bound that delay.
+ */
 const staggerRoundTrips = 4;
 const staggerMsMin = 50;
 const staggerMsMax = 250;
 const staggerMsDefault = 100;
-/** At most this often a connection is left because its node is suspect: where all are slow, going round helps nobody. */
+/** The minimum interval between attempts to replace a suspect node. If all nodes are slow, switching does not help. */
 const suspectEveryMs = 500;
-/** A region of which no endpoint is known: one may be announced. */
+/** The delay before checking again when no endpoint of the region is known. A node may announce one meanwhile. */
 const noEndpointPauseMs = 1_000;
-/** A connection that ends so soon after its welcome may have ended for what it carried. */
+/**
+ * A connection that closes this soon after its handshake counts as short-lived. One of its requests may be the cause.
+ */
 const shortLifeMs = 1_000;
-/** So many of them in a row may be bad luck. */
+/** The number of consecutive short-lived connections that may be a coincidence. After more, the connector backs off. */
 const shortLivesMax = 3;
 /**
- * Where nothing is seen of a message until it is complete (a browser), a large one on a slow line looks like a silent node.
- * So after a connection was left for its silence the next ones may be silent for longer: by so much, twice as much after
- * another one, and so on up to a limit, until none was left for a while.
+ * A browser exposes only complete messages, so a large message on a slow link looks like a silent node. After such a
+ * connection is dropped for silence, later connections get this much extra time. The extra time doubles with each
+ * further drop, up to `patienceMsMax`, and is reset after `patienceKeptMs` without a drop.
  */
 const patienceMsMin = 500;
 const patienceMsMax = 8_000;
@@ -66,9 +74,11 @@ const patienceKeptMs = 60_000;
 const rejectedRoundsMin = 3;
 
 /**
- * Keeps one connection to one node of a region: dials endpoint after endpoint, each a little after the one before, until one
- * welcomes, with jittered back-off after each full round. {@link moveOn} goes over to another node without a gap: the old
- * link serves until the new one is up. It does nothing until it is woken.
+ * Maintains one connection to one node of a region. It dials the endpoints with staggered starts until a node completes
+ * the handshake, and backs off with jitter after each failed round over all endpoints.
+ *
+ * {@link moveOn} switches nodes without a gap, because the old link serves calls until the new one is up. The connector
+ * is idle until {@link wake} is called.
  */
 export class Connector {
   readonly #host: Host;
@@ -76,37 +86,46 @@ export class Connector {
   readonly #listener: ConnectorListener;
   readonly #addresses: Addresses;
   readonly #lateness = new Lateness();
-  /** Who leads most partitions, as last told: surely in contact with a quorum then, so worth trying first after a loss. */
+  /**
+   * The endpoint of the node that led the most partitions in the last report. It could reach a quorum at that time, so
+   * it is dialed first after a disconnect.
+   */
   #leader: string | null = null;
   #current: Link | null = null;
-  /** Until when each holds up the next round. */
+  /** The dials in progress, each with the time until which it delays the next round. */
   readonly #dials = new Map<Link, number>();
-  /** Dials that were passed over. The first welcome counts, also theirs: a greeting takes three round trips. */
+  /**
+   * Dials that no longer delay the next round. They stay open and can still win, because a handshake takes three round
+   * trips.
+   */
   readonly #slow = new Set<Link>();
-  /** Endpoints that are still to be dialled in this round. */
+  /** The endpoints that remain to be dialed in this round. */
   #round: string[] = [];
-  /** The endpoint that was dialled last: a round begins behind it. */
+  /** The endpoint that was dialed last. The next round starts with the endpoint after it. */
   #last: string | null = null;
-  /** Rounds in a row in which nobody welcomed. */
+  /** The number of consecutive rounds in which no handshake succeeded. */
   #roundsFailed = 0;
-  /** When to dial the next endpoint of the round, or, when there is none, to begin another round. */
+  /** When to dial the next endpoint of the round, or to start a new round if none remains. */
   #dialDueMs = 0;
   #suspectDueMs = 0;
-  /** Since when another node is dialled in the place of a suspect; null: none is. It is not needed if the suspect speaks again. */
+  /**
+   * When the connector began to dial a replacement for a suspect node, or null if it is not doing so. It abandons the
+   * replacement if the suspect node responds again.
+   */
   #replacingSinceMs: number | null = null;
-  /** By how much longer than usual a node may be silent. */
+  /** The extra time for which a node may be silent. See `patienceMsMin`. */
   #patienceMs = 0;
   #patienceRaisedMs = 0;
-  /** Of the last node that welcomed; 0: not known. */
+  /** The round-trip time to the last connected node, or 0 if it is unknown. */
   #roundTripMs = 0;
-  /** When a node of the region last gave a sign of life, on a connection that has ended since. */
+  /** When the client last received data from the region on a connection that has since closed. */
   #heardMs = 0;
-  /** The last connection ended with a frame that its node could not read. */
+  /** True if the last connection closed because its node could not decode a frame. */
   #careful = false;
   #upMs = 0;
-  /** Connections in a row that ended soon after their welcome. */
+  /** The number of consecutive connections that closed soon after their handshake. */
   #shortLives = 0;
-  /** Why a node rejected the access token in this round; null: none did. */
+  /** The reason why a node rejected the access token in this round, or null if none did. */
   #rejection: string | null = null;
   #awake = false;
 
@@ -124,7 +143,7 @@ export class Connector {
     return this.#current;
   }
 
-  /** Another node is looked for, or more than one. */
+  /** True while the connector is dialing at least one node. */
   get isSeeking(): boolean {
     return this.#dials.size > 0;
   }
@@ -134,17 +153,20 @@ export class Connector {
     return this.#lateness.patienceMs(nowMs);
   }
 
-  /** Nothing is connected, or what is connected may be dead. */
+  /** True if there is no connection, or if the connected node is suspected of having failed. */
   isInTrouble(nowMs: number): boolean {
     return this.#current === null || this.#current.isSuspect(nowMs);
   }
 
-  /** When any node of the region last gave a sign of life, be it a byte of a message or of a handshake; 0: none ever did. */
+  /**
+   * When the client last received data from any node of the region, even part of a message or handshake. It is 0 if it
+   * never has.
+   */
   get heardMs(): number {
     return Math.max(this.#heardMs, this.#current?.heardMs ?? 0, ...this.#allDials.map((link) => link.heardMs));
   }
 
-  /** Who leads is worth trying first after a loss. */
+  /** Records which node leads the most partitions, so that it is dialed first after a disconnect. */
   setLeaders({ members, leaders }: Pick<MembersMessage, 'members' | 'leaders'>): void {
     const led = (node: string): number => leaders.filter((leader) => leader === node).length;
     const [busiest] = [...members].sort((a, b) => led(b.node) - led(a.node));
@@ -152,7 +174,7 @@ export class Connector {
       busiest === undefined || led(busiest.node) === 0 ? null : (endpointUrls([busiest.clientUrl])[0] ?? null);
   }
 
-  /** Every endpoint was dialled, since there was trouble or the last round began. */
+  /** True if every endpoint has been dialed since the connection failed or the last round began. */
   hasTriedAll(nowMs: number): boolean {
     return this.#roundsFailed > 0 || (this.#round.length === 0 && nowMs >= this.#dialDueMs);
   }
@@ -165,27 +187,30 @@ export class Connector {
     this.#dialDueMs = this.#host.nowMs();
   }
 
-  /** Ends the connection, and dials no more until it is woken. */
+  /** Closes the connection, and stops dialing until {@link wake} is called. */
   rest(detail: string): void {
     this.#awake = false;
     this.#stopDialling(detail);
     this.#current?.close(detail);
   }
 
-  /** The node that is connected does badly: look for another one. Does nothing when there is none, or while one is looked for. */
+  /** Looks for another node to replace the connected one. It does nothing while disconnected or already dialing. */
   moveOn(): void {
     if (this.#current === null || this.#dials.size > 0) return;
     this.#seek(this.#others(this.#current.url));
   }
 
-  /** Asks for another welcome, of the same node or, if there is one, of another. The current link serves until it comes. */
+  /**
+   * Opens a new connection to get a fresh handshake: with the same node (`again`), or with another if there is one
+   * (`elsewhere`). The current link serves calls until the new one is up.
+   */
   greetAgain(whom: 'again' | 'elsewhere'): void {
     if (this.#current === null || this.#dials.size > 0) return;
     const others = whom === 'again' ? [] : this.#others(this.#current.url);
     this.#seek(others.length === 0 ? [this.#current.url] : others);
   }
 
-  /** Dials when it is time to, and checks liveness; returns when to call it again. */
+  /** Starts the dials that are due and runs the keepalive checks. Returns when to call this method again. */
   tick(nowMs: number): number {
     if (!this.#awake) return Number.POSITIVE_INFINITY;
     if (nowMs >= this.#dialDueMs) this.#dialNext(nowMs);
@@ -239,7 +264,10 @@ export class Connector {
     return this.#suspectDueMs;
   }
 
-  /** Not the same as being no suspect any more: after a pause of this process nobody is, for a while. */
+  /**
+   * True if the suspect node has sent data since the search for a replacement began. `isSuspect` cannot show this,
+   * because it is also false for a while after this process was paused.
+   */
   get #suspectSpoke(): boolean {
     return this.#replacingSinceMs !== null && (this.#current?.heardMs ?? 0) > this.#replacingSinceMs;
   }
@@ -256,7 +284,10 @@ export class Connector {
     this.#dialNext(this.#host.nowMs());
   }
 
-  /** All endpoints but `url`: the leader first, then in their order from the one behind that which was dialled last. */
+  /**
+   * Returns all endpoints except `url` in dialing order: the leader first, then round-robin from the last dialed
+   * endpoint.
+   */
   #others(url: string | null): string[] {
     const urls = this.#addresses.urls();
     const start = urls.indexOf(this.#last ?? '') + 1;
@@ -377,9 +408,9 @@ export class Connector {
       this.#current = null;
       this.#replacingSinceMs = null;
       if (end.silent) this.#leftSilent(link);
-      // What was lost is dialled again last.
+      // Dial the endpoint that just failed last.
       if (this.#dials.size === 0) this.#round = [...this.#others(link.url), link.url];
-      // At once, but for a client that is welcomed and lost time and again.
+      // Reconnect immediately, but back off if connections keep closing right after their handshake.
       this.#shortLives = nowMs < this.#upMs + shortLifeMs ? this.#shortLives + 1 : 0;
       const isLoop = this.#shortLives > shortLivesMax;
       this.#dialDueMs = isLoop ? nowMs + retryDelayMs(this.#shortLives - shortLivesMax, this.#host.random) : nowMs;
@@ -392,7 +423,7 @@ export class Connector {
     }
   }
 
-  /** The next endpoint at once; after each round of all of them, wait. */
+  /** Schedules the next dial: immediately within a round, and after a backoff once the whole round has failed. */
   #dialFailed(link: Link, end: LinkEnd): void {
     const nowMs = this.#host.nowMs();
     const isRoundLost = this.#round.length === 0 && this.#dials.size === 0 && this.#current === null;

@@ -1,20 +1,20 @@
 import type { RegionId } from '@skerry/base';
 import type { Member, RegionClients } from '@skerry/protocol';
 
-/** What nodes tell of themselves and of other regions. */
+/** The members and regions that a node announces. */
 export interface Told {
   readonly members: readonly Member[];
   readonly regions: readonly RegionClients[];
 }
 
-/** What the caller named of one region. */
+/** The endpoints of one region that the caller passed to `connect()`. */
 export interface GivenRegion {
   readonly urls: readonly string[];
-  /** Named before the one that is connected. */
+  /** True if the caller listed this region before the connected one. */
   readonly isPreferred: boolean;
 }
 
-/** Given endpoints come before those learned from nodes. `http:` is taken for `ws:`. */
+/** Normalizes an endpoint to a WebSocket URL. `http:` becomes `ws:`, and `https:` becomes `wss:`. */
 export function endpointUrl(text: string): string {
   const url = new URL(text.includes('://') ? text : `ws://${text}`);
   if (url.protocol === 'http:') url.protocol = 'ws:';
@@ -24,7 +24,10 @@ export function endpointUrl(text: string): string {
   return url.href;
 }
 
-/** None for a node that announces nonsense, or nothing: it is not worth losing the others for. */
+/**
+ * Normalizes announced endpoints. It skips empty and invalid ones, so that one misconfigured node does not hide the
+ * others.
+ */
 export function endpointUrls(texts: readonly string[]): string[] {
   return texts.flatMap((text) => {
     if (text === '') return [];
@@ -36,11 +39,11 @@ export function endpointUrls(texts: readonly string[]): string[] {
   });
 }
 
-/** Which endpoints there are, and which region each belongs to, as far as is known. */
+/** The known endpoints and their regions. Endpoints given by the caller come before those learned from nodes. */
 export class Directory {
   readonly #given: readonly string[];
   readonly #discover: boolean;
-  /** Of given endpoints, by what welcomes from them said, or nodes announced. */
+  /** The region of each given endpoint, learned from its handshake or from an announcement. */
   readonly #regionOf = new Map<string, RegionId>();
   readonly #members = new Map<RegionId, readonly string[]>();
   #announced = new Map<RegionId, readonly string[]>();
@@ -52,7 +55,10 @@ export class Directory {
     this.#discover = discover;
   }
 
-  /** Those of the given endpoints first, in their order. A region with no known endpoint is left out. */
+  /**
+   * The known regions, starting with those of the given endpoints in their order. Regions without a known endpoint are
+   * omitted.
+   */
   get regions(): RegionId[] {
     const given = this.#given.map((url) => this.#regionOf.get(url)).filter((region) => region !== undefined);
     return [...new Set([...given, ...(this.#discover ? this.#announced.keys() : [])])].filter((region) =>
@@ -65,7 +71,10 @@ export class Directory {
     return this.#given.filter((url) => !this.#regionOf.has(url));
   }
 
-  /** Where to look for nodes of `region`; null: of any. Given endpoints of which nothing is known may be of every region. */
+  /**
+   * Returns the endpoints to try for `region`, or all given endpoints for null. A given endpoint whose region is
+   * unknown is tried for every region.
+   */
   urlsOf(region: RegionId | null): readonly string[] {
     if (region === null) return this.#given;
     const given = this.#given.filter((url) => (this.#regionOf.get(url) ?? region) === region);
@@ -76,8 +85,8 @@ export class Directory {
   }
 
   /**
-   * Given endpoints that are not of `region`, those of each other one together; one of which nothing is known, by itself. None
-   * where the nodes know of one region alone.
+   * Groups the given endpoints outside `region` by their region. An endpoint whose region is unknown forms its own
+   * group. The result is empty if the nodes announce only one region.
    */
   givenBeside(region: RegionId): GivenRegion[] {
     if (this.#announced.size < 2) return [];
@@ -93,12 +102,12 @@ export class Directory {
     return [...groups.values()];
   }
 
-  /** A node of `region` said welcome at this endpoint. */
+  /** Records that the node at this endpoint belongs to `region`, as its handshake showed. */
   note(url: string, region: RegionId): void {
     if (this.#given.includes(url)) this.#regionOf.set(url, region);
   }
 
-  /** A node of `region` told this; it replaces what was told before. */
+  /** Records an announcement from a node of `region`, which replaces the previous one. */
   tell(region: RegionId, { members, regions }: Told): void {
     this.#members.set(region, endpointUrls(members.map(({ clientUrl }) => clientUrl)));
     this.#announced = new Map(regions.map((each) => [each.region, endpointUrls(each.clientUrls)]));

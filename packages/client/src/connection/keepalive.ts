@@ -2,15 +2,15 @@ import type { Socket } from '../host.ts';
 import { Lateness } from './lateness.ts';
 
 export interface KeepaliveOptions {
-  /** From dialling to the welcome, and from each sign of life on that way to the next. */
+  /** The longest silence allowed between dialing and the end of the handshake. Any received data restarts it. */
   readonly openTimeoutMs: number;
   /** How long the node may be silent before the client sends a ping, while responses are outstanding. */
   readonly quietMs: number;
-  /** The same while nothing is awaited; a watch lives on it. */
+  /** Like `quietMs`, but while no response is outstanding. A watch relies on these pings to detect a dead node. */
   readonly idleMs: number;
-  /** Silence after a ping, beyond two round trips, that makes the node suspect. */
+  /** The node becomes suspect if it is silent after a ping for this long plus two round trips. */
   readonly suspectMs: number;
-  /** Silence after a ping, beyond two round trips, that ends the connection. */
+  /** The connection is closed if the node is silent after a ping for this long plus two round trips. */
   readonly pongTimeoutMs: number;
   /** Shared with the earlier and later connections to the same region. By default, a connection has its own. */
   readonly lateness?: Lateness;
@@ -21,9 +21,12 @@ export interface KeepaliveOptions {
  * client has not read its socket yet.
  */
 export const ownPauseMs = 100;
-/** A frame or a part of one that is worth to be waited for. */
+/** A frame or partial frame of at least this size counts as a large transfer, which may delay other responses. */
 const largeBytes = 16 * 1_024;
-/** What a pong may take beyond the wait of a line without any distance. Two: a lost packet is repeated after more than one. */
+/**
+ * The number of round trips added to the pong timeouts. It is two because retransmitting a lost packet takes more than
+ * one.
+ */
 const roundTrips = 2;
 /** An overloaded node may be silent for this much longer, because a new connection would only add to its load. */
 const overloadPatienceMs = 500;
@@ -31,9 +34,9 @@ const overloadPatienceMs = 500;
 const overloadKeptMs = 1_000;
 
 export type Beat =
-  /** Look again at this time at the latest. */
+  /** Call `beat` again by `untilMs`. */
   | { readonly kind: 'wait'; readonly untilMs: number }
-  /** Send a ping, and look again. */
+  /** Send a ping, and call `beat` again by `untilMs`. */
   | { readonly kind: 'ping'; readonly untilMs: number }
   | { readonly kind: 'dead'; readonly detail: string };
 
@@ -46,20 +49,22 @@ export class Keepalive {
   readonly #socket: Socket;
   readonly #options: KeepaliveOptions;
   readonly #lateness: Lateness;
-  /** When it was dialled, and then when the WebSocket was open: the welcome takes a round trip from there. */
+  /**
+   * When the dial started, and later when the WebSocket opened. The welcome message arrives one round trip after that.
+   */
   #openedMs: number;
-  /** When the last sign of life came; 0: none did. */
+  /** When data last arrived, or 0 if none has. */
   #heardMs = 0;
-  /** From when silence counts: the last sign of life, or the end of a pause of this process. */
+  /** The start of the current silence: when data last arrived, or when a pause of this process ended. */
   #quietSinceMs: number;
-  /** `heardBytes` and `bufferedBytes` of the socket when it was last looked at. */
+  /** The socket's `heardBytes` and `bufferedBytes` at the last check. */
   #heardBytes = 0;
   #bufferedBytes = 0;
-  /** `heardBytes` when the last whole frame was there. */
+  /** The socket's `heardBytes` at the end of the last complete frame. */
   #frameEndBytes = 0;
-  /** When something large was last seen under way. */
+  /** When a large transfer was last seen in progress. */
   #transferMs: number = Number.NEGATIVE_INFINITY;
-  /** The least of those that were measured; what else a line carries makes them longer. */
+  /** The shortest measured round trip. Longer samples include the delay caused by other traffic. */
   #roundTripMs: number | null = null;
   /** When the outstanding ping was sent. It is null if there is none, or if any byte has arrived since. */
   #pingSentMs: number | null = null;
@@ -77,12 +82,12 @@ export class Keepalive {
     this.#quietSinceMs = nowMs;
   }
 
-  /** 0: not known. */
+  /** The shortest measured round trip, or 0 if it is unknown. */
   get roundTripMs(): number {
     return this.#roundTripMs ?? 0;
   }
 
-  /** When the last byte came, as far as is known; 0: none did. */
+  /** Returns when the last byte was seen to arrive, or 0 if none has. */
   heardMs(nowMs: number): number {
     this.#look(nowMs);
     return this.#heardMs;
@@ -97,13 +102,15 @@ export class Keepalive {
     return this.#pingSentMs !== null && nowMs >= this.#pingSentMs + this.#options.suspectMs + this.#allowanceMs(nowMs);
   }
 
-  /** Something large is under way, or was a moment ago: what waits behind it says nothing of the node. */
+  /**
+   * True during and shortly after a large transfer. A response that is delayed by it does not indicate a failed node.
+   */
   isTransferring(nowMs: number): boolean {
     this.#look(nowMs);
     return nowMs < this.#transferMs + this.#options.pongTimeoutMs + this.#allowanceMs(nowMs);
   }
 
-  /** The node responded to a call while others were waiting for credit. */
+  /** Records that the node responded to a call while other calls were waiting for credit, which indicates overload. */
   backlogged(nowMs: number): void {
     this.#backlogMs = nowMs;
   }
@@ -123,7 +130,7 @@ export class Keepalive {
     this.#roundTripMs = Math.min(this.#roundTripMs ?? Number.POSITIVE_INFINITY, roundTripMs);
   }
 
-  /** A whole frame came. */
+  /** Records the arrival of a complete frame. */
   frame(bytes: number, nowMs: number): void {
     this.#heardBytes = this.#frameEndBytes = this.#socket.heardBytes?.() ?? 0;
     if (bytes >= largeBytes) this.#transferMs = nowMs;
@@ -169,14 +176,15 @@ export class Keepalive {
     return { kind: 'ping', untilMs: nowMs + this.#allowanceMs(nowMs) + Math.min(suspectMs, pongTimeoutMs) };
   }
 
-  /** Parts of messages announce themselves by nothing but the counters of the socket. */
+  /** Polls the socket's byte counters, which are the only evidence of partially transferred messages. */
   #look(nowMs: number): void {
     const buffered = this.#socket.bufferedBytes();
     const drained = buffered < this.#bufferedBytes;
     this.#bufferedBytes = buffered;
     if (buffered > 0) this.#transferMs = nowMs;
     if (this.#socket.heardBytes === undefined) {
-      // What leaves makes room on a line that carries it away: all that can be seen here of a large write.
+      // This socket cannot count received bytes. A shrinking send buffer is the only sign that a large write is
+      // progressing.
       if (drained) this.#heard(nowMs);
       return;
     }

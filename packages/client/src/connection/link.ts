@@ -26,32 +26,44 @@ import { Keepalive, type KeepaliveOptions } from './keepalive.ts';
 import { TokenRenewal } from './token-renewal.ts';
 
 export interface LinkOptions extends KeepaliveOptions {
-  /** Shared by all links of a client. The first welcome names it if the caller did not. `voters` are the newest that any node has reported. */
+  /**
+   * The state that all links of a client share. `name` comes from the caller, or else from the first handshake.
+   * `voters` is the newest voter set that any node has reported.
+   */
   readonly cluster: { name: string | null; voters?: AnnouncedVoters | undefined };
-  /** Begins with a frame for each request and a ping behind it, so that it can be told which one a node refuses. */
+  /**
+   * If true, the link at first sends each request in its own frame, followed by a ping. This identifies the request
+   * that a node cannot decode.
+   */
   readonly careful?: boolean;
 }
 
 export interface LinkListener {
   readonly onWelcome: (welcome: WelcomeMessage) => void;
-  /** Everything of one frame but welcome, goodbye and pong. */
+  /** Called with the messages of one frame, except for `welcome`, `goodbye` and `pong`. */
   readonly onMessages: (messages: readonly ServerMessage[]) => void;
-  /** Once; nothing comes after it. */
+  /** Called once, when the link closes. No other callback follows. */
   readonly onDown: (reason: LinkEnd) => void;
 }
 
 export interface LinkEnd {
   readonly goodbye: GoodbyeMessage | null;
   readonly detail: string;
-  /** The node could not read a frame. It would not another time either. */
+  /** True if the node could not decode a frame. Sending the same frame again would fail too. */
   readonly refused: boolean;
-  /** The request that was in that frame, where that is known. */
+  /** The request in the refused frame, or null if it is unknown. */
   readonly refusedRequest: RequestId | null;
-  /** This side hung up because nothing came; otherwise the far side or the system ended it. */
+  /**
+   * True if the client closed the link because the node was silent. Otherwise it closed for another reason, such as a
+   * network error.
+   */
   readonly silent: boolean;
 }
 
-/** A frame is cut when it has grown to about this, so that one turn's requests do not exceed the server's limit. */
+/**
+ * A frame is sent once it reaches about this size, so that a large batch of requests does not exceed the node's frame
+ * limit.
+ */
 const frameTargetBytes = 512 * 1_024;
 /**
  * A frame that contains only local reads is sent once it has this many, so that the node serves them while the client
@@ -60,17 +72,20 @@ const frameTargetBytes = 512 * 1_024;
 const localReadsPerFrame = 64;
 
 const measureEveryMs = 1_000;
-/** For so long after the welcome each request goes by itself, where the one before was refused. */
+/** How long after its handshake a `careful` link sends each request in its own frame. */
 const carefulMs = 5_000;
-/** What a WebSocket is closed with that a node could not read: RFC 6455, section 7.4.1. */
+/** The WebSocket close codes that mean that the node could not read a frame (RFC 6455, section 7.4.1). */
 const refusalCloseCode = /^100[2379]\b/;
 const refusalCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['MALFORMED_FRAME', 'FRAME_TOO_LARGE']);
 
-/** One connection to one node: greeting, frames per turn, liveness. It ends once and is not used again. */
+/**
+ * One connection to one node. It performs the handshake, batches messages into frames, and checks liveness. A closed
+ * link is never reused.
+ */
 export class Link {
   /** The request fields that the node accepts beyond those of 0.2. */
   features: ReadonlySet<string> = new Set();
-  /** True of nodes since 0.4. */
+  /** True if the node announces its release, as nodes do since 0.4. */
   announcesRelease = false;
   /** The voting regions as the node knows them; null if it does not announce them. */
   voters: AnnouncedVoters | null = null;
@@ -87,12 +102,15 @@ export class Link {
   #hasSentFeatures = false;
   #queue: ClientMessage[] = [];
   #queueBytes = 0;
-  /** Messages of the queue that read local views. */
+  /** The number of local reads in the queue. */
   #localReads = 0;
   #flushPlanned = false;
   readonly #keepalive: Keepalive;
   #nonce = 0;
-  /** When a ping goes with whatever is sent: the node may have been busy when it said welcome, and look far. */
+  /**
+   * When to add a ping to the next frame, to measure the round trip again. A node that was busy during the handshake
+   * would otherwise seem distant.
+   */
   #measureDueMs = 0;
   /** Requests that were sent alone, by the nonce of the ping behind each. A pong proves that the node read the request. */
   readonly #unread = new Map<number, RequestId>();
@@ -133,7 +151,10 @@ export class Link {
     return this.#down ? null : this.#welcome;
   }
 
-  /** The node's time by its welcome and what has passed since on this side's clock, whole milliseconds. */
+  /**
+   * Estimates the node's time in integer milliseconds, from the time in its welcome message and the local time elapsed
+   * since.
+   */
   serverNowMs(nowMs: number): number {
     return Math.floor((this.#welcome?.nowMs ?? 0) + nowMs - this.#welcomedMs);
   }
@@ -147,17 +168,17 @@ export class Link {
     this.#keepalive.awaiting = awaiting;
   }
 
-  /** Of a ping or a greeting, the least that was seen; 0: not known. */
+  /** The shortest round trip of a ping or the handshake, or 0 if it is unknown. */
   get roundTripMs(): number {
     return this.#keepalive.roundTripMs;
   }
 
-  /** Nothing is seen of a message until it is complete. */
+  /** True if the socket exposes only complete messages, as in a browser. */
   get isShortSighted(): boolean {
     return this.#socket.heardBytes === undefined;
   }
 
-  /** When the last byte came, of whatever; 0: none did. */
+  /** When the last byte arrived, or 0 if none has. */
   get heardMs(): number {
     return this.#keepalive.heardMs(this.#host.nowMs());
   }
@@ -180,7 +201,10 @@ export class Link {
     this.#keepalive.backlogged(nowMs);
   }
 
-  /** Queued until the end of the turn; all messages of a turn travel together, or in a few frames where that is better. */
+  /**
+   * Queues a message until the end of the event-loop iteration. The queued messages share one frame, unless they reach
+   * `frameTargetBytes` or `localReadsPerFrame` first.
+   */
   send(message: ClientMessage, estimateBytes: number): void {
     if (this.#down) return;
     if (!this.#hasSentFeatures && this.announcesRelease && needsClientFeatures(message)) {
@@ -188,7 +212,7 @@ export class Link {
       this.#queue.push({ kind: 'features', features: [schemasFeature, indirectFeature] });
     }
     if (message.kind === 'request' && this.#isCareful) return this.#sendAlone(message);
-    // One request may have as much as a frame: what came before it goes by itself.
+    // A single request may be as large as the frame limit, so send the earlier messages in a separate frame.
     if (this.#queueBytes + estimateBytes > frameTargetBytes) this.#flush();
     this.#queue.push(message);
     this.#queueBytes += estimateBytes;
@@ -217,7 +241,7 @@ export class Link {
     this.#flush();
   };
 
-  /** `done` is told the round trip of a ping; never, when the connection ends before. Milliseconds. */
+  /** Sends a ping, and calls `done` with its round-trip time. `done` is not called if the connection closes first. */
   measure(done: (roundTripMs: number) => void): void {
     this.#ping(done);
   }
@@ -228,7 +252,7 @@ export class Link {
     this.#end(detail);
   }
 
-  /** Liveness; returns when to call it again. */
+  /** Runs the keepalive check. Returns when to call this method again. */
   tick(nowMs: number): number {
     if (this.#down) return Number.POSITIVE_INFINITY;
     const beat = this.#keepalive.beat(nowMs);
@@ -292,7 +316,8 @@ export class Link {
       this.#end(error.message);
       return;
     }
-    // The listener sends requests as soon as it hears of the welcome, which precedes the features in its frame.
+    // Read the features first. They follow the welcome message in the frame, but the listener needs them for the
+    // requests that it sends on the welcome.
     for (const message of messages) {
       if (message.kind !== 'features') continue;
       this.features = new Set(message.features);

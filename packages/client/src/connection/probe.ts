@@ -4,15 +4,15 @@ import { Link, type LinkOptions } from './link.ts';
 
 export interface Probed {
   readonly welcome: WelcomeMessage;
-  /** The least of the pings after the greeting. */
+  /** The shortest round trip of the pings after the handshake. */
   readonly roundTripMs: number;
-  /** The most of them. */
+  /** The longest round trip of those pings. */
   readonly slowestMs: number;
 }
 
 /**
- * Greets a node, pings it (once, unless told), and hangs up. `done` is told once; null: no welcome, or then no pong, within
- * `openTimeoutMs`. Returns what cancels it.
+ * Connects to a node, pings it `pings` times, and disconnects. It calls `done` once, with null if the handshake or a
+ * pong takes longer than `openTimeoutMs`, or if the connection fails. Returns a function that cancels the probe.
  */
 export function probe(
   {

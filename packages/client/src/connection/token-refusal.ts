@@ -8,7 +8,10 @@ export function closeAsUnauthenticated(listener: SocketListener, detail: string)
   listener.onClose(detail);
 }
 
-/** `open`, unless the token is too large for any node. It is not sent then, because a proxy or an older node would hide the reason. */
+/**
+ * Returns `open`, or an opener that always fails if the token is too large for any node. Such a token is never sent,
+ * because a proxy or an older node would reject it without giving the reason.
+ */
 export function unlessOversized(token: string | undefined, open: OpenSocket): OpenSocket {
   const problem = tokenSizeProblem(token ?? '');
   if (problem === null) return open;

@@ -14,7 +14,7 @@ export interface RenewalLink {
   readonly send: (token: string) => void;
 }
 
-/** The source is not asked more often than this. */
+/** The minimum interval between calls to the token source. */
 const delayMsMin = 200;
 
 /**
@@ -49,7 +49,7 @@ export class TokenRenewal {
   async #renew(): Promise<void> {
     // The next attempt does not wait for this one, which may hang.
     this.#schedule();
-    // A failure is reported if it is still there when the client reconnects.
+    // Ignore a failure here. If the source still fails when the client reconnects, the error is reported then.
     const token = await this.#next().catch(() => '');
     const expiryMs = jwtExpiryMs(token) ?? 0;
     if (this.#isStopped || expiryMs <= this.#expiryMs) return;

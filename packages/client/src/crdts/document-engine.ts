@@ -1,31 +1,34 @@
 import { loadDocumentEngine, type DocumentEngine } from '@skerry/crdt';
 import { SkerryError } from '../errors.ts';
 
-/** What a load takes grows with the history and not with the document (automerge #705): more is not loaded. */
+/**
+ * The client refuses to load a longer history, because the load time grows with the history rather than with the
+ * document's size (Automerge issue 705).
+ */
 export const documentOperationsMax = 200_000;
 
 let loading: Promise<DocumentEngine> | null = null;
 
-/** Automerge and its WebAssembly, loaded when a document is used for the first time. */
+/** Loads Automerge and its WebAssembly module on first use. */
 export async function documentEngine(): Promise<DocumentEngine> {
   loading ??= loadDocumentEngine();
   try {
     return await loading;
   } catch (error) {
-    // The next document tries again: in a browser the module may only not have come.
+    // Let the next call try again, because in a browser the download of the module may have failed temporarily.
     loading = null;
     throw error;
   }
 }
 
-/** The parts of a document as nodes keep it. */
+/** A document in the form in which nodes store it. */
 export interface DocumentParts {
   readonly chunks: readonly Uint8Array[];
-  /** Automerge operations in all of them. */
+  /** The total number of Automerge operations in the chunks. */
   readonly operations: number;
 }
 
-/** Throws LIMIT_EXCEEDED rather than load a history that would hold up this process. */
+/** Throws `LIMIT_EXCEEDED` if the history is so long that loading it would block this process. */
 export function checkHistory({ operations }: DocumentParts): void {
   if (operations > documentOperationsMax) {
     throw new SkerryError({

@@ -8,7 +8,10 @@ import type { Followed, FollowOptions, ReadOptions, Response, UpdateOptions, Wri
 import { responseOf, type KeyResult } from '../values.ts';
 
 const timeoutMsDefault = 1_000;
-/** Chunks at which an editor compacts: drawn between these for each time, so that not all editors do it at once. */
+/**
+ * An editor compacts a document at a number of chunks that it draws at random from this range each time, so that
+ * editors do not all compact together.
+ */
 const compactChunksMin = 32;
 const compactChunksMax = 96;
 const compactTimeoutMs = 5_000;
@@ -16,13 +19,13 @@ const compactPauseMs = 30_000;
 /** How many documents a client keeps an editor for. */
 const editorsMax = 1_000;
 
-/** What an editor of a document remembers between its changes. One per key and client. */
+/** The state that a client keeps between its changes to one document. */
 export class DocumentEditor {
   readonly #random: Random;
   #actor: string;
   /** The last change that was made as `#actor`. */
   #last: Uint8Array | null = null;
-  /** A compaction of this editor that holds `#last`. */
+  /** The chunk from this editor's own compaction that contains `#last`, if there is one. */
   #holder: Uint8Array | null = null;
   #turn: Promise<unknown> = Promise.resolve();
   #compactAt: number;
@@ -35,7 +38,10 @@ export class DocumentEditor {
     this.#compactAt = randomInt(random, compactChunksMin, compactChunksMax);
   }
 
-  /** One change after the other: two at once would use the actor twice. */
+  /**
+   * Runs changes sequentially, because two concurrent changes by one Automerge actor would get the same sequence
+   * number.
+   */
   inTurn<R>(run: () => Promise<R>): Promise<R> {
     const result = this.#turn.then(run);
     this.#turn = result.catch(() => {});
@@ -43,8 +49,9 @@ export class DocumentEditor {
   }
 
   /**
-   * As whom to edit `chunks`. The same actor keeps histories small (2000 changes: 5 KB, as 2000 actors 32 KB), but it
-   * counts its changes: where its last one is not among the chunks, another one could get the same number.
+   * Returns the Automerge actor ID for editing `chunks`. Reusing an actor keeps the history small: 2,000 changes take 5
+   * KB with one actor, and 32 KB with 2,000 actors. However, an actor numbers its changes. If `chunks` lacks its last
+   * change, the next change could repeat a number, so the editor switches to a new actor.
    */
   actorFor(chunks: readonly Uint8Array[]): string {
     if (this.#last !== null && !this.#isIn(chunks)) {
@@ -60,7 +67,7 @@ export class DocumentEditor {
     this.#holder = null;
   }
 
-  /** Whether to compact now; then `compacted` follows. */
+  /** Returns true if the caller should compact now. The caller must then call `compacted`. */
   wantsCompaction(chunkCount: number, nowMs: number): boolean {
     if (this.#compacting || chunkCount < this.#compactAt || nowMs < this.#compactDueMs) return false;
     this.#compacting = true;
@@ -68,7 +75,7 @@ export class DocumentEditor {
     return true;
   }
 
-  /** `bytes` holds what `chunks` did; null: nothing came of it. */
+  /** Records the end of a compaction. `bytes` is the chunk that replaced `chunks`, or null if nothing was compacted. */
   compacted(bytes: Uint8Array | null, chunks: readonly Uint8Array[]): void {
     this.#compacting = false;
     if (bytes === null) return;
@@ -220,7 +227,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     const written = await this.#send(change, chunks.length, deadline);
     if (written.valid) this.#compactSoon(chunks.length + 1);
     if (!written.valid) return responseOf<T>(written, null);
-    // What it led to is as old as what was edited.
+    // If the document that was read may be stale, so may the edited document.
     return responseOf(answer.behind === undefined ? written : { ...written, behind: true }, value as T);
   }
 
@@ -237,7 +244,7 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     try {
       return await update();
     } catch (error) {
-      // Too many chunks, or too many bytes as they are now: compacted it may fit.
+      // If the document has too many chunks or bytes, the change may fit after a compaction.
       if (!(error instanceof SkerryError) || error.code !== 'LIMIT_EXCEEDED' || !error.definite || chunkCount < 2)
         throw error;
       await this.compact(deadline());
@@ -253,14 +260,20 @@ export class DocumentOf<T extends object> extends Handle<'document'> {
     return { answer, view: viewOf(answer, 'document') };
   }
 
-  /** Beside the caller's way: a compaction that fails is tried again later, and nothing depends on it. */
+  /**
+   * Compacts in the background if that is due. Nothing depends on the result, and a later change retries a failed
+   * compaction.
+   */
   #compactSoon(chunkCount: number): void {
     if (!this.#editor.wantsCompaction(chunkCount, this.#calls.host.nowMs())) return;
     const finish = (): void => this.#editor.compacted(null, []);
     this.compact({ blocking: false, timeoutMs: compactTimeoutMs }).then(finish, finish);
   }
 
-  /** The options of each step, with the time that is left. */
+  /**
+   * Returns a function that gives the options for the next request, with the time that remains until the call's
+   * deadline.
+   */
   #deadlineOf({ blocking = true, timeoutMs = timeoutMsDefault, ...options }: UpdateOptions): () => UpdateOptions {
     const endMs = this.#calls.host.nowMs() + timeoutMs;
     return () => ({

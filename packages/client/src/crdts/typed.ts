@@ -15,7 +15,7 @@ import type {
 } from '../types.ts';
 import { fromBytes, type KeyResult } from '../values.ts';
 
-/** What the values of one type are made of: calls of the client, by type. */
+/** The calls of the client on which the handles of all value types are built. */
 export interface TypedCalls {
   readonly host: Host;
   readonly read: (key: string, type: ValueType, options: ReadOptions) => Promise<KeyResult>;
@@ -25,7 +25,7 @@ export interface TypedCalls {
 }
 
 export type RawWatchOptions = Pick<WatchOptions, 'cursor' | 'signal' | 'failover'>;
-/** A batch whose values and views are as they came. */
+/** A watch batch whose values and views have not been converted from their wire form. */
 export type RawBatch = Omit<WatchBatch, 'events'> & { readonly events: readonly RawChange[] };
 
 interface RawChange {
@@ -90,7 +90,7 @@ export abstract class Handle<T extends ValueType> {
     valueOf: (view: ViewOf<T>, region: string) => V | Promise<V>,
   ): AsyncGenerator<Followed<V>, void, undefined> {
     const { key } = this;
-    /** In the state that is being sent, the key has not come yet. */
+    /** True while the watch is delivering the current state and the key has not appeared in it. */
     let missing = false;
     for await (const batch of this.#calls.watch(key, { cursor, ...options })) {
       if (batch.resetBegins === true) missing = true;

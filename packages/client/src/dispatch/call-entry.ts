@@ -21,11 +21,11 @@ export interface CallRequest extends Traits {
   /** The only region that can respond, for a ticket, receipt or lease. Null means any region. */
   readonly region: RegionId | null;
   readonly timeoutMs: number | null;
-  /** How many regions the call waits for; absent: only the one that serves it. */
+  /** How many regions the call waits for. If absent, it waits only for the region that serves it. */
   readonly regions?: RegionCount | undefined;
   /** The node's admission queue whose credit the call uses; null if it needs none. */
   readonly queue: number | null;
-  /** How long a read waits for what the session has seen elsewhere; null: as long as seems worth it. */
+  /** How long a read waits for the node to catch up with the session. Null selects the default (see `afterOf`). */
   readonly catchUpMs: number | null;
   readonly signal?: AbortSignal | undefined;
 }
@@ -44,7 +44,7 @@ export interface CallResult<S = Exclude<Settlement, { readonly kind: 'failed' }>
 
 /** A long-lived request with many responses. It is sent again on every new connection. */
 export interface Stream {
-  /** As it is to be asked of a node of `region`. */
+  /** Builds the operation to send to a node of `region`. */
   readonly operation: (region: RegionId) => ControlOperation;
   /** The partition whose data the responses contain, or null for all partitions. */
   readonly partition: number | null;
@@ -52,12 +52,14 @@ export interface Stream {
   readonly staysHome: boolean;
   /** Changes each request before it is sent. */
   readonly adjust?: ((request: StreamRequest) => StreamRequest) | undefined;
-  /** `from` is null if the client made up the response. */
+  /**
+   * Receives each response. `from` is the state of the responding node, or null if the client generated the response.
+   */
   readonly onAnswer: (answer: Answer, from: NodeSeen | null) => void;
   readonly onClosed: (error: SkerryError) => void;
 }
 
-/** A request of a stream, with what is known about the node that gets it. */
+/** A request of a stream, with the known state and features of the node that will receive it. */
 export interface StreamRequest {
   readonly operation: ControlOperation;
   readonly after: After;
@@ -82,7 +84,7 @@ export class CallEntry implements Linked<CallEntry> {
   list: LinkedList<CallEntry> | null = null;
   previous: CallEntry | null = null;
   next: CallEntry | null = null;
-  /** The dispatcher that has the call now. */
+  /** The dispatcher that currently owns the call. */
   owner: { readonly stop: (entry: CallEntry, code: 'ABORTED' | 'CLOSED') => void } | null = null;
   id: { readonly session: Session; readonly sequence: number } | null = null;
   requestId: number | null = null;
@@ -98,9 +100,9 @@ export class CallEntry implements Linked<CallEntry> {
   wakeMs: number = Number.POSITIVE_INFINITY;
   /** After the region refused a renewed session, the call waits until this time or the next welcome. */
   heldUntilMs = 0;
-  /** What the last attempt asked the node to wait for, if anything. */
+  /** The writes that the last attempt asked the node to wait for, or null if there were none. */
   awaited: After['partitions'] | null = null;
-  /** What a node of 0.2 may have lacked in the last attempt, without being asked to wait for it. */
+  /** The writes that a 0.2 node may have lacked in the last attempt, and was not asked to wait for. */
   unchecked: After['partitions'] | null = null;
 
   constructor(request: CallRequest, call: Call, settle: Settle) {
@@ -142,7 +144,7 @@ export interface StreamEntry {
   readonly stream: Stream;
   requestId: number | null;
   route: Route | null;
-  /** What the node may have lacked when the watch was sent, without being asked to wait for it. */
+  /** The writes that the node may have lacked when the watch was sent, and was not asked to wait for. */
   unchecked: After['partitions'];
   /** The node marked its latest batch `behind`. */
   isBehind: boolean;

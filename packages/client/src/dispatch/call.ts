@@ -12,7 +12,7 @@ export class Call {
   readonly #options: CallOptions;
   readonly #deadlineMs: number;
   #phase: 'waiting' | 'inFlight' | 'settled' = 'waiting';
-  /** Not sent again before this. */
+  /** The earliest time for the next attempt. */
   #notBeforeMs = 0;
   #refusals = 0;
   #renewals = 0;
@@ -32,7 +32,10 @@ export class Call {
     return this.#options.write && (this.#mayBeApplied || this.#phase === 'inFlight');
   }
 
-  /** A connection is there. After `send` the caller puts the attempt on the wire in the same turn. */
+  /**
+   * Called when a connection is available. If the action is `send`, the caller must send the attempt in the same
+   * event-loop iteration.
+   */
   ready(nowMs: number): CallAction {
     if (this.#phase !== 'waiting') return this.tick(nowMs);
     const late = this.tick(nowMs);
@@ -42,7 +45,8 @@ export class Call {
     this.#wasOverloaded = false;
     this.#phase = 'inFlight';
     this.#wasSent = true;
-    // Past its deadline an attempt is sent only to learn what became of the earlier one: the node fences it at once.
+    // After the deadline, an attempt is sent only to learn the outcome of an earlier one. Its timeout is 0, so the node
+    // fences the write immediately.
     const timeoutMs = this.#options.timeoutMs === null ? null : Math.max(0, Math.ceil(this.#deadlineMs - nowMs));
     return timeoutMs === null && !retry ? sendBlocking : { kind: 'send', timeoutMs, retry };
   }
@@ -60,7 +64,7 @@ export class Call {
       return this.#fail(answer.code, `the session was renewed ${greetings.length} times`);
     }
     if (!aboutAttemptOnly.has(answer.code)) return this.#fail(answer.code, answer.detail);
-    // The region does not know this write any more: no retry can learn what became of it.
+    // The region no longer remembers this write, so no retry can learn its outcome.
     if (answer.code === 'SESSION_EXPIRED' || answer.code === 'SEQUENCE_ANSWERED') {
       return this.#settle({ kind: 'expired', outcome: this.#options.write ? 'undecided' : null });
     }
@@ -78,7 +82,10 @@ export class Call {
     return this.#settle({ kind: 'expired', outcome: this.#options.write ? 'notApplied' : null });
   }
 
-  /** The node refused this attempt for a reason of its own, so the call continues as if it had not been sent. */
+  /**
+   * Called when this node refused the attempt but another connection may accept it. The call continues as if the
+   * attempt had not been sent.
+   */
   turnedAway(nowMs: number): CallAction {
     if (this.#phase === 'inFlight') this.#phase = 'waiting';
     return this.tick(nowMs);
@@ -94,8 +101,8 @@ export class Call {
   }
 
   /**
-   * The region that this was sent to is given up. Another one must not be asked about a write that this one may have
-   * applied (docs/client.md); everything else may be sent there.
+   * Called when the client gives up on the call's region. A write that this region may have applied ends as
+   * `undecided`, because it must not be retried in another region (docs/client.md). Any other call may move.
    */
   regionLost(nowMs: number): CallAction {
     const action = this.lost(nowMs);
@@ -106,7 +113,8 @@ export class Call {
   tick(nowMs: number): CallAction {
     if (this.#phase === 'settled') return idle;
     const unknown = this.mayBeApplied;
-    // What never left, or was refused each time, waits for nothing beyond its deadline.
+    // The grace period applies only if a response is outstanding. A call that was never sent, or was always refused,
+    // ends at its deadline.
     const pending = unknown || this.#phase === 'inFlight';
     const endMs = pending ? this.#deadlineMs + this.#options.graceMs : this.#deadlineMs;
     if (nowMs >= endMs) {
@@ -123,7 +131,7 @@ export class Call {
     return this.#fail(code, this.mayBeApplied ? 'the write may have been applied' : 'nothing was applied');
   }
 
-  /** The attempt that `ready` asked for cannot be put on the wire. */
+  /** Fails the call, because the attempt that `ready` requested cannot be sent. */
   refuse(code: ErrorCode, detail: string): CallAction {
     return this.#settle({ kind: 'failed', code, detail, definite: !this.#mayBeApplied });
   }
@@ -152,11 +160,11 @@ export class Call {
 }
 
 export interface CallOptions {
-  /** It carries a write id, and its outcome matters. */
+  /** True if the call is a write, which has a write ID and an outcome. */
   readonly write: boolean;
   /** True if the call may be sent again when its response is missing. */
   readonly repeatable: boolean;
-  /** null: blocking. */
+  /** The timeout, or null for a blocking call. */
   readonly timeoutMs: number | null;
   /**
    * How long to wait for an outstanding response after the deadline, because a fence takes one Raft round to commit.
@@ -169,15 +177,15 @@ export interface CallOptions {
 
 export type CallAction =
   | { readonly kind: 'send'; readonly timeoutMs: number | null; readonly retry: boolean }
-  /** Take a new session and write id, after this welcome, then call `ready` again. */
+  /** Get a new session and write ID, based on the handshake that `greeting` selects, and then call `ready` again. */
   | { readonly kind: 'renew'; readonly greeting: Greeting }
-  /** Nothing, unless an event comes; `tick` at this time at the latest. */
+  /** Wait for the next event, and call `tick` by `untilMs`. */
   | { readonly kind: 'wait'; readonly untilMs: number }
   | { readonly kind: 'settle'; readonly settlement: Settlement };
 
 export type Settlement =
   | { readonly kind: 'answer'; readonly answer: Exclude<Answer, { readonly kind: 'error' }> }
-  /** Out of time; `outcome` is null where nothing could be applied. */
+  /** The call timed out. `outcome` is null if the call is not a write. */
   | { readonly kind: 'expired'; readonly outcome: 'notApplied' | 'undecided' | null }
   | { readonly kind: 'failed'; readonly code: ErrorCode; readonly detail: string; readonly definite: boolean };
 
@@ -186,7 +194,7 @@ export function isOfNode(settlement: Settlement): boolean {
   return settlement.kind === 'answer' || (settlement.kind === 'failed' && !ofClient.has(settlement.code));
 }
 
-/** Nothing more is to be learned of it. */
+/** True if the result is definite, so that the call needs no ticket. */
 export function isDecided(settlement: Settlement): boolean {
   switch (settlement.kind) {
     case 'answer':
@@ -201,16 +209,24 @@ export function isDecided(settlement: Settlement): boolean {
 const sendBlocking: CallAction = { kind: 'send', timeoutMs: null, retry: false };
 const idle: CallAction = { kind: 'wait', untilMs: Number.POSITIVE_INFINITY };
 
-/** Whose time a renewed session is born in: what the last welcome said, another of the same node, one of another node. */
+/**
+ * Selects the handshake that supplies the start time of a renewed session: the last one, a new one with the same node,
+ * or a new one with another node.
+ */
 export type Greeting = 'last' | 'again' | 'elsewhere';
 
 /**
- * A renewed session that is refused as well was born too early: the node did not know the region's time when it said
- * welcome. It does now, by the entry that refused the write; and if its time is wrong, another one's may not be.
+ * The order of the attempts to renew a session. If the region refuses a renewed session too, its start time was too
+ * early, because the node did not know the region's time during the handshake. The node has since learned the time from
+ * the log entry that refused the write, so a second handshake may help. If its time is still wrong, another node's may
+ * be right.
  */
 const greetings: readonly Greeting[] = ['last', 'again', 'elsewhere'];
 
-/** Results of the state machine, which remembers them, and what no node of any configuration takes. */
+/**
+ * Errors that every attempt of a write gets, so that they are definite even after a lost response. Either the state
+ * machine stores the result for retries, or no node accepts the request under any settings.
+ */
 const ofEveryAttempt: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'LEASE_NOT_FOUND',
   'LEASE_EXISTS',
@@ -220,7 +236,9 @@ const ofEveryAttempt: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'KEY_NOT_UTF8',
 ]);
 
-/** Errors of getting a request in: they speak of one attempt and may pass. All others end the call. */
+/**
+ * Errors that concern only the admission of one attempt, so that a retry may succeed. All other errors end the call.
+ */
 const aboutAttemptOnly: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'OVERLOADED',
   'RATE_LIMITED',

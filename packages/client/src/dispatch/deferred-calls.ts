@@ -5,8 +5,9 @@ export interface WithOperation {
 }
 
 /**
- * The calls of one queue that step aside while too many calls wait for other regions, so that an outage elsewhere does not block the
- * calls behind them. A later call for one of their keys follows them, which keeps the order of each key's calls.
+ * The calls of one queue that are set aside while too many calls wait for other regions, so that an outage elsewhere
+ * does not block the rest of the queue. A later call on one of their keys is deferred too, which keeps each key's calls
+ * in order.
  */
 export class DeferredCalls<Entry extends WithOperation> {
   /** Oldest first. */

@@ -34,7 +34,7 @@ export class Dispatcher {
   readonly #health: RouteHealth;
   readonly #alarm: Alarm;
   #wanted = false;
-  /** When the last use ended. */
+  /** When the dispatcher was last used. An unused connection closes `lingerMs` later. */
   #unusedMs = 0;
   #wasInTrouble = true;
   #closed = false;
@@ -124,7 +124,7 @@ export class Dispatcher {
     return Math.max(this.#connector.heardMs, this.#routes.leaders.heardMs);
   }
 
-  /** All partitions have leaders, as far as the node that is connected knows. */
+  /** True if the connected node knows a leader for every partition. */
   get hasLeaders(): boolean {
     return this.isUp && this.welcome?.leaders.every((leader) => leader !== null) === true;
   }
@@ -143,7 +143,10 @@ export class Dispatcher {
     return this.#connector.hasTriedAll(this.#host.nowMs());
   }
 
-  /** Connects, and stays connected until this is set to false and nothing is open any more. */
+  /**
+   * While true, the dispatcher stays connected. Otherwise it disconnects once it has had no open calls or streams for
+   * `lingerMs`.
+   */
   set wanted(wanted: boolean) {
     if (wanted === this.#wanted) return;
     this.#wanted = wanted;
@@ -197,8 +200,10 @@ export class Dispatcher {
   }
 
   /**
-   * Removes and returns what another region can serve. If this region is `lost`, writes that it may have applied end as undecided.
-   * Otherwise the calls that were sent finish here. `follows` is given when the home region is replaced, and selects its calls that move.
+   * Removes and returns the calls and streams that can move to another region. If this region is `lost`, writes that it
+   * may have applied end as undecided. Otherwise, calls that were already sent finish here.
+   *
+   * When the home region is replaced, `follows` selects the calls that are pinned to the old home and should move too.
    */
   evacuate(lost: boolean, follows?: (request: CallRequest) => boolean): { calls: CallEntry[]; streams: StreamEntry[] } {
     const nowMs = this.#host.nowMs();
@@ -288,7 +293,7 @@ export class Dispatcher {
     else this.#greetAgain(entry, greeting);
   }
 
-  /** `entry` waits for the new connection. */
+  /** Opens a new connection for a fresh handshake, and holds `entry` back until that connection is up. */
   #greetAgain(entry: CallEntry | null, whom: 'again' | 'elsewhere'): void {
     const nowMs = this.#host.nowMs();
     this.#connector.greetAgain(whom);
@@ -484,7 +489,7 @@ export class Dispatcher {
     this.#alarm.at(Math.min(nextMs, this.#restWhenUnused(nowMs)));
   }
 
-  /** Returns when to call it again. */
+  /** Disconnects if the dispatcher has been unused for `lingerMs`. Returns when to call this method again. */
   #restWhenUnused(nowMs: number): number {
     if (this.#wanted || this.#calls.size > 0 || this.#streams.size > 0) return Number.POSITIVE_INFINITY;
     const dueMs = this.#unusedMs + this.#options.lingerMs;

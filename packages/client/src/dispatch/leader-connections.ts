@@ -26,7 +26,10 @@ export interface LeaderConnectionListener {
 
 /** The number of calls over which the rate is measured. */
 const callsMin = 16;
-/** The delay before redialing a node that was connected, and one that was unreachable. It doubles with each failure. */
+/**
+ * The initial delays before redialing a node whose connection was lost, and a node that was unreachable. They double
+ * with each failure.
+ */
 const pauseMsLost = 1_000;
 const pauseMsUnreached = 10_000;
 const pauseMsMax = 600_000;
@@ -137,7 +140,10 @@ export class LeaderConnections {
     route.link?.close(detail);
   }
 
-  /** Returns when to call it again. */
+  /**
+   * Runs the keepalive checks, reroutes the calls of former leaders, and closes idle connections. Returns when to call
+   * this method again.
+   */
   tick(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [node, { connection }] of this.#targets) {

@@ -1,6 +1,9 @@
 import type { SessionToken } from '../session/token.ts';
 
-/** A client that wrote without a quorum is likely to do so again, and changing routes each time costs more than the extra hop. */
+/**
+ * How long a partition stays on the main connection after a quorum-less write. More such writes are likely, and
+ * changing routes each time costs more than the extra hop.
+ */
 const keptMs = 10_000;
 
 /**
@@ -22,7 +25,7 @@ export class LocalWrites {
     known.untilMs = nowMs + keptMs;
   }
 
-  /** The write has its response, or its connection is lost. */
+  /** Records that a write is no longer in flight, because it has a response or its connection was lost. */
   left(partition: number): void {
     const known = this.#partitions.get(partition);
     if (known !== undefined) known.open--;

@@ -13,7 +13,7 @@ type Node = Pick<Link, 'features' | 'url' | 'announcesRelease'>;
 
 const historyOperations: ReadonlySet<string> = new Set(['history', 'range', 'purge', 'historyStatus', 'setHistory']);
 
-/** Why the node's version cannot serve the request; null: it can. */
+/** Returns the error for a request that the node's version cannot serve, or null if it can. */
 export function refusalOfFeatures(
   { regions, operation }: CallRequest,
   { features, url, announcesRelease }: Node,
@@ -34,8 +34,9 @@ export function refusalOfFeatures(
 }
 
 /**
- * Adds `regions`. Drops the fields that the node would reject: without `history` its region records no message, and before 0.4 its
- * cluster version is 0.3, which makes `remoteOnly` and `skipSchema` void.
+ * Adds `regions` to the message, and drops the fields that an older node would reject. Dropping them is safe. A region
+ * without the `history` feature records no `message`. A node before 0.4 implies cluster version 0.3, in which
+ * `remoteOnly` and `skipSchema` have no effect.
  */
 export function withAddedFields(
   message: RequestMessage,

@@ -24,7 +24,10 @@ type Entry = CallEntry | StreamEntry;
 /** The requests that have been sent, by request ID, and the calls that wait to be sent. */
 export class OpenCalls {
   readonly #byId = new NumberTable<Entry>();
-  /** By current partition for calls to a leader, and by -1 minus the admission queue for the rest. */
+  /**
+   * The send queues. Calls for a leader are keyed by their current partition, and other calls by -1 minus their
+   * admission queue.
+   */
   readonly #queues: Map<number, SendQueue<CallEntry>> = new Map();
   readonly #routes: RouteTable;
   #lastId = 0;
@@ -49,7 +52,7 @@ export class OpenCalls {
     return this.#byId.get(requestId);
   }
 
-  /** True if a new non-blocking call has no chance, because its queue is overloaded and full. */
+  /** True if a new non-blocking call should be rejected immediately, because its queue is overloaded and full. */
   rejectsOnArrival(request: CallRequest): boolean {
     if (this.#waitingCount === 0 || request.timeoutMs === null || request.queue === null) return false;
     const queue = this.#queueOf(request);
@@ -143,8 +146,9 @@ export class OpenCalls {
   }
 
   /**
-   * Removes the requests sent on a route (null: any), all or those for one leader, and returns them in the order in which they were
-   * sent. The calls that wait behind them leave their queues, so that the caller can queue everything again in order.
+   * Removes the requests that were sent on `route` (on any route if null), and returns them in the order in which they
+   * were sent. `isOf` restricts this to calls for the leaders of some partitions. The calls that wait behind them leave
+   * their queues too, so that the caller can queue everything again in order.
    */
   takeAll(route: Route | null, isOf: ((group: number) => boolean) | null = null): readonly Entry[] {
     const age = (id: number): number => (this.#lastId - id) >>> 0;

@@ -7,14 +7,14 @@ import type { LeaderConnectionOptions } from './leader-connections.ts';
 export interface DispatcherOptions extends LeaderConnectionOptions {
   /** A call without a response for this long makes the client look for another node. */
   readonly stallMs: number;
-  /** How long a read waits for what the session has seen elsewhere, unless the call specifies it. */
+  /** How long a read waits for the node to catch up with the session, unless the call specifies it. */
   readonly catchUpMs: number;
-  /** A new connection may have another access token. */
+  /** True if the access token comes from a function, so that a new connection may have a different token. */
   readonly rotatesToken: boolean;
 }
 
 export interface DispatcherParts<D> {
-  /** Null means the region of the first welcome. */
+  /** The region to connect to. Null accepts the region of the first node that completes the handshake. */
   readonly region: RegionId | null;
   readonly urls: (region: RegionId | null) => readonly string[];
   readonly roundTripMs: (region: RegionId) => number | null;

@@ -18,8 +18,8 @@ interface RouteHealthParts {
 }
 
 /**
- * Leaves nodes that do not complete calls, and connects to leaders that get many. Overload is never a reason to leave: another node
- * would forward the calls to the same leader.
+ * Switches away from nodes that do not complete calls, and connects to leaders that get many calls. Overload is never a
+ * reason to switch, because another node would forward the calls to the same leader.
  */
 export class RouteHealth {
   readonly #parts: RouteHealthParts;
@@ -41,7 +41,10 @@ export class RouteHealth {
     return dueMs > nowMs ? dueMs : Math.max(this.#switchDueMs, nowMs + this.#stallMsMin);
   }
 
-  /** A call that waits behind other calls, or behind megabytes on the link, would wait at any other node too. */
+  /**
+   * True if the call is overdue and another node might serve it. A call that waits behind other calls, or behind a
+   * large transfer, would wait at any other node too.
+   */
   isStalled({ requestId, request, sentMs, wakeMs, queue, route }: CallEntry, nowMs: number): boolean {
     if (requestId === null || request.patient || nowMs < sentMs + this.#allowedMs(nowMs)) return false;
     // Timers run before sockets are read, so the response may be waiting after a pause. The next check decides, even if it is late too.
@@ -87,7 +90,10 @@ export class RouteHealth {
       onDial();
   }
 
-  /** A watch is behind on a node that knows no leader. Another node may still reach the quorum. Returns when to call it again. */
+  /**
+   * Switches nodes when a watch is behind and its node lacks a leader, because another node may still reach the quorum.
+   * Returns when to call this method again.
+   */
   watchIsBehind(nowMs: number): number {
     this.#leave(this.#parts.routes.main, nowMs);
     return this.#switchDueMs;
@@ -98,7 +104,10 @@ export class RouteHealth {
     this.#parts.onDial();
   }
 
-  /** A call passes the queues of two nodes if the connected one forwards it to the leader. */
+  /**
+   * How long a call may take. The lateness counts twice, because a forwarded call passes through the queues of two
+   * nodes.
+   */
   #allowedMs(nowMs: number): number {
     return this.#stallMs + 2 * this.#parts.connector.patienceMs(nowMs);
   }

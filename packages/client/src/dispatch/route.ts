@@ -8,7 +8,7 @@ export interface Route {
   readonly link: Link | null;
   readonly views: Views;
   readonly credit: Credit;
-  /** The open calls that a healthy node responds to soon. */
+  /** The number of open calls to which a healthy node would respond promptly. */
   awaited: number;
 }
 
@@ -32,7 +32,7 @@ export class Credit {
     return this.#granted.length > 0;
   }
 
-  /** Grants end with their connection. */
+  /** Discards the grants, which are valid only for the connection that received them. */
   reset(): void {
     this.#granted = [];
   }

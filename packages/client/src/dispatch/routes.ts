@@ -50,8 +50,9 @@ export class Routes implements RouteTable {
   }
 
   /**
-   * Takes in the current leaders. A split moves keys to other queues, so to keep their order it takes back all calls for leaders
-   * and returns those that were sent. Returns null if there was no split.
+   * Records the current leaders. A partition split moves keys to other queues. To keep each key's calls in order, this
+   * method then withdraws all calls for leaders, and returns those that were already sent. It returns null if there was
+   * no split.
    */
   learn(map: WelcomeMessage, open: OpenCalls, nowMs: number): ReturnType<OpenCalls['takeAll']> | null {
     this.leaders.learn(map, nowMs);

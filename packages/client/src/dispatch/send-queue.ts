@@ -21,7 +21,7 @@ export class SendQueue<Entry extends WithOperation> {
   readonly deferred: DeferredCalls<Entry> = new DeferredCalls();
   readonly policy: ShedPolicy = new ShedPolicy();
   pipeline: Pipeline;
-  /** Rejected calls that the node has not been told of yet. */
+  /** The number of rejected calls that have not been reported to the node yet. */
   rejectedCount = 0;
   /** Since when the queue has waited for its pipeline to empty, in order to change its route. */
   #reroutingSinceMs: number | null = null;

@@ -8,23 +8,26 @@ import {
 } from '@skerry/protocol';
 import { entryBytes, otherPartitions, txnBytes, txnPartition } from './txn-traits.ts';
 
-/** What the dispatcher needs to know of an operation. */
+/** The properties of an operation that determine how the dispatcher routes and retries it. */
 export interface Traits {
   /** The partition whose state the response reflects, or null if it reflects all partitions or none. */
   readonly partition: number | null;
-  /** Further partitions that a transaction may show; null: none. */
+  /** The other partitions that a transaction involves, or null if there are none. */
   readonly others: readonly number[] | null;
   readonly write: boolean;
-  /** Its write id can be resolved. That of a quorum-less write cannot: a fence could forbid what its receipt promises. */
+  /**
+   * True if the write can have a ticket. A quorum-less write cannot, because resolving the ticket could fence a write
+   * that a receipt has already guaranteed.
+   */
   readonly resolvable: boolean;
   readonly repeatable: boolean;
-  /** May rightly take for ever: says nothing about the node's health. */
+  /** True if the call may legitimately take any time, so that a late response does not indicate an unhealthy node. */
   readonly patient: boolean;
   /** True if the response contains values, so it must not be older than what the session has seen (I13). */
   readonly shows: boolean;
-  /** The leader of its partition carries it out, whichever node is asked. */
+  /** True if the partition's leader executes the call, whichever node receives it. */
   readonly byLeader: boolean;
-  /** About, on the wire. */
+  /** The approximate size of the encoded request. */
   readonly bytes: number;
 }
 
@@ -112,7 +115,7 @@ const other = {
   bytes: 256,
 };
 
-// The calls that are made most, without a spread.
+// Reads and writes are the most frequent calls, so their traits are built without a spread, which is slower.
 function readTraits(partition: number, consistent: boolean): Traits {
   return {
     partition,
@@ -128,7 +131,7 @@ function readTraits(partition: number, consistent: boolean): Traits {
 }
 
 function writeTraits(partition: number, resolvable: boolean, bytes: number): Traits {
-  // What can be resolved is consistent.
+  // The resolvable writes are the consistent ones, which the leader executes.
   return {
     partition,
     others: null,
@@ -143,8 +146,8 @@ function writeTraits(partition: number, resolvable: boolean, bytes: number): Tra
 }
 
 /**
- * About keys of one partition, whose leader may be asked itself. Leases stay with their renewals: a node that has not heard of one
- * would call it ended.
+ * True if the call involves one partition and may be sent directly to its leader. Lease calls all use the main
+ * connection, like their renewals, because a node that has not yet learned of a lease would report it as expired.
  */
 export function isForLeader({
   operation: { kind },

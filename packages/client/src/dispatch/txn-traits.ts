@@ -1,6 +1,6 @@
 import { partitionOf, type Compare, type TxnOperation } from '@skerry/protocol';
 
-/** A transaction belongs to the partition of its first key, wherever the others lie. */
+/** Returns the partition of a transaction, which is that of its first key. */
 export function txnPartition(
   compares: readonly Compare[],
   operations: readonly TxnOperation[],
@@ -10,7 +10,7 @@ export function txnPartition(
   return first === undefined ? 0 : partitionOf(first, partitionCount);
 }
 
-/** Beyond `first`; null: it has all keys. */
+/** Returns the partitions of the keys other than `first`, or null if all keys are in `first`. */
 export function otherPartitions(
   first: number,
   keyed: readonly { readonly key: string }[],

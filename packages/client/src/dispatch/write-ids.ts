@@ -17,14 +17,17 @@ export class WriteIds {
   readonly #host: Host;
   #session: Session | null = null;
   #sessionStartMs = 0;
-  /** The region refused a session based on the last welcome, so the next welcome starts a new one. */
+  /**
+   * True if the region refused a session whose start time came from the last handshake. The next handshake then starts
+   * a new session.
+   */
   #isDoubtful = false;
 
   constructor(host: Host) {
     this.#host = host;
   }
 
-  /** The welcome of `main` supplies the region's time for a new session. */
+  /** Gives a write its ID, unless it has one. A new session takes the region's time from the handshake of `main`. */
   assign(entry: CallEntry, region: RegionId, main: Link): void {
     const nowMs = this.#host.nowMs();
     if (this.#session === null || nowMs - this.#sessionStartMs > sessionAgeMsMax) {
@@ -40,9 +43,9 @@ export class WriteIds {
     if (entry.id !== null && entry.id.session !== this.#session && !entry.call.mayBeApplied) this.#drop(entry);
   }
 
-  /** The region refused the session of this write. */
+  /** Discards the write's ID and session, after the region has refused that session. */
   renew(entry: CallEntry, greeting: Greeting): void {
-    // Another call that was refused may have begun a new one already.
+    // Another refused call may already have started a new session, which must be kept.
     if (entry.id?.session === this.#session) this.#session = null;
     this.#drop(entry);
     if (greeting !== 'last') this.#isDoubtful = true;

@@ -5,20 +5,24 @@ import type { LinkEnd } from '../connection/link.ts';
  * most this much of the time between two checks counts against the region.
  */
 export const lookEveryMs = 50;
-/** A region that only says nothing is given this many times as long as one that refuses every connection: it may be paused. */
+/**
+ * A silent region gets this many times as long as a region that refuses every connection, because it may only be
+ * paused.
+ */
 const silentTimes = 3;
 /**
- * After this many times as long again it is given up whatever it says, as long as none of its nodes takes this client. A greeting takes three
- * round trips, each of them seconds on machines that are far too busy.
+ * The client gives up on a region that sends data but completes no handshake after this many times the limit for
+ * silence. The factor is large because a handshake takes three round trips, and each can take seconds on an overloaded
+ * machine.
  */
 const unservedTimes = 10;
-/** Who was heard so long ago does not bear witness any more that this side's own network works. */
+/** Data from another region proves for this long that the client's own network works. */
 export const witnessMs = 1_000;
 
 export interface Evidence {
-  /** When the last byte came from any node of the region. */
+  /** When the last byte arrived from any node of the region. */
   readonly heardMs: number;
-  /** When the last byte came from any node of another region. */
+  /** When the last byte arrived from any node of another region. */
   readonly witnessHeardMs: number;
 }
 
@@ -32,7 +36,7 @@ export class Absence {
   #heardMs: number;
   #unheardMs = 0;
   #unservedMs = 0;
-  /** Endpoints at which nobody listens any more: the last connection was refused or ended, not just silent. */
+  /** The endpoints whose last connection attempt was refused or closed, rather than met with silence. */
   readonly #refusing = new Set<string>();
 
   constructor(nowMs: number, heardMs: number) {
@@ -40,7 +44,7 @@ export class Absence {
     this.#heardMs = heardMs;
   }
 
-  /** Nobody was connected, and dialling `url` ended so. */
+  /** Records how a dial of `url` failed while the client had no connection to the region. */
   failed(url: string, { silent }: Pick<LinkEnd, 'silent'>): void {
     if (silent) this.#refusing.delete(url);
     else this.#refusing.add(url);
@@ -59,7 +63,10 @@ export class Absence {
     this.#unservedMs += ranMs;
   }
 
-  /** `urls`: all endpoints of the region. `hasTriedAll`: each was dialled. */
+  /**
+   * True if the region counts as down. `urls` lists all its endpoints, and `hasTriedAll` is true if each has been
+   * dialed.
+   */
   isGone({
     urls,
     hasTriedAll,

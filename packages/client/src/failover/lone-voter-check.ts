@@ -7,12 +7,15 @@ import { probe } from '../connection/probe.ts';
 import type { CallResult } from '../dispatch/call-entry.ts';
 import type { Host } from '../host.ts';
 
-/** Decides whether a region that takes itself for the only voter may acknowledge a call or vote alone (I19, I20). */
+/**
+ * Decides whether a region that claims to be the only voter may acknowledge a call or grant a vote by itself (I19,
+ * I20).
+ */
 export class LoneVoterCheck {
   readonly #host: Host;
   readonly #options: LinkOptions;
   readonly #directory: Directory;
-  /** Cancels each probe that is under way; null until the probes have begun. */
+  /** The functions that cancel the running probes, or null until the probes have started. */
   #probes: Set<() => void> | null = null;
   readonly #waiting: Set<() => void> = new Set();
 
@@ -28,7 +31,10 @@ export class LoneVoterCheck {
     return this.#isProbing(onChecked) || isMistakenlyAlone(voters, this.#options.cluster.voters);
   }
 
-  /** Replaces a region's mistaken response to `voters` by the known voters, among which the region does not count. */
+  /**
+   * Corrects the `voters` response of a region that wrongly claims to be the only voter. The result lists the voters
+   * that the client knows, and marks that region as not counting.
+   */
   async corrected(result: CallResult): Promise<CallResult> {
     const { settlement, region } = result;
     if (settlement.kind !== 'answer' || settlement.answer.kind !== 'voters') return result;
@@ -51,7 +57,10 @@ export class LoneVoterCheck {
     this.#finish();
   }
 
-  /** The given endpoints that no node has announced may belong to other regions. Each is greeted once, which reveals its voters. */
+  /**
+   * Probes each given endpoint that no node has announced, once, because it may belong to another region with other
+   * voters. Returns true while probes are running, and calls `onChecked` when they end.
+   */
   #isProbing(onChecked: () => void): boolean {
     if (this.#probes === null) {
       const probes = (this.#probes = new Set());

@@ -5,14 +5,14 @@ import type { LinkOptions } from '../connection/link.ts';
 import { probe, type Probed } from '../connection/probe.ts';
 import { isNearer } from './ranking.ts';
 
-/** To each region: enough to tell a far one from a busy moment. */
+/** The number of pings per region. Several are needed to distinguish a distant region from a briefly busy one. */
 export const pingCount = 5;
 /**
  * The number of round trips allowed for connecting, the handshake and the pings. A nearer region finishes within this
  * many round trips of the connected region.
  */
 const roundTripsMax = 10;
-/** That long a busy process may hold all of it up. */
+/** Extra time that allows for delays in a busy process. */
 const busyMs = 50;
 
 interface Trips {
@@ -23,10 +23,10 @@ interface Trips {
 export interface Candidates {
   /** The region that is connected. */
   readonly current: RegionId;
-  /** Pings it over the connection there is. */
+  /** Pings the connected region over the existing connection. */
   readonly measure: (done: (roundTripMs: number) => void) => void;
   readonly others: readonly GivenRegion[];
-  /** In the order in which they were named. */
+  /** Returns the regions in the order in which the caller listed their endpoints. */
   readonly order: () => readonly RegionId[];
   readonly onProbed: (url: string, probed: Probed) => void;
 }
@@ -67,7 +67,9 @@ export function nearestOf(
         rest.reduce((best, region) => (isNearer(tripsOf(region).mostMs, tripsOf(best).leastMs) ? region : best), first),
       );
     };
-    /** The region that is connected, and those that were named before it. */
+    /**
+     * The number of preferred regions that are still being measured: the connected region, and those listed before it.
+     */
     let preferredLeft = 1 + others.filter(({ isPreferred }) => isPreferred).length;
     const done = (isPreferred: boolean): void => {
       if (isPreferred) preferredLeft--;

@@ -37,7 +37,7 @@ export function isOfHome(operation: Operation | ControlOperation, failover: bool
     case 'delete':
     case 'update':
       return operation.consistent && !failover;
-    // The numbers by which a ledger is paged are of one region.
+    // The record numbers by which `conflicts` pages through the ledger are specific to one region.
     case 'replicated':
     case 'conflicts':
     case 'purge':

@@ -1,16 +1,22 @@
 import type { RegionId } from '@skerry/base';
 
-/** A region, and how far it is: the least of the last round trips; null: not measured. */
+/** A region and the shortest of its recent round trips, which is null if none was measured. */
 export interface RegionDistance {
   readonly region: RegionId;
   readonly roundTripMs: number | null;
 }
 
-/** A region is worth a move only if it is nearer by this much and by this part: two that are about as far never take turns. */
+/**
+ * A region counts as nearer only if its round trip is shorter by this margin and below this fraction of the other's.
+ * The client therefore does not alternate between two regions at a similar distance.
+ */
 const nearerMs = 5;
 const nearerPart = 0.7;
 
-/** Best first: the `preferred` one; then the nearest, and those that are about as far in the order given. */
+/**
+ * Sorts regions from best to worst: `preferred` first, then by round-trip time. Regions at a similar distance keep
+ * their order.
+ */
 export function rankRegions(regions: readonly RegionDistance[], preferred: string | null): RegionId[] {
   const rest = [...regions];
   const ranked: RegionId[] = [];
@@ -29,7 +35,7 @@ function isBetter(a: RegionDistance, b: RegionDistance, preferred: string | null
   return a.roundTripMs !== null && b.roundTripMs !== null && isNearer(a.roundTripMs, b.roundTripMs);
 }
 
-/** By so much that it matters. Of two round trips, in milliseconds. */
+/** True if the round-trip time `aMs` is significantly shorter than `bMs`. */
 export function isNearer(aMs: number, bMs: number): boolean {
   return aMs + nearerMs < bMs && aMs < bMs * nearerPart;
 }

@@ -6,35 +6,41 @@ import type { RegionDistance } from './ranking.ts';
 
 export interface RegionProberOptions {
   readonly link: LinkOptions;
-  /** Between two measurements of a region, about. */
+  /** The mean interval between probes of a region. */
   readonly probeEveryMs: number;
-  /** The same for one that would be better than that of now. */
+  /** The mean interval between probes of a region that the client would prefer to the current one. */
   readonly returnProbeEveryMs: number;
 }
 
 export interface RegionProberListener {
   readonly urlsOf: (region: RegionId) => readonly string[];
-  /** Something is known that was not. */
+  /** Called when a probe of a region has succeeded, or has failed at all its endpoints. */
   readonly onChange: () => void;
   readonly onProbed: (url: string, probed: Probed) => void;
 }
 
-/** A greeting and a ping per region and probe: the least of this many is how far the region is, so that a busy moment does not count. */
+/**
+ * Each probe yields one round-trip sample. A region's distance is the minimum of this many samples, so a brief delay
+ * has no effect.
+ */
 const samplesMax = 5;
-/** The first measurement, soon after connecting and not in the way of it. */
+/** The delay before the first probe. It is short, but keeps the probes from competing with the first connection. */
 const firstProbeMs = 1_000;
 
 interface Known {
   samples: number[];
-  /** Since when each probe found a node that knows leaders of all partitions; null: the last one did not. */
+  /**
+   * Since when every probe has reached a node that knows a leader for every partition. It is null if the last probe did
+   * not.
+   */
   healthySinceMs: number | null;
   dueMs: number;
-  /** Position of the next endpoint to ask. */
+  /** The index of the next endpoint to probe. */
   next: number;
   cancel: (() => void) | null;
 }
 
-/** Measures now and then how far regions are and whether they are well; costs one short connection each time. */
+/** Periodically measures the round-trip time and health of each region. Each probe opens one short-lived connection. */
 export class RegionProber {
   readonly #host: Host;
   readonly #options: RegionProberOptions;
@@ -47,7 +53,7 @@ export class RegionProber {
     this.#listener = listener;
   }
 
-  /** What is known of regions that are not among these is forgotten. */
+  /** Sets the regions to probe, and discards the measurements of all others. */
   setRegions(regions: readonly RegionId[]): void {
     for (const [region, known] of this.#known) {
       if (regions.includes(region)) continue;
@@ -71,25 +77,28 @@ export class RegionProber {
     return { region, roundTripMs: samples.length === 0 ? null : Math.min(...samples) };
   }
 
-  /** For how long the region has been found well; 0: it is not. Milliseconds. */
+  /** Returns for how many milliseconds the region has been healthy, or 0 if it is not healthy. */
   healthyForMs(region: RegionId): number {
     const sinceMs = this.#known.get(region)?.healthySinceMs ?? null;
     return sinceMs === null ? 0 : this.#host.nowMs() - sinceMs;
   }
 
-  /** The region was seen to be gone, or did not take a client that wanted to come. */
+  /** Marks the region as unhealthy, because it was found to be down or the client failed to return to it. */
   disappoint(region: RegionId): void {
     const known = this.#known.get(region);
     if (known !== undefined) known.healthySinceMs = null;
   }
 
-  /** A measurement that was made over the connection there is. */
+  /** Records a round-trip sample for the region. */
   note(region: RegionId, roundTripMs: number): void {
     const known = this.#known.get(region);
     if (known !== undefined) known.samples = [...known.samples.slice(1 - samplesMax), roundTripMs];
   }
 
-  /** `measure`: of the region that is used, over its connection. `better` are preferred to it. Returns when to call it again. */
+  /**
+   * Starts the probes that are due. `measure` pings the current region over its existing connection, and `better` lists
+   * the regions that the client would prefer to it. Returns when to call this method again.
+   */
   tick({
     current,
     better,
@@ -99,7 +108,7 @@ export class RegionProber {
     readonly better: readonly RegionId[];
     readonly measure: () => void;
   }): number {
-    // Nowhere to go: nothing to know.
+    // With only one region there is no failover, so no measurements are needed.
     if (this.#known.size < 2) return Number.POSITIVE_INFINITY;
     const nowMs = this.#host.nowMs();
     let nextMs = Number.POSITIVE_INFINITY;
@@ -111,7 +120,7 @@ export class RegionProber {
         if (region === current) measure();
         else this.#probe(region, known, this.#listener.urlsOf(region).length);
       }
-      // What is under way says when it ends.
+      // A running probe needs no timer, because it calls `onChange` when it ends.
       if (known.cancel === null) nextMs = Math.min(nextMs, Math.max(known.dueMs, nowMs + 1));
     }
     return nextMs;
@@ -147,7 +156,7 @@ export class RegionProber {
     this.#listener.onChange();
   }
 
-  /** Half to one and a half of it, so that many clients do not measure at once. */
+  /** Returns a random time between 0.5 and 1.5 times the interval, so that clients do not all probe together. */
   #jittered(everyMs: number): number {
     return everyMs * (0.5 + randomFloat(this.#host.random));
   }

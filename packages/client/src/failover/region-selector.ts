@@ -8,29 +8,39 @@ import type { RegionProber } from './region-prober.ts';
 
 export interface RegionSelectorOptions {
   readonly openTimeoutMs: number;
-  /** After so long in trouble another region is connected to as well, and after as long again one more. */
+  /**
+   * While the current region is unresponsive, the client connects to one more standby region after each such interval.
+   */
   readonly standbyMs: number;
-  /** A region all of whose nodes refuse connections for so long is gone; one that is only silent, after three times as long. */
+  /**
+   * A region counts as down if all its nodes refuse connections for this long, or are silent for three times as long.
+   */
   readonly regionGoneMs: number;
-  /** The home region is gone back to when it has been well for so long. */
+  /** The client returns to its home region once that region has been healthy for this long. */
   readonly returnAfterMs: number;
 }
 
-/** The regions there are, and what becomes of those who move. */
+/** The selector's access to the known regions and their dispatchers ("lanes"), and its callbacks for a failover. */
 export interface Surroundings {
   readonly regions: () => readonly RegionId[];
   readonly urlsOf: (region: RegionId | null) => readonly string[];
   readonly lanes: () => Iterable<Dispatcher>;
   readonly laneOf: (region: RegionId) => Dispatcher;
-  /** `current` is another one now. `lost`: `from` is given up. */
+  /**
+   * Called after the current region has changed. `lost` is true if the client has given up on the previous region,
+   * `from`.
+   */
   readonly onMove: (from: Dispatcher, lost: boolean) => void;
   /** Called when a region that the client has left goes down while it is still finishing calls for this client. */
   readonly onGone: (lane: Dispatcher) => void;
 }
 
-/** Round trips by which a far region has more time. */
+/** The number of round trips added to `regionGoneMs`, which gives a distant region more time. */
 const goneRoundTrips = 4;
-/** After so many times `regionGoneMs` a region is taken although its node knows of no leaders. */
+/**
+ * After this many times `regionGoneMs`, the client accepts a failover region even if some of its partitions have no
+ * leader.
+ */
 const leaderlessTimes = 4;
 
 /**
@@ -47,11 +57,11 @@ export class RegionSelector {
   readonly #around: Surroundings;
   #current: Dispatcher;
   #home: RegionId | null = null;
-  /** The home region, when it is well again and is being connected to; and since when. */
+  /** The dispatcher of the recovered home region while the client reconnects to it, and when that attempt began. */
   #target: { readonly lane: Dispatcher; readonly sinceMs: number } | null = null;
   /** The regions in use that are unresponsive, each with the time when that began and its failure detector. */
   readonly #troubles = new Map<Dispatcher, { readonly sinceMs: number; readonly absence: Absence }>();
-  /** When the other regions were last asked for a sign of life. */
+  /** When the other regions were last pinged to check that the client's own network works. */
   #askedMs: number = Number.NEGATIVE_INFINITY;
   #cancelTimer: (() => void) | null = null;
   #planned = false;
@@ -73,17 +83,17 @@ export class RegionSelector {
     this.#current = first;
   }
 
-  /** Calls are carried out here. */
+  /** The dispatcher of the region that currently serves the calls. */
   get current(): Dispatcher {
     return this.#current;
   }
 
-  /** null: not settled yet. */
+  /** The home region, or null until it has been chosen. */
   get home(): RegionId | null {
     return this.#home;
   }
 
-  /** The home region first, then the nearest. */
+  /** Returns the regions in order of preference: the home region first, then by distance. */
   ranked(): RegionId[] {
     return rankRegions(
       this.#around.regions().map((region) => this.#prober.distance(region)),
@@ -91,7 +101,10 @@ export class RegionSelector {
     );
   }
 
-  /** From now on this is the home. Where nobody knows of it, the client stays where it is until somebody does. */
+  /**
+   * Sets the home region and moves there. If no endpoint of it is known, the client stays in its current region until
+   * one is announced.
+   */
   settle(home: RegionId): void {
     this.#home = home;
     if (this.#current.region !== home && this.#around.urlsOf(home).length > 0)
@@ -99,14 +112,14 @@ export class RegionSelector {
     this.decide();
   }
 
-  /** Nobody was connected in that region, and dialling `url` ended so. */
+  /** Records how a dial of `url` failed while the client had no connection to the lane's region. */
   failed(lane: Dispatcher, url: string, end: LinkEnd): void {
     this.#troubles.get(lane)?.absence.failed(url, end);
   }
 
   /**
-   * Something may have changed. It is looked at once at the end of the turn: by then the sockets are read, whose bytes may say
-   * that a region lives which was silent while this process was busy.
+   * Schedules one evaluation for the end of the event-loop iteration. By then the sockets have been read, which may
+   * show that a region seemed silent only because this process was busy.
    */
   decide(): void {
     if (this.#planned || this.#closed || this.#home === null) return;
@@ -144,7 +157,10 @@ export class RegionSelector {
     trouble.absence.look(nowMs, { heardMs: lane.heardMs, witnessHeardMs: this.#witnessHeardMs(lane, nowMs) });
   }
 
-  /** When a node of any other region was last heard; asks for a sign where that gets old. */
+  /**
+   * Returns when data last arrived from any other connected region. It also pings those regions regularly, to keep that
+   * evidence fresh.
+   */
   #witnessHeardMs(accused: Dispatcher, nowMs: number): number {
     const witnesses = [...this.#around.lanes()].filter((lane) => lane !== accused && lane.isUp);
     if (nowMs - this.#askedMs >= witnessMs / 4) {
@@ -162,7 +178,10 @@ export class RegionSelector {
     );
   }
 
-  /** Calls that are being finished in a region that was left do not wait for it longer than others. Returns when to look again. */
+  /**
+   * Gives up on a previous region that goes down while it is still finishing calls, by the same rule as for the current
+   * region. Returns when to check again.
+   */
   #giveUpDrained(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const lane of [...this.#troubles.keys()]) {

@@ -19,9 +19,9 @@ import { SessionToken } from '../session/token.ts';
 
 export interface RegionsOptions extends DispatcherOptions, RegionSelectorOptions, Omit<RegionProberOptions, 'link'> {
   readonly endpoints: readonly string[];
-  /** Also use the endpoints that nodes tell of. */
+  /** If true, the client also uses the endpoints that nodes announce. */
   readonly discover: boolean;
-  /** Consistent calls may be carried out elsewhere while the home region is gone. */
+  /** If true, consistent calls may run in another region while the home region is down. */
   readonly failover: boolean;
   readonly graceMs: number;
   readonly readGraceMs: number;
@@ -32,8 +32,8 @@ export interface RegionsOptions extends DispatcherOptions, RegionSelectorOptions
 }
 
 /**
- * Open requests that watches leave to calls, or half of them all. There are nodes that count both as one, and as watches do not
- * end by themselves, calls would wait for ever.
+ * How many of a connection's open requests are reserved for calls, up to half of the limit. Some nodes count watches
+ * and calls against the same limit. Watches never end by themselves, so without a reserve, calls could wait forever.
  */
 const callsLeft = 24;
 const rejectAfterMs = 1;
@@ -47,11 +47,11 @@ const rejectAfterMs = 1;
  * are tied to one region.
  */
 export class Regions {
-  /** Pinned siblings share it. */
+  /** Shared with the instances that {@link pinnedTo} creates. */
   readonly loneVoters: LoneVoterCheck;
   readonly #host: Host;
   readonly #options: RegionsOptions;
-  /** All regions' endpoints. Pinned siblings share them. */
+  /** The endpoints of all regions. They are shared with the instances that {@link pinnedTo} creates. */
   readonly #cluster: Directory;
   readonly #directory: Endpoints;
   readonly #token: SessionToken;
@@ -59,7 +59,7 @@ export class Regions {
   readonly #lanes = new Map<RegionId, Dispatcher>();
   readonly #selector: RegionSelector;
   readonly #retryBudget = new RetryBudget();
-  /** The next result for rejected reads and for rejected writes. */
+  /** The pending result that rejected reads (index 0) and rejected writes (index 1) share. */
   readonly #rejections: (Promise<CallResult> | undefined)[] = [];
   #callCount = 0;
   readonly #streams = new Set<StreamEntry>();
@@ -68,9 +68,9 @@ export class Regions {
   readonly onWelcome: Set<(welcome: WelcomeMessage) => void> = new Set();
   readonly onFailure: Set<(end: LinkEnd, url: string) => void> = new Set();
   readonly onMembers: Set<(members: MembersMessage) => void> = new Set();
-  /** Some region is connected. */
+  /** Listeners that are called when a connection to any region is established. */
   readonly onLaneUp: Set<(lane: Dispatcher) => void> = new Set();
-  /** Calls go to this region now. */
+  /** Listeners that are called with the new region when the current region changes. */
   readonly onMove: Set<(region: RegionId) => void> = new Set();
 
   constructor(host: Host, options: RegionsOptions, token: SessionToken) {
@@ -117,7 +117,7 @@ export class Regions {
     this.#current.wanted = true;
   }
 
-  /** Of the region that calls go to; null before the first one. */
+  /** The welcome message of the current region, or null before the first connection. */
   get welcome(): WelcomeMessage | null {
     return this.#current.welcome ?? this.#options.pinned?.parent.welcome ?? null;
   }
@@ -134,7 +134,7 @@ export class Regions {
     return this.#options.catchUpMs;
   }
 
-  /** The region that consistent calls speak for; '' before it is settled. */
+  /** The home region, or `''` until it has been chosen. */
   get home(): RegionId {
     return this.#selector.home ?? this.#options.pinned?.region ?? ('' as RegionId);
   }
@@ -143,7 +143,7 @@ export class Regions {
     return this.#options.failover;
   }
 
-  /** Best first. */
+  /** The known regions, in order of preference. */
   get known(): readonly {
     readonly region: RegionId;
     readonly roundTripMs: number | null;
@@ -163,7 +163,7 @@ export class Regions {
     this.#current.moveOn();
   }
 
-  /** Which of the regions that the given endpoints name is the nearest. */
+  /** Finds the nearest of the regions that the given endpoints belong to. */
   async nearest(): Promise<RegionId> {
     const current = this.#current.region as RegionId;
     const others = this.#directory.givenBeside(current);
@@ -185,12 +185,12 @@ export class Regions {
     );
   }
 
-  /** From now on calls speak for that region. */
+  /** Sets the initial home region. */
   settle(home: RegionId): void {
     this.#selector.settle(home);
   }
 
-  /** Replaces the home region, and moves what was waiting for the old one. */
+  /** Replaces the home region, and moves the calls and watches that were waiting for the old one. */
   setHome(home: RegionId): void {
     const old = this.home;
     if (this.#closed) throw new SkerryError({ code: 'CLOSED', definite: true });
@@ -206,8 +206,9 @@ export class Regions {
   }
 
   /**
-   * Returns a sibling that sends everything to `region`, and connects only while it is in use. It has its own session, because a
-   * session that has seen a region's latest writes would make reads elsewhere wait for them, in vain if that region is lost.
+   * Returns an instance that sends everything to `region`, and connects only while it is in use. It has its own
+   * session. A shared session would see that region's latest writes, and reads in other regions would then wait for
+   * them, in vain if the region is lost.
    */
   pinnedTo(region: RegionId): Regions {
     const options = { ...this.#options, failover: false, catchUpMs: 0, pinned: { region, parent: this } };
@@ -283,7 +284,7 @@ export class Regions {
     return region === this.home && !isConnected && this.#isUnknown(region) ? this.#unknown(region) : null;
   }
 
-  /** Returns what ends it. */
+  /** Opens a stream, and returns a function that closes it. */
   open(stream: Stream): () => void {
     const entry: StreamEntry = { stream, requestId: null, route: null, unchecked: [], isBehind: false };
     if (this.#closed) {
@@ -309,7 +310,7 @@ export class Regions {
     };
   }
 
-  /** Asks again after an error that passes. */
+  /** Sends a stream's request again after a temporary error. */
   reopen(stream: Stream): void {
     for (const entry of this.#streams) {
       if (entry.stream === stream) for (const lane of this.#all()) if (lane.reopen(entry)) return;
@@ -327,7 +328,7 @@ export class Regions {
     this.#streams.clear();
   }
 
-  /** Calls go there. */
+  /** The dispatcher of the current region. */
   get #current(): Dispatcher {
     return this.#selector.current;
   }
@@ -348,7 +349,10 @@ export class Regions {
     });
   }
 
-  /** A ticket of a region that nobody knows is for the current one to call unknown. */
+  /**
+   * Selects the dispatcher for a call. A ticket or receipt of an unknown region goes to the current region, which
+   * reports it as unknown.
+   */
   #laneFor({ region }: CallRequest): Dispatcher {
     if (region === null || region === this.#current.region) return this.#current;
     return region === this.home || this.#directory.regions.includes(region) ? this.#laneOf(region) : this.#current;

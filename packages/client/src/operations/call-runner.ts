@@ -50,14 +50,17 @@ function withMessage(operation: Operation | ControlOperation, message: string): 
     : operation;
 }
 
-/** Shapes a result as nothing but itself. */
+/** The identity function, for callers that want a result unchanged. */
 export function itself<T>(value: T): T {
   return value;
 }
 
 /**
- * Calls, and what is known of the keys they were about. Each makes one promise, whatever is made of its result: a second
- * one for each layer takes more time than the rest of a call.
+ * Turns an operation and its options into a request, and passes it to {@link Regions}. It also tracks the versions that
+ * the client has seen, to keep local reads monotonic.
+ *
+ * Each call creates only one promise, and a `shape` function converts its result. One promise per layer would cost more
+ * than the rest of the call.
  */
 export class CallRunner {
   readonly #regions: Regions;
@@ -84,7 +87,7 @@ export class CallRunner {
     return this.#regions.welcome?.partitionCount ?? 1;
   }
 
-  /** What is read, and not older than what this client saw of the key, or `behind`; as `shape` makes it. */
+  /** Reads a key. The result is never older than a version that this client has seen, unless it is marked `behind`. */
   read<T>(operation: ReadOfKey, options: ReadOptions, shape: (answer: KeyResult) => T): Promise<T> {
     const { key, consistent } = operation;
     return this.#regions.call(this.#requestOf(operation, options, null), (result) => {
@@ -97,7 +100,10 @@ export class CallRunner {
     });
   }
 
-  /** A local read went back. The region's quorum may know better, if there is one to ask in time. */
+  /**
+   * Repeats a local read as a consistent read, because it returned an older version than the client has already seen.
+   * If no quorum responds in time, it returns the local result marked `behind`.
+   */
   async #catchUp(
     { r: _, ...operation }: ReadOfKey,
     local: KeyResult,
@@ -109,7 +115,7 @@ export class CallRunner {
         blocking: false,
         // The local result is available as a fallback, so this read must not wait indefinitely.
         timeoutMs: Number.isFinite(timeoutMs) ? timeoutMs : timeoutMsDefault,
-        // Nor one for a home region that is gone: the caller asked for no quorum.
+        // The caller did not request a quorum, so this read must not wait for an unreachable home region either.
         failover: true,
         regions: 1,
         ...(signal === undefined ? {} : { signal }),
@@ -151,7 +157,10 @@ export class CallRunner {
     return answer;
   }
 
-  /** Any operation, of any region or of one alone. It is looked at as a node would: rare ones are not worth checks of their own. */
+  /**
+   * Runs any operation, in `region` if one is given. It validates the operation with the node's general checks, because
+   * the less frequent calls do not need faster checks of their own.
+   */
   ask(
     operation: Operation | ControlOperation,
     options: CallOptions & CatchUpOptions,
@@ -176,8 +185,8 @@ export class CallRunner {
   }
 
   /**
-   * Completes a write with `regions` that found its work already done, because an earlier attempt may have timed out before other regions
-   * confirmed it. Returns null if the call waits for no other region.
+   * Waits for replication on behalf of a write with `regions` that had nothing to change. An earlier call may have made
+   * the change and timed out before other regions confirmed it. Returns null if the call waits for no other region.
    */
   async confirm(given: UpdateOptions): Promise<Confirmation | null> {
     const { consistent: _, ...options } = given;

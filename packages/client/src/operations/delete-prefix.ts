@@ -13,11 +13,11 @@ import type {
 } from '../types.ts';
 import { checkPrefix } from '../values.ts';
 
-/** Keys that are listed and then deleted at once. */
+/** The number of keys that are listed in one page and then deleted concurrently. */
 const stepKeys = 500;
 const timeoutMsDefault = 1_000;
 
-/** What is asked of the client. */
+/** The client methods that `deletePrefix` uses. */
 interface Store {
   list(prefix: string, options: ListOptions<'text'>): Promise<Page>;
   txn(txn: Txn, options: CallOptions): Promise<TxnResponse>;
@@ -31,8 +31,9 @@ interface Parts {
 }
 
 /**
- * See {@link Client.deletePrefix}. With `regions`, it works like a removal of one key (I19): the first pass deletes what the region has,
- * and the second removes only the writes that a read of those regions brings in.
+ * Implements `Client.deletePrefix`. With `regions`, it works like the removal of one key (I19). The first pass deletes
+ * the keys that this region has. The second pass reads with `regions`, and removes only the writes that arrive from
+ * other regions.
  */
 export async function deletePrefix(
   parts: Parts,
@@ -47,7 +48,7 @@ export async function deletePrefix(
   if (prefix === '' && !all)
     throw new TypeError('prefix: an empty prefix deletes every key; pass { all: true } to confirm');
   const untilMs = nowMs() + (options.timeoutMs ?? timeoutMsDefault);
-  /** For the call that comes next: what is left of the deadline, which is that of all together. */
+  /** Returns the options for the next request. All requests share one deadline, so each gets the time that remains. */
   const call = (): DeleteOptions =>
     options.blocking === false ? { ...options, timeoutMs: Math.max(0, untilMs - nowMs()) } : options;
   const hasSecondPass = calls.regionsOf(options) !== 1;
@@ -90,7 +91,10 @@ export async function deletePrefix(
 
 type End = 'deleted' | 'gone' | 'kept' | 'timeout';
 
-/** A consistent one looks and deletes in one step: of two who delete the same key at once, one counts it. */
+/**
+ * Deletes one key. A consistent delete checks and deletes in one transaction, so only one of two concurrent callers
+ * counts the key.
+ */
 async function deleteOne(
   db: Parts['db'],
   key: string,
@@ -106,7 +110,7 @@ async function deleteOne(
   return succeeded ? 'gone' : 'deleted';
 }
 
-/** Counts the key as deleted unless a local write keeps it. */
+/** Deletes the writes of other regions to a key. The key counts as deleted unless a write of this region keeps it. */
 async function deleteRemoteWrites({ db, calls }: Parts, key: string, options: () => DeleteOptions): Promise<End> {
   const operation = { kind: 'delete', key, consistent: true, remoteOnly: true } as const;
   if (!(await calls.call(operation, options(), itself)).valid) return 'timeout';
@@ -115,7 +119,7 @@ async function deleteRemoteWrites({ db, calls }: Parts, key: string, options: ()
   return succeeded ? 'deleted' : 'kept';
 }
 
-/** Who repeats the call deletes the rest. */
+/** Adds the number of deleted keys to the error. The caller can repeat the call to delete the remaining keys. */
 function afterSome(error: SkerryError, deleted: number): SkerryError {
   const { code, detail, ticket, region } = error;
   const done = `${deleted} keys were deleted before the error`;

@@ -185,7 +185,7 @@ function requester(calls: CallRunner, options: CallOptions & MessageOptions): As
   };
 }
 
-/** One binary value must neither fail a whole prefix nor look like a missing key. */
+/** Returns a value that is not UTF-8 as bytes, so that it neither fails a whole prefix nor looks like a missing key. */
 function textOrBytes<F extends Form>(bytes: Uint8Array | null, form: F): ValueOf<F> | Uint8Array | null {
   if (bytes === null) return null;
   return (form === 'bytes' ? null : (utf8Decode(bytes) as ValueOf<F> | null)) ?? bytes.slice();

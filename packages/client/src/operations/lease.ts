@@ -20,7 +20,7 @@ export interface LeaseOptions {
  */
 export interface LeaseCalls {
   readonly keepAlive: (signal: AbortSignal) => Promise<boolean>;
-  /** Not waited for when `signal` is aborted. */
+  /** Revokes the lease, and stops waiting for the response when `signal` aborts. */
   readonly revoke: (signal: AbortSignal) => Promise<void>;
   /** Called when the lease is no longer renewed, because it was stopped, revoked or lost. */
   readonly onEnded: () => void;
@@ -50,7 +50,7 @@ export class Lease {
   #renewal: AbortController | null = null;
   #validUntilMs: number;
   #cancelTimer: (() => void) | null = null;
-  /** Asked to be told of the next renewal. */
+  /** The callers of `renewed()` that are waiting for the next renewal. */
   #waiting: ((renewed: boolean) => void)[] = [];
 
   /** Use `db.lease()` to create a lease. `grantedMs` is the time at which the grant request was sent. */
@@ -122,7 +122,8 @@ export class Lease {
 
   #schedule(): void {
     const nowMs = this.#host.nowMs();
-    // Somewhere between a fourth and a third of its time: thousands that were granted together are not renewed at once for ever.
+    // Renew at a random point between a quarter and a third of the TTL, so that leases that were granted together
+    // spread out.
     const left = 2 / 3 + randomFloat(this.#host.random) / 12;
     const renewMs = this.#validUntilMs - left * this.ttlMs;
     this.#cancelTimer = this.#host.setTimer(Math.max(0, renewMs - nowMs), () => {
@@ -158,7 +159,7 @@ export class Lease {
       this.#tell(true);
       return;
     }
-    // Soon again, while there is time.
+    // The renewal failed, so retry soon, while the lease is still valid.
     const pauseMs = Math.min(this.ttlMs / 10, Math.max(0, this.#validUntilMs - this.#host.nowMs()));
     this.#cancelTimer = this.#host.setTimer(pauseMs, () => {
       void this.#renew();

@@ -5,23 +5,23 @@ import type { CallResult } from '../dispatch/call-entry.ts';
 import { SkerryError } from '../errors.ts';
 import type { Host } from '../host.ts';
 
-/** A node that cannot renew several at once is not asked to again for so long. */
+/** After a node has rejected a batched renewal as unsupported, the client renews leases individually for this long. */
 const retryTogetherMs = 60_000;
 
-/** Requests under way; what becomes due meanwhile goes with the next one. */
+/** The maximum number of renewal batches in flight per group. Leases that become due meanwhile join the next batch. */
 const askingMax = 2;
 
 /** A lease that is to be renewed now. */
 interface Due {
   readonly lease: string;
   readonly key: string;
-  /** Aborted when it is of no use any more. */
+  /** Aborts when the renewal is no longer useful, because the lease has expired or was stopped. */
   readonly signal: AbortSignal;
   readonly resolve: (renewed: boolean) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** Leases of one region and partition. */
+/** The pending renewals for one partition of one region. */
 interface Group {
   readonly region: RegionId | null;
   due: Due[];
@@ -38,7 +38,7 @@ interface RenewalsHost {
   ) => Promise<CallResult>;
 }
 
-/** Renews the leases of a client, as many as there are with each request. */
+/** Renews the leases of a client, and batches the renewals that are due at the same time into one request. */
 export class Renewals {
   readonly #host: RenewalsHost;
   readonly #groups: Map<string, Group> = new Map();
@@ -48,7 +48,10 @@ export class Renewals {
     this.#host = host;
   }
 
-  /** False: not known, try again. Rejects with LEASE_NOT_FOUND when it has ended. */
+  /**
+   * Resolves with true if the lease was renewed, or with false if the outcome is unknown and the caller should retry.
+   * Rejects with `LEASE_NOT_FOUND` if the lease has expired or was revoked.
+   */
   renew(
     { lease, key, region }: { lease: string; key: string; region: RegionId | null },
     signal: AbortSignal,
@@ -116,7 +119,7 @@ function gone(): SkerryError {
   return new SkerryError({ code: 'LEASE_NOT_FOUND', detail: 'the lease does not exist' });
 }
 
-/** Aborted once nobody of them waits any more. */
+/** Returns a signal that aborts once every renewal in the batch has been aborted. */
 function unlessAllAbort(batch: readonly Due[]): AbortSignal {
   const all = new AbortController();
   let left = batch.length;

@@ -13,7 +13,10 @@ interface StreamsParts {
   readonly catchUpMs: number;
 }
 
-/** Asked for at once; the next ones once the node has taken these in. */
+/**
+ * The number of watch requests that are sent in one burst. The next burst follows when a pong shows that the node has
+ * read them.
+ */
 const begunAtOnce = 128;
 
 /** The watches of one region. Each watch is requested again on every new connection. */
@@ -22,7 +25,7 @@ export class Streams {
   readonly #parts: StreamsParts;
   readonly #all = new Set<StreamEntry>();
   #link: Link | null = null;
-  /** So many more may be asked for now. */
+  /** How many more watch requests the current burst allows. */
   #room = begunAtOnce;
   #held: StreamEntry[] = [];
 
@@ -49,14 +52,14 @@ export class Streams {
     this.#all.add(entry);
   }
 
-  /** False: it is not here. */
+  /** Sends a watch's request again. Returns false if this region does not have the watch. */
   resend(entry: StreamEntry, link: Link | null): boolean {
     if (!this.#all.has(entry)) return false;
     this.send(entry, link);
     return true;
   }
 
-  /** False: it is not here. */
+  /** Removes a watch. Returns false if this region does not have it. */
   delete(entry: StreamEntry): boolean {
     return this.#all.delete(entry);
   }
@@ -74,7 +77,7 @@ export class Streams {
     for (const entry of this.#all) this.send(entry, link);
   }
 
-  /** Unless it was sent, or there is no connection. */
+  /** Sends a watch's request, unless it has already been sent or there is no connection. */
   send(entry: StreamEntry, link: Link | null): void {
     if (link?.welcome == null || entry.requestId !== null) return;
     if (link !== this.#link) {

@@ -3,9 +3,9 @@ import type { StatePart, TxnMark, WatchEvent, WatchSpan } from '@skerry/protocol
 interface OpenTxn {
   /** The partitions whose part has not arrived. */
   readonly missing: Set<number>;
-  /** The round in which its first part arrived. */
+  /** The round in which the transaction's first part arrived. */
   readonly round: number;
-  /** It was incomplete at the last call of {@link TransactionGate.hasOverdue}. */
+  /** True if the transaction was already incomplete at the last call of {@link TransactionGate.hasOverdue}. */
   isOld: boolean;
 }
 
@@ -13,16 +13,17 @@ interface OpenTxn {
 interface Group {
   readonly events: readonly WatchEvent[];
   readonly txns: readonly string[];
-  /** The state cannot be used without it. */
+  /** True if the state must not be delivered until this group is released. */
   isRequired: boolean;
 }
 
 /**
- * Holds back the events of a watch until their transactions are complete (I24). A later change of a held key waits too, and all
- * other changes pass. This is a state machine without I/O.
+ * Holds back the events of a watch until their transactions are complete (I24). A later change of a held key waits too,
+ * and all other changes pass. This is a state machine without I/O.
  *
- * The partitions of a state are read at different moments, so it can contain a part of a transaction. A *round* settles that: the
- * watch is resumed with `sync`, and a partition that is `synced` has sent its part of every transaction that was decided before.
+ * The partitions of a state are read at different moments, so the state can contain only part of a transaction. A
+ * *round* resolves that: the client resumes the watch with `sync`. A partition that is then reported as `synced` has
+ * sent its part of every transaction that was decided before the round.
  */
 export class TransactionGate {
   /** Zero until the first round after the state. */
@@ -40,7 +41,8 @@ export class TransactionGate {
     this.#isInDoubt = parts.some(({ inDoubt }) => inDoubt);
     for (const { partition, txns } of parts)
       for (const { name } of txns) this.#inState.set(name, (this.#inState.get(name) ?? new Set()).add(partition));
-    // The lists begin at different times, so only the last transaction of each pair of partitions is sure to be in both.
+    // The partitions' lists of recent transactions start at different times. Only the last transaction that two
+    // partitions share is certain to be in both lists.
     for (const { partition, txns } of parts) {
       const latest = new Map(txns.flatMap((mark) => mark.partitions.map((other) => [other, mark] as const)));
       for (const mark of new Set(latest.values())) this.#hold([], { partition, txns: [mark] }, true);
@@ -52,12 +54,12 @@ export class TransactionGate {
     return this.#held.length === 0;
   }
 
-  /** The next request should ask for `sync`. */
+  /** True if the next request should set `sync`. */
   get wantsSync(): boolean {
     return this.#unsynced.size > 0 || this.#txns.size > 0;
   }
 
-  /** The state and the released events are whole. */
+  /** True if the state and the released events together contain no partial transaction. */
   get isStateWhole(): boolean {
     return this.#unsynced.size === 0 && !this.#held.some(({ isRequired }) => isRequired);
   }

@@ -103,7 +103,7 @@ export class TxnBuilder {
   }
 }
 
-/** What is sent for it. */
+/** Converts a transaction to its wire operation. */
 export function txnOperation({
   if: conditions = [],
   then = [],
@@ -117,7 +117,7 @@ export function txnOperation({
   };
 }
 
-/** What a call for it came to. */
+/** Converts the result of a transaction's call to the public response. */
 export function toTxnResponse({ settlement, ticket, region, behind }: CallResult): TxnResponse {
   if (settlement.kind === 'expired') {
     const outcome = settlement.outcome ?? 'undecided';

@@ -20,11 +20,14 @@ import type { WatchBatch, WatchOptions } from '../types.ts';
 
 /** The limit on unread batches. At the limit, the watch closes its stream, and later resumes from its cursor. */
 const batchesWaitingMax = 256;
-/** Bytes of them unless said otherwise; about, and with the same effect, but see {@link WatchOptions.bufferBytesMax}. */
+/** The default limit on the approximate size of the unread batches. See {@link WatchOptions.bufferBytesMax}. */
 const bufferBytesMaxDefault = 64 * 1_024 * 1_024;
-/** A node that has no room for a watch is asked again for so long: the watches of a client that left may have to end first. */
+/**
+ * How long a watch is retried while the node rejects it as overloaded. The node may first have to close the watches of
+ * a disconnected client.
+ */
 const overloadedMsMax = 5_000;
-/** What an event takes beside its key and value, about. */
+/** The approximate size of an event without its key and value. */
 const eventOverheadBytes = 64;
 
 export interface WatchParts {
@@ -73,10 +76,10 @@ export async function* watchBatches<E>(
 
 export interface RawBatch extends Omit<WatchBatch, 'events'> {
   readonly events: readonly WatchEvent[];
-  /** What the node that sent the batch has applied. */
+  /** The log positions that the sending node has applied. */
   readonly node: NodeSeen;
   readonly whole: WholeProgress | undefined;
-  /** The request had the field `whole`. */
+  /** True if the request had the field `whole`. */
   readonly knowsWhole: boolean;
 }
 
@@ -86,10 +89,10 @@ export class WatchSource {
   readonly #host: Host;
   readonly #key: string;
   readonly #prefix: boolean;
-  /** Cursor of the last batch taken in; what comes next follows it. */
+  /** The cursor of the last received batch, from which the watch resumes. */
   #cursor: string | null;
   #waiting: RawBatch[] = [];
-  /** About, of `#waiting`. */
+  /** The approximate size of the batches in `#waiting`. */
   #waitingBytes = 0;
   readonly #bufferBytesMax: number;
   #failure: SkerryError | null = null;
@@ -97,13 +100,16 @@ export class WatchSource {
   #close: (() => void) | null = null;
   #cancelRetry: (() => void) | null = null;
   #failures = 0;
-  /** Since when a node has no room for this; null: it was not refused. */
+  /** Since when the watch has been rejected as overloaded, or null if it is not being rejected. */
   #overloadedSinceMs: number | null = null;
   /** True while the node is sending the current state in response to the open request. */
   #resetting = false;
-  /** Where the request that is open now was sent. */
+  /** The region to which the open request was sent. */
   #region = '' as RegionId;
-  /** The last state may be older than what the session has seen, so the watch asks for a new one when it resumes. */
+  /**
+   * True if the last state may be older than what the session has seen. The watch then requests a new state when it
+   * resumes.
+   */
   #isBehind = false;
   #knowsWhole = false;
   readonly #stream: Stream;
@@ -129,10 +135,10 @@ export class WatchSource {
       partition: prefix ? null : partitionOf(key, regions.welcome?.partitionCount ?? 1),
       staysHome: !(failover ?? regions.failover),
       operation: (region): ControlOperation => {
-        // A state that was cut off is sent again from its beginning.
+        // If the transfer of the current state was interrupted, the node sends it again from the start.
         this.#resetting = false;
         this.#region = region;
-        // Another region counts its entries by itself: what it has is told from the beginning.
+        // A cursor is valid only in its own region, so a watch that has moved starts again with the current state.
         if (this.#isBehind || (this.#cursor !== null && isCursorOfOtherRegion(this.#cursor, region))) this.#cursor = '';
         return { kind: 'watch', key: this.#key, prefix: this.#prefix, cursor: this.#cursor };
       },
@@ -193,7 +199,8 @@ export class WatchSource {
     this.#overloadedSinceMs = null;
     if (answer.reset !== undefined) this.#isBehind = answer.behind === true || (this.#resetting && this.#isBehind);
     this.#cursor = answer.cursor;
-    // An empty batch only moves the cursor; but before the first event it is the only one a reader could resume from.
+    // Deliver empty batches too. They only advance the cursor, but before the first event the reader has no other
+    // cursor to resume from.
     const { events, cursor, reset } = answer;
     this.#waiting.push({
       events,

@@ -11,14 +11,17 @@ import { WatchSource, type RawBatch, type WatchParts } from './watch.ts';
 /** How long parts of a transaction, or the confirmation of a state, may be missing before the watch acts. */
 const patienceMs = 1_000;
 
-/** How long a state stays `doubtful` without a verdict, which needs a report from every region. */
+/**
+ * How long a state stays `doubtful` while the node determines whether data is lost, which needs a report from every
+ * region.
+ */
 const doubtMs = 7_000;
 
 /** A state that is being received, or waits until it is known to be whole. */
 interface PendingState {
   readonly events: WatchEvent[];
   isComplete: boolean;
-  /** A partition has not confirmed it in time. */
+  /** True if a partition has not confirmed the state within `patienceMs`. */
   isLate: boolean;
 }
 
@@ -29,10 +32,16 @@ export class WholeWatcher implements WholeWatch {
   readonly #options: WholeWatchOptions;
   /** The longest common prefix of the targets. */
   readonly #key: string;
-  /** The log positions behind the delivered events, apart from those that `#node` has reported since. */
+  /**
+   * The log positions that the delivered events reflect, except for those that `#node` has reported since the last
+   * merge.
+   */
   #token = new SessionToken();
   #node: NodeSeen | null = null;
-  /** The watch also waits for the client's session, until it has had a state that covers it. */
+  /**
+   * True while the watch also waits for the writes that the client's session has seen. That ends with the first state
+   * that includes them.
+   */
   #joinsSession = true;
   #source: WatchSource | null = null;
   #gate = new TransactionGate([]);
@@ -43,7 +52,10 @@ export class WholeWatcher implements WholeWatch {
   #unfinished: Set<number> | null = null;
   #cursor = '';
   #coverage: Coverage = 'complete';
-  /** The node knows none of the token's logs. The watch then does not wait for them, so `behind` is about the node itself. */
+  /**
+   * True if the node knows none of the token's logs. The watch then does not wait for them, so `behind` means only that
+   * the node itself lags.
+   */
   #isForeign = false;
   #isWhole = false;
   /** The last delivered batch, without its events. */
@@ -99,7 +111,10 @@ export class WholeWatcher implements WholeWatch {
     }
   }
 
-  /** An empty cursor asks for the state. Any other begins a round of the gate. */
+  /**
+   * Restarts the underlying watch. An empty cursor requests the current state, and any other cursor begins a round of
+   * the gate.
+   */
   #open(cursor: string): void {
     this.#source?.stop();
     this.#source?.wake();
@@ -122,7 +137,7 @@ export class WholeWatcher implements WholeWatch {
     const partitions = this.#isForeign
       ? []
       : awaited.lackedBy(operation.cursor === '' || this.#coverage !== 'complete' ? null : node);
-    // A watch that has already waited in vain does not wait again.
+    // If an earlier wait for the missing writes timed out, do not wait again.
     const waitMs = this.#coverage === 'complete' ? this.#parts.regions.catchUpMs : 0;
     const adjusted = { ...request, after: { partitions, waitMs: Number.isFinite(waitMs) ? Math.ceil(waitMs) : null } };
     if (!features.has(wholeFeature)) return adjusted;
@@ -134,7 +149,10 @@ export class WholeWatcher implements WholeWatch {
     };
   }
 
-  /** The fast path for the usual page: changes without marks from the same node, while nothing is held or lacking. Null for any other. */
+  /**
+   * The fast path for the usual page, which comes from the same node and has no transaction marks, while no events are
+   * held and no data is missing. Returns null for any other page.
+   */
   #plainChanges(page: RawBatch): WholeBatch | null {
     const last = this.#last;
     if (page.whole !== undefined || page.reset !== undefined || page.behind === true || page.events.length === 0)
@@ -178,12 +196,12 @@ export class WholeWatcher implements WholeWatch {
     return page.events;
   }
 
-  /** True if the page shows that the node has, or lacks, other data than when it sent the state. */
+  /** True if the page shows that the last state's coverage is out of date, so that the watch needs a new state. */
   #isStateOutdatedBy({ behind, whole, knowsWhole }: RawBatch): boolean {
     if (this.#coverage !== 'complete' && this.#coverage !== 'replaced') return behind !== true;
     // The held parts of transactions can be completed only by a node that marks them.
     if (!knowsWhole && this.#gate.wantsSync) return true;
-    // All partitions have a leader and will get no more of the token, so the node is behind for good.
+    // Every partition has a leader and expects no more of the token's writes, so the node will never catch up.
     const final = whole?.final ?? [];
     return behind === true && final.length > 0 && [...(this.#unfinished ?? [])].every((one) => final.includes(one));
   }

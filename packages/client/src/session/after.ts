@@ -9,7 +9,7 @@ import type { Views } from './views.ts';
  * calls on that partition do not wait until the node has caught up.
  */
 
-/** The request's `after`; null: the node has everything that matters for it. */
+/** Returns the request's `after` field, or null if the node has everything that the request depends on. */
 export function afterOf(request: CallRequest, views: Views, defaultMs: number): After | null {
   const partitions = missingFor(request, views);
   if (partitions.length === 0) return null;
@@ -18,7 +18,9 @@ export function afterOf(request: CallRequest, views: Views, defaultMs: number): 
   return request.write ? { ...after, once: true } : after;
 }
 
-/** What the session has seen of the state that the request shows or builds on, and the node is not known to have. */
+/**
+ * Returns the writes that the request depends on, that the session has seen, and that the node is not known to have.
+ */
 export function missingFor({ operation, partition, others, shows }: CallRequest, views: Views): After['partitions'] {
   // A quorum-less write takes its timestamp from the node's clock, which must have passed the writes that the session has seen.
   if (shows || isQuorumless(operation)) return views.missing(partition);
@@ -36,7 +38,10 @@ function missingAtLeader(partitions: readonly number[], views: Views): After['pa
 const dependsOnValue: ReadonlySet<string> = new Set(['swap', 'update', 'txn', 'purge']);
 const none: After['partitions'] = [];
 
-/** Records what a response shows, which the session has seen from now on. `awaited` is what the node was asked to wait for. */
+/**
+ * Records in the session token the state that a response reflects. `awaited` lists the writes that the node was asked
+ * to wait for.
+ */
 export function noteAnswer(
   { request, awaited }: { readonly request: CallRequest; readonly awaited: After['partitions'] | null },
   answer: Answer,

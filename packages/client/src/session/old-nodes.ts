@@ -7,7 +7,9 @@ import { isQuorumless, traitsOf } from '../dispatch/traits.ts';
 import type { Host } from '../host.ts';
 import { missingFor } from './after.ts';
 
-/** A quorum-less write must not depend on other nodes, so it waits only briefly. */
+/**
+ * The longest time that a call is held back. It is short, because a quorum-less write must not depend on other nodes.
+ */
 const holdMsMax = 250;
 /** A watch that is behind repeats a wait of this length, with a pause in case the node rejects it immediately. */
 const watchWaitMs = 10_000;
@@ -25,11 +27,13 @@ export class OldNodes {
   readonly #host: Host;
   readonly #main: Route;
   readonly #dispatcher: { readonly take: (entry: CallEntry) => void; readonly advanceAll: () => void };
-  /** Calls and watches that were held: true until their wait is over. */
+  /** The calls and watches that were held back. The value is true while they wait, and false afterwards. */
   readonly #isHeld = new WeakMap<CallEntry | StreamEntry, boolean>();
-  /** Partitions with a held write. Later calls stay behind it. */
+  /** The partitions with a write that is held back. Later calls for these partitions wait behind it. */
   readonly #blocked = new Set<number | null>();
-  /** Reads whose deadline was shortened to the wait: true once that has timed out. */
+  /**
+   * The reads whose deadline was shortened to the catch-up time. The value becomes true once that deadline has passed.
+   */
   readonly #hasWaited = new WeakMap<CallEntry, boolean>();
 
   constructor(
@@ -61,7 +65,10 @@ export class OldNodes {
     return isHeld;
   }
 
-  /** True if a watch has to wait before it asks for the state. `resume` is called when it has. */
+  /**
+   * True if a watch must wait for the node to catch up before it requests the current state. `resume` is called after
+   * the wait.
+   */
   holdsState(entry: StreamEntry, waitMs: number, resume: () => void): boolean {
     if (!isOld(this.#main.link) || this.#isHeld.delete(entry)) return false;
     const isHeld = this.#wait(entry.stream.partition, waitMs, resume);
@@ -69,7 +76,10 @@ export class OldNodes {
     return isHeld;
   }
 
-  /** Calls `restart` once the node has what a watch's state lacked, unless the watch has ended or moved by then. */
+  /**
+   * Calls `restart` once the node has the writes that a watch's state lacked, unless the watch has ended or moved by
+   * then.
+   */
   whenCaughtUp(entry: StreamEntry, restart: () => void): void {
     const { requestId, unchecked, stream } = entry;
     const check = (): void => {
@@ -83,7 +93,10 @@ export class OldNodes {
     wait();
   }
 
-  /** Waits for a partition (null: for all), by reading any key of it. Returns false, without calling `done`, if there is no need. */
+  /**
+   * Waits for the node to catch up on a partition (on all if null), by reading an arbitrary key of it. Returns false,
+   * without calling `done`, if no wait is needed.
+   */
   #wait(partition: number | null, catchUpMs: number, done: () => void): boolean {
     const { views, link } = this.#main;
     const missing = views
@@ -105,7 +118,7 @@ export class OldNodes {
     return missing.length > 0;
   }
 
-  /** Translates `after` for one attempt. The wait becomes the deadline, if that is earlier. */
+  /** Converts `after` to the form of 0.2 for one attempt. The catch-up time replaces the timeout if it is shorter. */
   attempt(
     entry: CallEntry,
     after: After,
@@ -133,7 +146,7 @@ export class OldNodes {
     return true;
   }
 
-  /** Judges a response for which the node did not wait. */
+  /** Decides whether a response is `behind`, for a call that the node served without waiting to catch up. */
   isBehind({ request, route, unchecked }: CallEntry, answer: Answer): boolean {
     if (unchecked === null || route === null) return false;
     const { operation, write } = request;

@@ -7,11 +7,11 @@ interface Seen {
 }
 
 /**
- * The newest version that this client has seen or written of each key, so that local reads do not go back (I13). The keys
- * noted last are remembered, in two generations: what was not noted while the younger one filled up is forgotten.
+ * The newest version of each key that this client has read or written, which keeps local reads monotonic (I13). It is a
+ * cache with two generations. When the younger one is full, the keys that are only in the older one are forgotten.
  */
 export class SeenVersions {
-  /** Keys of a generation at most, so of both at least. */
+  /** The maximum size of one generation, and so the minimum number of recent keys that are remembered. */
   readonly #countMax: number;
   #younger: Map<string, Seen> = new Map();
   #older: Map<string, Seen> = new Map();
@@ -37,7 +37,7 @@ export class SeenVersions {
       this.#remember(key, { version, committed });
       return;
     }
-    // The usual read, of what did not change, leaves everything as it is.
+    // Most reads return the known version, and need no allocation.
     if (known.version === version) {
       known.committed ||= committed;
     } else if (compareText(known.version, version) < 0) {
@@ -47,7 +47,7 @@ export class SeenVersions {
     if (young === undefined) this.#remember(key, known);
   }
 
-  /** What was read is older than what was seen before. */
+  /** True if `version` is older than a version of the key that this client has already seen. */
   isBehind(key: string, version: string | null): boolean {
     const known = this.#younger.get(key) ?? this.#older.get(key);
     if (known === undefined || known.version === version) return false;

@@ -1,7 +1,10 @@
 import { randomHex, type ClientId, type Random, type RegionId } from '@skerry/base';
 import type { WriteId } from '@skerry/protocol';
 
-/** 12 hex digits of the region's cluster time when the session begins, in whole milliseconds, then 20 random ones. */
+/**
+ * Creates a client ID: 12 hex digits of the region's time in milliseconds at the start of the session, then 20 random
+ * hex digits.
+ */
 export function newClientId(serverNowMs: number, random: Random): ClientId {
   return (serverNowMs.toString(16).padStart(12, '0').slice(-12) + randomHex(random, 10)) as ClientId;
 }
@@ -19,19 +22,22 @@ export class Session {
     this.region = region;
   }
 
-  /** The next sequence of `partition`. */
+  /** Returns the next sequence number for `partition`. */
   allocate(partition: number): number {
     return this.#of(partition).allocate();
   }
 
-  /** As a write of this session is named on the wire. */
+  /** Builds the ID that a write of this session carries in its request. */
   writeId(partition: number, sequence: number, retry: boolean): WriteId {
     const sequences = this.#of(partition);
     sequences.sentBelow = sequences.answeredBelow;
     return { client: this.client, sequence, answeredBelow: sequences.answeredBelow, retry };
   }
 
-  /** The result is not needed again. `isLarge`: it is worth discarding even if no write follows. */
+  /**
+   * Records that the write's result is no longer needed. `isLarge` marks a result that the region should discard even
+   * if no later write acknowledges it.
+   */
   finish(partition: number, sequence: number, isLarge = false): void {
     const sequences = this.#of(partition);
     sequences.finish(sequence);
@@ -53,11 +59,11 @@ export class Session {
 class Sequences {
   #next = 1;
   #low = 1;
-  /** Above `low`, out of order. */
+  /** The sequence numbers above `#low` that finished out of order. */
   readonly #answered = new Set<number>();
   /** The `answeredBelow` of the last write that was sent. */
   sentBelow = 1;
-  /** The highest sequence with a large result; 0: none. */
+  /** The highest sequence number with a large result, or 0 if there is none. */
   lastLarge = 0;
 
   get answeredBelow(): number {

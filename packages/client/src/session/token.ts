@@ -4,8 +4,9 @@ import type { After, Causality, SeenMessage } from '@skerry/protocol';
 import { SkerryError } from '../errors.ts';
 
 /*
- * What a session has seen, so that it reads its own writes and never backwards, also at another node and in another
- * region (I13): by partition, up to which entry of each region's log, and which quorum-less writes of its own.
+ * The session token records what a session has seen, which gives it read-your-writes and monotonic reads across nodes
+ * and regions (I13). For each partition, it holds a position in each region's log, and the session's own pending
+ * quorum-less writes.
  */
 
 /**
@@ -19,7 +20,10 @@ const originsMax = 64;
  */
 const rankUnit = 2 ** 40;
 const rankMax = 62;
-/** Own quorum-less writes remembered per partition until they are settled; beyond it the oldest goes. */
+/**
+ * The maximum number of unsettled quorum-less writes that the token holds per partition. Beyond it, the oldest is
+ * dropped.
+ */
 const dotsMax = 256;
 const formatVersion = 1;
 const nothing: After['partitions'] = [];
@@ -27,25 +31,28 @@ const nothing: After['partitions'] = [];
 interface NodePartition {
   positions: ReadonlyMap<ReplicaId, number>;
   promoted: Dot;
-  /** Writes of other nodes that this one has shown to have. */
+  /** The quorum-less writes, accepted by other nodes, that a read has shown this node to have. */
   readonly confirmed: Set<string>;
-  /** Positions that it has shown to have without reporting them: retired logs, and the marks of a state that was ahead of its logs. */
+  /**
+   * The positions that a read has shown this node to have, although it does not report them. They belong to retired
+   * logs, or to a state that was ahead of its logs.
+   */
   readonly confirmedPositions: Map<ReplicaId, number>;
   /**
    * True once these positions were merged into the session token, because a response that reflects them was delivered.
    */
   folded: boolean;
-  /** The version of the session's part that was found to be covered. */
+  /** The last `SessionPartition.version` that this node was found to cover. It saves repeating the comparison. */
   coveredVersion: number;
 }
 
-/** What the node at the other end of one connection has applied, as far as it has told. */
+/** The log positions that the node of one connection has reported as applied. */
 export class NodeSeen {
   readonly partitions: Map<number, NodePartition> = new Map();
-  /** Partitions of which this node, or one beside it, was asked for more than it could come up with in time. */
+  /** The partitions on which a wait for catching up has timed out, on this node or on a node that shares the set. */
   readonly stuck: Set<number | null>;
 
-  /** `beside`: another node of the region that is asked at the same time. */
+  /** `beside` is another node of the region that the client uses at the same time. The two share `stuck`. */
   constructor(beside: NodeSeen | null = null) {
     this.stuck = beside?.stuck ?? new Set();
   }
@@ -64,7 +71,7 @@ export class NodeSeen {
     }
   }
 
-  /** True if the node has reported that it has all of this. */
+  /** True if the node is known to have all of these positions and writes. */
   hasAll(partitions: After['partitions']): boolean {
     return partitions.every(({ partition, positions, dots }) => {
       const part = this.partitions.get(partition);
@@ -77,12 +84,13 @@ export class NodeSeen {
     });
   }
 
-  /** The node has responded to a read that waited for these writes, without `behind`. */
+  /** Records that the node has these writes, because it responded without `behind` to a read that waited for them. */
   confirm(partition: number, { positions, dots }: Causality): void {
     const part = this.partitions.get(partition);
     if (part === undefined) return;
     for (const dot of dots) part.confirmed.add(dotToText(dot));
-    // The token has dropped the oldest of these writes. If it has not, the node only confirms that write again.
+    // Bound the set. The token has probably dropped the oldest writes. If it has not, the node merely confirms them
+    // again.
     for (const oldest of part.confirmed) {
       if (part.confirmed.size <= 2 * dotsMax) break;
       part.confirmed.delete(oldest);
@@ -108,7 +116,7 @@ export class RegionSeen {
     }
   }
 
-  /** Whether it has all of this, of one partition. */
+  /** True if the region is known to have applied all of these positions of the partition. */
   has(partition: number, { positions }: Pick<Causality, 'positions'>): boolean {
     const known = this.#positions.get(partition);
     return positions.every(({ origin, sequence }) => (known?.get(origin) ?? 0) >= sequence);
@@ -117,18 +125,18 @@ export class RegionSeen {
 
 interface SessionPartition {
   readonly positions: Map<ReplicaId, number>;
-  /** Oldest first. */
+  /** The session's unsettled quorum-less writes, oldest first. */
   dots: Dot[];
-  /** Raised with every change. */
+  /** A counter that increases with every change to this record. */
   version: number;
 }
 
 export class SessionToken {
-  /** Of the imported text; null: of any cluster. */
+  /** The cluster of an imported token, or null for a new token, which fits any cluster. */
   readonly cluster: string | null;
   readonly #partitions: Map<number, SessionPartition>;
 
-  /** Throws BAD_REQUEST for a text that {@link text} did not make. */
+  /** Imports a token, or creates an empty one. Throws `BAD_REQUEST` if the string did not come from {@link text}. */
   constructor(text: string | null = null) {
     const { cluster, partitions } =
       text === null ? { cluster: null, partitions: new Map<number, SessionPartition>() } : decode(text);
@@ -136,7 +144,7 @@ export class SessionToken {
     this.#partitions = partitions;
   }
 
-  /** Those of which anything was seen. */
+  /** The partitions for which the token has a record. */
   get partitions(): readonly number[] {
     return [...this.#partitions.keys()];
   }
@@ -152,7 +160,10 @@ export class SessionToken {
     }
   }
 
-  /** Merges all positions of `node`, also those of logs without entries. Unlike {@link fold}, it serves any number of tokens. */
+  /**
+   * Merges all positions of `node`, including those of empty logs. Unlike {@link fold}, it does not mark them as
+   * merged, so several tokens can absorb the same node.
+   */
   absorb(node: NodeSeen): void {
     for (const [partition, { positions }] of node.partitions)
       this.add([{ partition, positions: listOf(positions), dots: [] }]);
@@ -199,7 +210,7 @@ export class SessionToken {
     );
   }
 
-  /** A quorum-less write of this session was accepted. */
+  /** Records that a node accepted a quorum-less write of this session. */
   wrote(partition: number, dot: Dot): void {
     const part = this.#of(partition);
     part.dots.push(dot);
@@ -207,23 +218,23 @@ export class SessionToken {
     if (part.dots.length > dotsMax) part.dots.shift();
   }
 
-  /** Quorum-less writes of this session are not known to be settled. */
+  /** True if the session has quorum-less writes in the partition that are not known to be settled. */
   hasOwn(partition: number): boolean {
     return (this.#partitions.get(partition)?.dots.length ?? 0) > 0;
   }
 
-  /** It is decided, and `node` has applied what it came to. */
+  /** Replaces a quorum-less write with the positions of `node`, which has applied the write's outcome. */
   settled(partition: number, dot: Dot, node: NodeSeen): void {
     this.#settle(partition, node, (own) => equalDots(own, dot));
   }
 
-  /** Own writes that the node says are settled stand in its regions' logs now. */
+  /** Replaces the quorum-less writes that the node reports as settled with its log positions, which now cover them. */
   settleOwn(node: NodeSeen): void {
     for (const [partition, { promoted }] of node.partitions)
       this.#settle(partition, node, (dot) => dot.replica === promoted.replica && dot.sequence <= promoted.sequence);
   }
 
-  /** What the session has seen of `partition` (null: of all) and `node` is not known to have. */
+  /** Returns the writes to `partition` (to all if null) that the session has seen and `node` is not known to have. */
   missing(partition: number | null, node: NodeSeen): After['partitions'] {
     const missing =
       partition === null ? this.partitions.flatMap((one) => this.#missing(one, node)) : this.#missing(partition, node);
@@ -231,7 +242,7 @@ export class SessionToken {
     return missing;
   }
 
-  /** Opaque; for `connect({ token })` of another process. */
+  /** Encodes the token as an opaque string, which another process can pass to `connect({ token })`. */
   text(cluster: string): string {
     const w = new ByteWriter().u8(formatVersion).text(cluster).varint(this.#partitions.size);
     for (const [partition, { positions, dots }] of this.#partitions) {

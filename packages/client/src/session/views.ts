@@ -1,14 +1,17 @@
 import type { After, SeenMessage } from '@skerry/protocol';
 import { NodeSeen, RegionSeen, type SessionToken } from './token.ts';
 
-/** What the session has seen, beside what the nodes of one region have. */
+/** Combines the session token with the known positions of one connection's node and of its region. */
 export class Views {
   readonly token: SessionToken;
   /** The node at the other end of the connection. */
   node: NodeSeen;
   readonly region: RegionSeen;
 
-  /** `beside`: of another connection to the region, which lasts. */
+  /**
+   * `beside` belongs to the region's main connection, if this is an additional one. The two share the region's
+   * positions.
+   */
   constructor(token: SessionToken, beside: Views | null = null) {
     this.token = token;
     this.node = new NodeSeen(beside?.node);
@@ -26,7 +29,7 @@ export class Views {
     this.token.settleOwn(this.node);
   }
 
-  /** What the session has seen of `partition` (null: of all) and the node is not known to have. */
+  /** Returns the writes to `partition` (to all if null) that the session has seen and the node is not known to have. */
   missing(partition: number | null): After['partitions'] {
     return this.token.missing(partition, this.node);
   }

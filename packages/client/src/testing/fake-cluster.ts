@@ -25,31 +25,34 @@ export interface Arrived {
   readonly answer: (answer: Answer) => void;
 }
 
-/** Nodes `a`, `b`, … at `ws://a/` and so on, which do what a test tells them; by default they only say welcome. */
+/**
+ * Fake nodes `a`, `b`, … at `ws://a/` and so on, which a test scripts. By default they only complete the handshake and
+ * respond to pings.
+ */
 export class FakeCluster {
   readonly host: FakeHost;
-  /** Nodes that do not take connections. */
+  /** Nodes that refuse connections. */
   readonly dead = new Set<string>();
-  /** Nodes that take them and then say nothing at all. */
+  /** Nodes that accept connections and then send nothing. */
   readonly silent = new Set<string>();
-  /** Nodes from which nothing comes at all, not even that a connection is open: paused, or behind a dead line. */
+  /** Nodes that do not even complete the opening of a connection, as if they were paused or partitioned. */
   readonly unreachable = new Set<string>();
   /** Nodes that send a welcome but ignore pings. */
   readonly mute = new Set<string>();
-  /** False: the nodes run 0.2, and announce no features. */
+  /** If false, the nodes act as version 0.2 and announce no features. */
   hasFeatures = true;
   readonly dials: string[] = [];
   readonly frames: ClientMessage[][] = [];
   readonly requests: Arrived[] = [];
   readonly cancelled: number[] = [];
-  /** How long what a node says is under way, milliseconds; 0 unless given. */
+  /** The delay of each node's responses, in milliseconds. The default is 0. */
   readonly delaysMs = new Map<string, number>();
   /** Nodes that know of no leader. */
   readonly leaderless = new Set<string>();
-  /** What nodes tell of regions; by name their nodes. */
+  /** The regions that the nodes announce, each with the names of its nodes. */
   readonly layout: Readonly<Record<string, readonly string[]>>;
   readonly #sockets = new Map<string, Set<ServerSocket>>();
-  /** A frame with such a message in it ends the connection, as one does that a node cannot read. */
+  /** Selects the messages that a node treats as undecodable. A frame that contains one closes the connection. */
   refuses: (message: ClientMessage) => boolean = () => false;
   /** Returns the response to send immediately, or undefined to leave the request open. */
   onRequest: (arrived: Arrived) => Answer | undefined = () => undefined;
@@ -63,7 +66,7 @@ export class FakeCluster {
     };
   }
 
-  /** region-1, unless the layout says otherwise. */
+  /** Returns the node's region in the layout, or `region-1` if it is not listed. */
   regionOf(node: string): string {
     return Object.entries(this.layout).find(([, nodes]) => nodes.includes(node))?.[0] ?? 'region-1';
   }
@@ -80,7 +83,7 @@ export class FakeCluster {
     }));
   }
 
-  /** A region goes down as killed processes do: connections end, and no new ones are taken. */
+  /** Simulates a crash of all nodes of a region: their connections close, and new ones are refused. */
   kill(region: string): void {
     for (const node of this.nodesOf(region)) {
       this.dead.add(node);
@@ -88,7 +91,7 @@ export class FakeCluster {
     }
   }
 
-  /** A region cannot be reached any more: nothing comes from it, not even that it is gone. */
+  /** Simulates a network partition: the region sends nothing, and its connections are not closed. */
   blackHole(region: string): void {
     for (const node of this.nodesOf(region)) this.unreachable.add(node);
   }
@@ -141,13 +144,13 @@ export class FakeCluster {
     return arrived;
   }
 
-  /** Ends all connections of `node`. */
+  /** Closes all connections of `node`. */
   cut(node: string): void {
     for (const socket of this.#sockets.get(node) ?? []) socket.cut();
     this.#sockets.delete(node);
   }
 
-  /** Connections that are open to nodes of a region. */
+  /** Returns the number of open connections to the nodes of a region. */
   openAt(region: string): number {
     return this.nodesOf(region).reduce((sum, node) => sum + (this.#sockets.get(node)?.size ?? 0), 0);
   }
@@ -160,7 +163,7 @@ export class FakeCluster {
     for (const socket of this.#sockets.get(node) ?? []) socket.send(bytes);
   }
 
-  /** A part of a message comes from `node`. */
+  /** Simulates the arrival of part of a message from `node`. */
   drip(node: string, bytes: number): void {
     for (const socket of this.#sockets.get(node) ?? []) socket.drip(bytes);
   }
@@ -251,7 +254,7 @@ export function errorAnswer(code: Extract<Answer, { kind: 'error' }>['code'], ti
   return { kind: 'error', code, detail: 'told by the test', ...(ticket === undefined ? {} : { ticket }) };
 }
 
-/** What a promise came to, without waiting for it. */
+/** Exposes the state of a promise, so that a test can inspect it without awaiting it. */
 export function track<T>(promise: Promise<T>): { value?: T; error?: unknown; done: boolean } {
   const state: { value?: T; error?: unknown; done: boolean } = { done: false };
   promise.then(

@@ -12,9 +12,9 @@ export interface ServerSocket {
   readonly url: string;
   readonly open: () => void;
   readonly send: (bytes: Uint8Array) => void;
-  /** So many bytes of a message come, and not its end. */
+  /** Delivers this many bytes of a message without completing it. */
   readonly drip: (bytes: number) => void;
-  /** The connection ends; nothing more is passed either way. */
+  /** Closes the connection from the server's side. */
   readonly cut: (detail?: string) => void;
   onFrame: (bytes: Uint8Array) => void;
   onClose: () => void;
@@ -27,9 +27,9 @@ export class FakeHost implements Host {
   #order = 0;
   #timers: Timer[] = [];
   #turn: (() => void)[] = [];
-  /** Called for every socket that is opened, at the end of that turn. */
+  /** Called for every new socket, at the end of the event-loop iteration in which it was opened. */
   onDial: (socket: ServerSocket) => void = () => {};
-  /** As in a browser: sockets tell nothing of a message until it is complete. */
+  /** If true, sockets expose only complete messages, as in a browser. */
   shortSighted = false;
 
   constructor(seed = 1) {
@@ -106,11 +106,11 @@ export class FakeHost implements Host {
     };
   };
 
-  /** Lets everything happen that needs no time to pass. */
+  /** Runs all pending work without advancing the clock. */
   async settle(): Promise<void> {
     let rounds = 0;
     for (let idle = 0; idle < 2;) {
-      // All promises that are settled run on before this one.
+      // Wait for a macrotask, so that all pending promise callbacks run first.
       await new Promise<void>((resolve) => {
         setImmediate(resolve);
       });
@@ -122,7 +122,7 @@ export class FakeHost implements Host {
     }
   }
 
-  /** Lets `ms` pass, with every timer at its time. */
+  /** Advances the clock by `ms`, and fires each timer at its due time. */
   async advance(ms: number): Promise<void> {
     const untilMs = this.#nowMs + ms;
     await this.settle();
@@ -142,7 +142,7 @@ export class FakeHost implements Host {
     await this.settle();
   }
 
-  /** Whether any was due. */
+  /** Fires the timers that are due, and returns true if there were any. */
   #fireDue(): boolean {
     const due = this.#timers
       .filter(({ dueMs }) => dueMs <= this.#nowMs)

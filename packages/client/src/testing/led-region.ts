@@ -18,12 +18,12 @@ export function ledRegion(leaders: readonly string[]): FakeCluster {
   return made;
 }
 
-/** A key of that partition. */
+/** Returns a key that belongs to the partition. */
 export function keyOf(partition: number, start = 0): string {
   for (let i = start; ; i++) if (partitionOf(`k${i}`, 4) === partition) return `k${i}`;
 }
 
-/** One after the other, in all partitions. */
+/** Writes `count` keys sequentially. The keys are spread over all partitions. */
 export async function sets(on: FakeCluster, db: Client, count: number): Promise<void> {
   for (let i = 0; i < count; i++) {
     const call = track(db.set(`k${i}`, 'v'));

@@ -4,12 +4,15 @@ import type { ConnectOptions } from '../connect.ts';
 import { FakeCluster, keyAnswer } from './fake-cluster.ts';
 
 const layout = { 'region-1': ['a', 'b'], 'region-2': ['d'] };
-/** Of `k`. */
+/** The partition of the key `k`. */
 export const partition: number = partitionOf('k', 4);
 const replicas: Record<string, number> = { a: 0xa, b: 0xb, d: 0xd };
 export const got: Answer = keyAnswer({ value: new TextEncoder().encode('v'), version: '1' });
 
-/** What `node` has applied of the logs of origins 1 and 2, and of its own quorum-less writes. */
+/**
+ * Makes `node` report its positions in the logs of origins 1 and 2, and how many of its quorum-less writes are
+ * promoted.
+ */
 export function seen(cluster: FakeCluster, node: string, [one, two]: readonly [number, number], promoted = 0): void {
   const message: SeenMessage = {
     kind: 'seen',
@@ -41,7 +44,10 @@ export async function setUp({ hasFeatures = true, ...options }: SetUpOptions = {
   return { cluster, db };
 }
 
-/** A client that has read at `a` up to (10, 5) and is at `d` now, which has this. */
+/**
+ * Creates a client that has read positions (10, 5) at node `a`, and has failed over to node `d`, whose positions are
+ * `atD`.
+ */
 export async function moved(
   atD: readonly [number, number],
   options: SetUpOptions = {},
@@ -68,5 +74,5 @@ export async function moveTo(cluster: FakeCluster, node: string, has: readonly [
   await cluster.host.settle();
 }
 
-/** What `d` lacks after {@link moved} with less than 10 of the first log. */
+/** The position that `d` lacks after {@link moved}, if it has fewer than 10 entries of the first log. */
 export const missing: readonly object[] = [{ origin: 1, sequence: 10 }];
