@@ -77,7 +77,7 @@ function leaderOf(value: string | null, version: string | null): Leader | null {
   return { candidate: (JSON.parse(value) as { candidate: string }).candidate, token: version };
 }
 
-/** A campaign must outlast a value that no candidate wrote. */
+/** Returns null for a value that no candidate wrote, so that such a value does not fail a campaign. */
 function candidateIn(value: string): string | null {
   try {
     return leaderOf(value, '')?.candidate ?? null;

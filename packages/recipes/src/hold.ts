@@ -58,7 +58,10 @@ export interface HoldOptions {
 
 export const ttlMsDefault = 10_000;
 
-/** Callers take a hold apart (`const { release } = …`) and pass copies on, so each part works by itself. */
+/**
+ * Builds a hold whose members do not depend on `this`, because callers destructure it (`const { release } = …`) and
+ * copy it.
+ */
 export function holdOf(token: string, its: Pick<Required<Hold>, 'lost' | 'remainingMs' | 'release'>): Hold {
   return {
     token,
@@ -83,7 +86,7 @@ export async function endLease(lease: Lease): Promise<void> {
   }
 }
 
-/** Returns the scope, because a misspelled one must not give a regional lock. */
+/** Validates the scope, so that a misspelled one does not silently give a regional lock. */
 export function checkScope(scope: Scope | undefined): Scope {
   if (scope == null || scope === 'region' || scope === 'global') return scope ?? 'region';
   throw new TypeError(`scope: expected 'region' or 'global', got ${JSON.stringify(scope)}`);

@@ -66,7 +66,7 @@ async function claim(
     const after = encodePosition(positionAfter(log, from, before));
     const swapped = await db.swap(key, after, stored, options);
     if (swapped.outcome === 'applied') return records.slice(from);
-    // Another caller was faster: what is left starts behind what it took.
+    // Another caller advanced the position first, so continue from its position.
     if (swapped.outcome === 'refused') stored = swapped.value;
     else throw openEnd(key, swapped);
   }

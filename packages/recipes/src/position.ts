@@ -9,9 +9,9 @@ import { ByteReader, ByteWriter, crc32, DecodeError, hashText, utf8Encode } from
  * {@link tailMax} returned records locate where those records end now.
  */
 export interface LogPosition {
-  /** Records returned so far, over all rotations. For people. */
+  /** The number of records returned so far, across all rotations. It is informational only. */
   readonly total: number;
-  /** Records before the position, in the log as the last caller saw it. */
+  /** The number of records before the position, in the log as the last caller saw it. */
   readonly length: number;
   /** Hash of each of the first records of the log as the last caller saw it. */
   readonly head: readonly number[];
@@ -20,13 +20,16 @@ export interface LogPosition {
 }
 
 const headMax = 32;
-/** A caller whose copy is older than this many records, across a rotation, cannot be told from one with a new log. */
+/**
+ * The number of hashes in `tail`. After a rotation, a copy of the log that is more than this many records out of date
+ * looks like a new log.
+ */
 export const tailMax = 512;
 const formatVersion = 1;
 
 export const positionStart: LogPosition = { total: 0, length: 0, head: [], tail: [] };
 
-/** The records of a log, each hashed when it is first asked for. */
+/** The records of a log, with lazily computed hashes. */
 export class HashedLog {
   readonly records: readonly string[];
   readonly #hashes: number[] = [];
@@ -39,7 +42,7 @@ export class HashedLog {
     return this.records.length;
   }
 
-  /** 53 bits of two unlike functions. */
+  /** Returns a 53-bit hash of a record, which combines two independent hash functions. */
   hashAt(index: number): number {
     const known = this.#hashes[index];
     if (known !== undefined) return known;
@@ -65,11 +68,11 @@ export class HashedLog {
 export function findPosition(log: HashedLog, position: LogPosition): number {
   const { length, head, tail } = position;
   if (tail.length === 0) return 0;
-  // The usual case, and a caller with an older copy: the log has only grown at its end.
+  // Usually the log has not been rotated: it has only grown, or it is an older copy.
   const headFits = head.slice(0, log.length).every((hash, index) => log.hashAt(index) === hash);
   if (headFits && fits(length)) return Math.min(length, log.length);
 
-  // The beginning changed: lay the tail over every place where it shares records with the log, longest overlap first.
+  // The log was rotated. Try every alignment of the tail with the log, and choose the match with the longest overlap.
   let best = { end: 0, overlap: 0 };
   for (let end = 1; end < log.length + tail.length; end++) {
     const overlap = Math.min(end, log.length) - Math.max(0, end - tail.length);
@@ -87,7 +90,7 @@ export function findPosition(log: HashedLog, position: LogPosition): number {
   }
 }
 
-/** The position behind the last record of `log`, of which those from `from` on are returned now. */
+/** Returns the position after the last record of `log`, given that the records from index `from` are being returned. */
 export function positionAfter(log: HashedLog, from: number, before: LogPosition): LogPosition {
   const fresh = log.hashes(Math.max(from, log.length - tailMax), log.length);
   return {
@@ -107,7 +110,7 @@ export function encodePosition({ total, length, head, tail }: LogPosition): Uint
   return writer.finish();
 }
 
-/** Throws DecodeError on anything that {@link encodePosition} does not make. */
+/** Decodes a stored position. Throws a DecodeError if the bytes did not come from {@link encodePosition}. */
 export function decodePosition(bytes: Uint8Array): LogPosition {
   const reader = new ByteReader(bytes);
   const version = reader.u8();

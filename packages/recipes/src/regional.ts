@@ -49,7 +49,7 @@ export async function take(
         await endLease(lease);
         return null;
       }
-      // The watch is silent while the home region is down, but the lease notices.
+      // The watch reports nothing while the home region is down, so also stop waiting when the lease is lost.
       const { lost } = lease;
       const watch = (either: AbortSignal): Promise<void> =>
         untilFree(db.watch(key, { cursor: '', ...options, signal: either }), reportHolder);
@@ -63,7 +63,10 @@ export async function take(
   }
 }
 
-/** Like `AbortSignal.any` for the duration of `run`. In Node.js 20, that function leaves a record in each source for good. */
+/**
+ * Like `AbortSignal.any`, but only for the duration of `run`. In Node.js 20, `AbortSignal.any` leaks a record in each
+ * source signal.
+ */
 async function withAnySignal(
   sources: readonly AbortSignal[],
   run: (signal: AbortSignal) => Promise<void>,
@@ -127,7 +130,10 @@ async function untilFree(
   }
 }
 
-/** The most holds of one client that watch their keys. A client's watches are limited, and the application needs some too. */
+/**
+ * The maximum number of holds per client that watch their keys. A client's watches are limited, and the application
+ * needs some too.
+ */
 const watchesMax = 256;
 const watchCounts = new WeakMap<HoldDb, number>();
 
@@ -160,8 +166,8 @@ class KeyHold {
   }
 
   /**
-   * Ending the lease removes this holder's value and nothing later. A delete would get the current time, and so also remove a lock that
-   * was taken in another region after this one was evicted.
+   * Releases the key by revoking its lease, which removes only this holder's value. A delete would get the current
+   * timestamp, and so would also remove a lock that was acquired in another region after this region was evicted.
    */
   async release(): Promise<boolean> {
     const isOver = this.#released.signal.aborted;
@@ -183,7 +189,7 @@ class KeyHold {
     try {
       await this.#watch();
     } catch {
-      // Released, closed, or one watch too many.
+      // The hold was released, the client was closed, or the client has reached its limit on watches.
     }
     try {
       while (await this.#lease.renewed()) if (!(await this.#isOwn())) return;

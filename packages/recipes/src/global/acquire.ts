@@ -8,7 +8,10 @@ import { stragglerMs, VoteMonitor, type Report } from './monitor.ts';
 import { ttlTooLong } from './vote.ts';
 
 const retryJitterMsMax = 100;
-/** One ballot can expire in a passing outage. So many in a row, each with a free majority, point to the TTL. */
+/**
+ * A single ballot can expire in a brief outage. If this many expire in a row although a majority was free, the TTL is
+ * reported as too short.
+ */
 const expiriesToReport = 3;
 /** A contender that gives up waits this long for its votes to be freed, so that its process can exit without blocking others. */
 const cleanUpMsMax = 1_000;
@@ -41,7 +44,7 @@ class Contender {
   readonly #reporter: WaitReporter;
   #ballot: Ballot | null = null;
   #releasingCount = 0;
-  /** Ballots that outlasted their TTL since the last wait for a holder or a region. */
+  /** The number of ballots that took longer than the TTL since the contender last waited for a holder or a region. */
   #expiryCount = 0;
 
   constructor(lock: GlobalLock, claim: Claim, { ttlMs, signal, onWait }: HoldOptions & { readonly ttlMs: number }) {

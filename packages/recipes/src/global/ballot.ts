@@ -31,11 +31,14 @@ export class Ballot implements VoteOwner {
   hasWon = false;
   readonly #votes = new Map<string, Vote>();
   readonly #lost = new AbortController();
-  /** Older sets do not count. A rebuilt region that was used on its own reports a first set with itself as the only voter. */
+  /**
+   * The voter set at the start of the ballot. Older sets do not count, because a rebuilt region that was used in
+   * isolation reports an initial set with itself as the only voter.
+   */
   readonly #oldestSet: VoterSet;
   #newestSet: VoterSet;
   #highestToken = '';
-  /** Until then, a majority is certain. */
+  /** The time until which the ballot is certain to have a majority. */
   #untilMs: number = Number.NEGATIVE_INFINITY;
   #isStopped = false;
   #cancelTimer: (() => void) | null = null;
@@ -106,7 +109,9 @@ export class Ballot implements VoteOwner {
     return wasHeld;
   }
 
-  /** The latest time until which the confirmations that `counts` selects are a majority of one set. */
+  /**
+   * Returns the latest time until which the confirmations selected by `counts` form a majority of a single voter set.
+   */
   #majorityUntilMs(counts: (confirmation: Confirmation) => boolean): number {
     const all = [...this.#votes.values()].flatMap(({ confirmations }) => [...confirmations.values()]).filter(counts);
     let latestMs = Number.NEGATIVE_INFINITY;
@@ -134,7 +139,10 @@ export class Ballot implements VoteOwner {
     for (const region of regions) if (!this.#votes.has(region)) this.#votes.set(region, new Vote(this, region, null));
   }
 
-  /** The votes stay taken until they expire or are released, which gives the holder time to stop its work. */
+  /**
+   * Reports the lock as lost. The votes stay taken until they expire or are released, which gives the holder time to
+   * stop its work.
+   */
   #lose(): void {
     this.#stop();
     const detail = 'the lock no longer has the votes of a majority of the regions';

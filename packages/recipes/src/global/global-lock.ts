@@ -3,11 +3,11 @@ import type { HoldDb } from '../hold.ts';
 import { Condition } from './condition.ts';
 import { LockKeys } from './keys.ts';
 
-/** What the parts of one call on a global lock share. */
+/** The state that the monitor, ballots and votes of one call on a global lock share. */
 export interface GlobalLock {
   readonly db: Pick<Client, 'home' | 'knownRegions' | 'inRegion' | 'runtime'>;
   readonly keys: LockKeys;
-  /** Notified whenever one of the parts has learned something. */
+  /** Notified whenever the state of the monitor, a ballot or a vote changes. */
   readonly changes: Condition;
 }
 
@@ -32,7 +32,10 @@ export async function readVoters(db: RegionClient, signal: AbortSignal): Promise
   }
 }
 
-/** Even a blocking call can end without effect, for example under overload. Its empty result must not pass for a missing key. */
+/**
+ * Throws unless the call succeeded. Even a blocking call can end without effect, for example under overload, and its
+ * null value must not be mistaken for a missing key.
+ */
 export async function completed<R extends { readonly valid: boolean }>(call: Promise<R>): Promise<R> {
   const response = await call;
   if (!response.valid)

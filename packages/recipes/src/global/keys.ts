@@ -2,7 +2,7 @@ import { SkerryError, type Voters } from '@skerry/client';
 
 /** The value of a vote key. */
 export interface VoteValue {
-  /** Identifies one attempt to acquire the lock. Of two attempts that split the votes, the lower ID goes first. */
+  /** Identifies one attempt to acquire the lock. If two attempts split the votes, the lower ID has priority. */
   readonly id: string;
   /** The name that the contender gave itself. */
   readonly holder: string | null;
@@ -11,7 +11,7 @@ export interface VoteValue {
 }
 
 const infix = '@global/';
-/** As in a key's version, so that global and regional tokens compare. */
+/** A token has as many digits as a key's version, so that global and regional tokens can be compared. */
 const tokenDigits = 28;
 
 /** The keys of one global lock. They start with the key of the regional lock, so that one access rule covers both. */
@@ -31,8 +31,9 @@ export class LockKeys {
   }
 
   /**
-   * Only one incarnation of one region ever writes this key. Replication returns the votes of earlier incarnations to a rebuilt region,
-   * and they must neither block nor overwrite a new vote. Evictions spare the key (`replica/src/writes/lost-leases.ts`).
+   * Returns the key of a region's vote. Only one incarnation of one region ever writes it. Replication returns the
+   * votes of earlier incarnations to a rebuilt region, and they must neither block nor overwrite a new vote. An
+   * eviction does not delete the key (`replica/src/writes/lost-leases.ts`).
    */
   vote({ region, incarnation }: Voters): string {
     return `${this.#prefix}vote/${region}/${incarnation.toString(16)}`;

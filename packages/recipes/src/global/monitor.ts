@@ -3,15 +3,21 @@ import { completed, readVoters, type GlobalLock } from './global-lock.ts';
 import { parseVote, type VoteValue } from './keys.ts';
 import { compareSets, fatalError, isClosed, voterSet, voterSetOf, type VoterSet } from './voter-set.ts';
 
-/** Watches make a change known sooner. Only a read shows that a region is still reachable, and which voters it has. */
+/**
+ * The interval between reads of each vote. A watch reports changes sooner, but only a read shows that the region is
+ * still reachable and which voters it has.
+ */
 const pollEveryMs = 1_000;
-/** A non-voter can only bring news of a forced change, which matters once the voters have no majority. */
+/**
+ * Non-voters are polled rarely. They can only report a forced change of the voters, which matters only once the voters
+ * have no majority.
+ */
 const pollNonVoterEveryMs = 15_000;
 const retryAfterErrorMs = 250;
-/** Once a majority has responded, the other regions get this long to settle what the majority leaves open. */
+/** If the responses of a majority are inconclusive, the caller waits this long for the other regions. */
 export const stragglerMs = 500;
 
-/** What the quorum of one region has confirmed. */
+/** The voters and the vote of one region, as confirmed by its quorum. */
 export interface Report {
   readonly voters: Voters;
   /** Null if the region's vote is free. */
@@ -34,7 +40,9 @@ export class VoteMonitor {
     this.#update();
   }
 
-  /** The newest reported voters. Until there are any, the regions that the client knows stand in, as version 0. */
+  /**
+   * The newest reported voter set. Before the first report, it is the regions that the client knows, with version 0.
+   */
   get set(): VoterSet {
     const sets = Array.from(this.#reports.values(), ({ voters }) => voterSetOf(voters));
     return sets.reduce((a, b) => (b.version > 0 && compareSets(b, a) > 0 ? b : a), voterSet(0, this.#knownRegions()));
@@ -138,7 +146,8 @@ export class VoteMonitor {
       lastKey === null ? null : completed(db.get(lastKey, { signal })),
     ]);
     let voters = first;
-    // A cluster of one region records its voters at the first majority call. A region that is about to join must not do that.
+    // A majority read makes a single-region cluster record its first voter set. Skip it for a lone region if the client
+    // knows other regions, because that region may be about to join them.
     if (voters.version === 0 && (voters.voters.length !== 1 || this.#knownRegions().length === 1)) {
       await db.get(keys.vote(voters), { regions: 'majority', blocking: false, signal });
       voters = await readVoters(db, signal);

@@ -6,23 +6,26 @@ import { isClosed, voterSetOf, type VoterSet } from './voter-set.ts';
 
 /** The share of the TTL that a holder gives up, because its clock may run slower than the region's. */
 const driftShare = 0.1;
-/** While the votes are split, a rival is about to give this one up. */
+/**
+ * The retry delay before the ballot has a majority. It is short because a rival is likely to release the vote soon
+ * after a split.
+ */
 const contestedRetryMs = 50;
 const retryMsMin = 100;
 
-/** What a vote needs from its ballot. */
+/** The part of a ballot that its votes use. */
 export interface VoteOwner {
   readonly lock: GlobalLock;
   readonly ttlMs: number;
   /** The value to write. Its token is null until the ballot has a majority. */
   readonly value: VoteValue;
-  /** The next token must be higher than this one. */
+  /** Reports an existing token. The ballot's own token must be higher. */
   sawToken(token: string): void;
-  /** The vote's confirmations, voters or error have changed. */
+  /** Called when the vote's confirmations, voters or error have changed. */
   update(): void;
 }
 
-/** The region has confirmed that its vote counts under `set`. */
+/** A region's confirmation that its vote counts under `set`. */
 export interface Confirmation {
   readonly set: VoterSet;
   /** No rival can have the vote before this time. */
@@ -31,7 +34,7 @@ export interface Confirmation {
   readonly hasToken: boolean;
 }
 
-/** A vote key on its lease. */
+/** A vote that has been taken: its key, and the lease to which the key is attached. */
 interface Taken {
   readonly lease: Lease;
   readonly key: string;
@@ -47,7 +50,10 @@ type Tokens = Pick<MultiResponse<string>, 'values' | 'context'>;
 
 /** Takes the vote of one region and keeps it, and takes it again after a loss. Each region proceeds at its own pace. */
 export class Vote {
-  /** By the name of the set. A confirmation stays valid when the region moves on to the next set, so that a holder can follow. */
+  /**
+   * The confirmations, by the name of their voter set. A confirmation stays valid when the region adopts the next set,
+   * which gives the holder time to get a majority of that set.
+   */
   readonly confirmations: Map<string, Confirmation> = new Map();
   /** The region's last report. */
   voters: Voters | null;
@@ -122,7 +128,8 @@ export class Vote {
       const { outcome, version } = await this.#db.swap(key, text, null, { lease: lease.id, signal });
       this.error = undefined;
       if (outcome === 'applied') {
-        // A version is a timestamp. It keeps tokens rising even where nothing is guaranteed, such as after the token key was deleted.
+        // The vote's version is a timestamp. Using it as a lower bound keeps tokens increasing in cases that the
+        // protocol does not cover, such as a deleted token key.
         this.#owner.sawToken(version ?? '');
         return { lease, key, text, gone, signal, renewalCount: 0 };
       }
@@ -153,7 +160,8 @@ export class Vote {
       const voters = await this.#readVoters(signal);
       if (lock.keys.vote(voters) !== key) return;
       const set = voterSetOf(voters);
-      // Only a read under the same set is sure to include the tokens that the set has inherited.
+      // If the voter set has changed, read the tokens again. Only a read under the new set is sure to include the
+      // tokens from earlier sets.
       if (token === null && set.name !== voterSetOf(before).name) continue;
       if (voters.mayVote) this.confirmations.set(set.name, { set, untilMs, hasToken });
       this.#owner.update();
@@ -171,7 +179,10 @@ export class Vote {
     }
   }
 
-  /** Notices a key that somebody has deleted or overwritten. A renewal does not wait for this, because reads queue under load. */
+  /**
+   * Detects that the vote key was deleted or overwritten. A renewal does not wait for this check, because reads queue
+   * under load.
+   */
   async #checkKey({ key, signal, gone }: Taken): Promise<void> {
     const read = await this.#db.get(key, { signal, blocking: false, timeoutMs: this.#owner.ttlMs }).catch(() => null);
     if (read?.valid === true && parseVote(read.value ?? '').id !== this.#owner.value.id) gone.abort();

@@ -6,7 +6,9 @@ export interface VoterSet {
   readonly version: number;
   readonly regions: readonly string[];
   readonly majority: number;
-  /** Equal for equal sets. After a forced change, two sets can have the same version. */
+  /**
+   * Identifies the set. The version is not enough, because two sets can have the same version after a forced change.
+   */
   readonly name: string;
 }
 

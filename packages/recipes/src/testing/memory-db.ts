@@ -3,7 +3,10 @@ import { SkerryError, type Client } from '@skerry/client';
 
 type Value = string | Uint8Array | null;
 
-/** As much of a client as recipes use, over one map; every call takes a turn, so that calls race. */
+/**
+ * An in-memory fake of the client methods that recipes use. Calls yield before they act, so that concurrent calls can
+ * race.
+ */
 export class MemoryDb {
   readonly #entries = new Map<string, { value: Uint8Array; version: number; lease: string | null }>();
   readonly #leases = new Map<string, { readonly lost: AbortController; tell: (renewed: boolean) => void }>();
@@ -12,12 +15,12 @@ export class MemoryDb {
   #leaseCount = 0;
   /** True if the region does not respond. */
   isAway = false;
-  /** Unset: a watch is refused. */
+  /** If false, watches are rejected. */
   canWatch = true;
-  /** Watches that are open. */
+  /** The number of open watches. */
   watchCount = 0;
 
-  /** The part of a client that a recipe takes. */
+  /** This fake, typed as the client that a recipe takes. */
   get client(): Pick<Client, 'get' | 'swap' | 'watch' | 'lease'> {
     return this as unknown as Pick<Client, 'get' | 'swap' | 'watch' | 'lease'>;
   }
@@ -120,7 +123,7 @@ export class MemoryDb {
     for (const [key, entry] of this.#entries) if (entry.lease === id) this.#write(key, null, null);
   }
 
-  /** The holder learns that it cannot count on its lease any more. */
+  /** Aborts the lease's `lost` signal, as the client does when the lease may have expired. */
   lose(id: string): void {
     this.#leases.get(id)?.lost.abort(new SkerryError({ code: 'LEASE_NOT_FOUND' }));
   }
@@ -129,7 +132,7 @@ export class MemoryDb {
     this.#leases.get(id)?.tell(true);
   }
 
-  /** A value of another region stands after a merge. */
+  /** Simulates a merge in which the write of another region wins. */
   merge(key: string, value: string | null): void {
     this.#write(key, value === null ? null : utf8Encode(value), null);
   }
