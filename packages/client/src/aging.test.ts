@@ -11,7 +11,7 @@ import { FakeHost } from './testing/fake-host.ts';
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-test('a lease keeps nothing of its past renewals', async () => {
+test('a lease does not retain the abort signals of its past renewals', async () => {
   const host = new FakeHost();
   const signals: WeakRef<AbortSignal>[] = [];
   const keepAlive = (signal: AbortSignal): Promise<boolean> => {
@@ -29,7 +29,7 @@ test('a lease keeps nothing of its past renewals', async () => {
   expect(signals.filter((signal) => signal.deref() !== undefined).length).toBeLessThanOrEqual(1);
 });
 
-test('request IDs wrap before the two that announce features, which a node would not cancel', () => {
+test('request IDs wrap around before the two highest values, which are reserved for announcing features', () => {
   const ids = [0xffff_fffb];
   while (ids.length < 6) ids.push(nextRequestId(ids.at(-1)!));
   expect(ids).toEqual([0xffff_fffb, 0xffff_fffc, 0xffff_fffd, 0, 1, 2]);

@@ -97,8 +97,8 @@ const wrong: readonly (readonly [string, (db: Untyped) => unknown])[] = [
   ['key: expected a string, got undefined', (db) => db['txn']?.({ then: [{}] })],
 ];
 
-describe('an argument of a wrong kind', () => {
-  it.each(wrong)('is a TypeError at once: %s', async (message, call) => {
+describe('an invalid argument', () => {
+  it.each(wrong)('throws a TypeError before any request is sent: %s', async (message, call) => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const error = await errorOf(() => call(untyped(db)));
@@ -111,7 +111,7 @@ describe('an argument of a wrong kind', () => {
     ["failover: expected a boolean, got the string 'false'", { failover: 'false' }],
     ["endpoints: expected an array, got the string 'ws://a'", { endpoints: 'ws://a' }],
     ['region: expected a string, got a number (1)', { region: 1 }],
-  ])('is a TypeError of connect: %s', async (message, options) => {
+  ])('of connect() throws a TypeError before any node is dialed: %s', async (message, options) => {
     const cluster = new FakeCluster();
     const error = await errorOf(() => cluster.connect(untyped(options)));
     expect(error).toBeInstanceOf(TypeError);
@@ -119,7 +119,7 @@ describe('an argument of a wrong kind', () => {
     expect(cluster.dials).toEqual([]);
   });
 
-  it('that has the right kind and cannot be is refused by its code, without a word to a node', async () => {
+  it('of the right type is rejected with an error code, and no request is sent', async () => {
     const cluster = new FakeCluster();
     const db: Client = await cluster.connect();
     const calls: readonly (readonly [string, () => unknown])[] = [
@@ -137,8 +137,8 @@ describe('an argument of a wrong kind', () => {
   });
 });
 
-describe('an option', () => {
-  it('that is null is absent, as programs in JavaScript write it', async () => {
+describe('a call option', () => {
+  it('that is null is treated as absent', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect(untyped({ region: null, token: null, cluster: null, signal: null }));
     cluster.onRequest = () => keyAnswer({ outcome: 'applied', version: '1', value: new Uint8Array([120]) });
@@ -155,7 +155,7 @@ describe('an option', () => {
     expect(cluster.last.request.operation).toMatchObject({ kind: 'watch' });
   });
 
-  it('may be without an end', async () => {
+  it('of Infinity means no timeout', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const endless = { timeoutMs: Infinity, catchUpMs: Infinity };
@@ -166,8 +166,8 @@ describe('an option', () => {
   });
 });
 
-describe('bytes', () => {
-  it('may come as any object that has one in each place, and are copied', async () => {
+describe('a binary value', () => {
+  it('may be an ArrayBuffer, Int8Array or Uint8ClampedArray, and is copied', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const given = Uint8Array.of(1, 255);
@@ -183,7 +183,7 @@ describe('bytes', () => {
     ]);
   });
 
-  it('are those that they were when the call was made, in a Buffer too', async () => {
+  it('in a Buffer is copied at the call, so later changes to the Buffer are not sent', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => keyAnswer({ outcome: 'applied', version: '1' });

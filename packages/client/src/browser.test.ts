@@ -47,12 +47,12 @@ function reach(
 const forNodeOnly = (names: ReadonlySet<string>): string[] =>
   [...names].filter((name) => name.startsWith('node:') || name === 'ws' || builtinModules.includes(name));
 
-it('imports nothing of Node on its way into a browser', () => {
+it('the browser build imports no Node.js module', () => {
   const outside = reach(new URL('index.ts', import.meta.url), 'browser');
   expect([...outside]).toContain('msgpackr');
   expect(forNodeOnly(outside)).toEqual([]);
 });
 
-it('would see it if it did', () => {
+it('the import scan finds the Node.js-only module ws in the default build', () => {
   expect(forNodeOnly(reach(new URL('index.ts', import.meta.url), 'default'))).toContain('ws');
 });

@@ -11,7 +11,7 @@ const listAnswer = (keys: readonly string[], next: string | null): Answer => ({
 });
 
 describe('listing', () => {
-  it('goes from page to page', async () => {
+  it('with entries() iterates over all pages', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = ({ request }) => {
@@ -27,7 +27,7 @@ describe('listing', () => {
     expect(keys).toEqual(['a', 'b', 'c']);
   });
 
-  it('rejects rather than leave a page out', async () => {
+  it('with entries() rejects with TIMEOUT instead of skipping a page that timed out', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: true });
@@ -36,7 +36,7 @@ describe('listing', () => {
     expect(next.error).toMatchObject({ code: 'TIMEOUT' });
   });
 
-  it('asks for no more than the node allows', async () => {
+  it('caps the page size at the limit of the node', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     void track(db.list('p/', { limit: 1e6, keysOnly: true }));
@@ -61,7 +61,7 @@ describe('a transaction', () => {
     results: [{ key: 'b', value: bytes('2'), version: '2' }],
   };
 
-  it('is the same built in steps or given in parts', async () => {
+  it('sends the same request from the builder as from an object', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => txnAnswer;
@@ -104,7 +104,7 @@ describe('a transaction', () => {
     expect(given.value).toEqual(built.value);
   });
 
-  it('that is awaited instead of committed says so', async () => {
+  it('builder that is awaited without commit() throws an error that mentions commit()', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     await expect(async () => {
@@ -114,7 +114,7 @@ describe('a transaction', () => {
 });
 
 describe('a receipt', () => {
-  it('tells the state, and the last one when it is known', async () => {
+  it('yields the current state from changes(), and then the final state', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = ({ request }) =>
@@ -133,7 +133,7 @@ describe('a receipt', () => {
     expect(states).toEqual(['accepted', 'superseded']);
   });
 
-  it('that nobody knows rejects', async () => {
+  it('that the region does not know rejects with RECEIPT_UNKNOWN', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => errorAnswer('RECEIPT_UNKNOWN');
@@ -143,8 +143,8 @@ describe('a receipt', () => {
   });
 });
 
-describe('administration', () => {
-  it('is not repeated when its connection is lost', async () => {
+describe('administrative calls', () => {
+  it('transferLeadership() is not retried after its connection is lost', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const moved = track(db.transferLeadership({ to: 'node-2' }));
@@ -156,7 +156,7 @@ describe('administration', () => {
     expect(cluster.requests.length).toBe(1);
   });
 
-  it('has a status that times out', async () => {
+  it('status() rejects with TIMEOUT if no node responds', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const status = track(db.status());
@@ -164,7 +164,7 @@ describe('administration', () => {
     expect(status.error).toMatchObject({ code: 'TIMEOUT' });
   });
 
-  it('lists conflicts in the form asked for', async () => {
+  it('conflicts() converts values to the requested form and adds timestamps', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const rest = {
@@ -207,7 +207,7 @@ describe('administration', () => {
   });
 });
 
-it('a node that answers with another kind breaks the protocol', async () => {
+it('a response of the wrong kind rejects the call with MALFORMED_FRAME', async () => {
   const cluster = new FakeCluster();
   const db = await cluster.connect();
   cluster.onRequest = () => ({ kind: 'done' });

@@ -14,7 +14,7 @@ describe('connecting', () => {
     expect(db.connection).toEqual({ cluster: 'test', region: 'region-1', node: 'b', url: 'ws://b/' });
   });
 
-  it('rejects with NO_ENDPOINT after its time when nobody answers, having paused between rounds', async () => {
+  it('backs off between rounds, and rejects with NO_ENDPOINT after connectTimeoutMs if no node responds', async () => {
     const cluster = new FakeCluster();
     cluster.dead.add('a').add('b');
     const connecting = track(connectWith(cluster.host, { endpoints: ['ws://a', 'ws://b'], connectTimeoutMs: 3_000 }));
@@ -30,7 +30,7 @@ describe('connecting', () => {
   });
 
   it.each(['WRONG_CLUSTER', 'PROTOCOL_VERSION'] as const)(
-    'rejects with %s as soon as every endpoint said so',
+    'rejects with %s as soon as every endpoint has returned that error',
     async (code) => {
       const cluster = new FakeCluster();
       cluster.welcome = () => ({ kind: 'goodbye', code, detail: 'no' });
@@ -41,7 +41,7 @@ describe('connecting', () => {
     },
   );
 
-  it('does not take a welcome of another cluster or version', async () => {
+  it('rejects a node of another cluster or protocol version', async () => {
     for (const change of [{ cluster: 'other' }, { protocolVersion: 99 }]) {
       const cluster = new FakeCluster();
       cluster.welcome = (node) => cluster.welcomeOf(node, change);
@@ -51,7 +51,7 @@ describe('connecting', () => {
     }
   });
 
-  it('stays with the cluster of its first node', async () => {
+  it('never switches to a node of a different cluster than the first node', async () => {
     const cluster = new FakeCluster();
     cluster.welcome = (node) => cluster.welcomeOf(node, node === 'b' ? { cluster: 'other' } : {});
     const db = await cluster.connect({ endpoints: ['ws://a', 'ws://b'] });
@@ -62,7 +62,7 @@ describe('connecting', () => {
     expect(db.connection?.cluster).not.toBe('other');
   });
 
-  it('dials the next one soon beside a node that takes the connection and says nothing', async () => {
+  it('dials the next endpoint after 100 ms if a node accepts the connection but stays silent', async () => {
     const cluster = new FakeCluster();
     cluster.silent.add('a');
     const connecting = track(connectWith(cluster.host, { endpoints: ['ws://a', 'ws://b'] }));
@@ -72,7 +72,7 @@ describe('connecting', () => {
     expect(connecting.value?.connection?.node).toBe('b');
   });
 
-  it('takes the one that says welcome first, and lets go of the other', async () => {
+  it('keeps the node that completes the handshake first, and closes the other connection', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a', 'b'] });
     cluster.delaysMs.set('a', 150);
     const connecting = track(connectWith(cluster.host, { endpoints: ['ws://a', 'ws://b'] }));
@@ -83,7 +83,7 @@ describe('connecting', () => {
     expect(cluster.openAt('region-1')).toBe(1);
   });
 
-  it('gives nodes that are slow more time in each round', async () => {
+  it('gives slow nodes more time for the handshake in each round', async () => {
     const cluster = new FakeCluster();
     cluster.silent.add('a').add('b');
     void track(connectWith(cluster.host, { endpoints: ['ws://a', 'ws://b'], connectTimeoutMs: 30_000 }));
@@ -97,7 +97,7 @@ describe('connecting', () => {
     expect(cluster.dials.length - dialled).toBeLessThanOrEqual(10);
   });
 
-  it('gets through after a long outage though new connections take seconds, as in browsers after many have failed', async () => {
+  it('succeeds after a long outage even if new connections take seconds, as they do in browsers', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'], discover: false });
     cluster.dead.add('a');
@@ -109,7 +109,7 @@ describe('connecting', () => {
     expect(db.connection).not.toBeNull();
   });
 
-  it('ends on garbage from a node and goes to the next', async () => {
+  it('switches to the next node after receiving an undecodable frame', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const got = track(db.get('k'));
@@ -121,7 +121,7 @@ describe('connecting', () => {
     expect(cluster.last.node).toBe('b');
   });
 
-  it('keeps to the given endpoints when it is told not to discover others', async () => {
+  it('uses only the given endpoints with discover: false', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'], discover: false });
     const member = { node: 'c' as never, role: 'voter' as const, clientUrl: 'ws://c', adminUrl: '' };
@@ -134,7 +134,7 @@ describe('connecting', () => {
     expect(new Set(cluster.dials)).toEqual(new Set(['a']));
   });
 
-  it('learns endpoints from the directory and from later pushes', async () => {
+  it('discovers endpoints from member updates, and ignores invalid URLs', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     expect(db.members).toEqual([]);
@@ -153,7 +153,7 @@ describe('connecting', () => {
     expect(db.connection?.node).toBe('c');
   });
 
-  it('tries the leader first after a loss, unless the leader is what was lost', async () => {
+  it('dials the leader first after a disconnect, unless the lost connection was to the leader', async () => {
     const cluster = new FakeCluster();
     const member = (node: string) => ({
       node: node as never,
@@ -178,14 +178,14 @@ describe('connecting', () => {
     expect(cluster.dials.slice(3)).toEqual(['c']);
   });
 
-  it('takes http and bare addresses for ws', () => {
+  it('converts http, https and bare addresses to WebSocket URLs', () => {
     expect(endpointUrl('http://h:1')).toBe('ws://h:1/');
     expect(endpointUrl('https://h:1/x')).toBe('wss://h:1/x');
     expect(endpointUrl('h:7110')).toBe('ws://h:7110/');
     expect(() => endpointUrl('ftp://h')).toThrow(TypeError);
   });
 
-  it('aborts', async () => {
+  it('rejects with ABORTED when its signal aborts', async () => {
     const cluster = new FakeCluster();
     cluster.silent.add('a');
     const abort = new AbortController();
@@ -198,7 +198,7 @@ describe('connecting', () => {
 });
 
 describe('a connection', () => {
-  it('carries all requests of a turn in one frame', async () => {
+  it('sends all requests of one event-loop iteration in one frame', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.frames.length = 0;
@@ -209,7 +209,7 @@ describe('a connection', () => {
     expect(new Set(cluster.requests.map(({ request }) => request.requestId)).size).toBe(100);
   });
 
-  it('sends reads of local views on while it makes the next ones, and nothing else', async () => {
+  it('sends a frame after every 64 local reads, unless the frame contains another request', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.frames.length = 0;
@@ -223,7 +223,7 @@ describe('a connection', () => {
     expect(cluster.frames.map((frame) => frame.length)).toEqual([301]);
   });
 
-  it('cuts the turn into several frames before they grow too large', async () => {
+  it('splits a batch of large requests into several frames', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.frames.length = 0;
@@ -233,7 +233,7 @@ describe('a connection', () => {
     expect(cluster.frames.length).toBeGreaterThanOrEqual(10);
   });
 
-  it('matches answers that come in any order', async () => {
+  it('matches responses to their calls in any order', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const calls = ['a', 'b', 'c'].map((key) => track(db.get(key)));
@@ -245,7 +245,7 @@ describe('a connection', () => {
     expect(calls.map(({ value: response }) => response?.value)).toEqual(['a', 'b', 'c']);
   });
 
-  it('that is half-open is left as soon as a ping makes it suspect, and the call goes on elsewhere', async () => {
+  it('that is half-open is replaced as soon as a ping is overdue, and the call continues on another node', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.silent.add('a');
@@ -258,7 +258,7 @@ describe('a connection', () => {
     expect(cluster.last.node).toBe('b');
   });
 
-  it('that is suspect still serves while no other node is found', async () => {
+  it('with an overdue ping keeps serving calls while no other node is available', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.dead.add('b');
@@ -275,7 +275,7 @@ describe('a connection', () => {
     expect(db.connection?.node).toBe('a');
   });
 
-  it('that is silent ends although there is no other node, so that a dead one is dialled anew', async () => {
+  it('that stays silent is closed and redialed, even if there is no other node', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.silent.add('a');
@@ -286,7 +286,7 @@ describe('a connection', () => {
     expect(cluster.dials).toEqual(['a', 'a']);
   });
 
-  it('is not left again and again where every node is slow', async () => {
+  it('is replaced at most twice per second when every node is slow', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ timing: { pongTimeoutMs: 60_000, stallMs: 60_000 } });
     void db.get('k');
@@ -296,7 +296,7 @@ describe('a connection', () => {
     expect(cluster.dials.length).toBeLessThanOrEqual(11);
   });
 
-  it('is kept while pings are answered', async () => {
+  it('stays open while the node responds to pings', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     void db.get('k');
@@ -305,7 +305,7 @@ describe('a connection', () => {
     expect(cluster.frames.flat().filter(({ kind }) => kind === 'ping').length).toBeGreaterThan(100);
   });
 
-  it('is not blamed for a pause of this process', async () => {
+  it('is not treated as failed after a pause of the client process', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     void db.get('k');
@@ -321,7 +321,7 @@ describe('a connection', () => {
     expect(db.connection?.node).toBe('a');
   });
 
-  it('goes over to another node before the first one stops, with the same write id', async () => {
+  it('switches to another node after STOPPING, and retries the write with the same ID', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const set = track(db.set('k', 'v'));
@@ -335,7 +335,7 @@ describe('a connection', () => {
     expect(cluster.last.request.id).toEqual({ ...first.id, retry: true });
   });
 
-  it('moves a stalled blocking call to another node, less and less often', async () => {
+  it('switches nodes for a stalled blocking call, at increasing intervals', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     void track(db.get('k'));
@@ -349,8 +349,8 @@ describe('a connection', () => {
   });
 });
 
-describe('closing', () => {
-  it('rejects what is open with CLOSED, and what comes later', async () => {
+describe('closing the client', () => {
+  it('rejects open calls, watches and later calls with CLOSED', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const open = track(db.set('k', 'v'));

@@ -10,7 +10,7 @@ const calls: Readonly<Record<string, (db: Client) => unknown>> = {
   'a key deleted': (db) => db.delete(half),
   'a prefix deleted': (db) => db.deletePrefix(half),
   'a prefix listed': (db) => db.list(half),
-  'a place in a listing': (db) => db.list('', { after: half }),
+  'the after option of a listing': (db) => db.list('', { after: half }),
   'a key watched': (db) => db.watch(half).next(),
   'a prefix of conflicts': (db) => db.conflicts(half),
   'a value': (db) => db.set('k', half),
@@ -20,13 +20,13 @@ const calls: Readonly<Record<string, (db: Client) => unknown>> = {
   'a key of a transaction': (db) => db.txn({ then: [{ get: half }] }),
   'a value of a transaction': (db) => db.txn({ then: [{ set: 'k', value: half }] }),
   'an element': (db) => db.setOf('k').add(half),
-  'an element asked for': (db) => db.setOf('k').has(half),
-  'a sibling': (db) => db.multi('k').set(half),
+  'an element passed to has()': (db) => db.setOf('k').has(half),
+  'a value of a multi-value register': (db) => db.multi('k').set(half),
   'the key of a counter': (db) => db.counter(half).add(),
   'the key of a document': (db) => db.document(half).get(),
 };
 
-describe('half a character (a lone surrogate) is refused and not sent as U+FFFD:', () => {
+describe('a lone surrogate is rejected instead of being sent as U+FFFD:', () => {
   it.each(Object.keys(calls))('%s', async (name) => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { FakeCluster } from './testing/fake-cluster.ts';
 
 /** By the limits that nodes of {@link FakeCluster} tell: 1 KiB a key, 512 KiB a value, 4 MiB a frame. */
-describe('what can never be sent is refused as too large, whatever may be open at once', () => {
+describe('a request that is too large to ever be sent gets a size error, not OVERLOADED', () => {
   const large = new Uint8Array(100 * 1_024 * 1_024);
   const long = 'k'.repeat(5_000_000);
   const ofValue =
@@ -11,7 +11,7 @@ describe('what can never be sent is refused as too large, whatever may be open a
 
   it.each([
     ['a value', 'VALUE_TOO_LARGE', ofValue, (db) => db.set('a', large)],
-    ['a quorum-less one', 'VALUE_TOO_LARGE', ofValue, (db) => db.set('a', large, { consistent: false })],
+    ['the value of a quorum-less write', 'VALUE_TOO_LARGE', ofValue, (db) => db.set('a', large, { consistent: false })],
     ['the new value of a swap', 'VALUE_TOO_LARGE', ofValue, (db) => db.swap('a', large, null)],
     ['an element', 'VALUE_TOO_LARGE', ofValue, (db) => db.setOf('a', { as: 'bytes' }).add(large)],
     ['a value of a transaction', 'TXN_TOO_LARGE', ofValue, (db) => db.txn({ then: [{ set: 'a', value: large }] })],
@@ -25,7 +25,7 @@ describe('what can never be sent is refused as too large, whatever may be open a
     },
   );
 
-  it('names the limit of the client where that is the smallest one', async () => {
+  it('that names inFlightBytesMax if that is the smallest limit', async () => {
     const db = await new FakeCluster().connect({ inFlightBytesMax: 10_000 });
     await expect(db.set('a', new Uint8Array(20_000))).rejects.toMatchObject({
       code: 'VALUE_TOO_LARGE',

@@ -84,7 +84,7 @@ async function serve(): Promise<{ url: string; drop: () => void; frames: () => n
 }
 
 describe('over a real socket', () => {
-  it('sets and gets, many calls in few frames', async () => {
+  it('the client batches many sets and gets into few frames', async () => {
     const { url, frames } = await serve();
     const db = await connect({ endpoints: [url], cluster: 'test' });
     await Promise.all(Array.from({ length: 500 }, (_, i) => db.set(`k${i}`, `v${i}`)));
@@ -94,7 +94,7 @@ describe('over a real socket', () => {
     await db.close();
   });
 
-  it('goes on after the connection was reset, and passes over an endpoint where nobody listens', async () => {
+  it('the client skips a dead endpoint, and reconnects after its connection is reset', async () => {
     const { url, drop } = await serve();
     const db = await connect({ endpoints: ['ws://127.0.0.1:9', url] });
     await db.set('k', 'v');
@@ -103,7 +103,7 @@ describe('over a real socket', () => {
     await db.close();
   });
 
-  it('rejects with NO_ENDPOINT when nobody listens', async () => {
+  it('connect() rejects with NO_ENDPOINT if no server is listening', async () => {
     await expect(connect({ endpoints: ['ws://127.0.0.1:9'], connectTimeoutMs: 100 })).rejects.toMatchObject({
       code: 'NO_ENDPOINT',
     });

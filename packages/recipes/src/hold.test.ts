@@ -11,7 +11,7 @@ const turn = (): Promise<void> =>
   });
 
 describe('a lock', () => {
-  it('has one holder at a time, with ever larger fencing tokens', async () => {
+  it('has one holder at a time, with increasing fencing tokens', async () => {
     const { client } = new MemoryDb();
     const tokens: string[] = [];
     let inside = 0;
@@ -28,7 +28,7 @@ describe('a lock', () => {
     expect(new Set(tokens).size).toBe(20);
   });
 
-  it('is not waited for when told so, and leaves no lease behind', async () => {
+  it('that is held returns null with wait: false, and leaks no lease', async () => {
     const db = new MemoryDb();
     const held = await lock(db.client, 'l');
     expect(await lock(db.client, 'l', { wait: false })).toBeNull();
@@ -37,7 +37,7 @@ describe('a lock', () => {
     expect(await lock(db.client, 'l', { wait: false })).not.toBeNull();
   });
 
-  it('goes to the next one when the lease of its holder ends, whose release then frees nothing', async () => {
+  it('passes to a waiter when the lease of its holder expires, and a late release has no effect', async () => {
     const db = new MemoryDb();
     const first = await lock(db.client, 'l');
     const [lease] = db.leaseIds;
@@ -51,7 +51,7 @@ describe('a lock', () => {
     expect(await second.release()).toBe(true);
   });
 
-  it('is taken with another lease where the one that was granted is not known', async () => {
+  it('is acquired with a new lease if the lease of the waiter has expired', async () => {
     const db = new MemoryDb();
     const first = await lock(db.client, 'l');
     const waiting = lock(db.client, 'l');
@@ -64,7 +64,7 @@ describe('a lock', () => {
     expect(await second.release()).toBe(true);
   });
 
-  it('can be given up waiting for', async () => {
+  it('stops waiting when the signal aborts, and revokes the lease of the waiter', async () => {
     const db = new MemoryDb();
     await lock(db.client, 'l');
     const abort = new AbortController();
@@ -77,14 +77,14 @@ describe('a lock', () => {
   });
 });
 
-describe('a holder', () => {
+describe('a lock holder', () => {
   const holding = async (db = new MemoryDb()) => {
     const held = await lock(db.client, 'l');
     await turn();
     return { db, held, lease: db.leaseIds[0] as string };
   };
 
-  it('keeps what nobody takes, and is not told of its own release', async () => {
+  it('keeps an uncontested lock, and release() does not abort the lost signal', async () => {
     const { held } = await holding();
     expect([held.held, held.lost.aborted]).toEqual([true, false]);
     expect(await held.release()).toBe(true);
@@ -95,7 +95,7 @@ describe('a holder', () => {
   it.each([
     ['the value of another holder', 'other'],
     ['a delete', null],
-  ])('has lost once %s stands after regions merged, and frees nobody else', async (_, value) => {
+  ])('loses the lock when %s wins a merge between regions, and release() then changes nothing', async (_, value) => {
     const { db, held } = await holding();
     db.merge('skerry/lock/l', value);
     await turn();
@@ -105,7 +105,7 @@ describe('a holder', () => {
     expect(await db.get('skerry/lock/l')).toMatchObject({ value });
   });
 
-  it('learns it with the next renewal where its client has all the watches that it may have', async () => {
+  it('detects a lost key at the next renewal if its client cannot open a watch', async () => {
     const db = new MemoryDb();
     db.canWatch = false;
     const { held, lease } = await holding(db);
@@ -117,7 +117,7 @@ describe('a holder', () => {
     expect([held.held, held.lost.aborted]).toEqual([false, true]);
   });
 
-  it('has lost when its lease has, and waits for no region that is away to let go', async () => {
+  it('loses the lock with its lease, and release() then stops waiting for an unreachable region', async () => {
     const { db, held, lease } = await holding();
     db.isAway = true;
     const releasing = held.release();
@@ -129,7 +129,7 @@ describe('a holder', () => {
     expect([next.held.held, next.held.lost.aborted]).toEqual([false, true]);
   });
 
-  it('has lost from the start where its lease ended before the region told that it holds', async () => {
+  it('has already lost the lock if its lease expired before the response to the swap arrived', async () => {
     class LateDb extends MemoryDb {
       override async swap(...call: Parameters<MemoryDb['swap']>): Promise<object> {
         const swapped = await super.swap(...call);
@@ -141,7 +141,7 @@ describe('a holder', () => {
     expect([held.held, held.lost.aborted]).toEqual([false, true]);
   });
 
-  it('that has lost to another one waits for no region that is away to let go', async () => {
+  it('that has lost the lock to another client returns from release() although the region is unreachable', async () => {
     const { db, held } = await holding();
     db.merge('skerry/lock/l', 'other');
     await turn();
@@ -149,7 +149,7 @@ describe('a holder', () => {
     expect(await held.release()).toBe(false);
   });
 
-  it('may take its hold apart, or hand on a copy', async () => {
+  it('can destructure or copy its hold', async () => {
     const { held } = await holding();
     const { release, token, lost } = { ...held };
     expect([token, lost]).toEqual([held.token, held.lost]);
@@ -157,7 +157,7 @@ describe('a holder', () => {
     expect(await release()).toBe(true);
   });
 
-  it('goes by its lease alone where that does not tell when it is renewed', async () => {
+  it('still detects a lost lease if the lease has no renewed() method', async () => {
     class PlainDb extends MemoryDb {
       override async lease(...call: Parameters<MemoryDb['lease']>): Promise<object> {
         return { ...(await super.lease(...call)), renewed: undefined };
@@ -172,7 +172,7 @@ describe('a holder', () => {
     expect(await held.release()).toBe(false);
   });
 
-  it('leaves most watches of its client to others, however many locks that has', async () => {
+  it('uses at most 256 watches per client, and checks further locks at each renewal', async () => {
     const db = new MemoryDb();
     const holds = await Promise.all(Array.from({ length: 300 }, (_, number) => lock(db.client, `l${number}`)));
     await turn();
@@ -191,7 +191,7 @@ describe('a holder', () => {
 });
 
 describe('an election', () => {
-  it('has one leader at a time, whom everybody sees', async () => {
+  it('has one leader at a time, which all candidates observe', async () => {
     const db = new MemoryDb();
     const [a, b] = [election(db.client, 'e', 'a'), election(db.client, 'e', 'b')];
     const seen: (string | null)[] = [];
@@ -217,7 +217,7 @@ describe('an election', () => {
   });
 });
 
-it('a wait for a lock leaves nothing attached to a signal that outlives it', async () => {
+it('waiting for a lock leaks no listener on a long-lived abort signal', async () => {
   // Node.js 20 keeps a record in each source of `AbortSignal.any` for as long as that source lives.
   const combine = vi.spyOn(AbortSignal, 'any');
   const { client } = new MemoryDb();

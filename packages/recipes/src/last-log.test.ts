@@ -22,7 +22,7 @@ const logOf = (count: number, from = 0): string[] =>
   );
 
 describe('getLastLog', () => {
-  it('returns everything first, then what is new, then nothing', async () => {
+  it('returns all records first, then only new records, and nothing if there are none', async () => {
     const { client } = new MemoryDb();
     const log = logOf(100);
     expect(await getLastLog(client, 's', log.slice(0, 60))).toEqual(log.slice(0, 60));
@@ -31,7 +31,7 @@ describe('getLastLog', () => {
     expect(await getLastLog(client, 's', [])).toEqual([]);
   });
 
-  it('stays in the home region, and rejects with the ticket where the outcome stays open', async () => {
+  it('never fails over, and rejects with the ticket if the outcome is undecided', async () => {
     const { client } = new MemoryDb();
     const options: unknown[] = [];
     const undecided = { valid: false, timeout: true, value: null, outcome: 'undecided', ticket: 'region-1:0:c:1' };
@@ -54,20 +54,20 @@ describe('getLastLog', () => {
     expect(options).toMatchObject([{ failover: false }, { failover: false }]);
   });
 
-  it('keeps servers apart', async () => {
+  it('keeps a separate position for each server', async () => {
     const { client } = new MemoryDb();
     expect(await getLastLog(client, 'a', ['1'])).toEqual(['1']);
     expect(await getLastLog(client, 'b', ['1'])).toEqual(['1']);
   });
 
-  it('gives text for text, and leaves a line that is still being written', async () => {
+  it('returns a string for a string, and omits an unfinished last line', async () => {
     const { client } = new MemoryDb();
     expect(await getLastLog(client, 's', 'one\ntw')).toBe('one\n');
     expect(await getLastLog(client, 's', 'one\ntwo\n\nthree')).toBe('two\n\n');
     expect(await getLastLog(client, 's', 'one\ntwo\n\nthree')).toBe('');
   });
 
-  it('neither loses nor repeats records that are equal', async () => {
+  it('neither loses nor repeats identical records', async () => {
     const { client } = new MemoryDb();
     const same = Array.from({ length: 50 }, () => 'the same record\n');
     expect(await getLastLog(client, 's', same.slice(0, 20))).toHaveLength(20);
@@ -75,7 +75,7 @@ describe('getLastLog', () => {
     expect(await getLastLog(client, 's', same)).toHaveLength(29);
   });
 
-  it('finds its place after the beginning was rotated away, in part or as a whole', async () => {
+  it('finds its position after a partial or complete rotation of the log', async () => {
     const { client } = new MemoryDb();
     const log = logOf(2_000);
     await getLastLog(client, 's', log.slice(0, 1_000));
@@ -84,7 +84,7 @@ describe('getLastLog', () => {
     expect(await getLastLog(client, 's', log.slice(1_200, 1_300))).toEqual(log.slice(1_200, 1_300));
   });
 
-  it('knows a new log by more than its first records', async () => {
+  it('recognizes a new log that starts with the same records as the old one', async () => {
     const { client } = new MemoryDb();
     const banner = Array.from({ length: 40 }, (_, i) => `banner ${i}`);
     const [first, second] = [
@@ -96,13 +96,13 @@ describe('getLastLog', () => {
     expect(await getLastLog(client, 's', second)).toEqual(second.slice(90));
   });
 
-  it('takes the place that shares most records, where several would fit', async () => {
+  it('chooses the position with the longest overlap if several match', async () => {
     const { client } = new MemoryDb();
     await getLastLog(client, 's', ['x', 'y', 'x']);
     expect(await getLastLog(client, 's', ['y', 'x', 'new', 'x'])).toEqual(['new', 'x']);
   });
 
-  it('gives nothing to a caller whose copy is older, across a rotation too', async () => {
+  it('returns nothing for an older copy of the log, even across a rotation', async () => {
     const { client } = new MemoryDb();
     const log = logOf(1_000);
     await getLastLog(client, 's', log.slice(500));
@@ -111,7 +111,7 @@ describe('getLastLog', () => {
     expect(await getLastLog(client, 's', log.slice(400, 1_000))).toEqual([]);
   });
 
-  it('returns each record to one of 64 callers that race over a growing, rotating log, whatever becomes of them later', async () => {
+  it('returns each record to exactly one of 64 concurrent callers on a growing, rotating log', async () => {
     const { client } = new MemoryDb();
     const random = new SeededRandom(7);
     const log = logOf(600);
@@ -131,8 +131,8 @@ describe('getLastLog', () => {
   });
 });
 
-describe('a position', () => {
-  it('is what a plain count says, for any growth and rotation of a log of distinct records', () => {
+describe('a log position', () => {
+  it('matches a simple record count, for any growth and rotation of a log of distinct records', () => {
     const steps = fc.array(
       fc.record({ grow: fc.nat({ max: 40 }), rotate: fc.nat({ max: 30 }), stale: fc.nat({ max: 10 }) }),
       { maxLength: 12 },
@@ -159,7 +159,7 @@ describe('a position', () => {
     );
   });
 
-  it('decodes to what was encoded, and refuses anything else', () => {
+  it('survives encoding and decoding, and truncated bytes are rejected', () => {
     const position = positionAfter(new HashedLog(logOf(700)), 100, positionStart);
     const bytes = encodePosition(position);
     expect(decodePosition(bytes)).toEqual(position);

@@ -14,7 +14,7 @@ function revoke(cluster: FakeCluster): void {
 }
 
 describe('a revoked token', () => {
-  it('ends watches, and open and later calls', async () => {
+  it('fails watches, open calls and later calls with UNAUTHENTICATED', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const open = [db.watch('k').next(), db.get('k'), db.set('k', 'v')].map((call) => track<unknown>(call));
@@ -109,7 +109,7 @@ describe('a token function', () => {
       expect(await run(new FakeCluster(), () => 'later')).toEqual(['later']);
     });
 
-    it('is asked again while it fails or returns the same token', async () => {
+    it('is called again while it fails or returns the same token', async () => {
       const asked: number[] = [];
       const next = (elapsedMs: number): 'same' | 'later' => {
         if (asked.push(Math.round(elapsedMs / 1_000)) === 1) throw new Error('the provider is down');
@@ -119,7 +119,7 @@ describe('a token function', () => {
       expect(asked).toEqual([32, 48, 56, 60]);
     });
 
-    it('sends no renewal to a node that does not know the message', async () => {
+    it('sends no renewal to a node that does not support renewals', async () => {
       const cluster = new FakeCluster();
       cluster.hasFeatures = false;
       expect(await run(cluster, () => 'later')).toEqual([]);

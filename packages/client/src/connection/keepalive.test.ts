@@ -20,8 +20,8 @@ beforeEach(() => {
   keepalive.greeted(1_000);
 });
 
-describe('the pulse of a node', () => {
-  it('is lost 650 ms after its last byte', () => {
+describe('the keepalive check', () => {
+  it('declares a node dead 650 ms after its last byte', () => {
     expect(keepalive.beat(1_100)).toEqual({ kind: 'ping', untilMs: 1_200 });
     expect(keepalive.isSuspect(1_199)).toBe(false);
     expect(keepalive.beat(1_200)).toEqual({ kind: 'wait', untilMs: 1_650 });
@@ -29,7 +29,7 @@ describe('the pulse of a node', () => {
     expect(keepalive.beat(1_650)).toMatchObject({ kind: 'dead' });
   });
 
-  it('is there with each byte, and is asked for again after the last one', () => {
+  it('counts any received byte as a sign of life, and pings again after the next silence', () => {
     keepalive.beat(1_100);
     heardBytes += 1;
     expect(keepalive.isSuspect(1_250)).toBe(false);
@@ -37,7 +37,7 @@ describe('the pulse of a node', () => {
     expect(keepalive.beat(1_350)).toMatchObject({ kind: 'ping' });
   });
 
-  it('is not to be judged by a pause of this process, which is no sign of life either', () => {
+  it('counts a pause of the client process neither as silence nor as a sign of life', () => {
     keepalive.beat(1_100);
     keepalive.beat(1_200);
     expect(keepalive.beat(9_000)).toMatchObject({ kind: 'wait' });
@@ -47,7 +47,7 @@ describe('the pulse of a node', () => {
     expect(keepalive.beat(9_550)).toMatchObject({ kind: 'dead' });
   });
 
-  it('comes two round trips later from far away', () => {
+  it('allows a distant node two extra round trips for its pong', () => {
     const far = new Keepalive({ send: () => {}, close: () => {}, bufferedBytes: () => 0 }, defaultTiming, 1_000);
     far.awaiting = true;
     far.greeted(1_250);

@@ -9,7 +9,7 @@ it.each([
   [1, ['r1', 'r2'], false],
   [0, [], false],
 ])(
-  'a region at version %i with the voters %j is refuted by three voters at version 2: %s',
+  'isMistakenlyAlone() for version %i and voters %j, given three known voters at version 2, is %s',
   (version, regions, isRefuted) => {
     const reported = votersIn(['regions', votersField({ version, regions })]);
     expect(reported).toEqual({ version, regions });

@@ -2,15 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { errorAnswer, track } from '../testing/fake-cluster.ts';
 import { ledRegion, sets } from '../testing/led-region.ts';
 
-describe('the node that a client is connected to', () => {
-  it('stays the same when another node leads, which gets a connection of its own', async () => {
+describe('the main node of a client', () => {
+  it('stays the same when another node is the leader, which gets a separate connection', async () => {
     const region = ledRegion(['c', 'c', 'c', 'c']);
     const db = await region.connect({ endpoints: ['ws://a'] });
     await sets(region, db, 20);
     expect([db.connection?.node, region.last.node]).toEqual(['a', 'c']);
   });
 
-  it('becomes another one when its disk is full, and does not change all the time where all are', async () => {
+  it('is replaced when its disk is full, but not constantly when all disks are full', async () => {
     const region = ledRegion(['a', 'a', 'a', 'a']);
     const db = await region.connect({ endpoints: ['ws://a'] });
     region.onRequest = () => errorAnswer('STORAGE_FULL');

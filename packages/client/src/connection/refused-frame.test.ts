@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { applied, FakeCluster, track } from '../testing/fake-cluster.ts';
 
-describe('a frame that a node cannot read', () => {
-  it('fails the call that was in it, and no other one', async () => {
+describe('a frame that a node cannot decode', () => {
+  it('fails only the call that caused it', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => applied;
@@ -17,7 +17,7 @@ describe('a frame that a node cannot read', () => {
     expect(cluster.dials.length).toBeLessThan(5);
   });
 
-  it('ends a watch that was in it, and several such calls one after the other', async () => {
+  it('fails the watch and each of the calls that cause one, and then the client stops reconnecting', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => applied;
@@ -34,7 +34,7 @@ describe('a frame that a node cannot read', () => {
     expect(cluster.dials).toHaveLength(dials);
   });
 
-  it('is not made of several requests that fit one by one', async () => {
+  it('is avoided by not batching requests that together exceed the frame limit', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => applied;
@@ -45,7 +45,7 @@ describe('a frame that a node cannot read', () => {
     expect(cluster.frames.filter((frame) => frame.some(({ kind }) => kind === 'request'))).toHaveLength(2);
   });
 
-  it('does not make a client dial in a loop when no node ever says why', async () => {
+  it('does not cause a tight reconnect loop if nodes disconnect without giving a reason', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = ({ node }) => {

@@ -3,8 +3,8 @@ import { FakeCluster, keyAnswer, track } from '../testing/fake-cluster.ts';
 
 const answer = keyAnswer({ value: new Uint8Array(500_000), version: '1' });
 
-describe('on a slow line, a connection', () => {
-  it('over which a large answer comes is neither left nor doubted, however long that takes', async () => {
+describe('on a slow link, a connection', () => {
+  it('is kept while a large response is arriving, however long that takes', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const got = track(db.get('k', { as: 'bytes' }));
@@ -21,7 +21,7 @@ describe('on a slow line, a connection', () => {
     expect(cluster.requests).toHaveLength(1);
   });
 
-  it('that falls silent in the middle of a message is left as soon as any other', async () => {
+  it('that falls silent in the middle of a message is replaced after the usual timeout', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const got = track(db.get('k'));
@@ -38,7 +38,7 @@ describe('on a slow line, a connection', () => {
     expect(got.done).toBe(true);
   });
 
-  it('to a node far away is not doubted for the length of the way', async () => {
+  it('to a distant node is not replaced because of its long round trip', async () => {
     const cluster = new FakeCluster();
     cluster.delaysMs.set('a', 240).set('b', 240);
     const connected = cluster.connect({ timing: { quietMs: 50 } });
@@ -54,7 +54,7 @@ describe('on a slow line, a connection', () => {
     expect(cluster.dials).toHaveLength(dials);
   });
 
-  it('that was doubted and speaks again is kept, and no other one is opened beside it', async () => {
+  it('that was suspect is kept when data arrives again, and its replacement is closed', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a', 'b'] });
     const db = await cluster.connect();
     const got = track(db.get('k', { as: 'bytes' }));
@@ -74,7 +74,7 @@ describe('on a slow line, a connection', () => {
     expect(cluster.openAt('region-1')).toBe(1);
   });
 
-  it('has more time after each one that was left in vain, where nothing is seen of a message until it is complete', async () => {
+  it('gets longer timeouts after each silent connection, if the socket exposes only complete messages', async () => {
     const cluster = new FakeCluster();
     cluster.host.shortSighted = true;
     const db = await cluster.connect();
@@ -91,7 +91,7 @@ describe('on a slow line, a connection', () => {
     expect(cluster.requests.length).toBeLessThan(8);
   });
 
-  it('is made in the time of one greeting, also where that is longer than nodes are waited for at first', async () => {
+  it('is established by the first handshake, even if that takes longer than the initial wait for a node', async () => {
     const cluster = new FakeCluster();
     cluster.delaysMs.set('a', 700).set('b', 700);
     const connected = track(cluster.connect());
@@ -102,7 +102,7 @@ describe('on a slow line, a connection', () => {
     expect(cluster.dials.length).toBeLessThan(7);
   });
 
-  it('that looked far at first, as its node was busy, is soon doubted as early as any other', async () => {
+  it('whose handshake was slow returns to the usual timeouts once pings are fast', async () => {
     const cluster = new FakeCluster();
     cluster.delaysMs.set('a', 150).set('b', 150);
     const connected = cluster.connect();

@@ -63,7 +63,7 @@ async function setUp(): Promise<{
 }
 
 describe('a document', () => {
-  it('says of what an edit led to that it is behind where that was made of an older state', async () => {
+  it('returns behind from change() if the edited state was behind', async () => {
     const { cluster, db, document, run } = await setUp();
     cluster.onRequest = ({ request: { operation } }) => {
       const answer = document.answer(operation as never);
@@ -76,7 +76,7 @@ describe('a document', () => {
       expect(await run(db.document<Note>('d').change(edit))).toMatchObject({ value: { n: 1 }, behind: true });
   });
 
-  it('begins empty, is edited, and read', async () => {
+  it('starts empty, and can be edited and read', async () => {
     const { db, document, run } = await setUp();
     const note = db.document<Note>('d');
     expect(await run(note.get())).toMatchObject({ valid: true, value: null });
@@ -98,7 +98,7 @@ describe('a document', () => {
     expect(second?.operations).toBe(engine.inspect(second!.bytes, [first!.bytes]).operations);
   });
 
-  it('is not written by an edit that changes nothing, nor by one that throws or waits', async () => {
+  it('is not written by an edit that changes nothing, throws or is async', async () => {
     const { db, document, run } = await setUp();
     const note = db.document<Note>('d');
     expect(await run(note.change(() => {}))).toMatchObject({ valid: true, outcome: 'applied' });
@@ -127,7 +127,7 @@ describe('a document', () => {
     ).toMatchObject({ value: { n: 2 } });
   });
 
-  it('keeps what two clients change at once', async () => {
+  it('keeps the concurrent changes of two clients', async () => {
     const { cluster, db, document, run } = await setUp();
     const other = await cluster.connect();
     await run(
@@ -150,9 +150,9 @@ describe('a document', () => {
   });
 
   it.each([
-    ['makes its lists itself', undefined],
-    ['begins as all say', { title: 'Groceries', n: 0, lines: ['bread'] }],
-  ])('keeps the first edits of all clients at once, where it %s', async (_, initial) => {
+    ['the edits create its lists', undefined],
+    ['all clients give the same initial content', { title: 'Groceries', n: 0, lines: ['bread'] }],
+  ])('keeps the concurrent first edits of all clients if %s', async (_, initial) => {
     const { cluster, db, run } = await setUp();
     const clients = [db, await cluster.connect(), await cluster.connect()];
     await run(
@@ -171,7 +171,7 @@ describe('a document', () => {
     expect(value?.title).toBe(initial?.title ?? '');
   });
 
-  it('begins as it is told with its first change alone', async () => {
+  it('writes its initial content only with the first change', async () => {
     const { db, document, run } = await setUp();
     const note = db.document<Partial<Note>>('d', { initial: { n: 1 } });
     expect(await run(note.get())).toMatchObject({ value: null });
@@ -186,7 +186,7 @@ describe('a document', () => {
     expect(() => db.document('d', { initial: [] })).toThrow('initial: expected an object, got an Array');
   });
 
-  it('merges what two clients change within one text', async () => {
+  it('merges the concurrent edits of two clients to one string', async () => {
     const { cluster, db, run } = await setUp();
     const other = await cluster.connect();
     await run(
@@ -207,7 +207,7 @@ describe('a document', () => {
     expect(await run(db.document<Note>('d').get())).toMatchObject({ value: { title: 'rye breads' } });
   });
 
-  it('takes in changes that were made elsewhere, and none that it has or that build on what it lacks', async () => {
+  it('applies external changes, skips duplicates, and rejects invalid changes or missing dependencies', async () => {
     const { db, document, run } = await setUp();
     const engine = await documentEngine();
     const first = engine.change([], 'aa', (draft) => {
@@ -227,7 +227,7 @@ describe('a document', () => {
     expect(await run(note.get())).toMatchObject({ value: { title: 'a', n: 1 } });
   });
 
-  it('is changed in turn by one client, so that all changes count', async () => {
+  it('serializes the concurrent changes of one client, so that none is lost', async () => {
     const { db, run } = await setUp();
     await run(
       Promise.all(
@@ -241,7 +241,7 @@ describe('a document', () => {
     expect(await run(db.document<Note>('d').get())).toMatchObject({ value: { n: 10 } });
   });
 
-  it('is edited under another actor where the own last change is not to be seen', async () => {
+  it('switches to a new Automerge actor if the node lacks the last change of this client', async () => {
     const { db, document, run } = await setUp();
     const note = db.document<Note>('d');
     await run(
@@ -266,7 +266,7 @@ describe('a document', () => {
     expect(await run(note.get())).toMatchObject({ value: { n: 2, title: 't' } });
   });
 
-  it('has the time of the call for all its steps', async () => {
+  it('applies one deadline to both the read and the write of change()', async () => {
     const { cluster, db, document } = await setUp();
     cluster.onRequest = ({ request }) =>
       request.operation.kind === 'read' ? undefined : document.answer(request.operation as never);
@@ -286,7 +286,7 @@ describe('a document', () => {
     expect(changed.done).toBe(false);
   });
 
-  it('is notApplied when it could not be read in time', async () => {
+  it('returns notApplied from change() if the read times out', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => keyAnswer({ valid: false, timeout: true });
     const changed = track(
@@ -301,7 +301,7 @@ describe('a document', () => {
     expect(changed.value).toMatchObject({ valid: false, timeout: true, outcome: 'notApplied', value: null });
   });
 
-  it('of a history that takes too long to load is refused', async () => {
+  it('rejects with LIMIT_EXCEEDED if its history is too long to load', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () =>
       keyAnswer({
@@ -324,7 +324,7 @@ describe('a document', () => {
     }
   });
 
-  it('is followed', async () => {
+  it('yields its current value from watch()', async () => {
     const { cluster, db, document, run } = await setUp();
     await run(
       db.document<Note>('d').change((draft) => {
@@ -346,8 +346,8 @@ describe('a document', () => {
   });
 });
 
-describe('compaction', () => {
-  it('happens by itself after a while, and loses nothing', async () => {
+describe('document compaction', () => {
+  it('runs automatically after 32 to 96 changes, and preserves the content', async () => {
     const { cluster, db, document, run } = await setUp();
     const note = db.document<Note>('d');
     let changes = 0;
@@ -365,7 +365,7 @@ describe('compaction', () => {
     expect(await run(note.get())).toMatchObject({ value: { n: changes } });
   });
 
-  it('keeps the actor, whose changes it holds', async () => {
+  it('lets the editor keep its Automerge actor', async () => {
     const { db, document, run } = await setUp();
     const note = db.document<Note>('d');
     await run(
@@ -402,7 +402,7 @@ describe('compaction', () => {
     expect(equalBytes(bytes, engine.compact(alone).bytes)).toBe(false);
   });
 
-  it('makes room for a change that was refused for its chunks', async () => {
+  it('makes room for a change that exceeded the limit on chunks', async () => {
     const { db, document, run } = await setUp();
     const note = db.document<Note>('d');
     document.chunksMax = 3;
@@ -418,7 +418,7 @@ describe('compaction', () => {
     expect(await run(note.get())).toMatchObject({ value: { n: 6 } });
   });
 
-  it('is no concern of the change before it when it fails', async () => {
+  it('that fails does not fail the change, and is retried after 30 seconds', async () => {
     const { cluster, db, document, run } = await setUp();
     const answer = document.answer.bind(document);
     document.answer = (operation) =>

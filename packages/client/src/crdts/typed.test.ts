@@ -22,7 +22,7 @@ async function ask<T>(
 }
 
 describe('a counter', () => {
-  it('has its total as bigint, of any size', async () => {
+  it('returns its total as a bigint of any size', async () => {
     const { cluster, result } = await ask(counted('-90071992547409930'), (db) => db.counter('n').get());
     expect(result.value).toMatchObject({
       valid: true,
@@ -33,7 +33,7 @@ describe('a counter', () => {
     expect(cluster.last.request.operation).toEqual({ kind: 'read', key: 'n', type: 'counter', consistent: true });
   });
 
-  it('answers an addition with the total after it', async () => {
+  it('returns the new total from add()', async () => {
     const { cluster, result } = await ask(counted('7', { outcome: 'applied' }), (db) => db.counter('n').add(5n));
     expect(result.value).toMatchObject({ outcome: 'applied', value: 7n });
     expect(cluster.last.request).toMatchObject({
@@ -42,7 +42,7 @@ describe('a counter', () => {
     });
   });
 
-  it('refuses here what is no whole number, or too large for one addition', async () => {
+  it('rejects an amount that is not a safe integer, without sending a request', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     for (const amount of [0.5, Number.NaN, 2 ** 53, 2n ** 64n])
@@ -51,7 +51,7 @@ describe('a counter', () => {
     expect(cluster.requests).toEqual([]);
   });
 
-  it('counts an addition once whose answer was lost: the retry has its id', async () => {
+  it('retries an addition with the same write ID if the response was lost', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const added = track(db.counter('n').add());
@@ -64,7 +64,7 @@ describe('a counter', () => {
     expect(cluster.last.request).toEqual({ ...first, requestId: expect.any(Number), id: { ...first.id, retry: true } });
   });
 
-  it('passes on how a quorum-less addition is to be kept, and its receipt', async () => {
+  it('sends the option w with a quorum-less addition, and returns the receipt', async () => {
     const { cluster, result } = await ask(counted('1', { receipt: 'r' }), (db) =>
       db.counter('n').add(1, { consistent: false, w: 2 }),
     );
@@ -72,7 +72,7 @@ describe('a counter', () => {
     expect(cluster.last.request.operation).toMatchObject({ consistent: false, w: 2 });
   });
 
-  it('that is undecided has a ticket with a quorum, and none without', async () => {
+  it('returns a ticket for an undecided consistent write, but not for a quorum-less one', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     const limits = { blocking: false, timeoutMs: 100 };
@@ -88,7 +88,7 @@ describe('a counter', () => {
     expect(calls.map(({ value }) => value?.ticket === undefined)).toEqual([false, true]);
   });
 
-  it('that is not there is null, and WRONG_TYPE where there is something else', async () => {
+  it('is null for a missing key, and rejects with WRONG_TYPE for a key of another type', async () => {
     expect(
       (await ask(keyAnswer({}), (db) => db.counter('n').get({ r: 2, consistent: false }))).result.value,
     ).toMatchObject({ valid: true, value: null });
@@ -98,13 +98,13 @@ describe('a counter', () => {
     });
   });
 
-  it('is not taken from a node that answers another type', async () => {
+  it('rejects with MALFORMED_FRAME if the node returns another type', async () => {
     expect(
       (await ask(shown({ type: 'flag', enabled: true }), (db) => db.counter('n').get())).result.error,
     ).toMatchObject({ code: 'MALFORMED_FRAME' });
   });
 
-  it('says behind when a local read is older than what was seen, and no quorum knows better', async () => {
+  it('returns behind if a local read is older than a version already seen and no quorum responds', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => counted('5', { version: version(9), outcome: 'applied' });
@@ -123,13 +123,13 @@ describe('a bounded counter', () => {
   const left = (total: string, change: Partial<KeyAnswer> = {}): Answer =>
     shown({ type: 'boundedCounter', total, regions: [{ region: 'r1', left: '2' }] }, change);
 
-  it('says what is left in the region that answered, and in all', async () => {
+  it('returns the share of the responding region and the total', async () => {
     const { result } = await ask(left('50'), (db) => db.boundedCounter('n').get());
     const { region } = result.value as { region: string };
     expect(result.value).toMatchObject({ valid: true, value: { total: 50n, here: region === 'r1' ? 2n : 0n } });
   });
 
-  it('was refused where less is left than was to be taken', async () => {
+  it('returns refused if the share is less than the amount to take', async () => {
     const { cluster, result } = await ask(left('50', { valid: false, outcome: 'refused' }), (db) =>
       db.boundedCounter('n').take(3n),
     );
@@ -142,7 +142,7 @@ describe('a bounded counter', () => {
     });
   });
 
-  it('takes no fractions, nothing and less than nothing', async () => {
+  it('rejects an amount that is zero, negative, fractional or too large', async () => {
     const db = await new FakeCluster().connect();
     for (const amount of [0, -1, 0.5, 2 ** 53])
       await expect(db.boundedCounter('n').take(amount)).rejects.toMatchObject({ code: 'BAD_REQUEST' });
@@ -152,7 +152,7 @@ describe('a bounded counter', () => {
 describe('a set', () => {
   const members: ValueView = { type: 'set', elements: [bytes('a'), bytes('b')] };
 
-  it('has its values as text or bytes', async () => {
+  it('returns its elements as text or bytes', async () => {
     expect((await ask(shown(members), (db) => db.setOf('s').values())).result.value).toMatchObject({
       value: ['a', 'b'],
     });
@@ -166,7 +166,7 @@ describe('a set', () => {
     ).toMatchObject({ code: 'VALUE_NOT_TEXT' });
   });
 
-  it('knows its members, also where there is none and no key', async () => {
+  it('reports membership from has(): false for a missing key, and null after a timeout', async () => {
     expect((await ask(shown(members), (db) => db.setOf('s').has('b'))).result.value).toMatchObject({
       valid: true,
       value: true,
@@ -195,7 +195,7 @@ describe('a set', () => {
   });
 });
 
-it('a flag is enabled, disabled and read', async () => {
+it('a flag can be enabled, disabled and read', async () => {
   const flag = (enabled: boolean): Answer => shown({ type: 'flag', enabled }, { outcome: 'applied' });
   expect((await ask(flag(true), (db) => db.flag('f').enable())).result.value).toMatchObject({
     value: true,
@@ -207,7 +207,7 @@ it('a flag is enabled, disabled and read', async () => {
   expect((await ask(flag(false), (db) => db.flag('f').get())).result.value).toMatchObject({ value: false });
 });
 
-it('a multi-value register gives its values with a context, and replaces what a context names', async () => {
+it('a multi-value register returns its values with a context, and sends that context with a write', async () => {
   const view: ValueView = { type: 'multiRegister', values: [bytes('a'), bytes('b')], context: 'c1' };
   expect((await ask(shown(view), (db) => db.multi('m').get())).result.value).toMatchObject({
     valid: true,
@@ -244,7 +244,7 @@ describe('values of all types', () => {
     { type: 'document', chunks: [], operations: 0, context: '' },
   ];
 
-  it('stand in a listing as their types show them', async () => {
+  it('appear in a listing as typed views', async () => {
     const entries = views.map((view) => ({ key: view.type, value: null, version: '1', view }));
     const { result } = await ask(
       {
@@ -266,7 +266,7 @@ describe('values of all types', () => {
     ]);
   });
 
-  it('come in a watch the same', async () => {
+  it('appear in a watch as typed views', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const next = track(db.watch('', { prefix: true, as: 'bytes' }).next());
@@ -283,7 +283,7 @@ describe('values of all types', () => {
   });
 });
 
-describe('following a value', () => {
+describe('a watch of a typed value', () => {
   const watching = async (): Promise<{
     cluster: FakeCluster;
     send: (change: Partial<Extract<Answer, { kind: 'watch' }>>) => Promise<void>;
@@ -314,7 +314,7 @@ describe('following a value', () => {
     view: { type: 'counter', total },
   });
 
-  it('begins with the value as it is, and goes on with each change', async () => {
+  it('yields the current value and then each change', async () => {
     const { send, seen } = await watching();
     await send({ events: [event('1')], reset: 'last', cursor: 'c1' });
     await send({ events: [event('2'), { key: 'n', value: null, version: '2' }], cursor: 'c2' });
@@ -326,7 +326,7 @@ describe('following a value', () => {
     ]);
   });
 
-  it('says null once for a key that is not in the state that is sent', async () => {
+  it('yields null once if the key is missing from the current state', async () => {
     const { send, seen } = await watching();
     await send({ reset: 'more', cursor: '' });
     await send({ reset: 'last', cursor: 'c1' });

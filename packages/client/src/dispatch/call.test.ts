@@ -19,25 +19,25 @@ const failed = (code: string, definite: boolean): object => ({
   settlement: { kind: 'failed', code, definite },
 });
 
-describe('a write that is not blocking', () => {
-  it('is notApplied when it never left before its deadline', () => {
+describe('a non-blocking write', () => {
+  it('is notApplied if it was not sent before its deadline', () => {
     const call = write();
     expect(call.tick(start + 999)).toEqual({ kind: 'wait', untilMs: start + 1_000 });
     expect(call.tick(start + 1_000)).toEqual(expired('notApplied'));
   });
 
-  it('asks the node for the time that is left', () => {
+  it('sends the remaining time as its timeout', () => {
     expect(write().ready(start + 300)).toEqual({ kind: 'send', timeoutMs: 700, retry: false });
   });
 
-  it('waits past its deadline for the fence of an attempt on the wire, then is undecided', () => {
+  it('waits for the grace period after its deadline if an attempt is in flight, and is then undecided', () => {
     const call = write();
     call.ready(start);
     expect(call.tick(start + 1_000)).toEqual({ kind: 'wait', untilMs: start + 1_750 });
     expect(call.tick(start + 1_750)).toEqual(expired('undecided'));
   });
 
-  it('takes the answer of a fence that comes within the grace, won or lost', () => {
+  it('accepts an applied or notApplied response that arrives within the grace period', () => {
     for (const outcome of ['applied', 'notApplied'] as const) {
       const call = write();
       call.ready(start);
@@ -49,7 +49,7 @@ describe('a write that is not blocking', () => {
   it.each([
     [{}, true],
     [{ ticket: 't' }, false],
-  ])('reports the schema violation %j of a retry as definite: %s', (ticket, definite) => {
+  ])('that is retried and gets a schema violation with the fields %j has definite: %s', (ticket, definite) => {
     const call = write();
     call.ready(start);
     call.lost(start);
@@ -65,7 +65,7 @@ describe('a write that is not blocking', () => {
     expect(call.ready(start + 200)).toEqual({ kind: 'send', timeoutMs: 800, retry: true });
   });
 
-  it('asks another node to fence it when its connection is lost and the deadline has passed', () => {
+  it('is retried with a timeout of 0, to fence it, if its connection is lost after the deadline', () => {
     const call = write();
     call.ready(start);
     call.lost(start + 1_200);
@@ -73,7 +73,7 @@ describe('a write that is not blocking', () => {
     expect(call.tick(start + 1_750)).toEqual(expired('undecided'));
   });
 
-  it('is undecided when its connection is lost and none comes back in time', () => {
+  it('is undecided if its connection is lost and the client does not reconnect in time', () => {
     const call = write();
     call.ready(start);
     call.lost(start + 100);
@@ -81,14 +81,14 @@ describe('a write that is not blocking', () => {
     expect(call.tick(start + 1_750)).toEqual(expired('undecided'));
   });
 
-  it('is notApplied when every attempt was refused for certain', () => {
+  it('is notApplied if every attempt was definitely refused', () => {
     const call = write();
     call.ready(start);
     call.answered(errorAnswer('NO_LEADER'), start + 10);
     expect(call.tick(start + 1_000)).toEqual(expired('notApplied'));
   });
 
-  it('fails with OVERLOADED at once', () => {
+  it('fails immediately with OVERLOADED', () => {
     const call = write();
     call.ready(start);
     expect(call.answered(errorAnswer('OVERLOADED'), start + 1)).toMatchObject(failed('OVERLOADED', true));
@@ -98,7 +98,7 @@ describe('a write that is not blocking', () => {
 describe('a blocking write', () => {
   const blocking = (): Call => write({ timeoutMs: null });
 
-  it('waits without an end', () => {
+  it('has no deadline', () => {
     const call = blocking();
     expect(call.tick(start + 1e12)).toEqual({ kind: 'wait', untilMs: Number.POSITIVE_INFINITY });
     expect(call.ready(start + 1e12)).toEqual({ kind: 'send', timeoutMs: null, retry: false });
@@ -107,7 +107,7 @@ describe('a blocking write', () => {
   });
 
   it.each(['NO_LEADER', 'STOPPING', 'OVERLOADED', 'RATE_LIMITED'] as const)(
-    'goes on after %s, with a pause',
+    'is retried after %s, with a backoff',
     (code) => {
       const call = blocking();
       call.ready(start);
@@ -127,7 +127,7 @@ describe('a blocking write', () => {
     expect(call.answered(errorAnswer('STORAGE_FULL'), start)).toMatchObject(failed('STORAGE_FULL', true));
   });
 
-  it('goes on after STORAGE_FULL when an earlier attempt may have been applied', () => {
+  it('is retried after STORAGE_FULL if an earlier attempt may have been applied', () => {
     const call = blocking();
     call.ready(start);
     call.lost(start);
@@ -135,7 +135,7 @@ describe('a blocking write', () => {
     expect(call.answered(errorAnswer('STORAGE_FULL'), start)).toMatchObject({ kind: 'wait' });
   });
 
-  it('fails with what is wrong in itself, whatever became of earlier attempts', () => {
+  it('fails definitely with LEASE_NOT_FOUND, even if the response to an earlier attempt was lost', () => {
     const call = blocking();
     call.ready(start);
     call.lost(start);
@@ -144,8 +144,8 @@ describe('a blocking write', () => {
   });
 });
 
-describe('a write that a second node does not take', () => {
-  it('is indefinite when the first one, with other limits, may have taken it', () => {
+describe('a write that a node rejects as too large', () => {
+  it('is indefinite only if an earlier attempt may have been applied by a node with other limits', () => {
     const call = write();
     call.ready(start);
     call.lost(start);
@@ -175,7 +175,7 @@ describe('a session that expired', () => {
     }
   });
 
-  it('is not renewed for ever, and the end is definite', () => {
+  it('is renewed at most three times, and the write then fails definitely', () => {
     for (const timeoutMs of [1_000, null]) {
       const call = write({ timeoutMs });
       for (const greeting of ['last', 'again', 'elsewhere']) {
@@ -190,15 +190,15 @@ describe('a session that expired', () => {
     }
   });
 
-  it('SEQUENCE_ANSWERED leaves a write undecided', () => {
+  it('leaves a write undecided if the node returns SEQUENCE_ANSWERED', () => {
     const call = write();
     call.ready(start);
     expect(call.answered(errorAnswer('SEQUENCE_ANSWERED'), start)).toEqual(expired('undecided'));
   });
 });
 
-describe('an attempt that no frame can carry', () => {
-  it('is definite when it is the first, and indefinite after one that was lost', () => {
+describe('a write that is too large to send', () => {
+  it('fails definitely on the first attempt, and indefinitely after a lost attempt', () => {
     const call = write();
     call.ready(start);
     expect(call.refuse('VALUE_TOO_LARGE', '')).toMatchObject(failed('VALUE_TOO_LARGE', true));
@@ -210,12 +210,12 @@ describe('an attempt that no frame can carry', () => {
   });
 });
 
-describe('the end by the caller', () => {
-  it('is definite before the write left', () => {
+describe('aborting a write or closing its client', () => {
+  it('gives a definite error if the write was not sent', () => {
     expect(write().stop('ABORTED')).toMatchObject(failed('ABORTED', true));
   });
 
-  it('is indefinite while it is on the wire, and after its connection was lost', () => {
+  it('gives an indefinite error while the write is in flight, and after its connection was lost', () => {
     const call = write();
     call.ready(start);
     expect(call.stop('ABORTED')).toMatchObject(failed('ABORTED', false));
@@ -225,7 +225,7 @@ describe('the end by the caller', () => {
     expect(other.stop('CLOSED')).toMatchObject(failed('CLOSED', false));
   });
 
-  it('comes once', () => {
+  it('settles the call only once, and later events are ignored', () => {
     const call = write();
     call.stop('ABORTED');
     expect(call.stop('CLOSED')).toMatchObject({ kind: 'wait' });
@@ -233,22 +233,22 @@ describe('the end by the caller', () => {
   });
 });
 
-describe('another region', () => {
-  it('is not asked about a write that the first one may have applied', () => {
+describe('when its region is lost, a write', () => {
+  it('that may have been applied is undecided and is not retried in another region', () => {
     const call = write({ timeoutMs: null });
     call.ready(start);
     call.lost(start);
     expect(call.regionLost(start)).toEqual(expired('undecided'));
   });
 
-  it('gets a write that never left', () => {
+  it('that was never sent can be sent to another region', () => {
     const call = write({ timeoutMs: null });
     expect(call.regionLost(start)).toMatchObject({ kind: 'wait' });
     expect(call.ready(start)).toMatchObject({ kind: 'send', retry: false });
   });
 });
 
-describe('what is no write', () => {
+describe('a call that is not a write', () => {
   it('has no outcome when it times out', () => {
     const call = read();
     call.ready(start);
@@ -256,7 +256,7 @@ describe('what is no write', () => {
     expect(call.tick(start + 1_250)).toEqual(expired(null));
   });
 
-  it('is repeated as often as its connection is lost', () => {
+  it('is retried each time its connection is lost', () => {
     const call = read({ timeoutMs: null });
     for (let i = 0; i < 5; i++) {
       expect(call.ready(start)).toEqual({ kind: 'send', timeoutMs: null, retry: false });
@@ -264,15 +264,15 @@ describe('what is no write', () => {
     }
   });
 
-  it('is not repeated when it must not be, and its loss is indefinite', () => {
+  it('fails indefinitely with CONNECTION_LOST if it is not repeatable', () => {
     const call = read({ repeatable: false, timeoutMs: null });
     call.ready(start);
     expect(call.lost(start)).toMatchObject(failed('CONNECTION_LOST', false));
   });
 });
 
-describe('back-off', () => {
-  it('grows, has jitter and an end', () => {
+describe('the retry delay', () => {
+  it('grows with each failure, has jitter, and is at most one second', () => {
     const many = (failures: number): number[] => Array.from({ length: 200 }, () => retryDelayMs(failures, random));
     expect(Math.max(...many(0))).toBeLessThanOrEqual(20);
     expect(Math.max(...many(3))).toBeGreaterThan(40);
@@ -305,7 +305,7 @@ describe('a definite outcome', () => {
     { maxLength: 14 },
   );
 
-  it('is never reported while an attempt that may have been applied has no answer', () => {
+  it('is never reported while an attempt that may have been applied has no response', () => {
     fc.assert(
       fc.property(events, fc.constantFrom(null, 1_000), (list, timeoutMs) => {
         const call = write({ timeoutMs });

@@ -6,8 +6,8 @@ import { applied, errorAnswer, FakeCluster, keyAnswer, track } from '../testing/
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const version = (n: number): string => n.toString(16).padStart(28, '0');
 
-describe('the answer of a call', () => {
-  it('has the value as text, or bytes on request, with its stamp', async () => {
+describe('the response to a call', () => {
+  it('has the value as text, or as bytes on request, and its timestamp', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => keyAnswer({ value: bytes('é'), version: '000000000001000200000000000f' });
@@ -33,7 +33,7 @@ describe('the answer of a call', () => {
     expect(got.error).toMatchObject({ code: 'VALUE_NOT_TEXT', definite: true });
   });
 
-  it('shows what is not text as bytes, where other keys or a transaction would suffer from an error', async () => {
+  it('returns non-UTF-8 values as notText views in listings, watches and transactions, instead of failing', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const odd = new Uint8Array([0xff]);
@@ -66,7 +66,7 @@ describe('the answer of a call', () => {
     expect(raw.value?.entries[0]?.value).toEqual(odd);
   });
 
-  it('of a missing key is valid', async () => {
+  it('is valid, with a null value, for a missing key', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => keyAnswer({});
@@ -75,7 +75,7 @@ describe('the answer of a call', () => {
     expect(got.value).toMatchObject({ valid: true, value: null, version: null, stamp: null });
   });
 
-  it('of a refused swap has the current value', async () => {
+  it('has the current value after a refused swap', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () =>
@@ -86,7 +86,7 @@ describe('the answer of a call', () => {
     expect(cluster.last.request.operation).toEqual({ kind: 'swap', key: 'k', newValue: bytes('new'), oldValue: null });
   });
 
-  it('refuses here what UTF-8 would change on its way', async () => {
+  it('is a client-side error if a key or value has a lone surrogate', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     await expect(db.get('\ud800')).rejects.toMatchObject({ code: 'KEY_NOT_UTF8', definite: true });
@@ -94,7 +94,7 @@ describe('the answer of a call', () => {
     await expect(db.txn({ then: [{ set: '\ud800', value: '' }] })).rejects.toMatchObject({ code: 'KEY_NOT_UTF8' });
   });
 
-  it('refuses here what no frame can carry, and the connection lives on', async () => {
+  it('is VALUE_TOO_LARGE if the request exceeds the frame limit, and the connection stays open', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const set = track(db.set('k', new Uint8Array(5 * 1_024 * 1_024)));
@@ -104,8 +104,8 @@ describe('the answer of a call', () => {
   });
 });
 
-describe('the id of a write', () => {
-  it('counts from 1 per partition, and says what was answered', async () => {
+describe('the ID of a write', () => {
+  it('counts from 1 per partition, and acknowledges the writes that have a response', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const keys = Array.from({ length: 40 }, (_, i) => `k${i}`);
@@ -133,7 +133,7 @@ describe('the id of a write', () => {
     expect(cluster.last.request.id).toMatchObject({ sequence: own.length + 2, answeredBelow: 3 });
   });
 
-  it('stays the same on every retry, which says that it is one', async () => {
+  it('stays the same on every retry, and has the retry flag set', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const set = track(db.set('k', 'v'));
@@ -150,7 +150,7 @@ describe('the id of a write', () => {
     expect(ids.map((id) => id?.retry)).toEqual(ids.map((_, i) => i > 0));
   });
 
-  it('is of a new session after SESSION_EXPIRED, where nothing can have been applied', async () => {
+  it('comes from a new session after SESSION_EXPIRED if no attempt can have been applied', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => (cluster.requests.length === 1 ? errorAnswer('SESSION_EXPIRED') : applied);
@@ -162,7 +162,7 @@ describe('the id of a write', () => {
     expect(second).toMatchObject({ sequence: 1, retry: false });
   });
 
-  it('is born in the time of the node, however long ago that said welcome', { tags: 'slow' }, async () => {
+  it('starts with the current time of the node, even days after the handshake', { tags: 'slow' }, async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const dayMs = 24 * 3_600_000;
@@ -198,7 +198,7 @@ describe('the id of a write', () => {
     expect(third?.client).not.toBe(first?.client);
   });
 
-  it('is of a session of another welcome where a renewed session is refused too', async () => {
+  it('comes from a session based on a new handshake if the renewed session is refused too', async () => {
     for (const endpoints of [['ws://a'], ['ws://a', 'ws://b']]) {
       const cluster = new FakeCluster();
       const db = await cluster.connect({ endpoints });
@@ -216,7 +216,7 @@ describe('the id of a write', () => {
     }
   });
 
-  it('ends with SESSION_EXPIRED, definite, where every session is refused', async () => {
+  it('is renewed until the write fails definitely with SESSION_EXPIRED, if every session is refused', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.onRequest = () => errorAnswer('SESSION_EXPIRED');
@@ -225,7 +225,7 @@ describe('the id of a write', () => {
     expect(set.error).toMatchObject({ code: 'SESSION_EXPIRED', definite: true, ticket: null });
   });
 
-  it('ends so too where no other welcome is to be had, while the link lives on', async () => {
+  it('is renewed until the write fails definitely with SESSION_EXPIRED, if no new handshake is possible', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.onRequest = () => errorAnswer('SESSION_EXPIRED');
@@ -235,7 +235,7 @@ describe('the id of a write', () => {
     expect(set.error).toMatchObject({ code: 'SESSION_EXPIRED', definite: true });
   });
 
-  it('is given back as a ticket after SESSION_EXPIRED, where something may have been applied', async () => {
+  it('is returned as a ticket after SESSION_EXPIRED if an attempt may have been applied', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const set = track(db.set('k', 'v'));
@@ -253,7 +253,7 @@ describe('the id of a write', () => {
     expect(cluster.requests.length).toBe(2);
   });
 
-  it('of an undecided write is the last of its session', async () => {
+  it('comes from a new session after an undecided write', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const set = track(db.set('k', 'v', { blocking: false, timeoutMs: 100 }));
@@ -288,8 +288,8 @@ describe('the id of a write', () => {
   });
 });
 
-describe('a call that is not blocking', () => {
-  it('is notApplied at its deadline when nobody could be asked', async () => {
+describe('a non-blocking call', () => {
+  it('is notApplied at its deadline if no node was reachable', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.dead.add('a').add('b');
@@ -312,7 +312,7 @@ describe('a call that is not blocking', () => {
     expect(got.value).toEqual({ valid: false, timeout: true, value: null, version: null, stamp: null, region: null });
   });
 
-  it('is undecided with a ticket when its node is silent, and is cancelled there', async () => {
+  it('is undecided with a ticket if its node is silent, and is canceled on that node', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     const set = track(db.set('k', 'v', { blocking: false, timeoutMs: 300 }));
@@ -322,7 +322,7 @@ describe('a call that is not blocking', () => {
     expect(cluster.cancelled).toEqual([cluster.last.request.requestId]);
   });
 
-  it('is decided by another node, which is asked within the grace to fence it', async () => {
+  it('is fenced and decided by another node if its connection is lost within the grace period', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const set = track(db.set('k', 'v', { blocking: false, timeoutMs: 300 }));
@@ -334,7 +334,7 @@ describe('a call that is not blocking', () => {
     expect(set.value).toMatchObject({ timeout: true, outcome: 'notApplied' });
   });
 
-  it('has no ticket when it is quorum-less, whoever calls it undecided', async () => {
+  it('has no ticket if it is an undecided quorum-less write, even if the node supplies one', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     const abort = new AbortController();
@@ -364,7 +364,7 @@ describe('a call that is not blocking', () => {
     expect(told.value).toEqual({ ...unanswered, region: 'region-1', receipt: 'r' });
   });
 
-  it('that the node calls undecided has the ticket of the node', async () => {
+  it('returns the ticket from the node if the node reports it as undecided', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => keyAnswer({ valid: false, timeout: true, outcome: 'undecided', ticket: 'of the node' });
@@ -375,7 +375,7 @@ describe('a call that is not blocking', () => {
 });
 
 describe('an abort', () => {
-  it('before the call rejects without a trace', async () => {
+  it('before the call rejects it without sending a request', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     await expect(db.set('k', 'v', { signal: AbortSignal.abort() })).rejects.toMatchObject({
@@ -387,7 +387,7 @@ describe('an abort', () => {
     expect(cluster.requests).toEqual([]);
   });
 
-  it('of a write on the wire carries a ticket, and the node is told', async () => {
+  it('of a write in flight returns a ticket, and cancels the request on the node', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const abort = new AbortController();
@@ -402,7 +402,7 @@ describe('an abort', () => {
     await cluster.host.settle();
   });
 
-  it('of a read carries none', async () => {
+  it('of a read gives a definite error without a ticket', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const abort = new AbortController();
@@ -414,8 +414,8 @@ describe('an abort', () => {
   });
 });
 
-describe('too much at once', () => {
-  it('is OVERLOADED, and passes', async () => {
+describe('the limit on calls in flight', () => {
+  it('rejects further calls with OVERLOADED until open calls finish', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ inFlightMax: 2 });
     const open = [track(db.get('a')), track(db.get('b'))];
@@ -430,7 +430,7 @@ describe('too much at once', () => {
     });
   });
 
-  it('counts bytes too', async () => {
+  it('also applies to their total size', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ inFlightBytesMax: 10_000 });
     void track(db.set('a', new Uint8Array(9_000)));
@@ -457,11 +457,11 @@ describe('a local read', () => {
   };
   const withReceipt = (): Answer => keyAnswer({ version: version(9), receipt: 'r' });
 
-  it('that is not older than what was seen is answered as it is', async () => {
+  it('is returned unchanged if it is not older than a version already seen', async () => {
     expect(await read([keyAnswer({ value: bytes('newer'), version: version(10) })])).toMatchObject({ value: 'newer' });
   });
 
-  it('that is older is answered by the quorum', async () => {
+  it('is repeated as a consistent read if it is older than a version already seen', async () => {
     const value = await read([
       keyAnswer({ value: bytes('old'), version: version(3) }),
       keyAnswer({ value: bytes('new'), version: version(9) }),
@@ -470,7 +470,7 @@ describe('a local read', () => {
     expect(value).not.toHaveProperty('behind');
   });
 
-  it('says behind when there is no quorum in time', async () => {
+  it('that is too old returns behind if no quorum responds in time', async () => {
     expect(await read([keyAnswer({ value: bytes('old'), version: version(3) })])).toMatchObject({
       valid: true,
       value: 'old',
@@ -484,7 +484,7 @@ describe('a local read', () => {
     expect(value).not.toHaveProperty('behind');
   });
 
-  it('says behind when not even the quorum knows of its own quorum-less write', async () => {
+  it('returns behind if even the quorum lacks a quorum-less write of this client', async () => {
     expect(await read([keyAnswer({}), keyAnswer({})], withReceipt)).toMatchObject({
       valid: true,
       value: null,

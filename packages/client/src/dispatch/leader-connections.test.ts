@@ -30,7 +30,7 @@ function tellLeaders(region: FakeCluster, node: string, now: readonly string[]):
 }
 
 describe('a consistent call', () => {
-  it('goes straight to the leader of its partition once there are enough of them', async () => {
+  it('goes directly to the leader of its partition once such calls are frequent', async () => {
     const { region, db } = await straight();
     expect(region.dials.toSorted()).toEqual(['a', 'b', 'c']);
     for (const [partition, leader] of leaders.entries()) {
@@ -48,7 +48,7 @@ describe('a consistent call', () => {
     expect(db.connection?.node).toBe('a');
   });
 
-  it('takes the way over the connected node where there are few', async () => {
+  it('goes through the main connection while such calls are rare', async () => {
     const region = ledRegion(leaders);
     const db = await region.connect({ endpoints: ['ws://a'] });
     for (let i = 0; i < 20; i++) {
@@ -58,12 +58,15 @@ describe('a consistent call', () => {
     expect(region.dials).toEqual(['a']);
   });
 
-  it.each([{ discover: false }, { timing: { shortcutEveryMs: 0 } }])('never does with %j', async (options) => {
-    const { region } = await straight(options);
-    expect(region.dials).toEqual(['a']);
-  });
+  it.each([{ discover: false }, { timing: { shortcutEveryMs: 0 } }])(
+    'never goes directly to a leader with the options %j',
+    async (options) => {
+      const { region } = await straight(options);
+      expect(region.dials).toEqual(['a']);
+    },
+  );
 
-  it('follows the leader as soon as anybody tells who that is', async () => {
+  it('follows a leader change that any connected node reports', async () => {
     const { region, db } = await straight();
     tellLeaders(region, 'b', ['a', 'c', 'c', 'b']);
     await region.host.settle();
@@ -74,8 +77,8 @@ describe('a consistent call', () => {
   });
 });
 
-describe('what no leader is asked for', () => {
-  it('stays with the connected node', async () => {
+describe('a local read, listing, lease, cross-partition transaction, status call or watch', () => {
+  it('uses the main connection even if there is a connection to the leader', async () => {
     const { region, db } = await straight();
     region.onRequest = () => undefined;
     const key = keyOf(1);
@@ -99,10 +102,10 @@ describe('what no leader is asked for', () => {
   });
 });
 
-describe('a leader that does badly', () => {
+describe('a direct connection to a failing leader', () => {
   const key = keyOf(1);
 
-  it('costs a write nothing when its connection ends: the other way it has the same name', async () => {
+  it('that closes has its write retried on the main connection with the same ID', async () => {
     const { region, db } = await straight();
     region.onRequest = ({ node }) => (node === 'b' ? undefined : keyAnswer({ outcome: 'applied', version: '2' }));
     const write = track(db.set(key, 'v'));
@@ -114,7 +117,7 @@ describe('a leader that does badly', () => {
     expect(region.last).toMatchObject({ node: 'a', request: { id: { ...first.id, retry: true } } });
   });
 
-  it('is left within 700 ms when it says nothing any more, and at once when another one leads', async () => {
+  it('is abandoned within 700 ms if it is silent, and immediately for a partition that has a new leader', async () => {
     const { region, db } = await straight();
     region.onRequest = ({ node }) => (node === 'b' ? undefined : keyAnswer({ outcome: 'applied', version: '2' }));
     region.unreachable.add('b');
@@ -132,7 +135,7 @@ describe('a leader that does badly', () => {
     expect(region.openAt('region-1')).toBe(2);
   });
 
-  it('is left when it leads no more and hands nothing on', async () => {
+  it('is abandoned if the node loses its leadership and does not forward the call', async () => {
     const { region, db } = await straight();
     region.onRequest = ({ node }) => (node === 'b' ? undefined : keyAnswer({ outcome: 'applied', version: '2' }));
     const write = track(db.set(key, 'v', { blocking: false }));
@@ -142,7 +145,7 @@ describe('a leader that does badly', () => {
     expect(write.value).toMatchObject({ valid: true, outcome: 'applied' });
   });
 
-  it('is left when its disk is full, and the call does not hear of it', async () => {
+  it('is abandoned if the disk of the node is full, without failing the call', async () => {
     const { region, db } = await straight();
     region.onRequest = ({ node }) => (node === 'b' ? errorAnswer('STORAGE_FULL') : keyAnswer({ outcome: 'applied' }));
     const write = track(db.set(key, 'v'));
@@ -152,7 +155,7 @@ describe('a leader that does badly', () => {
     expect(await asked(region, () => db.set(key, 'v'))).toEqual(['a']);
   });
 
-  it('that cannot be reached from here is tried seldom, and nobody waits for it', async () => {
+  it('is redialed rarely if the leader is unreachable, and no call waits for it', async () => {
     const region = ledRegion(leaders);
     region.unreachable.add('b');
     const db = await region.connect({ endpoints: ['ws://a'] });
@@ -163,7 +166,7 @@ describe('a leader that does badly', () => {
     expect(region.dials.filter((node) => node === 'b').length).toBeLessThan(8);
   });
 
-  it('is not taken for another node that answers at its address', async () => {
+  it('is not used if a different node responds at the address of the leader', async () => {
     const region = ledRegion(leaders);
     const { welcome } = region;
     region.welcome = (node, hello) => welcome(node === 'b' ? 'c' : node, hello);
@@ -175,7 +178,7 @@ describe('a leader that does badly', () => {
 });
 
 describe('a connection to a leader', () => {
-  it('is closed when it is not used, and opened anew', async () => {
+  it('is closed when idle, and reopened when calls resume', async () => {
     const { region, db } = await straight();
     expect(region.openAt('region-1')).toBe(3);
     await region.host.advance(10_100);
@@ -184,7 +187,7 @@ describe('a connection to a leader', () => {
     expect(region.openAt('region-1')).toBe(3);
   });
 
-  it('ends with the client, and so do its calls', async () => {
+  it('closes with the client, and its calls reject with CLOSED', async () => {
     const { region, db } = await straight();
     region.onRequest = () => undefined;
     const call = track(db.get(keyOf(1)));
@@ -195,7 +198,7 @@ describe('a connection to a leader', () => {
     expect(region.openAt('region-1')).toBe(0);
   });
 
-  it('is not kept beside the main one', async () => {
+  it('is closed when its node becomes the main node', async () => {
     const { region, db } = await straight();
     region.cut('a');
     region.dead.add('a');

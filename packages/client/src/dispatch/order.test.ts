@@ -34,8 +34,8 @@ function answer({ request: { operation } }: Arrived): ReturnType<typeof keyAnswe
 
 const local = { consistent: false } as const;
 
-describe('a consistent call after a write without a quorum', () => {
-  it('goes to the node that took the write, until that is known to be promoted', async () => {
+describe('a consistent call after a quorum-less write', () => {
+  it('goes to the node that accepted the write until the write is known to be promoted', async () => {
     const { region, db } = await setUp();
     region.onRequest = answer;
     void db.set(key, 'v', local);
@@ -54,7 +54,7 @@ describe('a consistent call after a write without a quorum', () => {
     expect(region.last).toMatchObject({ node: 'b', request: { operation: { key } } });
   });
 
-  it('goes there too while the write is unanswered', async () => {
+  it('goes to the same node while the write has no response yet', async () => {
     const { region, db } = await setUp();
     region.onRequest = () => undefined;
     const before = region.requests.length;
@@ -65,7 +65,7 @@ describe('a consistent call after a write without a quorum', () => {
   });
 });
 
-it('a quorum-less write after a response from a leader asks its node to wait for that write', async () => {
+it('a quorum-less write asks its node to wait for an earlier write that a leader acknowledged directly', async () => {
   const { region, db } = await setUp();
   tell(region, 'b', 10);
   await region.host.settle();
@@ -78,8 +78,8 @@ it('a quorum-less write after a response from a leader asks its node to wait for
   expect(region.requests.slice(before)).toMatchObject([{ node: 'a', request: { operation: { kind: 'set' }, after } }]);
 });
 
-describe('at a node of 0.2, a quorum-less write after a response from a leader', () => {
-  it('waits until its node has what was answered, and so do those after it', async () => {
+describe('on a 0.2 node, after a direct response from a leader,', () => {
+  it('a quorum-less write waits until its node has caught up with that response, and so do later calls', async () => {
     const { region, db } = await setUp({ hasFeatures: false });
     tell(region, 'b', 10);
     await region.host.settle();
@@ -103,7 +103,7 @@ describe('at a node of 0.2, a quorum-less write after a response from a leader',
     ]);
   });
 
-  it('does not wait for long where its node is cut off', async () => {
+  it('a quorum-less write waits only briefly if its node is partitioned', async () => {
     const { region, db } = await setUp({ hasFeatures: false });
     tell(region, 'b', 10);
     await region.host.settle();
@@ -116,7 +116,7 @@ describe('at a node of 0.2, a quorum-less write after a response from a leader',
     expect(write.value).toMatchObject({ valid: true });
   });
 
-  it('makes a local listing wait as well, once', async () => {
+  it('a local listing waits for the node to catch up, but only once', async () => {
     const { region, db } = await setUp({ hasFeatures: false });
     tell(region, 'b', 10);
     await region.host.settle();
@@ -138,7 +138,7 @@ describe('at a node of 0.2, a quorum-less write after a response from a leader',
     expect(region.last.request.operation.kind).toBe('list');
   });
 
-  it('waits for nothing when its node has told to have it', async () => {
+  it('a quorum-less write does not wait if its node has reported that it has caught up', async () => {
     const { region, db } = await setUp({ hasFeatures: false });
     tell(region, 'a', 10);
     tell(region, 'b', 10);
@@ -152,8 +152,8 @@ describe('at a node of 0.2, a quorum-less write after a response from a leader',
   });
 });
 
-describe('a read of what the region has lost', () => {
-  it('waits once in vain, not at each leader again', async () => {
+describe('a read that depends on writes that the region has lost', () => {
+  it('waits only once, and not again on each leader connection', async () => {
     const region = ledRegion(['a', 'b', 'c', 'b']);
     const db = await region.connect({ endpoints: ['ws://a'] });
     tell(region, 'a', 10);
@@ -180,8 +180,8 @@ describe('a read of what the region has lost', () => {
   });
 });
 
-describe('calls of one partition that do not wait for each other', () => {
-  it('all go one way, in their order, also when a shorter one opens meanwhile', async () => {
+describe('concurrent calls for one partition', () => {
+  it('keep their order when a direct connection to the leader opens', async () => {
     const region = ledRegion(['a', 'b', 'c', 'b']);
     const db = await region.connect({ endpoints: ['ws://a'] });
     region.onRequest = ({ request }) =>

@@ -52,7 +52,7 @@ describe('a client of an overloaded node', () => {
     expect(cluster.dials).toEqual(['a']);
   });
 
-  it('waits longer for a node that falls silent with a backlog, but not for ever', async () => {
+  it('waits longer for a silent node that had a backlog, but eventually dials another', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.send('a', { kind: 'credit', queue, requests: 20 });
@@ -99,21 +99,24 @@ describe('a client of a region that other clients overload', () => {
     return { cluster, db };
   }
 
-  it.each([300, 600, 900])('stops dialling once it has seen that all nodes respond after %i ms', async (delayMs) => {
-    const { cluster, db } = await slowRegion(delayMs);
-    await writeRarely(cluster, db, 1);
-    const dials = cluster.dials.length;
-    // A quick response must not end the patience, because the delays of an overloaded node vary.
-    for (let round = 0; round < 5; round++) {
-      for (const nextMs of [0, delayMs]) {
-        for (const node of ['a', 'b']) cluster.delaysMs.set(node, nextMs);
-        expect(await writeRarely(cluster, db, 1)).toMatchObject([{ value: { outcome: 'applied' } }]);
+  it.each([300, 600, 900])(
+    'stops dialing other nodes once it has seen that all nodes respond after %i ms',
+    async (delayMs) => {
+      const { cluster, db } = await slowRegion(delayMs);
+      await writeRarely(cluster, db, 1);
+      const dials = cluster.dials.length;
+      // A quick response must not end the patience, because the delays of an overloaded node vary.
+      for (let round = 0; round < 5; round++) {
+        for (const nextMs of [0, delayMs]) {
+          for (const node of ['a', 'b']) cluster.delaysMs.set(node, nextMs);
+          expect(await writeRarely(cluster, db, 1)).toMatchObject([{ value: { outcome: 'applied' } }]);
+        }
       }
-    }
-    expect(cluster.dials).toHaveLength(dials);
-  });
+      expect(cluster.dials).toHaveLength(dials);
+    },
+  );
 
-  it('still leaves a node that falls silent, and does so quickly again after the overload', async () => {
+  it('still switches away from a silent node, and does so quickly again after the overload', async () => {
     const { cluster, db } = await slowRegion(300);
     await writeRarely(cluster, db, 1);
     cluster.delaysMs.clear();
@@ -158,7 +161,7 @@ describe('a client of a region that other clients overload', () => {
     expect(cluster.dials).toEqual(['a']);
   });
 
-  it('gives a call more time on a node that has responded late, but still leaves if it stays open', async () => {
+  it('gives a call more time on a node that has responded late, but switches nodes if it gets no response', async () => {
     const { cluster, db } = await slowRegion(400);
     await writeRarely(cluster, db, 1);
     const dials = cluster.dials.length;
@@ -170,7 +173,7 @@ describe('a client of a region that other clients overload', () => {
     expect(cluster.dials).toHaveLength(dials + 1);
   });
 
-  it('does not blame the node for a pause of its own process, but leaves it if the call stays open', async () => {
+  it('keeps its node after one pause of the client process, but switches if the call still has no response', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     track(db.set('k', 'v'));

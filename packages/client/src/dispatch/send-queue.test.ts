@@ -11,8 +11,8 @@ function keysOf(cluster: FakeCluster): unknown[] {
   return cluster.requests.map(({ request: { operation } }) => ('key' in operation ? operation.key : operation.kind));
 }
 
-describe('calls that are made all at once', () => {
-  it('go in order, as answers come', async () => {
+describe('a burst of calls', () => {
+  it('is sent in order, as responses free up credit', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const sets = Array.from({ length: many }, (_, index) => track(db.set('k', String(index))));
@@ -30,7 +30,7 @@ describe('calls that are made all at once', () => {
     );
   });
 
-  it('keep nobody back when they are not answered', async () => {
+  it('without responses does not block local reads or calls for other partitions', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     for (let index = 0; index < 300; index++) void track(db.set('k', String(index)));
@@ -46,7 +46,7 @@ describe('calls that are made all at once', () => {
     expect(cluster.last.request.operation.kind).toBe('swap');
   });
 
-  it('end at their deadline, and certainly without effect, when it was never their turn', async () => {
+  it('ends a call as notApplied if it is still queued at its deadline', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     for (let index = 0; index < many; index++) void track(db.set('k', String(index)));
@@ -55,7 +55,7 @@ describe('calls that are made all at once', () => {
     expect(late.value).toMatchObject({ timeout: true, outcome: 'notApplied' });
   });
 
-  it('go on over another connection', async () => {
+  it('continues on another connection after a disconnect', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const sets = Array.from({ length: many }, (_, index) => track(db.set('k', String(index))));
@@ -66,7 +66,7 @@ describe('calls that are made all at once', () => {
     expect(sets.filter(({ value }) => value?.outcome === 'applied')).toHaveLength(many);
   });
 
-  it('are sent some at a time where they are watches', async () => {
+  it('is sent in batches if the calls are watches', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => ({ kind: 'watch', events: [], cursor: 'c', reset: 'last' });

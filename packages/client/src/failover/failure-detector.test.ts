@@ -33,23 +33,23 @@ function goneAfterMs(
 const allRefuse = { 'ws://a/': refused, 'ws://b/': refused };
 const oneIsSilent = { 'ws://a/': refused, 'ws://b/': silent };
 
-describe('a region is gone', () => {
-  it('when all of its nodes have refused for the time given, or some said nothing for three times as long', () => {
+describe('a region counts as down', () => {
+  it('after goneMs if all its nodes refuse connections, and after three times as long if some are silent', () => {
     expect(goneAfterMs(allRefuse)).toBe(goneMs);
     expect(goneAfterMs(oneIsSilent)).toBe(3 * goneMs);
     expect(goneAfterMs({ 'ws://a/': refused })).toBe(3 * goneMs);
   });
 
-  it('later where this process runs only now and then', () => {
+  it('later if the client process is often paused', () => {
     expect(goneAfterMs(allRefuse, { everyMs: 4 * lookEveryMs })).toBe(4 * goneMs);
   });
 
-  it('later where not all nodes were asked, or some speak and take nobody', () => {
+  it('ten times later if some nodes were not dialed, or if nodes send data but complete no handshake', () => {
     expect(goneAfterMs(oneIsSilent, { hasTriedAll: false })).toBe(30 * goneMs);
     expect(goneAfterMs(oneIsSilent, { heard: (nowMs) => nowMs })).toBe(30 * goneMs);
   });
 
-  it('never while nobody else is heard either', () => {
+  it('only while the client receives data from another region', () => {
     expect(goneAfterMs(allRefuse, { witness: () => Number.NEGATIVE_INFINITY })).toBeNull();
     expect(goneAfterMs(oneIsSilent, { witness: (nowMs) => nowMs - witnessMs - 1 })).toBeNull();
   });

@@ -23,8 +23,8 @@ async function lose(cluster: FakeCluster): Promise<void> {
   await cluster.host.advance(5_000);
 }
 
-describe('an answer', () => {
-  it('says which region gave it', async () => {
+describe('a response', () => {
+  it('names the region that served it, also after a failover', async () => {
     const { cluster, db } = await setUp();
     const first = track(db.get('k'));
     await cluster.host.settle();
@@ -35,7 +35,7 @@ describe('an answer', () => {
     expect(db.home).toBe('region-1');
   });
 
-  it('that the client made up itself is of no region', async () => {
+  it('has a null region if the call timed out in the client', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => undefined;
     const late = track(db.get('k', { blocking: false, timeoutMs: 100 }));
@@ -44,8 +44,8 @@ describe('an answer', () => {
   });
 });
 
-describe('a home region', () => {
-  it('that is an empty text is not named, as where a variable of the environment is not set', async () => {
+describe('the region option', () => {
+  it('is ignored if it is an empty string, as from an unset environment variable', async () => {
     const { cluster, db } = await setUp({ region: '' });
     expect(db.home).toBe('region-1');
     cluster.onRequest = () => ({ kind: 'lease', timeout: false, outcome: 'applied', ttlMs: 1_000 });
@@ -56,7 +56,7 @@ describe('a home region', () => {
 });
 
 describe('without failover', () => {
-  it.each(['of the client', 'of the call'])('consistent calls wait for the home region: %s', async (whose) => {
+  it.each(['of the client', 'of the call'])('consistent calls wait for the home region (option %s)', async (whose) => {
     const { cluster, db } = await setUp(whose === 'of the client' ? { failover: false } : {});
     const options = whose === 'of the client' ? {} : { failover: false };
     await lose(cluster);
@@ -76,7 +76,7 @@ describe('without failover', () => {
     expect(calls[0]?.value).toMatchObject({ outcome: 'applied', region: 'region-1' });
   });
 
-  it('they time out with the truth', async () => {
+  it('a write that times out is undecided if it was sent, and notApplied if it was not', async () => {
     const { cluster, db } = await setUp({ failover: false });
     cluster.onRequest = () => undefined;
     const sent = track(db.set('k', 'v', { blocking: false, timeoutMs: 8_000 }));
@@ -87,7 +87,7 @@ describe('without failover', () => {
     expect(unsent.value).toMatchObject({ outcome: 'notApplied', region: null });
   });
 
-  it('local reads and quorum-less writes go on elsewhere', async () => {
+  it('local reads and quorum-less writes still continue in another region', async () => {
     const { cluster, db } = await setUp({ failover: false });
     await lose(cluster);
     const read = track(db.get('k', { consistent: false }));
@@ -96,7 +96,7 @@ describe('without failover', () => {
     expect([read.value?.region, written.value?.region]).toEqual(['region-2', 'region-2']);
   });
 
-  it('nor do local reads wait for the home region where the next one shows an older value', async () => {
+  it('a local read that finds an older value returns behind instead of waiting for the home region', async () => {
     const { cluster, db } = await setUp({ failover: false });
     cluster.onRequest = ({ node }) => keyAnswer({ version: cluster.regionOf(node) === 'region-1' ? '5' : '3' });
     void db.get('k');
@@ -108,8 +108,8 @@ describe('without failover', () => {
   });
 });
 
-describe('what is of one region', () => {
-  it('is asked for at home, also after a move', async () => {
+describe('region-specific calls and errors', () => {
+  it('calls on leases, leadership and members wait for the home region after a failover', async () => {
     const { cluster, db } = await setUp();
     await lose(cluster);
     const calls = [
@@ -125,7 +125,7 @@ describe('what is of one region', () => {
     expect(calls.map(({ done }) => done)).toEqual(calls.map(() => false));
   });
 
-  it('is said to be unknown there, not everywhere', async () => {
+  it('MEMBER_UNKNOWN names the region that returned it', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => errorAnswer('MEMBER_UNKNOWN');
     await expect(during(cluster, db.transferLeadership({ to: 'd' }))).rejects.toMatchObject({
@@ -135,7 +135,7 @@ describe('what is of one region', () => {
     });
   });
 
-  it('an error from another region names the move', async () => {
+  it('an error from a failover region names that region and the unreachable home region', async () => {
     const { cluster, db } = await setUp();
     await lose(cluster);
     cluster.onRequest = () => errorAnswer('WRONG_TYPE');
@@ -145,7 +145,7 @@ describe('what is of one region', () => {
     });
   });
 
-  it('a watch without failover is silent while its region is gone, and goes on behind its cursor', async () => {
+  it('a watch without failover pauses while its region is down, and then resumes from its cursor', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => undefined;
     const batches: string[] = [];

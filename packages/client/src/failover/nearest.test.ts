@@ -26,33 +26,33 @@ function delay(cluster: FakeCluster, region: string, ms: number): void {
   for (const node of cluster.nodesOf(region)) cluster.delaysMs.set(node, ms);
 }
 
-describe('the order of regions', () => {
+describe('the ranking of regions', () => {
   const ranked = (trips: readonly (number | null)[], preferred: string | null = null): string =>
     rankRegions(
       trips.map((roundTripMs, i) => ({ region: `r${i + 1}` as never, roundTripMs })),
       preferred,
     ).join(' ');
 
-  it('is by distance, where that differs by much', () => {
+  it('is by round-trip time if the difference is significant', () => {
     expect(ranked([100, 30, 60])).toBe('r2 r3 r1');
     expect(ranked([0.9, 0.2, 0.3])).toBe('r1 r2 r3');
     expect(ranked([100, 90, 80])).toBe('r1 r2 r3');
   });
 
-  it('is that given where nothing was measured', () => {
+  it('keeps the given order for regions without a measurement', () => {
     expect(ranked([null, 5, null])).toBe('r1 r2 r3');
     expect(ranked([50, null, 5])).toBe('r3 r1 r2');
   });
 
-  it('begins with the preferred one, however far', () => {
+  it('starts with the preferred region, however distant it is', () => {
     expect(ranked([1, 30, 500], 'r3')).toBe('r3 r1 r2');
     expect(ranked([1, 30, null], 'r3')).toBe('r3 r1 r2');
     expect(ranked([100, 30], 'elsewhere')).toBe('r2 r1');
   });
 });
 
-describe('a client that is not in its home region', () => {
-  it('comes back after a failure, not at once', async () => {
+describe('a client that has failed over', () => {
+  it('returns to its home region only after that has been healthy for 10 seconds', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
@@ -71,7 +71,7 @@ describe('a client that is not in its home region', () => {
     expect(db.connection?.region).toBe('region-2');
   });
 
-  it('does not come back while that has no leaders, or is now there and now not', async () => {
+  it('does not return while its home region has no leaders or keeps failing', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
@@ -91,7 +91,7 @@ describe('a client that is not in its home region', () => {
     expect(db.connection?.region).toBe('region-1');
   });
 
-  it('finishes where it is what is on the wire there, and begins in the other what comes', async () => {
+  it('finishes calls in flight in the failover region, and sends new calls home after it returns', async () => {
     const moves: string[] = [];
     const { cluster, db } = await setUp({
       timing: { stallMs: 600_000 },
@@ -117,7 +117,7 @@ describe('a client that is not in its home region', () => {
     expect(next.done).toBe(false);
   });
 
-  it('gives up what it finishes in a region that is lost meanwhile', async () => {
+  it('ends a write as undecided and retries a read if the failover region fails after the return', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
@@ -134,7 +134,7 @@ describe('a client that is not in its home region', () => {
     expect(read.value).toMatchObject({ valid: true });
   });
 
-  it('has the session in each region that it had there before', async () => {
+  it('keeps a separate write session for each region, and reuses it after returning', async () => {
     const { cluster, db } = await setUp();
     const idOf = async (): Promise<unknown> => {
       void db.set('k', 'v');
@@ -152,7 +152,7 @@ describe('a client that is not in its home region', () => {
     expect(await idOf()).toMatchObject({ client: first.client, sequence: 2, answeredBelow: 2 });
   });
 
-  it('tries another time when the better one does not take it after all', async () => {
+  it('tries to return again later if the home region has no leaders on the first attempt', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
@@ -175,7 +175,7 @@ describe('a client that is not in its home region', () => {
     expect(db.connection?.region).toBe('region-1');
   });
 
-  it('watches on in the better one, and ends the watch where it was', async () => {
+  it('moves a watch back to the home region, and cancels it in the failover region', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => undefined;
     cluster.kill('region-1');
@@ -191,8 +191,8 @@ describe('a client that is not in its home region', () => {
   });
 });
 
-describe('the preferred region', () => {
-  it('is there before connecting is done', async () => {
+describe('the home region given to connect()', () => {
+  it('is connected before connect() resolves', async () => {
     const { cluster, db } = await setUp({ region: 'region-3' });
     expect(db.connection?.region).toBe('region-3');
     void db.get('k');
@@ -200,7 +200,7 @@ describe('the preferred region', () => {
     expect(cluster.requests.map(({ node }) => node)).toEqual(['f']);
   });
 
-  it('is gone to later where it cannot be reached', async () => {
+  it('is used once it becomes reachable, if it was unreachable at first', async () => {
     const cluster = new FakeCluster(layout);
     cluster.blackHole('region-3');
     const connecting = track(cluster.connect({ endpoints: ['ws://a'], region: 'region-3' }));
@@ -212,7 +212,7 @@ describe('the preferred region', () => {
     expect(db.connection?.region).toBe('region-3');
   });
 
-  it('may be one that nobody knows', async () => {
+  it('may be unknown to the cluster, and the client then stays in the connected region', async () => {
     const { db } = await setUp({ region: 'elsewhere' });
     expect(db.connection?.region).toBe('region-1');
   });
@@ -226,8 +226,8 @@ describe('the preferred region', () => {
   });
 });
 
-describe('measuring', () => {
-  it('takes one short connection to each other region about twice a minute', async () => {
+describe('probing of regions', () => {
+  it('opens one short connection to each other region about twice a minute', async () => {
     const { cluster } = await setUp();
     expect(cluster.openAt('region-2') + cluster.openAt('region-3')).toBe(0);
     cluster.dials.length = 0;
@@ -238,7 +238,7 @@ describe('measuring', () => {
     expect(cluster.openAt('region-2') + cluster.openAt('region-3')).toBe(0);
   });
 
-  it('does not happen where there is one region', async () => {
+  it('does not happen if there is only one region', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a', 'b'] });
     await cluster.connect();
     await cluster.host.advance(600_000);
@@ -247,7 +247,7 @@ describe('measuring', () => {
     expect(cluster.frames.flat().filter(({ kind }) => kind === 'ping').length).toBeLessThanOrEqual(60);
   });
 
-  it('takes no endpoint for that of another region', async () => {
+  it('does not attribute the round trip of an endpoint to the wrong region', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a'], 'region-2': ['d'], 'region-3': ['x'] });
     // Nobody tells of the third.
     cluster.welcome = (node) => cluster.welcomeOf(node, { regions: cluster.regionClients.slice(0, 2) });
@@ -274,7 +274,7 @@ describe('measuring', () => {
     expect(times.size).toBeGreaterThan(5);
   });
 
-  it('asks another node where one does not answer, and calls the region well', async () => {
+  it('tries another node if one is down, and finds the region healthy', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(goneMs);
@@ -284,7 +284,7 @@ describe('measuring', () => {
     expect(db.connection).toMatchObject({ region: 'region-1', node: 'b' });
   });
 
-  it('ends with the client', async () => {
+  it('stops when the client closes', async () => {
     const { cluster, db } = await setUp();
     await db.close();
     cluster.dials.length = 0;

@@ -20,11 +20,11 @@ async function setUp(options: Partial<ConnectOptions> = {}): Promise<{ cluster: 
   return { cluster, db };
 }
 
-describe('when its region is gone, a client', () => {
+describe('when its region is down, a client', () => {
   it.each([
     ['kill', goneMs],
     ['blackHole', 3_600],
-  ] as const)('is answered elsewhere in time: %s', async (how, withinMs) => {
+  ] as const)('gets responses from another region in time: %s', async (how, withinMs) => {
     const { cluster, db } = await setUp();
     cluster[how]('region-1');
     const read = track(db.get('k'));
@@ -36,7 +36,7 @@ describe('when its region is gone, a client', () => {
     expect(written.value).toMatchObject({ outcome: 'applied' });
   });
 
-  it('calls a write undecided that was sent there, and repeats it nowhere', async () => {
+  it('reports a write that was already sent as undecided, and does not retry it elsewhere', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => undefined;
     const sent = track(db.set('k', 'v'));
@@ -58,7 +58,7 @@ describe('when its region is gone, a client', () => {
     expect(cluster.last.request.id?.client).not.toBe(id?.client);
   });
 
-  it('sends there what was not sent anywhere, and reads that were', async () => {
+  it('sends unsent writes and unfinished reads to the failover region', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = ({ node }) => (cluster.regionOf(node) === 'region-1' ? undefined : got);
     const read = track(db.get('k'));
@@ -72,7 +72,7 @@ describe('when its region is gone, a client', () => {
     expect(cluster.requests.map(({ node }) => node)).toEqual(['a', 'd', 'd']);
   });
 
-  it('sends there a write that its region refused for certain', async () => {
+  it('sends a write to the failover region if its own region definitely refused it', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = ({ node }) => (cluster.regionOf(node) === 'region-1' ? errorAnswer('NO_LEADER') : applied);
     const set = track(db.set('k', 'v'));
@@ -83,7 +83,7 @@ describe('when its region is gone, a client', () => {
     expect(cluster.last).toMatchObject({ node: 'd', request: { id: { retry: false } } });
   });
 
-  it('repeats administration nowhere', async () => {
+  it('does not retry an administrative call in another region', async () => {
     const { cluster, db } = await setUp();
     const moved = track(db.transferLeadership());
     await cluster.host.settle();
@@ -94,7 +94,7 @@ describe('when its region is gone, a client', () => {
     expect(moved.error).toMatchObject({ code: 'CONNECTION_LOST', definite: false });
   });
 
-  it('goes on to the one after when the next is gone as well', async () => {
+  it('fails over to the third region if the second is down too', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     cluster.blackHole('region-2');
@@ -104,7 +104,7 @@ describe('when its region is gone, a client', () => {
     expect(cluster.last.node).toBe('f');
   });
 
-  it('waits when all are gone, and takes the first that comes back', async () => {
+  it('waits if all regions are down, and uses the first that recovers', async () => {
     const { cluster, db } = await setUp();
     for (const region of Object.keys(layout)) cluster.kill(region);
     const read = track(db.get('k'));
@@ -116,7 +116,7 @@ describe('when its region is gone, a client', () => {
     expect(db.connection?.region).toBe('region-3');
   });
 
-  it('takes one that knows no leader only when no better one comes', async () => {
+  it('fails over to a region without leaders only after waiting for a better one', async () => {
     const { cluster, db } = await setUp();
     cluster.leaderless.add('d').add('e');
     cluster.blackHole('region-3');
@@ -129,7 +129,7 @@ describe('when its region is gone, a client', () => {
     expect(read.done).toBe(true);
   });
 
-  it('tells the one who wants to know', async () => {
+  it('calls onMove with the new region', async () => {
     const moves: string[] = [];
     const { cluster } = await setUp({
       onMove: (region) => {
@@ -141,7 +141,7 @@ describe('when its region is gone, a client', () => {
     expect(moves).toEqual(['region-2']);
   });
 
-  it('goes on watching from the state of the new region', async () => {
+  it('restarts a watch with the current state of the new region', async () => {
     const { cluster, db } = await setUp();
     const batches: unknown[] = [];
     void (async () => {
@@ -165,8 +165,8 @@ describe('when its region is gone, a client', () => {
   });
 });
 
-describe('a region is not left', () => {
-  it('while one of its nodes answers, though it is asked last', async () => {
+describe('a client does not fail over', () => {
+  it('while one node of its region responds, even if that node is dialed last', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a', 'b', 'c', 'w', 'x', 'y'], 'region-2': ['d'] });
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.onRequest = () => got;
@@ -181,7 +181,7 @@ describe('a region is not left', () => {
     expect(db.connection).toMatchObject({ region: 'region-1', node: 'y' });
   });
 
-  it('for a moment in which none answers, and what was connected meanwhile is let go', async () => {
+  it('during a brief outage, and later closes its standby connection', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => undefined;
     const set = track(db.set('k', 'v'));
@@ -198,7 +198,7 @@ describe('a region is not left', () => {
     expect(cluster.openAt('region-2')).toBe(0);
   });
 
-  it('because it has no quorum: what blocks stays, and local reads are answered', async () => {
+  it('when its region has no quorum: blocking calls wait, and local reads succeed', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = ({ request }) =>
       (request.operation as { consistent: boolean }).consistent ? errorAnswer('NO_LEADER') : got;
@@ -212,7 +212,7 @@ describe('a region is not left', () => {
     expect(new Set(cluster.requests.map(({ node }) => cluster.regionOf(node)))).toEqual(new Set(['region-1']));
   });
 
-  it('for a pause of this process', async () => {
+  it('because of a pause of its own process', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(150);
@@ -223,7 +223,7 @@ describe('a region is not left', () => {
     expect(db.connection?.region).toBe('region-1');
   });
 
-  it('for one that is not there either', async () => {
+  it('if there is no other region, and its write waits for the region to recover', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a'] });
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.kill('region-1');
@@ -236,7 +236,7 @@ describe('a region is not left', () => {
   });
 });
 
-describe('a handle of a region is asked there', () => {
+describe('tickets, receipts and leases stay with their region:', () => {
   const lost = async (): Promise<{ cluster: FakeCluster; db: Client; ticket: string }> => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => undefined;
@@ -248,7 +248,7 @@ describe('a handle of a region is asked there', () => {
     return { cluster, db, ticket: sent.value?.ticket ?? '' };
   };
 
-  it('a ticket, however long that region is away, and nothing else', async () => {
+  it('resolve() waits for the region of the ticket, while other calls use the failover region', async () => {
     const { cluster, db, ticket } = await lost();
     const resolved = track(db.resolve(ticket));
     await cluster.host.advance(5_000);
@@ -263,7 +263,7 @@ describe('a handle of a region is asked there', () => {
     expect(cluster.last.node).toBe('d');
   });
 
-  it('a ticket that was asked about before its region was gone', async () => {
+  it('a resolve() that is in flight during an outage is retried in the same region', async () => {
     const { cluster, db } = await setUp();
     const resolved = track(db.resolve(`region-1:0:${'0'.repeat(32)}:1`));
     await cluster.host.settle();
@@ -278,7 +278,7 @@ describe('a handle of a region is asked there', () => {
     expect(resolved.value).toMatchObject({ outcome: 'applied' });
   });
 
-  it('a receipt', async () => {
+  it('a receipt is queried in the region that issued it', async () => {
     const { cluster, db } = await lost();
     cluster.revive('region-1');
     cluster.onRequest = () => ({ kind: 'receipt', state: 'promoted', version: '1', timeout: false });
@@ -288,7 +288,7 @@ describe('a handle of a region is asked there', () => {
     expect(cluster.regionOf(cluster.last.node)).toBe('region-1');
   });
 
-  it('a lease, until it has run out', async () => {
+  it('a lease is renewed only in its region, and is lost when its TTL passes', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = ({ request }) =>
       request.operation.kind.startsWith('lease')
@@ -305,7 +305,7 @@ describe('a handle of a region is asked there', () => {
     expect(new Set(asked.map(({ node }) => cluster.regionOf(node)))).toEqual(new Set(['region-1']));
   });
 
-  it('unless nobody knows of that region', async () => {
+  it('a ticket of an unknown region goes to the current region, which returns TICKET_UNKNOWN', async () => {
     const { cluster, db } = await setUp();
     cluster.onRequest = () => errorAnswer('TICKET_UNKNOWN');
     const resolved = track(db.resolve(`elsewhere:0:${'0'.repeat(32)}:1`));
@@ -314,7 +314,7 @@ describe('a handle of a region is asked there', () => {
     expect(cluster.last.node).toBe('a');
   });
 
-  it('over a connection that is not kept for long', async () => {
+  it('the connection opened for a ticket closes after 10 idle seconds', async () => {
     const { cluster, db, ticket } = await lost();
     cluster.revive('region-1');
     cluster.onRequest = () => applied;
@@ -330,7 +330,7 @@ describe('a handle of a region is asked there', () => {
 });
 
 describe('endpoints of several regions', () => {
-  it('are told apart by the welcomes of their nodes, also where nodes tell of nothing', async () => {
+  it('are assigned to regions by their handshakes, even with discover: false', async () => {
     const { cluster, db } = await setUp({ endpoints: ['ws://a', 'ws://d'], discover: false });
     expect(db.connection?.region).toBe('region-1');
     cluster.onRequest = ({ request }) => (request.operation.kind === 'get' ? got : undefined);
@@ -350,14 +350,14 @@ describe('endpoints of several regions', () => {
     expect(new Set(cluster.dials)).toEqual(new Set(['a', 'd']));
   });
 
-  it('come into use in their order when the first region is not there at the start', async () => {
+  it('are tried in their order if the first region is down at the start', async () => {
     const cluster = new FakeCluster(layout);
     cluster.kill('region-1');
     const db = await cluster.connect({ endpoints: ['ws://a', 'ws://b', 'ws://f', 'ws://d'] });
     expect(db.connection?.region).toBe('region-3');
   });
 
-  it('of a region that nodes call otherwise are still found', async () => {
+  it('allow a failover even if the nodes announce no regions', async () => {
     const cluster = new FakeCluster({ 'region-1': ['a'], 'region-2': ['d'] });
     cluster.welcome = (node) => cluster.welcomeOf(node, { regions: [] });
     const db = await cluster.connect({ endpoints: ['ws://a', 'ws://d'] });

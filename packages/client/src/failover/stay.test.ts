@@ -37,7 +37,7 @@ async function askedDuring(
 }
 
 describe('a client stays in its home region', () => {
-  it('when a busy moment makes that look far, and after it', { tags: 'slow' }, async () => {
+  it('when load makes that region seem distant', { tags: 'slow' }, async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       delay(cluster, 'region-1', 54);
@@ -46,7 +46,7 @@ describe('a client stays in its home region', () => {
     expect(asked).toEqual(new Set(['region-1']));
   });
 
-  it('when one of its nodes is killed while this process hardly runs', async () => {
+  it('when one node is killed while the client process is mostly paused', async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       await cluster.host.advance(100);
@@ -59,7 +59,7 @@ describe('a client stays in its home region', () => {
     expect(db.connection?.region).toBe('region-1');
   });
 
-  it('when one of its nodes is killed on a machine that is busy', async () => {
+  it('when one node is killed while the other nodes are slow', async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       await cluster.host.advance(100);
@@ -73,7 +73,7 @@ describe('a client stays in its home region', () => {
     expect(asked).toEqual(new Set(['region-1']));
   });
 
-  it('when this process stood still while the region was restarted', async () => {
+  it('when the client process was paused while the region restarted', async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       cluster.kill('region-1');
@@ -111,7 +111,7 @@ describe('a client stays in its home region', () => {
     expect(asked).toEqual(new Set(['region-1']));
   });
 
-  it('when its own network was down, and another region answers first again', async () => {
+  it('when its own network was down, and another region becomes reachable first', async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       for (const region of Object.keys(layout)) cluster.blackHole(region);
@@ -124,7 +124,7 @@ describe('a client stays in its home region', () => {
     expect(asked).toEqual(new Set(['region-1']));
   });
 
-  it('when all of it is slow', async () => {
+  it('when all nodes of the region are slow', async () => {
     const { cluster, db } = await setUp();
     const asked = await askedDuring(cluster, db, async () => {
       delay(cluster, 'region-1', 800);
@@ -148,7 +148,7 @@ describe('a client leaves its home region', () => {
     expect(set.value).toMatchObject({ outcome: 'applied', region: 'region-2' });
   });
 
-  it('within four seconds when nothing comes from it any more', async () => {
+  it('within four seconds when the region stops responding', async () => {
     const { cluster, db } = await setUp();
     cluster.blackHole('region-1');
     const get = track(db.get('k'));
@@ -158,7 +158,7 @@ describe('a client leaves its home region', () => {
     expect(get.value).toMatchObject({ valid: true, region: 'region-2' });
   });
 
-  it('also when this process is always late', async () => {
+  it('even if the timers of the client process always fire late', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.settle();
@@ -167,7 +167,7 @@ describe('a client leaves its home region', () => {
     expect(set.value).toMatchObject({ region: 'region-2' });
   });
 
-  it('and comes back when that is well', async () => {
+  it('and returns when that region is healthy again', async () => {
     const { cluster, db } = await setUp();
     cluster.kill('region-1');
     await cluster.host.advance(1_500);
@@ -179,7 +179,7 @@ describe('a client leaves its home region', () => {
     expect(db.connection?.region).toBe('region-1');
   });
 
-  it('with a region that it was told to begin in, though that is not there', async () => {
+  it('at startup if the region given to connect() is down', async () => {
     const cluster = new FakeCluster(layout);
     cluster.kill('region-3');
     const connecting = track(cluster.connect({ endpoints: ['ws://a'], region: 'region-3' }));
@@ -189,7 +189,7 @@ describe('a client leaves its home region', () => {
 });
 
 describe('the home region', () => {
-  it('is the nearest of those that the endpoints name', async () => {
+  it('is the nearest of the regions in the endpoint list', async () => {
     const cluster = new FakeCluster(layout);
     delay(cluster, 'region-1', 80);
     delay(cluster, 'region-3', 30);
@@ -198,7 +198,7 @@ describe('the home region', () => {
     expect(connecting.value?.home).toBe('region-3');
   });
 
-  it('is that of the first endpoint where a busy machine makes all pings slow now and then', async () => {
+  it('is that of the first endpoint if the pings of all regions are occasionally slow', async () => {
     const cluster = new FakeCluster(layout);
     delay(cluster, 'region-1', 12);
     delay(cluster, 'region-2', 1);
@@ -211,7 +211,7 @@ describe('the home region', () => {
     expect(connecting.value?.home).toBe('region-1');
   });
 
-  it('is that of the first endpoint where another one was only faster to take the connection', async () => {
+  it('is that of the first endpoint if another region merely connected faster', async () => {
     const cluster = new FakeCluster(layout);
     delay(cluster, 'region-1', 180);
     const connecting = track(cluster.connect({ endpoints: ['ws://a', 'ws://d'] }));
@@ -223,7 +223,7 @@ describe('the home region', () => {
     expect(connecting.value?.home).toBe('region-1');
   });
 
-  it('is that of the first endpoint where others are about as far, or do not answer', async () => {
+  it('is that of the first endpoint if the others are at a similar distance or do not respond', async () => {
     const cluster = new FakeCluster(layout);
     cluster.blackHole('region-3');
     const connecting = track(cluster.connect({ endpoints: ['ws://a', 'ws://d', 'ws://f'] }));
@@ -231,7 +231,7 @@ describe('the home region', () => {
     expect(connecting.value?.home).toBe('region-1');
   });
 
-  it('that nobody knows gets no call that is for it alone, and says so', async () => {
+  it('rejects a call without failover with REGION_UNKNOWN if no node of it is known', async () => {
     const { db } = await setUp({ region: 'elsewhere' });
     expect([db.home, db.connection?.region]).toEqual(['elsewhere', 'region-1']);
     await expect(db.set('k', 'v', { failover: false })).rejects.toMatchObject({

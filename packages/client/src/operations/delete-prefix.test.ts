@@ -30,7 +30,7 @@ describe('deletePrefix', () => {
     expect(done.value).toMatchObject({ deleted: 0, timeout: true });
   });
 
-  it('deletes what begins with the prefix, page by page, and says how many there were', async () => {
+  it('deletes the keys under the prefix page by page, and reports how many it deleted', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const keys = new Set(['a/1', 'a/2', 'a/3', 'a/4', 'a/5', 'b']);
@@ -48,7 +48,7 @@ describe('deletePrefix', () => {
     expect(told).toEqual([1, 3, 4]);
   });
 
-  it('deletes every key only where that is said expressly', async () => {
+  it('requires all: true for an empty prefix', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const keys = new Set(['a', 'b']);
@@ -61,7 +61,7 @@ describe('deletePrefix', () => {
     expect(done.value?.deleted).toBe(2);
   });
 
-  it('ends between two steps when it is aborted, and says how many were deleted', async () => {
+  it('stops between two batches when it is aborted, and reports how many keys it deleted', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const keys = new Set(['a/1', 'a/2', 'a/3']);
@@ -77,7 +77,7 @@ describe('deletePrefix', () => {
     expect([...keys]).toEqual(['a/3']);
   });
 
-  it('has one deadline for all of it', async () => {
+  it('applies one deadline to all its requests', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const keep = keeper(new Set(['a/1', 'a/2', 'a/3']));

@@ -6,7 +6,7 @@ const granted: Answer = { kind: 'lease', timeout: false, outcome: 'applied', ttl
 const kinds = (cluster: FakeCluster): string[] => cluster.requests.map(({ request }) => request.operation.kind);
 
 describe('a lease', () => {
-  it('is kept alive before a third of its time to live is over, until it is revoked', async () => {
+  it('is renewed within each third of its TTL, until it is revoked', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => granted;
@@ -37,7 +37,7 @@ describe('a lease', () => {
     expect(stops.map(({ mock }) => mock.calls.length)).toEqual([0, 1]);
   });
 
-  it('is lost a full time to live after the last keep-alive that succeeded was sent', async () => {
+  it('is lost one TTL after its last successful renewal was sent', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.onRequest = () => granted;
@@ -54,7 +54,7 @@ describe('a lease', () => {
     expect(taking.value?.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
   });
 
-  it('is lost at once when the node says that it ended', async () => {
+  it('is lost immediately when a renewal returns LEASE_NOT_FOUND', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = ({ request }) =>
@@ -78,7 +78,7 @@ describe('a lease', () => {
     expect(taking.value?.held).toBe(true);
   });
 
-  it('is not renewed in one moment with all that were granted with it', async () => {
+  it('is renewed at a random time, so that leases granted together spread out', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => granted;
@@ -93,7 +93,7 @@ describe('a lease', () => {
     expect(renewed.at(-1)).toBe(100);
   });
 
-  it('tells of each renewal, and of its end', async () => {
+  it('resolves renewed() with true after a renewal, and with false after it is revoked', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => granted;
@@ -110,7 +110,7 @@ describe('a lease', () => {
     expect(second.value).toBe(false);
   });
 
-  it('is revoked without waiting for a region that is away longer than it runs', async () => {
+  it('resolves revoke() after the TTL if the region is unreachable', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect({ endpoints: ['ws://a'] });
     cluster.onRequest = () => granted;
@@ -126,7 +126,7 @@ describe('a lease', () => {
     expect(isDone).toBe(true);
   });
 
-  it('rejects when it is refused', async () => {
+  it('request rejects with LEASE_EXISTS if the ID is taken', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = () => errorAnswer('LEASE_EXISTS');

@@ -18,7 +18,7 @@ async function asked(codes: ErrorCode[]) {
   return changes;
 }
 
-it('asks again for what is left when the answer was lost', async () => {
+it('a membership change retries only the remaining parts after a lost response', async () => {
   expect(await asked(['CONNECTION_LOST', 'CONNECTION_LOST'])).toEqual([
     [1, 1],
     [1, 1],
@@ -36,7 +36,7 @@ it('asks again for what is left when the answer was lost', async () => {
   ]);
 });
 
-it('refuses what the region refused before any answer was lost', async () => {
+it('a membership change fails on any error that an earlier lost attempt does not explain', async () => {
   await expect(asked(['MEMBER_UNKNOWN'])).rejects.toMatchObject({ code: 'MEMBER_UNKNOWN' });
   await expect(asked(['CONNECTION_LOST', 'NO_LEADER'])).rejects.toMatchObject({ code: 'NO_LEADER' });
 });

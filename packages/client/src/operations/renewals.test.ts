@@ -27,7 +27,7 @@ async function withLeases(
 }
 
 describe('many leases', () => {
-  it('are renewed by few requests', async () => {
+  it('are renewed in batches', async () => {
     const { cluster, leases } = await withLeases(1_000, ({ request: { operation } }) =>
       operation.kind === 'renewLeases' ? { kind: 'renewed', ended: [], timeout: false } : granted,
     );
@@ -37,7 +37,7 @@ describe('many leases', () => {
     expect(cluster.requests.length).toBeLessThan(1_010);
   });
 
-  it('live from when they were asked for, however long they waited for that', async () => {
+  it('count their TTL from when the grant was sent, not from when it was queued', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     // One after the other, so that the last one waits for longer than it lives.
@@ -54,7 +54,7 @@ describe('many leases', () => {
     expect(taken.filter(({ value }) => value?.held !== true)).toEqual([]);
   });
 
-  it('end one by one', async () => {
+  it('are lost individually if a batched renewal reports one as expired', async () => {
     const { cluster, leases } = await withLeases(100, ({ request: { operation } }) => {
       if (operation.kind !== 'renewLeases') return granted;
       return { kind: 'renewed', ended: operation.leases.filter((lease) => lease === 'lease-7'), timeout: false };
@@ -64,7 +64,7 @@ describe('many leases', () => {
     expect(leases[7]?.lost.reason).toMatchObject({ code: 'LEASE_NOT_FOUND' });
   });
 
-  it('are each lost in time, whoever they were to be renewed with', async () => {
+  it('are each lost at their own TTL, even while renewals of longer leases are pending', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     cluster.onRequest = ({ request }) => (request.operation.kind === 'leaseGrant' ? granted : undefined);
@@ -77,7 +77,7 @@ describe('many leases', () => {
     expect(long.map(({ value }) => value?.held)).toEqual([true, true]);
   });
 
-  it('are asked for again while it is not known whether they were renewed', async () => {
+  it('are renewed again if a batched renewal times out', async () => {
     let failures = 3;
     const { cluster, leases } = await withLeases(100, ({ request: { operation } }) =>
       operation.kind === 'renewLeases' ? { kind: 'renewed', ended: [], timeout: failures-- > 0 } : granted,
@@ -86,7 +86,7 @@ describe('many leases', () => {
     expect(leases.every(({ held }) => held)).toBe(true);
   });
 
-  it('are renewed one by one where a node knows no other way', async () => {
+  it('are renewed individually if the node does not support batches', async () => {
     const { cluster, leases } = await withLeases(100, ({ request: { operation } }) =>
       operation.kind === 'renewLeases' ? errorAnswer('UNKNOWN_OPERATION') : granted,
     );

@@ -28,7 +28,7 @@ function syncedGate(partitions = [0, 1, 2]): TransactionGate {
   return gate;
 }
 
-test('a part waits for the other parts, with later changes of its keys, while other changes pass', () => {
+test('a part of a transaction and later changes of its keys wait for the other parts, while other changes pass', () => {
   const gate = syncedGate();
   expect(entry(gate, 0, 'a', mark('t'))).toBe('');
   expect(entry(gate, 0, 'ab')).toBe('');
@@ -43,7 +43,7 @@ test('a part that changed nothing completes its transaction', () => {
   expect(entry(gate, 1, '', mark('t'))).toBe('a');
 });
 
-test('a complete transaction waits if one of its parts follows an incomplete one', () => {
+test('a complete transaction waits if one of its keys is held by an earlier incomplete transaction', () => {
   const gate = syncedGate();
   entry(gate, 2, 'z', mark('later', [0, 2]));
   entry(gate, 0, 'a', mark('earlier'));
@@ -51,11 +51,11 @@ test('a complete transaction waits if one of its parts follows an incomplete one
   expect(entry(gate, 1, 'x', mark('earlier'))).toBe('zaax');
 });
 
-test('a state of one partition is whole at once', () => {
+test('the state of a single partition needs no sync round', () => {
   expect(new TransactionGate([part(0)])).toMatchObject({ isStateWhole: true, wantsSync: false });
 });
 
-test('a state is whole only after a round, and after a further one if a part arrived whose others may be in the state', () => {
+test('a state of several partitions needs a sync round, and a second one if a partial transaction arrives meanwhile', () => {
   const gate = new TransactionGate([part(0), part(1)]);
   gate.take([], [], [0, 1]);
   expect(gate.isStateWhole).toBe(false);
@@ -68,7 +68,7 @@ test('a state is whole only after a round, and after a further one if a part arr
   expect([gate.isStateWhole, gate.wantsSync, gate.hasOverdue()]).toEqual([true, false, false]);
 });
 
-test('without a quorum, the recent transactions of a state tell whether it is whole', () => {
+test('without a quorum, the recent transactions of each partition show whether a state has a partial transaction', () => {
   const seems = (...parts: StatePart[]): boolean => new TransactionGate(parts).seemsStateWhole;
   expect(seems(part(0, [mark('old'), mark('t')]), part(1, [mark('t')]))).toBe(true);
   expect(seems(part(0), part(1, [], true))).toBe(false);
@@ -78,7 +78,7 @@ test('without a quorum, the recent transactions of a state tell whether it is wh
   expect(gate.seemsStateWhole).toBe(true);
 });
 
-test('for any cut and any interleaving of the logs, a whole state and each later release have only whole transactions', () => {
+test('for any initial state and any interleaving of the logs, the gate exposes only complete transactions', () => {
   const partitions = [0, 1, 2];
   const keysOfTxn = fc.uniqueArray(fc.nat(5), { minLength: 1, maxLength: 4 });
   const picks = fc.array(fc.nat(1_000), { minLength: 80, maxLength: 80 });

@@ -10,7 +10,7 @@ const batch = (n: number, change: Partial<Extract<Answer, { kind: 'watch' }>> = 
 });
 
 describe('a watch', () => {
-  it('gives batches in order, as text or bytes', async () => {
+  it('yields its batches in order', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const watch = db.watch('k', { prefix: true, cursor: '' });
@@ -33,7 +33,7 @@ describe('a watch', () => {
     await expect(watch.next()).resolves.toMatchObject({ value: { cursor: 'c2' } });
   });
 
-  it('goes on at another node after the last cursor that arrived, read or not', async () => {
+  it('resumes on another node from the last received cursor, even if that batch is unread', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const watch = db.watch('k');
@@ -80,7 +80,7 @@ describe('a watch', () => {
     expect(cluster.requests.map(({ node }) => node)).toEqual(['a', 'b', 'c']);
   });
 
-  it('says so when the current state is sent from its beginning again', async () => {
+  it('sets resetBegins again when a disconnect restarts the transfer of the current state', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const watch = db.watch('', { prefix: true, cursor: '' });
@@ -100,7 +100,7 @@ describe('a watch', () => {
     expect([first.value?.value, ...rest]).toMatchObject([{ resetBegins: true }, undefined, true]);
   });
 
-  it('goes on after an error that passes, and ends with one that does not', async () => {
+  it('is retried after a temporary error, and fails on a permanent one', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const next = track(db.watch('k').next());
@@ -114,7 +114,7 @@ describe('a watch', () => {
     expect(next.error).toMatchObject({ code: 'CURSOR_INVALID' });
   });
 
-  it('is cancelled at the node when the loop is left', async () => {
+  it('is canceled on the node when the reader exits the loop', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const done = (async () => {
@@ -145,7 +145,7 @@ describe('a watch', () => {
     expect(cluster.cancelled.length).toBe(1);
   });
 
-  it('takes a whole state in for a slow reader, and pauses only behind its end', async () => {
+  it('buffers the entire current state for a slow reader, and pauses only after its last batch', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const watch = db.watch('', { prefix: true, cursor: '' });
@@ -174,7 +174,7 @@ describe('a watch', () => {
     expect(next.value?.value).toMatchObject({ cursor: 'c1002' });
   });
 
-  it('of a state that is too large for its slow reader ends with SLOW_CONSUMER, and does not begin again', async () => {
+  it('fails with SLOW_CONSUMER, without restarting, if the current state overflows the buffer', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const watch = db.watch('', { prefix: true, cursor: '', bufferBytesMax: 1_000 });
@@ -200,7 +200,7 @@ describe('a watch', () => {
     expect(cluster.requests.length).toBe(1);
   });
 
-  it('pauses by bytes too, where there is a cursor', async () => {
+  it('pauses when unread changes exceed bufferBytesMax, and resumes from its cursor', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const watch = db.watch('k', { bufferBytesMax: 1_000 });
@@ -222,7 +222,7 @@ describe('a watch', () => {
     }
   });
 
-  it('that is not read stops taking batches, and goes on where it stopped', async () => {
+  it('pauses after 256 unread batches, and resumes from its cursor', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     const watch = db.watch('k');
@@ -247,7 +247,7 @@ describe('a watch', () => {
     expect(cursors).toEqual(cursors.map((_, i) => `c${i + 1}`));
   });
 
-  it('that a node has no room for is told so after some seconds, and goes on if there is room before', async () => {
+  it('is retried for a few seconds while the node is overloaded, and then fails with OVERLOADED', async () => {
     const cluster = new FakeCluster();
     const db = await cluster.connect();
     let full = true;
@@ -265,7 +265,7 @@ describe('a watch', () => {
     expect(late.error).toMatchObject({ code: 'OVERLOADED' });
   });
 
-  it('beyond what a node takes of one client is refused at once, and leaves room for calls', async () => {
+  it('beyond the limit per client fails immediately with LIMIT_EXCEEDED, which leaves room for calls', async () => {
     const cluster = new FakeCluster();
     cluster.welcome = (node) => {
       const welcome = cluster.welcomeOf(node);

@@ -7,7 +7,7 @@ import { got, missing, moved, moveTo, partition, seen, setUp } from '../testing/
 const partitions = [{ partition, positions: missing, dots: [] }];
 const txn = { kind: 'txn', timeout: false, outcome: 'applied', succeeded: true, results: [] } as const;
 
-describe('a call at a node that lacks what the session has seen', () => {
+describe('a call to a node that lacks writes that the session has seen', () => {
   const calls: Record<string, [Answer, (db: Client) => Promise<{ readonly behind?: true }>]> = {
     get: [got, (db) => db.get('k')],
     list: [{ kind: 'list', entries: [], next: null, timeout: false }, (db) => db.list('')],
@@ -18,7 +18,7 @@ describe('a call at a node that lacks what the session has seen', () => {
   };
 
   it.each(Object.entries(calls))(
-    'is one request that names it, and the node decides on behind: %s',
+    'lists them in one request, and takes the behind flag from the node: %s',
     async (_, [answer, call]) => {
       const { cluster, db } = await moved([7, 9]);
       for (const flag of [{}, { behind: true }] as const) {
@@ -54,7 +54,7 @@ describe('a call at a node that lacks what the session has seen', () => {
     expect(cluster.last.request).not.toHaveProperty('after');
   });
 
-  it('names nothing if it is a consistent set', async () => {
+  it('does not wait for them if it is a consistent set', async () => {
     const { cluster, db } = await moved([7, 9]);
     cluster.onRequest = () => applied;
     void db.set('k', 'v');
@@ -63,7 +63,7 @@ describe('a call at a node that lacks what the session has seen', () => {
   });
 });
 
-it('a quorum-less write of the session is named at another node until that node has shown it', async () => {
+it('reads on another node wait for a quorum-less write of the session until that node has confirmed it', async () => {
   const { cluster, db } = await setUp();
   seen(cluster, 'a', [10, 5]);
   cluster.onRequest = () => keyAnswer({ version: '1', receipt: `region-1:${partition}:00000000000a-1` });
@@ -81,7 +81,7 @@ it('a quorum-less write of the session is named at another node until that node 
   }
 });
 
-it('a watch whose state was behind asks for a new state when it reconnects', async () => {
+it('a watch whose state was behind requests a new state when it reconnects', async () => {
   const { cluster, db } = await moved([7, 9]);
   cluster.onRequest = () => ({ kind: 'watch', events: [], cursor: 'region-2:1', reset: 'last', behind: true });
   const first = track(db.watch('k', { cursor: '' }).next());

@@ -5,7 +5,7 @@ import { keyAnswer } from '../testing/fake-cluster.ts';
 import { missing, moved, seen } from '../testing/moved-client.ts';
 import type { WatchBatch } from '../types.ts';
 
-describe('the first state of a watch at a node of 0.2', () => {
+describe('the initial state of a watch on a 0.2 node', () => {
   const state = (version: string): Answer => ({
     kind: 'watch',
     events: [{ key: 'k', value: new TextEncoder().encode('v'), version }],
@@ -27,26 +27,29 @@ describe('the first state of a watch at a node of 0.2', () => {
     return { cluster, batches };
   }
 
-  it.each([false, true])('waits for a node that catches up in time, as a read does; prefix %s', async (prefix) => {
-    const { cluster, batches } = await begun(prefix);
-    expect(batches).toEqual([]);
-    expect(cluster.last.request).toMatchObject({
-      operation: { kind: 'get' },
-      timeoutMs: 1_000,
-      after: { positions: missing },
-    });
-    seen(cluster, 'd', [10, 5]);
-    cluster.last.answer(keyAnswer({}));
-    await cluster.host.settle();
-    expect(asked(cluster)).toEqual(['get', 'watch']);
-    expect(cluster.last.request.operation).toMatchObject({ cursor: '' });
-    cluster.last.answer(state('2'));
-    await cluster.host.settle();
-    expect(batches).toMatchObject([{ cursor: 'region-2:2', region: 'region-2' }]);
-    expect(batches[0]).not.toHaveProperty('behind');
-  });
+  it.each([false, true])(
+    'is requested only after the node has caught up with the session (prefix: %s)',
+    async (prefix) => {
+      const { cluster, batches } = await begun(prefix);
+      expect(batches).toEqual([]);
+      expect(cluster.last.request).toMatchObject({
+        operation: { kind: 'get' },
+        timeoutMs: 1_000,
+        after: { positions: missing },
+      });
+      seen(cluster, 'd', [10, 5]);
+      cluster.last.answer(keyAnswer({}));
+      await cluster.host.settle();
+      expect(asked(cluster)).toEqual(['get', 'watch']);
+      expect(cluster.last.request.operation).toMatchObject({ cursor: '' });
+      cluster.last.answer(state('2'));
+      await cluster.host.settle();
+      expect(batches).toMatchObject([{ cursor: 'region-2:2', region: 'region-2' }]);
+      expect(batches[0]).not.toHaveProperty('behind');
+    },
+  );
 
-  it('is marked behind where that was in vain, and comes again when the node has caught up', async () => {
+  it('is marked behind if the wait times out, and is delivered again when the node has caught up', async () => {
     const { cluster, batches } = await begun(false);
     cluster.last.answer(keyAnswer({ behind: true }));
     await cluster.host.settle();
@@ -68,7 +71,7 @@ describe('the first state of a watch at a node of 0.2', () => {
     ]);
   });
 
-  it('is waited for as long as that takes, and leaves nothing behind each time', async () => {
+  it('leaks no abort listeners while the client repeatedly waits for the node to catch up', async () => {
     const { cluster } = await begun(false);
     cluster.last.answer(keyAnswer({ behind: true }));
     await cluster.host.settle();
@@ -87,7 +90,7 @@ describe('the first state of a watch at a node of 0.2', () => {
     expect(left).toBeLessThan(5);
   });
 
-  it('comes from the next region when the one that was waited for is gone', async () => {
+  it('comes from another region if the region that the watch waits for goes down', async () => {
     const { cluster, batches } = await begun(false);
     cluster.revive('region-1');
     cluster.kill('region-2');

@@ -11,8 +11,8 @@ const old = { hasFeatures: false };
 /** A key of another partition than `k`. */
 const far = ['k0', 'k1', 'k2', 'k3', 'k4'].find((key) => partitionOf(key, 4) !== partition) as string;
 
-describe('a read at a node that has all that the session saw', () => {
-  it('asks for nothing', async () => {
+describe('a read on a 0.2 node requests no catch-up', () => {
+  it('if the node has everything that the session has seen', async () => {
     const { cluster, db } = await moved([10, 5], old);
     const read = track(db.get('k'));
     await cluster.host.settle();
@@ -21,7 +21,7 @@ describe('a read at a node that has all that the session saw', () => {
     expect(read.value).not.toHaveProperty('behind');
   });
 
-  it('asks for nothing that the client was told of and handed nothing out from', async () => {
+  it('for positions that a node reported but no response reflected', async () => {
     const { cluster, db } = await setUp(old);
     seen(cluster, 'a', [10, 5]);
     await cluster.host.settle();
@@ -32,7 +32,7 @@ describe('a read at a node that has all that the session saw', () => {
     expect(cluster.last.request).not.toHaveProperty('after');
   });
 
-  it('asks for nothing because of another partition', async () => {
+  it('if the node lags only in another partition', async () => {
     const { cluster, db } = await moved([7, 9], old);
     void db.get(far);
     await cluster.host.settle();
@@ -40,8 +40,8 @@ describe('a read at a node that has all that the session saw', () => {
   });
 });
 
-describe('a read at a node that does not', () => {
-  it('asks it to wait for what is missing, and takes its word', async () => {
+describe('a read on a 0.2 node that lags behind the session', () => {
+  it('asks the node to wait for the missing positions, and trusts its response', async () => {
     const { cluster, db } = await moved([7, 9], old);
     const reads = [db.get('k'), db.get('k', { consistent: false }), db.counter('k').get()].map((call) =>
       track(call as Promise<object>),
@@ -57,7 +57,7 @@ describe('a read at a node that does not', () => {
     }
   });
 
-  it('asks it for what a transaction showed of any partition', async () => {
+  it('waits for the positions that a transaction saw in any of its partitions', async () => {
     const { cluster, db } = await setUp(old);
     seen(cluster, 'a', [10, 5]);
     await cluster.host.settle();
@@ -71,7 +71,7 @@ describe('a read at a node that does not', () => {
     expect(cluster.last.request).toMatchObject({ after: { positions: missing } });
   });
 
-  it('passes on that the node is behind; later ones do not wait, and say so too, until it has caught up', async () => {
+  it('returns behind, and later reads return behind without waiting until the node has caught up', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => ({ ...got, behind: true });
     const first = track(db.get('k'));
@@ -91,7 +91,7 @@ describe('a read at a node that does not', () => {
     expect(cluster.last.request).not.toHaveProperty('after');
   });
 
-  it('is answered after catchUpMs at the latest where it blocks, without a quorum as soon as there is one', async () => {
+  it('is sent again without the wait after catchUpMs if it is blocking, and returns behind', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = ({ request }) =>
       request.after === undefined ? undefined : keyAnswer({ valid: false, timeout: true });
@@ -109,7 +109,7 @@ describe('a read at a node that does not', () => {
     expect(cluster.requests.slice(asked).map(({ request }) => 'after' in request)).toEqual([false]);
   });
 
-  it('waits once where the call says for how long, and then for the quorum alone', async () => {
+  it('waits once for the catchUpMs of the call, and then only for the quorum', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = ({ request }) =>
       request.after === undefined ? undefined : keyAnswer({ valid: false, timeout: true });
@@ -119,7 +119,7 @@ describe('a read at a node that does not', () => {
     expect(cluster.requests.slice(asked).map(({ request }) => request.timeoutMs)).toEqual([200, null]);
   });
 
-  it('has the time that is left for the rest, where it does not block', async () => {
+  it('is sent again with the remaining time if it is non-blocking', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => undefined;
     const read = track(db.get('k', { blocking: false, timeoutMs: 1_500 }));
@@ -134,7 +134,7 @@ describe('a read at a node that does not', () => {
     expect(read.value).not.toHaveProperty('behind');
   });
 
-  it('is not asked twice where its deadline comes first', async () => {
+  it('is not sent again if its deadline is shorter than the catch-up time', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => keyAnswer({ valid: false, timeout: true });
     const asked = cluster.requests.length;
@@ -145,7 +145,7 @@ describe('a read at a node that does not', () => {
     expect(cluster.requests.length - asked).toBe(1);
   });
 
-  it('waits as long as the call says, each time, or not at all', async () => {
+  it('always uses an explicit catchUpMs, and does not wait if it is 0', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => ({ ...got, behind: true });
     // A remaining time that a caller computes from `performance.now()` is not an integer.
@@ -165,7 +165,7 @@ describe('a read at a node that does not', () => {
     expect(hasty.value).toMatchObject({ behind: true });
   });
 
-  it('is only the less of what it misses: writes and other calls ask for nothing', async () => {
+  it('is the only call that requests a catch-up: set and swap do not', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => applied;
     void db.set('k', 'v');
@@ -175,10 +175,10 @@ describe('a read at a node that does not', () => {
   });
 });
 
-describe('a listing', () => {
+describe('a listing on a 0.2 node', () => {
   const page: Answer = { kind: 'list', entries: [], next: null, timeout: false };
 
-  it('says behind unless the node has told that it has it', async () => {
+  it('is marked behind until the node reports that it has caught up with the session', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => page;
     const listed = track(db.list(''));
@@ -193,7 +193,7 @@ describe('a listing', () => {
     expect(again.value).not.toHaveProperty('behind');
   });
 
-  it('says so of each entry where these are given one by one', async () => {
+  it('marks each entry from entries() as behind if the node lags', async () => {
     const { cluster, db } = await moved([7, 9], old);
     cluster.onRequest = () => ({ ...page, entries: [{ key: 'k', value: null, version: '1' }] }) as Answer;
     const entry = track(db.entries('').next());
@@ -202,7 +202,7 @@ describe('a listing', () => {
   });
 });
 
-describe('an own quorum-less write', () => {
+describe('on 0.2 nodes, a quorum-less write of the session', () => {
   const accepted = (sequence: number): Answer =>
     keyAnswer({ version: '1', receipt: `region-1:${partition}:00000000000a-${sequence}` });
 
@@ -216,7 +216,7 @@ describe('an own quorum-less write', () => {
     return { cluster, db };
   };
 
-  it('is asked for at other nodes, until one has shown to have it', async () => {
+  it('is awaited by reads on another node until that node has confirmed it', async () => {
     const { cluster, db } = await written();
     void db.get('k');
     await cluster.host.settle();
@@ -233,7 +233,7 @@ describe('an own quorum-less write', () => {
     expect(cluster.last.request).not.toHaveProperty('after');
   });
 
-  it('that is settled stands in a log: from then on its place there is asked for', async () => {
+  it('is replaced in the session token by its log position once it is promoted', async () => {
     const { cluster, db } = await written();
     seen(cluster, 'a', [11, 5], 1);
     await cluster.host.settle();
@@ -243,7 +243,7 @@ describe('an own quorum-less write', () => {
     expect(cluster.last.request).toMatchObject({ after: { positions: [{ origin: 1, sequence: 11 }], dots: [] } });
   });
 
-  it('is settled too when its receipt says so', async () => {
+  it('is no longer awaited once its receipt reports a final state', async () => {
     const { cluster, db } = await written();
     await moveTo(cluster, 'b', [12, 5]);
     for (const state of ['accepted', 'superseded'] as const) {
@@ -262,8 +262,8 @@ describe('an own quorum-less write', () => {
   });
 });
 
-describe('a watch', () => {
-  it('has shown what its node has applied', async () => {
+describe('a watch on a 0.2 node', () => {
+  it('adds the positions of its node to the session token', async () => {
     const { cluster, db } = await setUp(old);
     cluster.onRequest = () => undefined;
     void track(db.watch('k').next());
@@ -278,8 +278,8 @@ describe('a watch', () => {
   });
 });
 
-describe('the token of a session', () => {
-  it('takes it to another process', async () => {
+describe('an exported session token', () => {
+  it('makes another client wait for the writes that the session has seen', async () => {
     const { cluster, db } = await setUp(old);
     seen(cluster, 'a', [10, 5]);
     cluster.onRequest = () => keyAnswer({ version: '1', receipt: `region-1:${partition}:00000000000a-3` });
@@ -299,7 +299,7 @@ describe('the token of a session', () => {
     expect(other.token().length).toBeGreaterThanOrEqual(token.length);
   });
 
-  it('is refused where it was not made by this, or of another cluster', async () => {
+  it('is rejected if it is malformed or belongs to another cluster', async () => {
     const { cluster, db } = await setUp(old);
     const token = db.token();
     const cut = token.slice(0, -2);
@@ -318,7 +318,7 @@ describe('the token of a session', () => {
   });
 });
 
-it('a read that fails is no reason to think that the node has caught up', async () => {
+it('a failed read on a 0.2 node does not mark the node as caught up', async () => {
   const { cluster, db } = await moved([7, 9], old);
   cluster.onRequest = () => errorAnswer('VALUE_TOO_LARGE');
   await cluster.host.settle();
@@ -330,7 +330,7 @@ it('a read that fails is no reason to think that the node has caught up', async 
   expect(cluster.last.request).toMatchObject({ after: { positions: missing } });
 });
 
-describe('a write whose answer shows what is there', () => {
+describe('on a 0.2 node, a write whose response can include stored values', () => {
   const refused = keyAnswer({ valid: false, outcome: 'refused', value: new TextEncoder().encode('old'), version: '1' });
   const total = keyAnswer({ outcome: 'applied', version: '1', view: { type: 'counter', total: '1' } });
   const txn = { kind: 'txn', timeout: false, outcome: 'applied', succeeded: false, results: [] } as const;
@@ -339,11 +339,14 @@ describe('a write whose answer shows what is there', () => {
     'a total after an addition': [total, (db: Client) => db.counter('k').add()],
     'a compare of a transaction': [txn, (db: Client) => db.txn({ if: [{ key: 'k', value: 'v' }], else: [] })],
     'a get in a transaction': [txn, (db: Client) => db.txn({ else: [{ get: 'k' }] })],
-    'a get beside its first partition': [txn, (db: Client) => db.txn({ else: [{ get: far }, { get: 'k' }] })],
+    'a get outside the first partition of a transaction': [
+      txn,
+      (db: Client) => db.txn({ else: [{ get: far }, { get: 'k' }] }),
+    ],
   } as const;
 
   it.each(Object.entries(calls))(
-    'says behind in a region that lacks what the session saw: %s',
+    'is marked behind in a region that lacks writes that the session has seen: %s',
     async (_, [answer, call]) => {
       const { cluster, db } = await moved([9, 5], old);
       cluster.onRequest = () => answer;
@@ -357,7 +360,7 @@ describe('a write whose answer shows what is there', () => {
     },
   );
 
-  it('says nothing at a node of the same region that has only not got so far', async () => {
+  it('is not marked behind on a lagging node of the same region', async () => {
     const { cluster, db } = await setUp(old);
     seen(cluster, 'a', [10, 5]);
     await cluster.host.settle();
@@ -375,7 +378,7 @@ describe('a write whose answer shows what is there', () => {
     expect(swapped.value).not.toHaveProperty('behind');
   });
 
-  it('says nothing where the answer shows nothing', async () => {
+  it('is not marked behind if its response includes no value', async () => {
     const { cluster, db } = await moved([9, 5], old);
     cluster.onRequest = () => applied;
     const set = track(db.set('k', 'v'));

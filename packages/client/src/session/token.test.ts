@@ -32,7 +32,7 @@ const dot = (replica: number, sequence: number): { replica: never; sequence: num
   sequence,
 });
 
-describe('what a session has seen', () => {
+describe('the session token', () => {
   const positions = fc.record({ 1: fc.nat({ max: 5 }), 2: fc.nat({ max: 5 }) });
   const step = fc.oneof(
     fc.record({
@@ -52,7 +52,7 @@ describe('what a session has seen', () => {
     fc.record({ do: fc.constant('carry' as const) }),
   );
 
-  it('is missing at a node exactly as plain sets say, whatever happened before, and in another process too', () => {
+  it('reports the same missing writes as a naive model, for any history and after export and import', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         let token = new SessionToken();
@@ -130,7 +130,7 @@ describe('what a session has seen', () => {
     );
   });
 
-  it('is bounded', () => {
+  it('keeps at most 64 origins and 256 quorum-less writes per partition', () => {
     const token = new SessionToken();
     const node = new NodeSeen();
     for (let i = 1; i <= 1_000; i++) {
@@ -144,7 +144,7 @@ describe('what a session has seen', () => {
     expect(token.text('c').length).toBeLessThan(5_000);
   });
 
-  it('keeps an origin that is raised again and again', () => {
+  it('drops the origin whose position advanced least recently', () => {
     const token = new SessionToken();
     const node = new NodeSeen();
     for (let i = 2; i <= 64; i++) {
@@ -186,7 +186,7 @@ describe('what a session has seen', () => {
     expect(new SessionToken(token.text('c')).missing(511, new NodeSeen())[0]?.positions).toHaveLength(63);
   });
 
-  it('is worth waiting for again once a node that did not have it has caught up', () => {
+  it('clears the timed-out mark of a partition once the node has caught up', () => {
     const token = new SessionToken();
     const [far, near] = [new NodeSeen(), new NodeSeen()];
     far.take(seenMessage(0, { 1: 5 }, { replica: 1, sequence: 0 }));
