@@ -6,6 +6,7 @@ import type { NodeAddresses } from './admin.ts';
 import type { Credentials } from './credentials.ts';
 import type { CallOptions, Database } from './database.ts';
 import { CliError, exitCode } from './exit-code.ts';
+import { inGroup, sharedGroups } from './help.ts';
 import { keyFromArgument } from './key-text.ts';
 import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
 import type { OutputFormat } from './output.ts';
@@ -74,7 +75,11 @@ function unescapedArgs({ args, registeredArguments: [first] }: Command): readonl
 
 /** Adds the flags of {@link ConnectionFlags}. */
 export function withConnection(command: Command): Command {
-  return withOutput(command)
+  return inGroup(withOutput(command), sharedGroups.connection, addConnectionOptions);
+}
+
+function addConnectionOptions(command: Command): void {
+  command
     .option(
       '--endpoint <addresses>',
       'comma-separated node addresses (environment: SKERRY_ENDPOINTS; default: the dev cluster in SKERRY_DATA ' +
@@ -100,25 +105,28 @@ export function withConnection(command: Command): Command {
 
 export function withOutput(command: Command): Command {
   return command.addOption(
-    new Option('-o, --output <format>', 'output format (environment: SKERRY_OUTPUT; default: table)').choices([
-      'json',
-      'table',
-    ]),
+    new Option('-o, --output <format>', 'output format (environment: SKERRY_OUTPUT; default: table)')
+      .choices(['json', 'table'])
+      .helpGroup(sharedGroups.general),
   );
 }
 
 /** Deadline flags: commands block until the outcome is known unless one of these is given. */
 export function withDeadline(command: Command): Command {
-  return command
-    .option('--no-wait', 'time out after one second instead of waiting indefinitely (blocking=false)')
-    .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 5s', parseDuration);
+  return inGroup(command, sharedGroups.consistency, () =>
+    command
+      .option('--no-wait', 'time out after one second instead of waiting indefinitely (blocking=false)')
+      .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 5s', parseDuration),
+  );
 }
 
 export function withWaitRegions(command: Command): Command {
-  return command.option(
-    '--wait-regions <count>',
-    'wait for this many regions: a number, majority (of the voting regions) or all',
-    parseRegionCount,
+  return inGroup(command, sharedGroups.consistency, () =>
+    command.option(
+      '--wait-regions <count>',
+      'wait for this many regions: a number, majority (of the voting regions) or all',
+      parseRegionCount,
+    ),
   );
 }
 

@@ -3,6 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { commandNamed, splitSettings } from './command-named.ts';
 import type { CliContext } from './command.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from './exit-code.ts';
+import { layOutHelp } from './help.ts';
 import { inputEncodingProblem } from './input-encoding.ts';
 import { visible } from './output.ts';
 import { expandShortcut } from './shortcuts.ts';
@@ -16,121 +17,136 @@ interface CommandEntry {
 }
 
 /**
- * The commands by name. Each is loaded on demand, because loading the server's modules takes longer than reading a key.
+ * The commands by name, under their headings in the help. Each command is loaded on demand, because loading the
+ * server's modules takes longer than reading a key.
  */
-const commandTable: Readonly<Record<string, CommandEntry>> = {
-  dev: {
-    about: 'run a local development cluster, one process per node, until interrupted',
-    load: async () => (await import('./commands/dev.ts')).devCommand,
+const commandGroups: Readonly<Record<string, Readonly<Record<string, CommandEntry>>>> = {
+  'Deliver configuration:': {
+    plan: {
+      about: 'compare a repository or a directory with the store, and show what apply would change',
+      load: async () => (await import('./commands/plan.ts')).planCommand,
+    },
+    apply: {
+      about: 'write the changes of a repository or a directory to the store, directly or in stages',
+      load: async () => (await import('./commands/apply.ts')).applyCommand,
+    },
+    rollout: {
+      about: 'show, resume, promote, abort and undo staged rollouts',
+      load: async () => (await import('./commands/rollout.ts')).rolloutCommand,
+    },
+    agent: {
+      about: 'keep a prefix as files, reload an application, and take part in staged rollouts',
+      load: async () => (await import('./commands/agent.ts')).agentCommand,
+    },
+    schema: {
+      about: 'manage the schemas that values must satisfy, and check stored values',
+      load: async () => (await import('./commands/schema.ts')).schemaCommand,
+    },
   },
-  server: {
-    about: 'run a node until it receives SIGTERM',
-    load: async () => (await import('./commands/server.ts')).serverCommand,
+  'Read and write keys:': {
+    kv: {
+      about: 'read and write keys',
+      load: async () => (await import('./commands/kv.ts')).kvCommand,
+    },
+    history: {
+      about: 'enable, disable and inspect the recording of history; for a key, see kv history',
+      load: async () => (await import('./commands/history.ts')).historyCommand,
+    },
+    conflicts: {
+      about: 'inspect and restore writes that were discarded in conflicts',
+      load: async () => (await import('./commands/conflicts.ts')).conflictsCommand,
+    },
+    receipt: {
+      about: 'check the state of a quorum-less write (kv set --local)',
+      load: async () => (await import('./commands/writes.ts')).receiptCommand,
+    },
+    resolve: {
+      about: 'wait for the outcome of an undecided write and print it',
+      load: async () => (await import('./commands/writes.ts')).resolveCommand,
+    },
   },
-  kv: {
-    about: 'read and write keys',
-    load: async () => (await import('./commands/kv.ts')).kvCommand,
+  'Use data types and locks:': {
+    ...Object.fromEntries(
+      cliTypes.map(({ command, about, load }) => [command, { about, load: () => commandOf(load) }]),
+    ),
+    lock: {
+      about: 'run a command while holding a lock (within one region, or with --global across all)',
+      load: async () => (await import('./commands/lock.ts')).lockCommand,
+    },
+    log: {
+      about: 'print new records of a log file, each record only once',
+      load: async () => (await import('./commands/log.ts')).logCommand,
+    },
   },
-  ...Object.fromEntries(cliTypes.map(({ command, about, load }) => [command, { about, load: () => commandOf(load) }])),
-  plan: {
-    about: 'compare a repository or a directory with the store, and show what apply would change',
-    load: async () => (await import('./commands/plan.ts')).planCommand,
+  'Run a cluster:': {
+    dev: {
+      about: 'run a local development cluster, one process per node, until interrupted',
+      load: async () => (await import('./commands/dev.ts')).devCommand,
+    },
+    server: {
+      about: 'run a node until it receives SIGTERM',
+      load: async () => (await import('./commands/server.ts')).serverCommand,
+    },
+    status: {
+      about: 'show the status of each node in the region; exit code 2 if a partition has no quorum',
+      load: async () => (await import('./commands/status.ts')).statusCommand,
+    },
+    member: {
+      about: 'list, add, remove and replace the nodes of a region',
+      load: async () => (await import('./commands/member.ts')).memberCommand,
+    },
+    partitions: {
+      about: 'list and split the partitions of a region',
+      load: async () => (await import('./commands/partitions.ts')).partitionsCommand,
+    },
+    region: {
+      about: 'list, add and evict regions, and show replication lag',
+      load: async () => (await import('./commands/region.ts')).regionCommand,
+    },
+    'lock-region': {
+      about: 'choose the region in which the etcd and Consul APIs grant the locks under a prefix',
+      load: async () => (await import('./commands/lock-region.ts')).lockRegionCommand,
+    },
+    backup: {
+      about: 'save, verify and restore backups of a region',
+      load: async () => (await import('./commands/backup.ts')).backupCommand,
+    },
+    upgrade: {
+      about: 'show the cluster version and the release of every node, and finalize an upgrade',
+      load: async () => (await import('./commands/upgrade.ts')).upgradeCommand,
+    },
   },
-  apply: {
-    about: 'write the changes of a repository or a directory to the store, directly or in stages',
-    load: async () => (await import('./commands/apply.ts')).applyCommand,
+  'Control access:': {
+    login: {
+      about: "sign in with the cluster's identity provider",
+      load: async () => (await import('./commands/login.ts')).loginCommand,
+    },
+    logout: {
+      about: 'delete the stored login, and revoke its refresh token',
+      load: async () => (await import('./commands/login.ts')).logoutCommand,
+    },
+    access: {
+      about: 'manage roles, access tokens, and the issuers and bindings of JWTs',
+      load: async () => (await import('./commands/access.ts')).accessCommand,
+    },
+    certs: {
+      about: 'create and inspect TLS certificates',
+      load: async () => (await import('./commands/certs.ts')).certsCommand,
+    },
   },
-  rollout: {
-    about: 'show, resume, promote, abort and undo staged rollouts',
-    load: async () => (await import('./commands/rollout.ts')).rolloutCommand,
-  },
-  receipt: {
-    about: 'check the state of a quorum-less write (kv set --local)',
-    load: async () => (await import('./commands/writes.ts')).receiptCommand,
-  },
-  resolve: {
-    about: 'wait for the outcome of an undecided write and print it',
-    load: async () => (await import('./commands/writes.ts')).resolveCommand,
-  },
-  schema: {
-    about: 'manage the schemas that values must satisfy, and check stored values',
-    load: async () => (await import('./commands/schema.ts')).schemaCommand,
-  },
-  agent: {
-    about: 'keep a prefix as files, reload an application, and take part in staged rollouts',
-    load: async () => (await import('./commands/agent.ts')).agentCommand,
-  },
-  backup: {
-    about: 'save, verify and restore backups of a region',
-    load: async () => (await import('./commands/backup.ts')).backupCommand,
-  },
-  conflicts: {
-    about: 'inspect and restore writes that were discarded in conflicts',
-    load: async () => (await import('./commands/conflicts.ts')).conflictsCommand,
-  },
-  history: {
-    about: 'enable, disable and inspect the recording of history; for a key, see kv history',
-    load: async () => (await import('./commands/history.ts')).historyCommand,
-  },
-  lock: {
-    about: 'run a command while holding a lock (within one region, or with --global across all)',
-    load: async () => (await import('./commands/lock.ts')).lockCommand,
-  },
-  log: {
-    about: 'print new records of a log file, each record only once',
-    load: async () => (await import('./commands/log.ts')).logCommand,
-  },
-  status: {
-    about: 'show the status of each node in the region; exit code 2 if a partition has no quorum',
-    load: async () => (await import('./commands/status.ts')).statusCommand,
-  },
-  access: {
-    about: 'manage roles, access tokens, and the issuers and bindings of JWTs',
-    load: async () => (await import('./commands/access.ts')).accessCommand,
-  },
-  login: {
-    about: "sign in with the cluster's identity provider",
-    load: async () => (await import('./commands/login.ts')).loginCommand,
-  },
-  logout: {
-    about: 'delete the stored login, and revoke its refresh token',
-    load: async () => (await import('./commands/login.ts')).logoutCommand,
-  },
-  certs: {
-    about: 'create and inspect TLS certificates',
-    load: async () => (await import('./commands/certs.ts')).certsCommand,
-  },
-  member: {
-    about: 'list, add, remove and replace the nodes of a region',
-    load: async () => (await import('./commands/member.ts')).memberCommand,
-  },
-  partitions: {
-    about: 'list and split the partitions of a region',
-    load: async () => (await import('./commands/partitions.ts')).partitionsCommand,
-  },
-  region: {
-    about: 'list, add and evict regions, and show replication lag',
-    load: async () => (await import('./commands/region.ts')).regionCommand,
-  },
-  'lock-region': {
-    about: 'choose the region in which the etcd and Consul APIs grant the locks under a prefix',
-    load: async () => (await import('./commands/lock-region.ts')).lockRegionCommand,
-  },
-  upgrade: {
-    about: 'show the cluster version and the release of every node, and finalize an upgrade',
-    load: async () => (await import('./commands/upgrade.ts')).upgradeCommand,
-  },
-  chaos: {
-    about: 'inject faults into a running dev cluster',
-    load: async () => (await import('./commands/chaos.ts')).chaosCommand,
-  },
-  bench: {
-    about: 'benchmark Skerry against etcd, NATS KV and Redis on this machine',
-    load: async () => (await import('./commands/bench.ts')).benchCommand,
-  },
-  check: {
-    about: 'check linearizability and convergence',
-    load: async () => (await import('./commands/check.ts')).checkCommand,
+  'Test a cluster:': {
+    chaos: {
+      about: 'inject faults into a running dev cluster',
+      load: async () => (await import('./commands/chaos.ts')).chaosCommand,
+    },
+    check: {
+      about: 'check linearizability and convergence',
+      load: async () => (await import('./commands/check.ts')).checkCommand,
+    },
+    bench: {
+      about: 'benchmark Skerry against etcd, NATS KV and Redis on this machine',
+      load: async () => (await import('./commands/bench.ts')).benchCommand,
+    },
   },
 };
 
@@ -158,11 +174,15 @@ export, restore or apply.
 
 Flags override environment variables, which override the --config file.`,
     );
-  for (const [name, { about, load }] of Object.entries(commandTable)) {
-    const command = only === undefined || only === name ? (await load())(context) : new Command(name);
-    program.addCommand(command.description(about));
+  for (const [heading, entries] of Object.entries(commandGroups)) {
+    for (const [name, { about, load }] of Object.entries(entries)) {
+      const command = only === undefined || only === name ? (await load())(context) : new Command(name);
+      program.addCommand(command.description(about).helpGroup(heading));
+    }
   }
+  program.commandsGroup('Get help:').helpCommand(true);
   for (const command of allCommands(program)) {
+    layOutHelp(command);
     command.exitOverride().showHelpAfterError('(add --help for usage)');
     command.configureOutput({
       writeOut: (text) => {

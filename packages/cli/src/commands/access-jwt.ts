@@ -6,6 +6,7 @@ import { readKeySetFile } from '../access/key-set-file.ts';
 import { collect, onRun, parseDuration, withConnection, type CliContext } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import { readTextFile, settingsBytesMax } from '../files/text-file.ts';
+import { groupOptions } from '../help.ts';
 import { ApiError, settingsOf } from '../http-api.ts';
 import { formatJson, formatTable, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
@@ -66,6 +67,11 @@ export function setIssuerCommand(context: CliContext): Command {
         .argParser(parseDuration)
         .conflicts('jwksFile'),
     );
+  groupOptions(command, {
+    'Accept tokens:': ['--url', '--audience', '--name-claim'],
+    'Let people sign in:': ['--client-id', '--client-secret', '--scope', '--prompt-consent'],
+    'Get the signing keys:': ['--ca-file', '--jwks-file', '--keep-keys'],
+  });
   return onRun<IssuerFlags>(context, withConnection(command), async (flags, [name = '']) => {
     const settings = settingsOf(context, flags);
     const { url, audience, clientId, clientSecret, nameClaim } = flags;

@@ -9,6 +9,7 @@ import { onRun, parseCount, parseDuration, routeOf, withConnection, parseDelay, 
 import { CredentialFileError } from '../credentials.ts';
 import { clientOf, parsePrefix } from '../delivery/planning.ts';
 import { CliError, exitCode } from '../exit-code.ts';
+import { groupOptions } from '../help.ts';
 import { resolveOutput, resolveHome, resolveSettings, type ConnectionFlags } from '../settings.ts';
 
 interface AgentFlags extends ConnectionFlags {
@@ -92,6 +93,20 @@ export function agentCommand(context: CliContext): Command {
     .addOption(new Option('--once', 'write the stored values and exit').conflicts(['health', 'metricsPort']))
     .option('--timeout <ms>', 'with --once, how long to wait for Skerry (default: 10s)', parseDuration)
     .addHelpText('after', help);
+  groupOptions(command, {
+    'Write the files:': ['--prefix', '--dir', '--layout', '--layers', '--mode', '--executable'],
+    'Check and reload the application:': ['--check', '--reload', '--command-timeout', '--log-command-output'],
+    'Report health to rollouts:': [
+      '--instance',
+      '--health',
+      '--health-interval',
+      '--health-timeout',
+      '--health-misses',
+    ],
+    'Decrypt secrets:': ['--age-identity', '--sops'],
+    'Run once:': ['--once', '--timeout'],
+    'Serve metrics:': ['--metrics-port', '--metrics-host'],
+  });
   return onRun<AgentFlags>(context, withConnection(command), (flags) => run(context, flags));
 }
 

@@ -3,6 +3,7 @@ import { onRun, runSession, type CliContext } from '../command.ts';
 import { withPlanFlags } from '../delivery/planning.ts';
 import { applyDirectory, forgetPrefix } from '../delivery/write-directory.ts';
 import { CliError } from '../exit-code.ts';
+import { groupOptions } from '../help.ts';
 import { applyManifest, type RepositoryApplyFlags } from '../repository/apply.ts';
 import { requireDirectory, singlePrefix, withManifest, withRepositoryApply } from '../repository/flags.ts';
 import { removeTarget } from '../repository/remove.ts';
@@ -52,6 +53,29 @@ Examples:
   skerry apply config/ --prefix shop/ --stages 1,25%,100% --bake 30s
   skerry apply --forget --prefix shop/`,
     );
+  groupOptions(command, {
+    'Select the files:': ['--file', '--only', '--prefix', '--exclude', '--bytes'],
+    'Write the changes:': ['--message', '--yes', '--show-secrets', '--drift', '--prune', '--no-prune', '--parallel'],
+    'Roll out in stages:': [
+      '--stages',
+      '--no-stages',
+      '--bake',
+      '--deadline',
+      '--gate',
+      '--hold',
+      '--tolerate',
+      '--untested',
+      '--include-unhealthy',
+    ],
+    'Override a safety check:': [
+      '--abort-open',
+      '--allow-older',
+      '--allow-mass-delete',
+      '--no-atomic',
+      '--skip-schema',
+    ],
+    'Stop managing a prefix:': ['--remove', '--forget'],
+  });
   return onRun<ApplyFlags>(context, command, (given, [directory]) => {
     const flags = singlePrefix(given, directory);
     if (given.forget === true && (flags === null || directory !== undefined || Array.isArray(given.stages)))

@@ -2,6 +2,7 @@ import { Option, type Command } from 'commander';
 import { callOptions, parseCount, withWaitRegions, type DeadlineFlags, type Session } from '../command.ts';
 import type { ReadOptions, WriteOptions } from '../database.ts';
 import { CliError } from '../exit-code.ts';
+import { inGroup, sharedGroups } from '../help.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
 export type CallFlags = ConnectionFlags & DeadlineFlags;
@@ -40,9 +41,11 @@ export function schemaOption({ skipSchema }: SchemaFlags): SchemaFlags {
 }
 
 export function withLocal(command: Command, description: string): Command {
-  return withWaitRegions(command)
-    .option('--local', `${description} (consistent=false)`)
-    .addOption(new Option('--no-consistent', 'alias for --local').hideHelp());
+  return inGroup(command, sharedGroups.consistency, () =>
+    withWaitRegions(command)
+      .option('--local', `${description} (consistent=false)`)
+      .addOption(new Option('--no-consistent', 'alias for --local').hideHelp()),
+  );
 }
 
 export function isLocal({ local, consistent, waitRegions }: LocalFlags & Pick<DeadlineFlags, 'waitRegions'>): boolean {
@@ -55,10 +58,9 @@ export function isLocal({ local, consistent, waitRegions }: LocalFlags & Pick<De
 }
 
 export function withReadFlags(command: Command): Command {
-  return withLocal(command, 'read from a single node, without a quorum; the result may be stale').option(
-    '--views <count>',
-    'with --local: merge the local views of this many nodes',
-    parseCount,
+  withLocal(command, 'read from a single node, without a quorum; the result may be stale');
+  return inGroup(command, sharedGroups.consistency, () =>
+    command.option('--views <count>', 'with --local: merge the local views of this many nodes', parseCount),
   );
 }
 
@@ -72,10 +74,10 @@ export function readOptions(flags: ReadFlags, { terminal }: Session): ReadOption
 }
 
 export function withWriteFlags(command: Command): Command {
-  return withLocal(
-    command,
-    'write without a quorum: durable on one node now, promoted once a quorum is available',
-  ).option('--copies <count>', 'with --local: wait until the write is durable on this many nodes', parseCount);
+  withLocal(command, 'write without a quorum: durable on one node now, promoted once a quorum is available');
+  return inGroup(command, sharedGroups.consistency, () =>
+    command.option('--copies <count>', 'with --local: wait until the write is durable on this many nodes', parseCount),
+  );
 }
 
 export function writeOptions(flags: WriteFlags, { terminal }: Session): WriteOptions {

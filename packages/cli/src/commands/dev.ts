@@ -3,6 +3,7 @@ import { onRun, parseCount, withOutput, type CliContext } from '../command.ts';
 import { runDev } from '../dev/dev.ts';
 import { parseBounds, type Bounds } from '../dev/scaler.ts';
 import { CliError } from '../exit-code.ts';
+import { groupOptions } from '../help.ts';
 import { dataDirOf, resolveOutput } from '../settings.ts';
 import type { OutputFormat } from '../output.ts';
 
@@ -93,6 +94,11 @@ Examples:
   skerry dev --regions 1 --scale 3..7 --base-port 8000 --data .skerry/scaling
   skerry dev --regions 1 --nodes 5 --base-port 9000 --data /var/tmp/five`,
     );
+  groupOptions(command, {
+    'Size the cluster:': ['--regions', '--nodes', '--voters', '--partitions', '--replication', '--scale'],
+    'Run on this machine:': ['--data', '--base-port', '--open'],
+    'Choose protocols:': ['--link', '--tls', '--etcd', '--consul'],
+  });
   return onRun<DevFlags>(context, command, (flags) => {
     const dataDir = dataDirOf(flags.data, context.terminal.env);
     const { scale, basePort, link, open = false, tls = false, etcd = false, consul = false } = flags;

@@ -20,6 +20,7 @@ import { excludeOption } from '../files/exclude.ts';
 import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
 import { importFile } from '../files/import-file.ts';
 import { TransferReport } from '../files/report.ts';
+import { groupOptions, sharedGroups } from '../help.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { isLocal, schemaOption, withSkipSchema, type SchemaFlags } from './call-flags.ts';
 
@@ -91,6 +92,12 @@ Examples:
   consul kv export | skerry kv import -
   etcdctl get --prefix '' -w json | skerry kv import -`,
     );
+  groupOptions(command, {
+    'Write the keys:': ['--prefix', '--concurrency', '--skip-schema', '--verbose'],
+    'Import a directory:': ['--exclude', '--with-history', '--bytes', '--max-bytes'],
+    'Import from etcd or Consul:': ['--with-leased', '--base64', '--base64-values', '--plain', '--empty-values'],
+    [sharedGroups.consistency]: ['--local'],
+  });
   return onLongSession<ImportFlags>(context, command, async (session, flags, [source = '']) => {
     const { db, terminal, output } = session;
     const verbose = flags.verbose === true;

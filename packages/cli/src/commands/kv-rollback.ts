@@ -15,6 +15,7 @@ import {
 import type { HistoryCalls } from '../database.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
 import { countOf } from '../files/report.ts';
+import { groupOptions } from '../help.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { requireHistory } from '../history/missing.ts';
 import { differenceJson } from '../history/difference-json.ts';
@@ -79,6 +80,10 @@ Examples:
   skerry kv rollback app/ --prefix --to 2026-12-24T09:00Z --dry-run`,
     );
   withShowSecrets(withSkipSchema(command));
+  groupOptions(command, {
+    'Select what to restore:': ['--to', '--revision', '--prefix', '--all'],
+    'Review and write the change:': ['--dry-run', '--show-secrets', '--yes', '--message', '--skip-schema'],
+  });
   return onLongSession<RollbackFlags>(context, command, async (session, flags, [key = '']) => {
     const point = flags.revision === undefined ? flags.to : { revision: flags.revision };
     const prefix = flags.prefix === true;

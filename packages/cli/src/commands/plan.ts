@@ -4,6 +4,7 @@ import { callOptions, onRun, runSession, type CliContext, type Session } from '.
 import { hasChanges, planJson, planText } from '../delivery/plan-output.ts';
 import { clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
 import { exitCode } from '../exit-code.ts';
+import { groupOptions } from '../help.ts';
 import { formatJson, visible } from '../output.ts';
 import { requireDirectory, singlePrefix, withManifest } from '../repository/flags.ts';
 import { planManifest, type RepositoryPlanFlags } from '../repository/plan.ts';
@@ -31,6 +32,10 @@ Examples:
   skerry plan --check --only 'prod/*/'
   skerry plan config/ --prefix shop/ --prune`,
     );
+  groupOptions(command, {
+    'Select the files:': ['--file', '--only', '--prefix', '--exclude', '--bytes'],
+    'Compare and check:': ['--offline', '--check', '--prune', '--no-prune', '--show-secrets'],
+  });
   return onRun<RepositoryPlanFlags>(context, command, (given, [named]) => {
     const flags = singlePrefix(given, named);
     if (flags === null) return planManifest(context, given);

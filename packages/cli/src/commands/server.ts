@@ -12,6 +12,7 @@ import { onRun, type CliContext } from '../command.ts';
 import { readCredentials } from '../credentials.ts';
 import { readRunningDevState } from '../dev/state-file.ts';
 import { CliError } from '../exit-code.ts';
+import { groupOptions, sharedGroups } from '../help.ts';
 import { visible } from '../output.ts';
 import { accessTokenIn, readSecret, secretSettings } from '../secret-variables.ts';
 import type { RebuildPeers } from '../server/rebuild.ts';
@@ -81,6 +82,55 @@ Examples:
   skerry server --config node.json --rebuild`,
     );
   for (const field of describeConfig()) addFlag(command, field);
+  groupOptions(command, {
+    'Identify the node:': ['--node', '--region', '--cluster', '--data-folder'],
+    'Create or join a region:': ['--bootstrap', '--join', '--auto-join', '--peers', '--history', '--cluster-version'],
+    'Place partitions:': ['--partitions', '--replication', '--zone', '--weight'],
+    'Replicate between regions:': ['--regions', '--voting', '--link', '--nats-servers', '--nats-credentials-file'],
+    'Listen for connections:': [
+      '--host',
+      '--client-port',
+      '--peer-port',
+      '--admin-port',
+      '--advertise-client-url',
+      '--advertise-peer-url',
+      '--advertise-admin-url',
+      '--allowed-origins',
+    ],
+    'Serve the etcd and Consul APIs:': [
+      '--etcd-port',
+      '--consul-port',
+      '--advertise-etcd-url',
+      '--stale-read-prefixes',
+    ],
+    'Secure the node:': [
+      '--secure',
+      '--tls-ca',
+      '--tls-cert',
+      '--tls-key',
+      '--tls-clients',
+      '--bootstrap-token',
+      '--open-requests-per-second',
+      '--issuer-proxy',
+      '--issuer-proxy-bypass',
+    ],
+    'Log and audit:': ['--log-level', '--log-buffer-bytes', '--audit-prefixes'],
+    'Tune timing and limits:': [
+      '--timing',
+      '--limits',
+      '--client-limits',
+      '--peer-limits',
+      '--link-limits',
+      '--journal-file-bytes',
+      '--scrub-interval-ms',
+      '--stop-wait-ms-max',
+      '--stop-ms-max',
+    ],
+    'Maintain a stopped node:': ['--compact', '--downgrade'],
+    'Recover from data loss:': ['--rebuild', '--via', '--new-region', '--sole-survivor', '--restored'],
+    'Test failures:': ['--unsafe-fault-injection'],
+    [sharedGroups.general]: ['--config', '--print-config'],
+  });
   return onRun<ServerFlags>(context, command, async (flags) => {
     const config = await configOf(flags, context);
     if (config === null) return exitCodes.config;

@@ -21,7 +21,15 @@ function switched(enabled: boolean): ChangeOf<'flag'> {
 }
 
 function command(context: CliContext): Command {
-  const all = new Command('flag').addHelpText('after', '\nExample:\n  skerry flag enable app/beta');
+  const all = new Command('flag').addHelpText(
+    'after',
+    `
+A flag is a replicated boolean, with no targeting rules and no staged rollout. For feature flags, keep a flagd file in
+Skerry and evaluate it with OpenFeature. See docs/agent.md#feature-flags-with-openfeature.
+
+Example:
+  skerry flag enable app/beta`,
+  );
   all.addCommand(readCommand(context, 'flag', 'print enabled or disabled; exit code 2 if the key does not exist'));
   for (const action of ['enable', 'disable'] as const) {
     const description = action === 'enable' ? 'enable a flag' : 'disable a flag';

@@ -35,7 +35,7 @@ export const cliTypes: readonly CliTypeEntry[] = [
   {
     type: 'flag',
     command: 'flag',
-    about: 'read and update flags; an enable wins over a concurrent disable',
+    about: 'read and update boolean flags; an enable wins over a concurrent disable',
     load: async () => (await import('./flag.ts')).flag,
   },
   {
