@@ -1,5 +1,5 @@
 /** The flags that nearly every command accepts, and whether each takes a value. */
-const commonFlags: Readonly<Record<string, boolean>> = {
+export const commonFlags: Readonly<Record<string, boolean>> = {
   '-o': true,
   '--output': true,
   '--endpoint': true,

@@ -167,7 +167,7 @@ export async function buildProgram(context: CliContext, only?: string, args: rea
     .addHelpText(
       'after',
       `
-Shortcuts: get, set, swap, del, ls and watch work without "kv", as in skerry get KEY.
+Shortcuts: get, set, swap, del, rm, ls and watch work without "kv", as in skerry get KEY.
 
 Exit codes: 0 success; 1 usage error or failure; 2 not found, mismatch or refused; 3 timeout; 4 incomplete import,
 export, restore or apply.
@@ -229,7 +229,7 @@ export async function runCli(
   try {
     const { settings, rest } = splitSettings(args);
     const words = expandShortcut(rest);
-    const warning = setWarning(rest);
+    const warning = words[0] === 'kv' ? setWarning(rest) : '';
     if (warning !== '') terminal.err(`${visible(warning)}\n`);
     const program = await buildProgram(context, commandNamed(words), args);
     program.hook('preAction', (_, command) => {
@@ -251,7 +251,7 @@ export async function runCli(
 function insertFlagsAfterCommand(program: Command, words: readonly string[], settings: readonly string[]): string[] {
   let at = 0;
   for (let command: Command | undefined = program; ; at++) {
-    command = command.commands.find((one) => one.name() === words[at]);
+    command = command.commands.find((one) => [one.name(), ...one.aliases()].includes(words[at] ?? ''));
     if (command === undefined) return [...words.slice(0, at), ...settings, ...words.slice(at)];
   }
 }

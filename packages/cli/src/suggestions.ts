@@ -8,7 +8,6 @@ const synonyms: Readonly<Record<string, string>> = {
   read: 'get',
   cat: 'get',
   delete: 'del',
-  rm: 'del',
   remove: 'del',
   list: 'ls',
   keys: 'ls',

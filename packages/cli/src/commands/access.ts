@@ -153,7 +153,7 @@ const deletions = {
 };
 
 function deleteCommand(context: CliContext, kind: keyof typeof deletions, argument: string): Command {
-  const command = withConnection(new Command('del')).description(deletions[kind]).argument(`<${argument}>`);
+  const command = withConnection(new Command('del')).alias('rm').description(deletions[kind]).argument(`<${argument}>`);
   return onRun<ConnectionFlags>(context, command, async (flags, [name = '']) => {
     const settings = settingsOf(context, flags);
     const gone = await callAccess<object>(settings, context, {

@@ -150,6 +150,7 @@ function addNodeCommand(context: CliContext): Command {
 
 function removeNodeCommand(context: CliContext): Command {
   const command = withData(new Command('remove-node'))
+    .alias('rm-node')
     .description('drain and stop a node that add-node started (like skerry member drain)')
     .argument('<node>', 'node name, such as region-1-4');
   return onRun<ChaosFlags>(context, command, async (flags, [name = '']) => {

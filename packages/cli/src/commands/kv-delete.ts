@@ -19,6 +19,7 @@ const pageLimit = 1_000;
 
 export function deleteCommand(context: CliContext): Command {
   const command = withMessage(withWriteFlags(withDeadline(withConnection(new Command('del')))))
+    .alias('rm')
     .description('delete a key and report whether it existed; a missing key is not an error')
     .argument('<key>')
     .option('--prefix', 'delete all keys with this prefix, of any type, after confirmation')

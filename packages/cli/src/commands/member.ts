@@ -83,7 +83,7 @@ function addCommand(context: CliContext): Command {
 
 function removeCommand(context: CliContext): Command {
   const command = withDeadline(withConnection(new Command('remove')))
-    .alias('drain')
+    .aliases(['drain', 'rm'])
     .description("move a node's partitions to other nodes, then remove it from the region")
     .argument('<node>');
   return onSession<CallFlags>(context, command, (session, flags, [node = '']) => {

@@ -53,6 +53,7 @@ Examples:
       action,
       action === 'add' ? 'add an element to a set' : 'remove an element from a set',
     ).argument('<element>', 'the element, or - to read it from standard input');
+    if (action === 'remove') one.alias('rm');
     all.addCommand(
       onUpdate(context, one, async (session, [, element = '']) => ({
         type: 'set',
