@@ -8,7 +8,7 @@ Rewrites every generated page from its source.
   --check   write nothing, and fail if a page is out of date`;
 
 /** Runs the command in the repository at `root`, and returns its exit code. */
-export function main(root: string, args: readonly string[]): number {
+export async function main(root: string, args: readonly string[]): Promise<number> {
   if (args.includes('--help')) {
     console.log(usage);
     return 0;
@@ -23,7 +23,7 @@ export function main(root: string, args: readonly string[]): number {
     write: (path, text) => writeFileSync(join(root, path), text),
     list: (directory) => readdirSync(join(root, directory)).toSorted(),
   };
-  const pages = pagesOf(files);
+  const pages = await pagesOf(files);
   const { written, problems } = generate(pages, files, { check: args.includes('--check') });
   for (const path of written) console.log(`Wrote ${path}`);
   for (const problem of problems) console.error(problem);

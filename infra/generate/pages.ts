@@ -1,5 +1,6 @@
 import { manifestJsonSchema } from '../../packages/delivery/src/manifest/options.ts';
 import { benchmarkPages, headlineFigures, performanceSections } from './benchmarks.ts';
+import { describeCommands, loadProgram } from './cli-reference.ts';
 import { describeErrors } from './errors.ts';
 import { writeHotCodecs } from './hot-codecs.ts';
 import { describeMetrics } from './metrics.ts';
@@ -8,8 +9,10 @@ import { describeLayouts } from './protocol.ts';
 import { describeSettings } from './settings.ts';
 
 /** Every generated page of the repository. */
-export function pagesOf(files: Files): Page[] {
+export async function pagesOf(files: Files): Promise<Page[]> {
+  const program = await loadProgram();
   return [
+    { path: 'docs/cli-reference.md', render: () => describeCommands(program) },
     { path: 'docs/errors.md', render: describeErrors },
     { path: 'docs/metrics.md', render: describeMetrics },
     { path: 'docs/settings.md', render: describeSettings },
