@@ -51,9 +51,9 @@ export function commandsOf(file: SourceFile, programs: readonly string[]): Docum
   return commands;
 }
 
-/** Splits a command line at whitespace outside of double quotes. */
+/** Splits a command line at whitespace outside of quotes. */
 export function wordsOf(line: string): string[] {
-  return line.match(/(?:"[^"]*"|\S)+/g) ?? [];
+  return line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
 }
 
 /** Why `program` would not take these words; null if it would. Runs nothing. */

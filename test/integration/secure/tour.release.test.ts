@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess, entry } from '../cli/dev-process.ts';
+import { patternOf, stepsOf, type Step } from '../cli/tutorial-steps.ts';
 import { repository } from '../packages/project.ts';
 
 /** Runs the commands of docs/tutorial.md and checks their output, in three regions with mutual TLS and access rules. */
@@ -26,33 +27,15 @@ beforeAll(async () => {
 
 afterAll(() => dev.stop());
 
-interface Step {
-  readonly commands: readonly string[];
-  /** The exit code that the step's introduction specifies, or 0. */
-  readonly code: number;
-  /** The sample output of all commands, if the step shows any. */
-  readonly output: string | undefined;
-}
-
 /** Each `sh` block of the tutorial, adapted to this cluster's port and number of nodes. */
 function tutorialSteps(): Step[] {
   const text = readFileSync(join(repository, 'docs', 'tutorial.md'), 'utf8')
     .replaceAll('ws://127.0.0.1:7210', `wss://127.0.0.1:${basePort + 210}`)
     .replaceAll('on 9 nodes', 'on 5 nodes');
-  return [...text.matchAll(/(.*?)```sh\n(.*?)```(?:\s*```text\n(.*?)```)?/gs)].map(
-    ([, introduction = '', commands = '', output]) => ({
-      commands: commands.trim().split(/\s*\n\s*/),
-      code: Number(/exits\s+with\s+code\s+(\d)/.exec(introduction)?.[1] ?? 0),
-      output,
-    }),
-  );
+  return stepsOf(text);
 }
 
-/** Matches sample output regardless of spacing. `…` matches any text. */
-function patternOf(output: string): RegExp {
-  const literal = output.trim().replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`);
-  return new RegExp(`^${literal.replaceAll(/\s+/g, String.raw`\s+`).replaceAll('…', '.*')}\n$`, 's');
-}
+const linesOf = (script: string): string[] => script.trim().split(/\s*\n\s*/);
 
 async function shell(line: string): Promise<{ code: number | null; out: string; err: string }> {
   const env = { ...process.env, SKERRY_DATA: dev.folder, SKERRY_ACCESS_TOKEN: token };
@@ -66,10 +49,10 @@ async function shell(line: string): Promise<{ code: number | null; out: string; 
 
 test('every command of the tutorial works at the first attempt and prints what the page shows', async () => {
   const steps = tutorialSteps();
-  expect(steps.flatMap(({ commands }) => commands).length).toBeGreaterThan(25);
-  for (const { commands, code, output } of steps) {
+  expect(steps.flatMap(({ script }) => linesOf(script)).length).toBeGreaterThan(25);
+  for (const { script, code, output } of steps) {
     let printed = '';
-    for (const line of commands) {
+    for (const line of linesOf(script)) {
       const result = await shell(line);
       expect({ line, ...result }).toMatchObject({ line, code });
       printed += result.out + result.err;

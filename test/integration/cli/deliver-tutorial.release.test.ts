@@ -1,0 +1,67 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Program } from '../../compat/lib/programs.ts';
+import { hasAge } from '../../lib/encryption.ts';
+import { freeBasePort } from '../../lib/ports.ts';
+import { temporaryDirectory } from '../deploy/program.ts';
+import { repository } from '../packages/project.ts';
+import { entry } from './dev-process.ts';
+import { patternOf, stepsOf } from './tutorial-steps.ts';
+
+/** Returns a directory in the state that `npm install` leaves, with the bundle of this checkout as the command. */
+function installedDirectory(): string {
+  const root = temporaryDirectory();
+  const bin = join(root, 'node_modules', '.bin');
+  mkdirSync(bin, { recursive: true });
+  writeFileSync(join(bin, 'skerry'), `#!/bin/sh\nexec '${process.execPath}' '${entry}' "$@"\n`, { mode: 0o755 });
+  writeFileSync(join(root, '.gitconfig'), '[user]\nname = Alice\nemail = alice@example.com\n');
+  writeFileSync(join(root, 'shell-state'), '');
+  return root;
+}
+
+function startShell(root: string, script: string): Program {
+  const shell = new Program(['bash', '-ec', script], { cwd: root, input: '' });
+  onTestFinished(() => shell.kill());
+  return shell;
+}
+
+/**
+ * Runs a block as if it were typed into the same terminal as the previous one: it inherits that block's directory and
+ * variables. The output goes to a file, because the processes that a block leaves running would keep a pipe open.
+ */
+async function enter(root: string, script: string): Promise<{ code: number | string; printed: string }> {
+  const { code } = await startShell(
+    root,
+    `exec > printed 2>&1
+    . ./shell-state
+    trap '{ export -p; echo "cd \\"$PWD\\""; } > "$HOME/shell-state"' EXIT
+${script}`,
+  ).ended;
+  return { code, printed: readFileSync(join(root, 'printed'), 'utf8') };
+}
+
+// The tutorial encrypts its secret with the real age.
+test.skipIf(!hasAge)(
+  'every step of the delivery tutorial prints what the page shows (skipped without age)',
+  async () => {
+    const basePort = await freeBasePort();
+    // The services get the ports from base + 1 to base + 3, which no node uses.
+    const page = readFileSync(join(repository, 'docs', 'deliver-tutorial.md'), 'utf8');
+    const [install, ...steps] = stepsOf(page.replaceAll(/\b808(?=[$[])/g, String(basePort / 10)));
+    expect(steps.length).toBeGreaterThan(15);
+
+    const root = installedDirectory();
+    const flags = /^npx skerry dev (.*)$/m.exec(install?.script ?? '')?.[1];
+    await startShell(root, `exec node_modules/.bin/skerry dev ${flags} --base-port ${basePort}`).prints('Ready');
+
+    for (const { introduction, script, code, output } of steps) {
+      const printed = output === undefined ? expect.any(String) : expect.stringMatching(patternOf(output));
+      const run = async (): Promise<object> => ({ script, ...(await enter(root, script)) });
+      if (introduction.includes('Repeat this command until'))
+        await expect.poll(run, { timeout: 30_000, interval: 500 }).toEqual({ script, code, printed });
+      else expect(await run()).toEqual({ script, code, printed });
+    }
+  },
+  300_000,
+);
