@@ -33,6 +33,8 @@ export interface Elections {
   readonly gaveUp: number;
   /** About votes; null: of real processes they are not counted. */
   readonly messages: Spread | null;
+  /** The number of those messages in each trial that elected a leader, ascending. Empty for real processes. */
+  readonly messageCounts: readonly number[];
 }
 
 export async function measureElections(options: ElectionOptions): Promise<Elections[]> {
@@ -69,6 +71,9 @@ function simulated(settings: ElectionSettings, count: number): Elections {
     electedMs: electedMs.toSorted((a, b) => a - b),
     gaveUp: count - electedMs.length,
     messages: spreadOf(trials.map(({ messages }) => messages)),
+    messageCounts: trials
+      .flatMap((trial) => (trial.electedMs === null ? [] : trial.messages))
+      .toSorted((a, b) => a - b),
   };
 }
 
@@ -104,6 +109,7 @@ async function onProcesses({ realTrials, folder, say }: ElectionOptions): Promis
     electedMs: electedMs.toSorted((a, b) => a - b),
     gaveUp: 0,
     messages: null,
+    messageCounts: [],
   };
 }
 

@@ -79,11 +79,23 @@ export function electionPlots(elections: readonly Elections[], subtitle: string)
         points: distribution(electedMs, trials),
       })),
     });
+  const packets = (title: string, chosen: readonly Elections[]): string =>
+    plotSvg({
+      title,
+      subtitle,
+      x: { label: 'vote requests and responses until there is a new leader', log: true, max: 10_000 },
+      y: { label: 'share of trials, percent', max: 100 },
+      lines: chosen
+        .filter(({ messages }) => messages !== null)
+        .map(({ name, trials, messageCounts }) => ({ name, points: distribution(messageCounts, trials) })),
+    });
   const plain = elections.filter(({ name }) => !name.includes('pre-vote') && !name.includes('real'));
   const own = elections.filter((one) => !plain.includes(one));
   return {
     'elections-paper': plot('Elections as in the Raft paper, without pre-vote (its Figure 16)', plain),
     'elections-skerry': plot('Elections of Skerry, with pre-vote', own),
+    'elections-packets-paper': packets('Packets per election without pre-vote', plain),
+    'elections-packets-skerry': packets('Packets per election of Skerry, with pre-vote', own),
   };
 }
 
