@@ -29,7 +29,7 @@ const directory = 'docs/benchmarks';
 /** The contents of a JSON file that `npm run bench -- --save` wrote. */
 type Saved<Data = unknown> = Circumstances & { readonly systems: readonly SystemDescription[] } & Data;
 
-/** Targets that repeated runs miss, so that one good run does not count as meeting them. `docs/performance.md` has the other runs. */
+/** Targets that repeated runs miss, so that one good run does not count as meeting them. */
 const unreliableTargets: ReadonlySet<string> = new Set(['ramp-success']);
 
 type PublishedVerdict = Verdict | 'unreliable';
@@ -54,11 +54,9 @@ interface Published {
 }
 
 function loadPublished(files: Files): Published {
-  const optional = (name: string): Saved | null =>
-    files.read(`${directory}/${name}.json`) === null ? null : load(files, name);
-  const fleet = optional('fleet') as Saved<FleetData> | null;
-  const paging = optional('paging') as Saved<PagingData> | null;
-  const regions = optional('regions') as Saved<RegionsData> | null;
+  const fleet = loadOptional(files, 'fleet') as Saved<FleetData> | null;
+  const paging = loadOptional(files, 'paging') as Saved<PagingData> | null;
+  const regions = loadOptional(files, 'regions') as Saved<RegionsData> | null;
   const quick = loadFigures(files);
   const runs: Run[] = [];
   if (fleet !== null)
@@ -69,59 +67,148 @@ function loadPublished(files: Files): Published {
   return { fleet, quick, runs };
 }
 
-const fleetHeadline = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs', 'idleCpuPercent'] as const;
-
-function fleetSection(fleet: Saved<FleetData>): string[] {
-  const table = fleetTable(fleet, { rows: fleetHeadline, systems: ['skerry', 'skerry-etcd', 'etcd'] });
-  return [`${workloadOf(fleet)} ${legendOf(fleet)}`, table, provenanceOf(fleet)];
+/** A measured ratio of Skerry to another system, in the words of the README and the performance page. */
+interface Comparison {
+  /** The ID of a figure of the fleet run or the throughput run. */
+  readonly id: string;
+  readonly measure: string;
+  readonly peer: string;
 }
 
-/** The README's headline figures: those that a reader who compares stores looks for first, whether good or bad. */
+const writes = { id: 'set-vs-etcd', measure: 'Consistent writes per second', peer: 'etcd' } as const;
+const reads = { id: 'get-vs-etcd', measure: 'Consistent reads per second', peer: 'etcd' } as const;
+const etcdApiWrites = { id: 'etcd-port-set-vs-etcd', measure: 'Writes per second, etcd API', peer: 'etcd' } as const;
+const latency = { id: 'single-set-latency-vs-etcd', measure: 'Latency of sequential writes', peer: 'etcd' } as const;
+const quorumlessWrites = {
+  id: 'weak-set-vs-redis-always',
+  measure: 'Quorum-less writes per second',
+  peer: 'Redis with fsync',
+} as const;
+
+const throughputComparisons: readonly (Comparison & { readonly id: FigureId })[] = [
+  writes,
+  { ...writes, id: 'set-vs-nats-always', peer: 'NATS KV with fsync' },
+  etcdApiWrites,
+  reads,
+  { id: 'etcd-port-get-vs-etcd', measure: 'Reads per second, etcd API', peer: 'etcd' },
+  { id: 'local-get-vs-redis', measure: 'Local reads per second', peer: 'Redis' },
+  quorumlessWrites,
+  latency,
+];
+
+/** The figures that a reader who compares stores looks for first, whether good or bad. */
+const headlineComparisons: readonly Comparison[] = [
+  writes,
+  etcdApiWrites,
+  reads,
+  { id: 'event-native', measure: 'Server CPU per watch event', peer: 'etcd' },
+  { id: 'join-native', measure: 'Server CPU per starting instance', peer: 'etcd' },
+  latency,
+  { id: 'idle-vs-etcd', measure: 'CPU of idle nodes', peer: 'etcd' },
+  quorumlessWrites,
+];
+
+/** Leaves out a comparison that was not measured. */
+function comparisonTable(comparisons: readonly Comparison[], figures: readonly Figure<string>[]): string {
+  const rows = comparisons.flatMap(({ id, measure, peer }) => {
+    const figure = figures.find((candidate) => candidate.id === id);
+    if (figure === undefined || figure.value === null) return [];
+    return [`| ${measure} | ${shown(figure, figure.value)} ${peer} | ${outcomeOf(figure.value, figure)} |`];
+  });
+  return ['| Measure | Skerry | Result |', '| --- | --- | --- |', ...rows].join('\n');
+}
+
+/** Repeated runs differ by more than 5%, so a smaller difference says nothing about which system is ahead. */
+function outcomeOf(ratio: number, { lowerIsBetter }: Figure<string>): string {
+  if (Math.abs(ratio - 1) <= 0.05) return 'about equal';
+  return ratio < 1 === lowerIsBetter ? 'better' : '**worse**';
+}
+
+/** The provenance of a run, if it has a warning that must accompany the run's figures. */
+function doubtsAbout(saved: Saved): string[] {
+  return saved.changed || isBusy(saved) ? [provenanceOf(saved)] : [];
+}
+
+function clientWarningsOf(quick: Published['quick']): string[] {
+  const warning = reports.clientWarningOf(quick);
+  return warning === null ? [] : [warning];
+}
+
+/** The README's section: one table, and a link to the performance page. */
 export function headlineFigures(files: Files): string {
   const { fleet, quick, runs } = loadPublished(files);
   const figures = runs.flatMap((run) => run.figures);
-  const ratios = (...parts: readonly (readonly [id: FigureId, peer: string])[]): string =>
-    parts
-      .flatMap(([id, peer]) => {
-        const value = quick.figures.find((figure) => figure.id === id)?.value ?? null;
-        return value === null ? [] : [`${Number(value.toFixed(2))}× ${peer}`];
-      })
-      .join(', ') || 'not measured';
-  const verdicts = figures.filter(({ reach }) => reach !== null).map(publishedVerdictOf);
-  const count = (wanted: PublishedVerdict): number => verdicts.filter((verdict) => verdict === wanted).length;
-  const unreliable = count('unreliable') === 0 ? '' : `, and meets ${count('unreliable')} more only in some runs`;
-  const measured = verdicts.length - count('not measured');
-  const throughput = [
-    `- Consistent writes: ${ratios(['set-vs-etcd', 'etcd'], ['set-vs-nats-always', 'NATS KV with fsync'])}. Through the etcd port: ${ratios(['etcd-port-set-vs-etcd', 'etcd'])}.`,
-    `- Consistent reads: ${ratios(['get-vs-etcd', 'etcd'])}. Through the etcd port: ${ratios(['etcd-port-get-vs-etcd', 'etcd'])}.`,
-    `- Quorum-less writes: ${ratios(['weak-set-vs-redis-always', 'Redis with fsync'])}. Local reads: ${ratios(['local-get-vs-redis', 'Redis'])}.`,
-  ];
   return [
-    ...(fleet === null ? [] : fleetSection(fleet)),
-    'Throughput at saturation, through the native protocol unless stated otherwise (higher is better):',
-    throughput.join('\n'),
-    `Sequential writes have a median latency of ${ratios(['single-set-latency-vs-etcd', 'etcd'])} (lower is better).\n${reports.methodOf(quick)}`,
-    provenanceOf(quick),
-    `Skerry misses ${count('missed')} of ${measured} measured benchmark targets${unreliable}; [Performance](docs/performance.md) names them.`,
+    comparisonTable(headlineComparisons, figures),
+    `All processes shared one machine with ${quick.cores} cores. [Performance](docs/performance.md) has the workloads, the commands and more figures.`,
+    ...clientWarningsOf(quick),
+    ...(fleet === null ? [] : doubtsAbout(fleet)),
+    ...doubtsAbout(quick),
   ].join('\n\n');
 }
 
-const introductions: Readonly<Record<Run['name'], string>> = {
-  fleet:
-    '## A fleet\n\n[These results](benchmarks/fleet.md) compare the cost of many instances that load and watch a prefix.',
-  paging:
-    '## The etcd API\n\n[These results](benchmarks/paging.md) compare ranges and paging with etcd. The next section covers throughput.',
-  regions:
-    '## Many regions\n\n[These results](benchmarks/regions.md) show what idle regions cost as their number grows, and how long a write takes to reach all of them.',
-  figures:
-    '## Throughput and latency\n\n[These results](benchmarks/figures.md) compare the native protocol and the etcd port with etcd, NATS KV, Redis and an earlier release.',
+/** The generated sections of the performance page. They have measurements only; {@link targetSections} has the targets. */
+export function performanceSections(files: Files): string {
+  const { fleet, quick, runs } = loadPublished(files);
+  const elections = loadOptional(files, 'elections') as Saved<{ elections: Elections[] }> | null;
+  const linkTo = (name: Run['name'], text: string): string[] =>
+    runs.flatMap((run) => (run.name === name ? [`## ${titles[name]}`, text, ...doubtsAbout(run.saved)] : []));
+  return [
+    ...(fleet === null ? [] : fleetSection(fleet)),
+    ...throughputSection(quick),
+    ...linkTo('paging', '[These results](benchmarks/paging.md) compare ranges and paging with etcd.'),
+    ...linkTo(
+      'regions',
+      '[These results](benchmarks/regions.md) show what idle regions cost as their number grows, and how long a write takes to reach all of them.',
+    ),
+    ...(elections === null ? [] : electionSection(elections)),
+  ].join('\n\n');
+}
+
+const titles: Readonly<Record<Run['name'], string>> = {
+  fleet: 'A fleet',
+  paging: 'The etcd API',
+  regions: 'Many regions',
+  figures: 'Throughput and latency',
 };
 
-/** The generated sections of the performance page. Each links to the figures of one run, and repeats only the targets that it did not meet. */
-export function performanceSections(files: Files): string {
+const fleetRows = ['joinCpuMs', 'eventCpuUs', 'lastWatcherMs', 'idleCpuPercent'] as const;
+
+function fleetSection(fleet: Saved<FleetData>): string[] {
+  return [
+    `## ${titles.fleet}`,
+    `${workloadOf(fleet)} ${legendOf(fleet)}`,
+    fleetTable(fleet, { rows: fleetRows, systems: ['skerry', 'skerry-etcd', 'etcd'] }),
+    `${provenanceOf(fleet)} See the [full results](benchmarks/fleet.md).`,
+  ];
+}
+
+function throughputSection(quick: Published['quick']): string[] {
+  return [
+    `## ${titles.figures}`,
+    reports.methodOf(quick),
+    comparisonTable(throughputComparisons, quick.figures),
+    `${provenanceOf(quick)} See the [full results](benchmarks/figures.md).`,
+  ];
+}
+
+function electionSection(saved: Saved<{ elections: Elections[] }>): string[] {
+  const { plots, isTimed } = reports.electionsReport(saved.elections, subtitleOf(saved));
+  const image = (name: string, text: string): string[] => (name in plots ? [`![${text}](benchmarks/${name}.svg)`] : []);
+  return [
+    '## Elections',
+    'The leader of five nodes crashes. The plots show how long the election takes and how many packets it needs, for several ranges of election timeouts.\n' +
+      'The [full results](benchmarks/elections.md) compare them with Raft without pre-vote.',
+    ...image('elections-skerry', 'The time from the crash of a leader to a new leader'),
+    ...image('elections-packets-skerry', 'The packets that an election needs'),
+    ...(isTimed ? doubtsAbout(saved) : []),
+  ];
+}
+
+/** The generated sections of the page of targets. Each links to the figures of one run, and lists the targets that it did not meet. */
+export function targetSections(files: Files): string {
   const { quick, runs } = loadPublished(files);
-  const warning = reports.clientWarningOf(quick);
-  return [...runs.flatMap(summaryOf), ...(warning === null ? [] : [warning])].join('\n\n');
+  return [...runs.flatMap(summaryOf), ...clientWarningsOf(quick)].join('\n\n');
 }
 
 function summaryOf({ name, saved, figures }: Run): string[] {
@@ -131,12 +218,12 @@ function summaryOf({ name, saved, figures }: Run): string[] {
   const list = (title: string, verdict: PublishedVerdict): string[] =>
     having(verdict).length === 0 ? [] : [title, having(verdict).map(lineOf).join('\n')];
   return [
-    `${introductions[name]}\nSkerry meets ${having('aim', 'reach').length} of ${targets.length} targets.`,
+    `## ${titles[name]}`,
+    `Skerry meets ${having('aim', 'reach').length} of ${targets.length} targets in [these results](../benchmarks/${name}.md).`,
     ...list('Targets missed:', 'missed'),
     ...list('Targets met only in some runs:', 'unreliable'),
     ...list('Not measured:', 'not measured'),
-    // The linked page has the provenance. A doubtful run shows it here too, for its warning.
-    ...(saved.changed || isBusy(saved) ? [provenanceOf(saved)] : []),
+    ...doubtsAbout(saved),
   ];
 }
 
@@ -173,6 +260,10 @@ function load(files: Files, name: string): Saved {
   const text = files.read(`${directory}/${name}.json`);
   if (text === null) throw new Error(`${directory}/${name}.json does not exist`);
   return JSON.parse(text) as Saved;
+}
+
+function loadOptional(files: Files, name: string): Saved | null {
+  return files.read(`${directory}/${name}.json`) === null ? null : load(files, name);
 }
 
 function loadFigures(files: Files): Saved<reports.FiguresData> {

@@ -1,5 +1,5 @@
 import { manifestJsonSchema } from '../../packages/delivery/src/manifest/options.ts';
-import { benchmarkPages, headlineFigures, performanceSections } from './benchmarks.ts';
+import { benchmarkPages, headlineFigures, performanceSections, targetSections } from './benchmarks.ts';
 import { describeCommands, loadProgram } from './cli-reference.ts';
 import { describeErrors } from './errors.ts';
 import { writeHotCodecs } from './hot-codecs.ts';
@@ -21,6 +21,7 @@ export async function pagesOf(files: Files): Promise<Page[]> {
     sectionOf('packages/protocol/README.md', describeLayouts),
     sectionOf('README.md', () => headlineFigures(files)),
     sectionOf('docs/performance.md', () => performanceSections(files)),
+    sectionOf('docs/internals/targets.md', () => targetSections(files)),
     ...benchmarkPages(files),
   ];
 }

@@ -1,6 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { benchmarkPages, headlineFigures, performanceSections } from '../../infra/generate/benchmarks.ts';
+import {
+  benchmarkPages,
+  headlineFigures,
+  performanceSections,
+  targetSections,
+} from '../../infra/generate/benchmarks.ts';
 import { generate, sectionEnd, sectionOf, sectionStart, type Files, type Page } from '../../infra/generate/page.ts';
+import type { Elections } from '../bench/experiments/election.ts';
 import { figuresOf } from '../bench/figures.ts';
 import { fleetDataOf } from '../bench/fleet/testing.ts';
 
@@ -48,7 +54,8 @@ describe('benchmark text', () => {
   const savedWith = (loadBefore: number, client = 'Go'): Files => {
     const figures = figuresOf({
       'set-vs-etcd': { value: 7, note: 'a note' },
-      'etcd-port-set-vs-etcd': { value: 3 },
+      'etcd-port-set-vs-etcd': { value: 1.02 },
+      'weak-set-vs-redis-always': { value: 0.2 },
       heap: { value: 900 },
       'set-vs-previous': { value: 2 },
       'ramp-success': { value: 0.92 },
@@ -68,12 +75,45 @@ describe('benchmark text', () => {
     return filesOf({ 'docs/benchmarks/figures.json': JSON.stringify({ ...run, loadBefore, ...data }) });
   };
 
-  test('in the README shows the command, and marks figures from a busy machine', () => {
-    expect(headlineFigures(savedWith(0.1))).toContain('`npm run bench -- --quick`');
-    expect(headlineFigures(savedWith(0.1))).toContain('Consistent writes: 7× etcd. Through the etcd port: 3× etcd.');
-    expect(headlineFigures(savedWith(0.1))).not.toContain('A hint');
-    for (const text of [headlineFigures, performanceSections])
+  test('in the README marks each measured ratio as better, worse or about equal', () => {
+    const rows = headlineFigures(savedWith(0.1))
+      .split('\n')
+      .filter((line) => line.startsWith('|'));
+    expect(rows.slice(2)).toEqual([
+      '| Consistent writes per second | 7× etcd | better |',
+      '| Writes per second, etcd API | 1.02× etcd | about equal |',
+      '| Quorum-less writes per second | 0.2× Redis with fsync | **worse** |',
+    ]);
+  });
+
+  test('on the performance page shows the command', () => {
+    expect(performanceSections(savedWith(0.1))).toContain('`npm run bench -- --quick`');
+  });
+
+  test('marks figures from a busy machine', () => {
+    for (const text of [headlineFigures, performanceSections, targetSections]) {
       expect(text(savedWith(3))).toContain('A hint, not a result');
+      expect(text(savedWith(0.1))).not.toContain('A hint');
+    }
+  });
+
+  test('mentions targets neither in the README nor on the performance page', () => {
+    for (const text of [headlineFigures, performanceSections]) expect(text(savedWith(0.1))).not.toMatch(/target/i);
+  });
+
+  test('on the performance page shows the plots of election times and packets once they are saved', () => {
+    const files = savedWith(0.1);
+    expect(performanceSections(files)).not.toContain('Elections');
+    const messages = { median: 16, min: 12, max: 30, q1: 14, q3: 20 };
+    const elections: Elections[] = [
+      { name: '150–300 ms, pre-vote', trials: 2, electedMs: [160, 200], gaveUp: 0, messages, messageCounts: [12, 30] },
+    ];
+    const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
+    files.write('docs/benchmarks/elections.json', JSON.stringify({ ...run, elections }));
+    expect(performanceSections(files).match(/benchmarks\/[\w-]+\.svg/g)).toEqual([
+      'benchmarks/elections-skerry.svg',
+      'benchmarks/elections-packets-skerry.svg',
+    ]);
   });
 
   test('says that the figures flatter Skerry if etcd was driven through Node', () => {
@@ -84,37 +124,35 @@ describe('benchmark text', () => {
   });
 
   test('names each missed target with its value', () => {
-    expect(performanceSections(savedWith(0.1))).toMatch(
-      /Targets missed:\n\n- node memory.*: 900 MiB; target ≤ 200 MiB\n\n/,
-    );
-    expect(headlineFigures(savedWith(0.1))).toContain('misses 1 of');
+    expect(targetSections(savedWith(0.1))).toMatch(/Targets missed:\n\n- node memory.*: 900 MiB; target ≤ 200 MiB\n\n/);
   });
 
   test('names the versions that the saved run compared', () => {
     const files = savedWith(0.1);
     expect(benchmarkPages(files)[0]?.render(null)).toContain('consistent set throughput, relative to Skerry 1.7');
-    for (const text of [performanceSections(files), benchmarkPages(files)[0]?.render(null)])
+    for (const text of [targetSections(files), benchmarkPages(files)[0]?.render(null)])
       expect(text).not.toContain('previous release');
-    expect(headlineFigures(files)).toContain('with Skerry 1.8.0 (commit abc)');
+    expect(performanceSections(files)).toContain('with Skerry 1.8.0 (commit abc)');
   });
 
   test('does not list the overload target as met after one good run', () => {
-    const [met, rest] = performanceSections(savedWith(0.1)).split('Targets met only in some runs:');
+    const [met, rest] = targetSections(savedWith(0.1)).split('Targets met only in some runs:');
     expect(met).not.toContain('share of the peak');
     expect(rest).toContain('share of the peak: 92.00 %');
-    expect(headlineFigures(savedWith(0.1))).toContain('meets 1 more only in some runs');
   });
 
-  test('begins with the fleet figures of both APIs, counts their targets, and marks uncommitted code', () => {
+  test('shows the fleet figures of both APIs, lists their missed targets, and marks uncommitted code', () => {
     const files = savedWith(0.1);
     const fleet = fleetDataOf({ skerry: [{ eventCpuUs: 0.5 }], 'skerry-etcd': [{ eventCpuUs: 2 }], etcd: [{}] });
     const run = JSON.parse(files.read('docs/benchmarks/figures.json') ?? '') as object;
     files.write('docs/benchmarks/fleet.json', JSON.stringify({ ...run, changed: true, ...fleet }));
-    expect(headlineFigures(files)).toMatch(/^10 instances[^]*0\.5 \(0\.50×\) +\| 2 \(2\.00×\)[^]*uncommitted changes/);
+    expect(headlineFigures(files)).toMatch(/watch event \| 0\.5× etcd \| better[^]*uncommitted changes/);
     expect(performanceSections(files)).toMatch(
+      /^## A fleet\n\n10 instances[^]*0\.5 \(0\.50×\) +\| 2 \(2\.00×\)[^]*uncommitted changes/,
+    );
+    expect(targetSections(files)).toMatch(
       /^## A fleet[^#]*Targets missed:\n\n- server CPU per delivered event \(etcd port\).*: 2×[^#]*uncommitted changes/,
     );
-    expect(headlineFigures(files)).toContain('misses 2 of');
   });
 
   test('judges a saved run by the current targets', () => {
@@ -123,15 +161,15 @@ describe('benchmark text', () => {
     const saved = JSON.parse(files.read(path) ?? '') as object;
     const figures = [{ ...figuresOf({ 'set-vs-etcd': { value: 2 } })[0], reach: 3, verdict: 'missed' }];
     files.write(path, JSON.stringify({ ...saved, figures }));
-    expect(performanceSections(files)).not.toContain('Targets missed');
+    expect(targetSections(files)).not.toContain('Targets missed');
     expect(benchmarkPages(files)[0]?.render(null)).toMatch(
       /## Without a target[^#]*consistent set throughput, relative to etcd \| 2× /,
     );
   });
 
-  test('on the performance page counts the targets that are met, and links to their figures', () => {
-    const text = performanceSections(savedWith(0.1));
-    expect(text).toMatch(/\(benchmarks\/figures\.md\).*\nSkerry meets 1 of \d+ targets/);
+  test('on the page of targets counts the targets that are met, and links to their figures', () => {
+    const text = targetSections(savedWith(0.1));
+    expect(text).toMatch(/Skerry meets 1 of \d+ targets.*\(\.\.\/benchmarks\/figures\.md\)/);
     expect(text).not.toContain('consistent set throughput, relative to');
   });
 
