@@ -6,16 +6,18 @@ import { draw, type Range } from './range.ts';
 type Writes = NonNullable<Effects['batch']>['writes'];
 
 /**
- * How the disk ends the process, as a sync, write or read that fails stops the production server at once:
- * - torn: the power goes while a batch is written. What stands of it is dropped whole, as the store's transactions are.
- * - writeError: EIO, and nothing of what was to be written is there.
- * - syncError: whether what was written is there, nobody knows.
- * - readError: EIO at some read; it must never pass for "no such record".
+ * The disk failures that stop a process. The production server exits immediately when a sync, write or read fails.
+ *
+ * - `torn`: the power fails while a batch is being written. The whole batch is lost, because the store's transactions
+ *   are atomic.
+ * - `writeError`: a write fails with EIO, and none of its data is stored.
+ * - `syncError`: a sync fails, and the data may or may not be stored.
+ * - `readError`: a read fails with EIO. The node must never mistake that for a missing record.
  */
 export type DiskFailure = SyncFailure | 'readError';
 export type SyncFailure = 'torn' | 'writeError' | 'syncError';
 
-/** Whose disk it is. */
+/** The parts of a machine that its disk uses. */
 interface Owner {
   readonly storage: MemoryStorage;
   readonly replica: Replica | null;
@@ -30,29 +32,32 @@ interface DiskOptions {
   readonly random: SeededRandom;
   readonly syncMs: Range;
   readonly onDurable: (writes: Writes) => void;
-  /** The machine is to go down, now. */
+  /** Called when the disk fails. The machine must crash immediately. */
   readonly onFailure: (failure: DiskFailure) => void;
 }
 
-/** Takes batches in order; one sync makes all that waited durable (group commit). A crash loses what was not synced. */
+/**
+ * A simulated disk. It writes batches in order, and one sync makes all waiting batches durable (group commit). A crash
+ * loses unsynced batches.
+ */
 export class Disk {
   readonly #options: DiskOptions;
   #queued: { readonly id: number; readonly writes: Writes }[] = [];
   #syncing = false;
   hangs = false;
   isFull = false;
-  /** What is to become of the next sync; null: it works. */
+  /** The failure to inject into the next sync, or null for none. */
   failsNext: SyncFailure | null = null;
   #failed: SyncFailure | null = null;
   #lastNoticeMs = 0;
-  /** A sync takes so many times as long. */
+  /** The factor by which syncs are slowed down. */
   slowness = 1;
 
   constructor(options: DiskOptions) {
     this.#options = options;
   }
 
-  /** All that it was given is durable. */
+  /** True if all submitted batches are durable. */
   get isIdle(): boolean {
     return this.#queued.length === 0;
   }
@@ -63,7 +68,7 @@ export class Disk {
     this.#sync();
   }
 
-  /** Unsynced batches are lost; of those on their way some may have reached the disk, in order. */
+  /** Drops the unsynced batches, except for a random prefix of them that had already reached the disk. */
   crash(): void {
     const { machine, random } = this.#options;
     const failed = this.#failed;
@@ -77,7 +82,7 @@ export class Disk {
     this.#syncing = false;
   }
 
-  /** It works again. */
+  /** Ends a hang or a slowdown, and cancels a pending sync failure. */
   heal(): void {
     this.hangs = false;
     this.failsNext = null;
@@ -111,7 +116,7 @@ export class Disk {
     if (this.hangs || this.isFull) return;
     const durable = this.#queued.splice(0, count);
     for (const { writes } of durable) this.#flush(writes);
-    // The process hears of it a moment later, and may end in between.
+    // Notify the process slightly later, so that it can crash after the sync but before it learns of it.
     this.#lastNoticeMs = Math.max(this.#lastNoticeMs, queue.nowMs + (random.uint32() % 4 === 0 ? 0.3 : 0.02));
     queue.at(this.#lastNoticeMs, () => {
       machine.input(life, () => {
@@ -125,7 +130,7 @@ export class Disk {
     const { machine, onFailure } = this.#options;
     if (life !== machine.life || machine.replica === null) return;
     this.#syncing = false;
-    // Healed meanwhile.
+    // The disk was healed during the sync.
     if (this.failsNext === null) return this.#sync();
     this.#failed = this.failsNext;
     onFailure(this.#failed);

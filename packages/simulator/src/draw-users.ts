@@ -3,35 +3,38 @@ import { userFaultKinds, userTaskKinds } from './plan-users.ts';
 import { drawPlan, type Plan } from './plan.ts';
 
 const salt = 41 * 2 ** 33;
-/** Chosen so that the seeds that tests keep stay what they were. */
+/** This salt was chosen so that the seeds pinned in tests still generate the same plans. */
 const shareSalt = 833 * 2 ** 33;
 const stockSalt = 47 * 2 ** 33;
 const orderSalt = 61 * 2 ** 33;
 const share = 0.1;
-/** Chosen likewise. */
+/** This salt also preserves the plans of the pinned seeds. */
 const bankSalt = 21_773 * 2 ** 33;
 const accountsSalt = 53 * 2 ** 33;
 const bankShare = 0.15;
-/** Chosen likewise. */
+/** This salt also preserves the plans of the pinned seeds. */
 const otherRegionsSalt = 61 * 2 ** 33;
-/** Enough for regions to agree on what their nodes can do. */
+/** A quiet start that is long enough for the regions to agree on the features that their nodes support. */
 const calmMs = 2_500;
 
-/** Some of all worlds have real clients. */
+/** Draws the plan for a seed. A fraction of the plans use real clients, and another fraction run the bank test. */
 export function drawWorld(seed: number, random: SeededRandom): Plan {
   const plan = drawPlan(seed, random);
   if (randomChance(new SeededRandom(seed + shareSalt), share)) return withUsers(plan);
   return randomChance(new SeededRandom(seed + bankSalt), bankShare) ? withBank(plan) : plan;
 }
 
-/** The same world with accounts in all partitions of the first region. The others look on, if there are any. */
+/**
+ * Adds the bank test to a plan, with accounts in all partitions. The first region makes the transfers, and other
+ * regions only read.
+ */
 export function withBank(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + accountsSalt);
   const partitionCount = randomPick(random, [2, 3, 4]);
   const bank = { ...plan, accounts: randomInt(random, 2, 8), partitionCount, moveChance: 0 };
   const regionRandom = new SeededRandom(plan.seed + otherRegionsSalt);
   if (plan.others.length === 0 || !randomChance(regionRandom, 0.7)) return { ...bank, others: [] };
-  // With a log that is short, regions compare their states instead.
+  // A short region log forces the regions to use anti-entropy.
   const regionLogBytesMax = randomPick(regionRandom, [4_000, 256 * 1_024 * 1_024, 256 * 1_024 * 1_024]);
   return {
     ...bank,
@@ -41,7 +44,10 @@ export function withBank(plan: Plan): Plan {
   };
 }
 
-/** The same world as real clients have it: production's settings, three regions as a rule, and time enough to change one's mind. */
+/**
+ * Changes a plan to use real clients. It has production settings, usually three regions, and a run long enough for
+ * clients to fail over and return.
+ */
 export function withUsers(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + salt);
   const regions = randomPick(random, [2, 3, 3, 3]);

@@ -5,7 +5,10 @@ interface Event {
   readonly run: () => void;
 }
 
-/** Virtual time: what is to happen, in order of when, then of when it was scheduled (a binary heap). */
+/**
+ * Implements virtual time. Events are kept in a binary heap, and run in the order of their time and then of their
+ * scheduling.
+ */
 export class EventQueue {
   readonly #heap: Event[] = [];
   #nowMs = 0;
@@ -21,13 +24,16 @@ export class EventQueue {
     return this.#nowMs - this.#skippedMs;
   }
 
-  /** Moves the time, and so every clock, forward. The events that became due then run late, in their order. */
+  /**
+   * Advances virtual time, and with it every clock, without running events. Events that became due run afterwards, in
+   * order.
+   */
   skip(ms: number): void {
     this.#nowMs += ms;
     this.#skippedMs += ms;
   }
 
-  /** `delayMs` from now; never in the past. */
+  /** Schedules an event `delayMs` from now. A negative delay counts as 0. */
   after(delayMs: number, run: () => void): void {
     this.at(this.#nowMs + Math.max(0, delayMs), run);
   }
@@ -36,7 +42,7 @@ export class EventQueue {
     this.#push({ atMs: Math.max(atMs, this.#nowMs), order: this.#nextOrder++, run });
   }
 
-  /** Runs the next event; false if there is none before `endMs`, at which the clock then stands. */
+  /** Runs the next event. If none is due by `endMs`, it advances the clock to `endMs` and returns false. */
   step(endMs: number): boolean {
     const next = this.#heap[0];
     if (next === undefined || next.atMs > endMs) {

@@ -1,22 +1,22 @@
 import type { StorageRange, StorageReader, StorageRecord, StorageSource, StorageView } from '@skerry/replica';
 
-/** EIO on a read. The production server stops at whatever its replica throws, as it does when the system ends it by SIGBUS. */
+/** Simulates EIO on a read. The production server exits on any error that its replica throws, and also on SIGBUS. */
 export class ReadFailure extends Error {
   override readonly name = 'ReadFailure';
 }
 
-/** What a process reads its storage through: one of the next reads may fail, also in the middle of a range. */
+/** Wraps a node's storage so that a chosen read fails, possibly in the middle of a range scan. */
 export class FailingReads implements StorageSource {
   readonly #source: StorageSource;
   #left: number | null = null;
-  /** False while others than the process read, as the judges do. */
+  /** True while the node's own code runs. Reads by the checkers never fail. */
   isProcess = false;
 
   constructor(source: StorageSource) {
     this.#source = source;
   }
 
-  /** Fails after so many more records that the process reads; null: does not. */
+  /** Makes a read fail after this many further successful reads by the node. Null cancels the failure. */
   failAfter(reads: number | null): void {
     this.#left = reads;
   }

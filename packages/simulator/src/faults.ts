@@ -13,7 +13,7 @@ const failureNames = {
   readError: 'read failed',
 } as const;
 
-/** Makes things go wrong, one after the other and several at once, and right again before the end. */
+/** Injects random, possibly overlapping faults into one region, until {@link heal} is called. */
 export class Faults {
   readonly #world: World;
   readonly #random: SeededRandom;
@@ -32,7 +32,7 @@ export class Faults {
     };
     world.onDiskFailure = (machine, failure) => {
       world.sometimes.saw(failureNames[failure]);
-      // The power goes, or the process ends by itself.
+      // A torn write is a power failure. After any other failure the process exits, and its connections are reset.
       this.#crash(machine, failure !== 'torn');
     };
     if (this.#kinds.length > 0) this.#next();
@@ -58,7 +58,7 @@ export class Faults {
     }
   }
 
-  /** All its processes end, some by a power cut; each comes back in its time. */
+  /** Crashes every node of the region, some by a power cut. Each restarts after a random delay. */
   crashAll(): void {
     for (const machine of this.#world.machines.values()) this.#crash(machine, randomChance(this.#random, 0.5));
   }
@@ -206,7 +206,7 @@ export class Faults {
     });
   }
 
-  /** Cuts the nodes into two groups, sometimes leaving a bridge. */
+  /** Partitions the nodes into two groups. Sometimes one node, the bridge, stays connected to both. */
   #split(forMs: number): void {
     const { network, machines } = this.#world;
     const names = [...machines.keys()];

@@ -27,7 +27,7 @@ export function judgeCommitted(journal: Journal, { observer, index, firstLife }:
   const writes = written.map(({ entry: { receipt }, key, value }) => ({
     key,
     value,
-    // Of the second copy of a retried write the version is not known any more once the first one's result is forgotten.
+    // The version is unknown for the duplicate of a retried write once the original's result has been forgotten.
     version: receipt?.state === 'promoted' ? receipt.version : null,
   }));
   const applied = written.filter(({ entry }) => isApplied(entry));
@@ -43,7 +43,10 @@ export function judgeLosers(journal: Journal, conflicts: readonly Conflict[]): R
   return checkLosers(losers, conflicts);
 }
 
-/** I12 between regions: an acknowledged write of a register is visible, was seen by who overwrote it, or is recorded. */
+/**
+ * Checks I12 across regions: each acknowledged register write is visible, was overwritten by a writer that had seen it,
+ * or is in a conflict ledger.
+ */
 export function judgeDiscarded(
   journal: Journal,
   { worlds, conflicts, dumps }: { worlds: readonly World[]; conflicts: readonly Conflict[]; dumps: readonly Dump[] },
@@ -65,7 +68,7 @@ export function judgeDiscarded(
   return checkDiscarded(applied, { visible, replaced, ledger: conflicts });
 }
 
-/** I14: what a swap that was refused would have written is nowhere. */
+/** Checks I14: the value of a refused swap must not appear in any log. */
 export function judgeRefused(journal: Journal, sightings: readonly Sighting[]): RunViolation[] {
   const refused = journal.entries.flatMap(({ input, end, process }): RefusedCall[] =>
     input.op === 'swap' && end?.output?.outcome === 'refused' && input.newValue !== null

@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
 import { fallenIn } from './judge-forgotten.ts';
 
-/** What r1 committed of one key, as `set@9 by 1`; r2 was evicted. */
+/**
+ * Returns the version from which the key regressed. `history` lists r1's commits, such as `set@9 by 1`, and r2 was
+ * evicted.
+ */
 function fallenAfter(history: string): string | undefined {
   const committed = history.split(', ').map((text) => {
     const [, kind, version, home] = /^(\w+)@(\d) by (\d)$/.exec(text) ?? [];
@@ -18,7 +21,7 @@ it.each([
   'delete@9 by 1, set@5 by 2',
   'delete@9 by 1, delete@5 by 2, set@6 by 1',
   'delete@9 by 1, delete@5 by 2, delete@6 by 1',
-])('an eviction excuses that the version falls in: %s', (history) => {
+])("the checker allows a key's version to decrease after an eviction in the history: %s", (history) => {
   expect(fallenAfter(history)).toBe('9');
 });
 
@@ -29,6 +32,6 @@ it.each([
   'delete@9 by 1, delete@5 by 2, set@2 by 1',
   'set@9 by 1, delete@5 by 2, delete@6 by 1',
   'set@9 by 1, delete@5 by 2, set@6 by 1',
-])('an eviction excuses nothing in: %s', (history) => {
+])('the checker makes no exception for an eviction in the history: %s', (history) => {
   expect(fallenAfter(history)).toBeUndefined();
 });

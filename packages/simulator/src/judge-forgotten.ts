@@ -16,7 +16,8 @@ export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>
   const fallen = new Map<string, string>();
   for (const { observer, index } of worlds) {
     const highest = new Map<string, Committed>();
-    // An older delete that comes after a forgotten one shows nobody an older version; the write that follows it may.
+    // An older delete that arrives after a tombstone was collected exposes no older version itself, but the next write
+    // may.
     const lateDeletes = new Map<string, string>();
     for (const change of observer.committed) {
       const { key, version, value, home } = change;
@@ -36,7 +37,10 @@ export function fallenIn({ worlds, evicted }: Pick<System, 'worlds' | 'evicted'>
   return fallen;
 }
 
-/** Writes that are later than what fell need not be what is there in the end, and reads of the key say nothing by their versions. */
+/**
+ * Relaxes the facts for keys that regressed. Their reads are dropped, because their versions no longer order them.
+ * Their writes up to the version from which they regressed count as undecided, because they need not survive.
+ */
 export function withoutFallen({ reads, writes }: Facts, fallen: Fallen): Facts {
   return {
     reads: reads.filter(({ key }) => !fallen.has(key)),
@@ -63,7 +67,10 @@ export function withoutVersionsOf({ initial, events }: History, fallen: Fallen):
   };
 }
 
-/** I11 by names: a write that a region has shown, and then no more, never shows there again. */
+/**
+ * Checks I11 under causal-context merge: once a write has been overwritten or deleted in a region, it never reappears
+ * there.
+ */
 export function judgeGone({ region, observer, firstLife }: World, isJudged: (key: string) => boolean): RunViolation[] {
   const shown = new Map<string, Committed>();
   const gone = new Set<string>();

@@ -7,27 +7,27 @@ import { deletedSuffix } from './clients/updates.ts';
 import type { RunViolation } from './violation.ts';
 
 export interface Conflict {
-  /** Where the merge was. */
+  /** The region in which the conflict was recorded. */
   readonly region: RegionId;
   readonly key: string;
   readonly loser: string | null;
   readonly reason: string;
 }
 
-/** What the nodes hold in the end. */
+/** The final contents of the nodes. */
 export interface Held {
   readonly lists: readonly { readonly node: string; readonly found: readonly ListEntry[] }[];
   readonly conflicts: readonly Conflict[];
 }
 
-/** Keys of these are never registers: see `clients/updates.ts`. */
+/** Returns true for the keys that `clients/updates.ts` uses for types other than register. */
 export function isTyped(key: string): boolean {
   return /^(multiRegister|counter|set|flag|document)-/.test(key);
 }
 
 /**
- * I9 for values of all types but the register: all nodes show the same, and that is what a plain model of the type's merge
- * makes of what the clients were told. Judged at the end, when everything has converged.
+ * Checks I9 for all types except register, at the end of a run. All nodes must hold the same value, and it must match
+ * the reference model's merge of the writes that clients made.
  */
 export function checkMerges(journal: Journal, { lists, conflicts }: Held): RunViolation[] {
   const violations: RunViolation[] = [];
@@ -56,7 +56,7 @@ export function checkMerges(journal: Journal, { lists, conflicts }: Held): RunVi
     }
     // A full multi-value register drops the oldest siblings, into the ledger.
     const isFull = conflicts.some((conflict) => conflict.key === key && conflict.reason === 'siblingLimit');
-    // A sum of which a part was deleted and forgotten: the ledger has the counter as it was.
+    // Skip a counter if a delete that was since forgotten discarded part of its sum. The ledger has its earlier state.
     if (type === 'counter' && conflicts.some((conflict) => conflict.key === key && conflict.reason === 'overwrote'))
       continue;
     for (const problem of judgeKey(
@@ -92,7 +92,7 @@ function plainOf({
     fromMs: invokedAt,
     isApplied,
     version: null,
-    // A quorum-less one takes effect when it is promoted, which may be at any time later.
+    // A quorum-less write takes effect at its promotion, which may be at any later time.
     toMs: isApplied && consistent && acknowledgedAt !== null ? acknowledgedAt : Number.POSITIVE_INFINITY,
   };
 }
@@ -118,6 +118,6 @@ function shownOf(view: ValueView | undefined): Shown | null {
 
 function describe(entry: ListEntry | undefined): string {
   if (entry === undefined) return 'nothing';
-  // How far a context was compacted is no part of the value.
+  // Omit the causal context, because nodes may have compacted it differently.
   return `${entry.version} ${JSON.stringify(entry.view, (name, value: unknown) => (name === 'context' ? null : value instanceof Uint8Array ? wordOf(value) : value))}`;
 }

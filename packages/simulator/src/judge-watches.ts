@@ -7,7 +7,10 @@ import type { Plan } from './plan.ts';
 
 type Change = Pick<Committed, 'value' | 'typed'> & { readonly version: string | null };
 
-/** I16, against the stored values. It does not rely on the feed, so it also finds a way of changing a value that bypasses the feed. */
+/**
+ * Checks I16 against the stored values. It does not rely on the change feed, so it also detects changes that bypass the
+ * feed.
+ */
 export function judgeCopy({ world, key, copy }: Watcher, stored: readonly WatchEvent[]): string[] {
   const wanted = new Map(stored.filter((one) => key === null || one.key === key).map((one) => [one.key, one]));
   const show = (event: WatchEvent | undefined): string =>
@@ -18,10 +21,13 @@ export function judgeCopy({ world, key, copy }: Watcher, stored: readonly WatchE
   });
 }
 
-/** I16, against the log: a state is exactly that at its cursor, and a response has exactly the changes between two cursors. */
+/**
+ * Checks I16 against the log. A snapshot must equal the state at its cursor, and a response must have exactly the
+ * changes between its two cursors.
+ */
 export function judgeWatch({ world, key, deliveries, unexpected }: Watcher): string[] {
   const problems = unexpected.map((answer) => `a watch received ${JSON.stringify(answer)}`);
-  // After a restore, an index names two entries.
+  // After a restore, log indices are reused, so the comparison with the log is skipped.
   if (world.firstLife === null) {
     const history = byKey(
       world.observer.committed.filter((one) => key === null || one.key === key).sort((a, b) => a.index - b.index),
@@ -37,7 +43,7 @@ function differences({ from, to, events }: Delivery, history: ReadonlyMap<string
   const [starts, ends] = [positionsOf(from, plan), positionsOf(to, plan)];
   const received = byKey(events);
   return [...new Set([...history.keys(), ...received.keys()])].flatMap((key) => {
-    // Of the partition that has the key in the end: a half continues the indices of the whole.
+    // Use the key's final partition. After a split, the new partition continues the log indices of its parent.
     const partition = hashText(key) % ends.length;
     const [start, end] = [starts[partition] ?? 0, ends[partition] ?? 0];
     const between = (history.get(key) ?? []).filter(({ index }) => index > start && index <= end);
@@ -51,7 +57,10 @@ function differences({ from, to, events }: Delivery, history: ReadonlyMap<string
   });
 }
 
-/** In order and complete, except that a later event can stand for changes to a merging type. */
+/**
+ * Returns true if the changes arrived in order and completely. For a merging type, one event may replace several
+ * changes.
+ */
 function isDelivered(wanted: readonly Change[], got: readonly Change[]): boolean {
   let next = 0;
   for (const change of wanted) {
@@ -63,8 +72,8 @@ function isDelivered(wanted: readonly Change[], got: readonly Change[]): boolean
 }
 
 /**
- * Events that say what the one before said. A merge can change a merging type without changing its version, even revive it between two
- * deletions, so such versions are left to the comparison with the log.
+ * Finds events that repeat the key's previous event. A merge can change a merging type without changing its version,
+ * and even revive it between two deletions, so those versions are checked only against the log.
  */
 function repeats(deliveries: readonly Delivery[], committed: readonly Committed[]): string[] {
   const merging = new Set(committed.filter(({ typed }) => typed).map(({ key, version }) => `${key}@${version}`));
@@ -99,7 +108,9 @@ function byKey<T extends { readonly key: string }>(items: readonly T[]): Map<str
   return groups;
 }
 
-/** A cursor names the entry of each partition up to which all was delivered; parsed apart from the code that writes it. */
+/**
+ * Parses a cursor into the last delivered log index of each partition, independently of the code that writes cursors.
+ */
 function positionsOf(cursor: string | null, { partitionCount, splits }: Plan): number[] {
   if (cursor === null) return [];
   const texts = cursor.slice(cursor.indexOf(':') + 1).split(/[._]/);

@@ -37,8 +37,8 @@ export interface Verdict {
 const stepsMax = 20_000_000;
 
 /**
- * Holds what the clients saw, and what the nodes hold in the end, against the invariants.
- * `expired` are conflicts that retention has removed from the ledgers.
+ * Checks the clients' history and the nodes' final state against the invariants. `expired` lists the conflicts that
+ * retention has removed from the ledgers.
  */
 export function judge(system: System, journal: Journal, expired: readonly Conflict[] = []): Verdict {
   const violations: RunViolation[] = [];
@@ -88,7 +88,7 @@ function isOfFirstLife({ region, invokedAt, end, input }: Entry, { index, firstL
   return region === index && invokedAt < endAt && (input.op !== 'get' || (end?.at ?? 0) < endAt);
 }
 
-/** What clients of all regions were told of registers, against what all nodes hold in the end. */
+/** Checks the register calls of the clients of all regions against the final state of all nodes. */
 function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: Held): RunViolation[] {
   const violations: RunViolation[] = [];
   const { worlds } = system;
@@ -124,7 +124,8 @@ function judgeRegisters(system: System, journal: Journal, { lists, conflicts }: 
   );
   violations.push(
     ...checkAppliedOnce(
-      // A write that comes when it is deleted already takes away what it had replaced, under its own version.
+      // After an eviction, skip deletes. A write that is already deleted when it arrives removes the value that it
+      // replaced, and that appears as a delete with the write's version.
       committed
         .filter(({ value }) => value !== null || system.evicted.size === 0)
         .map((change): VersionRecord => ({ ...change, observer: `the log at ${change.index}` })),
@@ -176,13 +177,13 @@ function sessionAtNode(entry: Entry): string {
   return entry.consistent && entry.retried ? aloneOf(entry) : `${entry.process}@${entry.label}`;
 }
 
-/** A session of this one call. */
+/** Returns a session name that only this call has. */
 function aloneOf({ process, call }: Entry): string {
   return `${process}, call ${call}`;
 }
 
 /**
- * Local reads that show what another session wrote without a quorum, while it is pending at that node: no token tells of it, so
+ * Returns a test for local reads that saw another session's pending write. Session tokens do not track such a write, so
  * another node of the region may not show it yet (docs/limits.md).
  */
 function pendingShown(journal: Journal, committed: readonly Committed[]): (entry: Entry) => boolean {
@@ -203,7 +204,7 @@ function pendingShown(journal: Journal, committed: readonly Committed[]): (entry
   };
 }
 
-/** What a region's clients called there, and what came from other regions meanwhile. */
+/** Builds a region's history: the calls of its clients, and the writes that arrived from other regions. */
 export function historyIn(world: World, journal: Journal, system: Pick<System, 'worlds' | 'evicted'>): History {
   const history = journal.history(
     (entry) => (isOfFirstLife(entry, world) ? entry.process : null),
@@ -229,7 +230,7 @@ function arrivalsIn(
     const { key, version, value, home } = change;
     const before = last.get(key);
     const isNull = value === null;
-    // A tombstone that was taken over once more changes nothing.
+    // A tombstone that is merged a second time changes nothing.
     if (before?.version === version && before.isNull === isNull) return [];
     const highest = before === undefined || version > before.highest ? version : before.highest;
     last.set(key, { version, isNull, highest });
@@ -237,15 +238,17 @@ function arrivalsIn(
     const isOwn = home === index && !seen.has(name);
     seen.add(name);
     if (isOwn || !keys.has(key)) return [];
-    // A value whose delete is forgotten goes under its own version; and a delete of an evicted region may come where a later one is.
+    // After an eviction, a delete's version may be out of order. A value whose tombstone was collected is removed under
+    // its own version, and an evicted region's delete may arrive after a later one.
     const isUnordered = evictions && isNull && before !== undefined && version <= before.highest;
     return [isUnordered ? { ...change, version: undefined } : change];
   });
 }
 
 /**
- * Changes from elsewhere that one entry of the log made and the next one from elsewhere in the same entry took away: no time
- * passed between them, and nobody saw them. The order of a hundred of them would be looked for among all orders.
+ * Returns the changes from other regions that were overwritten within the same log entry, by another such change, and
+ * that no client saw. They are left out of the history, because the linearizability search would otherwise try all
+ * orders of up to a hundred of them.
  */
 function passingIn(committed: readonly Committed[], journal: Journal, region: number): ReadonlySet<Committed> {
   const seen = new Set(
@@ -292,7 +295,7 @@ function withFinalVersions(facts: Facts, journal: Journal): Facts {
   return { ...facts, reads };
 }
 
-/** A promotion while a consistent write of the same key was under way: the run got there. */
+/** Updates the coverage counter for promotions that overlap a consistent write of the same key. */
 function noteRaces({ sometimes }: System, journal: Journal): void {
   const consistent = journal.entries.filter(
     (entry) => entry.consistent && entry.input.op !== 'get' && entry.end !== null,
@@ -310,17 +313,20 @@ function noteRaces({ sometimes }: System, journal: Journal): void {
   }
 }
 
-/** A write, or a read that asks for what its session saw; a swap that is refused does not. */
+/**
+ * Returns true if session guarantees apply to the call. They do not apply to lists, transactional reads or refused
+ * swaps.
+ */
 function asksForSeen({ listed, end }: Entry): boolean {
   return !listed && end?.output?.outcome !== 'refused';
 }
 
-/** `n1#1` of `n1#1.3`: what survives a restart. */
+/** Returns the part of a label that identifies the data directory, for example `n1#1` for `n1#1.3`. */
 function dataFolderOf(label: Entry['label']): string | undefined {
   return label?.slice(0, label.indexOf('.'));
 }
 
-/** All that a node shows; large values make several pages of it. */
+/** Lists all keys in a node's local view, page by page. */
 function listOf(machine: Machine): readonly ListEntry[] | null {
   const { replica, now } = machine;
   if (replica === null) return null;

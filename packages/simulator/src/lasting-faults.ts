@@ -8,21 +8,28 @@ import type { World } from './world.ts';
 
 const planSalt = 97 * 2 ** 33;
 const faultSalt = 101 * 2 ** 33;
-/** Time for a call: to notice the fault and elect leaders, and so many message delays. */
+/**
+ * A call's deadline is this time, for detecting the fault and electing leaders, plus `callDelaysMax` message delays.
+ */
 const callMsBase = 12_000;
 const callDelaysMax = 60;
-/** Longer than it takes the network to report a broken connection. */
+/** How long to wait for the nodes to notice a fault. The network reports a broken connection sooner than this. */
 const noticeMs = 3_000;
 const checkEveryMs = 50;
 
-/** A fault that leaves every partition a majority whose members reach each other, and one node connected to all that run. */
+/**
+ * A fault that leaves every partition with a connected majority, and leaves one node connected to all running nodes.
+ */
 interface LastingFault {
   readonly delayMs: Range;
   readonly down: readonly NodeId[];
   readonly cuts: readonly (readonly [NodeId, NodeId])[];
 }
 
-/** One region with production settings and a bank, whose faults last until calls have completed in spite of them. */
+/**
+ * Changes a plan to one region with production settings and the bank test. Each fault lasts until calls have completed
+ * despite it.
+ */
 export function withLastingFaults({ legacyRuleShare: _, ...plan }: Plan): Plan {
   const random = new SeededRandom(plan.seed + planSalt);
   const nodeCount = randomPick(random, [3, 3, 3, 4, 5]);
@@ -88,11 +95,13 @@ function drawFault({ members, plan }: World, random: SeededRandom): LastingFault
   const isPlaced = plan.replication !== undefined;
   const downMax = isPlaced ? 0 : Math.floor((members.size - 1) / 2);
   const down = others.splice(0, randomChance(random, 0.3) ? randomInt(random, 0, downMax) : 0);
-  // With the first node, this many form the connected majority that I15 assumes. Raft cannot elect a hub whose log is behind.
+  // This many other nodes stay fully connected, and form with the first node the majority that I15 assumes. One
+  // well-connected node is not enough, because Raft cannot elect it if its log is behind.
   const connected = Math.floor(members.size / 2);
   const links = others.flatMap((a, i) => others.slice(Math.max(i + 1, connected)).map((b) => [a, b] as const));
   const cuts = links.filter(() => randomChance(random, 0.6));
-  // That node need not hold a placed partition, but one of three holders is clear of a single cut.
+  // With partition placement, the first node may not host every partition. Allow only one cut, so that one of a
+  // partition's three replicas keeps all its links.
   return { delayMs, down, cuts: isPlaced ? cuts.slice(0, 1) : cuts };
 }
 

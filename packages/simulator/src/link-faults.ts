@@ -6,14 +6,14 @@ import { calmLeftMs } from './plan.ts';
 import type { System } from './system.ts';
 import type { World } from './world.ts';
 
-/** Makes things go wrong between regions, and right again before the end. */
+/** Injects random faults between regions, until {@link heal} is called. */
 export class LinkFaults {
   readonly #system: System;
   readonly #links: Links;
   readonly #random: SeededRandom;
   readonly #kinds: readonly LinkFaultKind[];
   readonly #crash: (world: World) => void;
-  /** A region is evicted and not yet back in all the others' eyes. */
+  /** True while some node may still consider a region evicted. */
   #evicting = false;
   #stopped = false;
 
@@ -120,7 +120,7 @@ export class LinkFaults {
     });
   }
 
-  /** An operator of region `by` gives up on `region`. */
+  /** Makes an operator in region `by` evict `region`. */
   #evict(by: RegionId, region: RegionId): void {
     const isOneOfSeveral = this.#evicting || !this.#isAtPeace();
     if (isOneOfSeveral && this.#system.plan.link.evictsAtOnce !== true) return;
@@ -145,7 +145,7 @@ export class LinkFaults {
     });
   }
 
-  /** It comes back by itself, when it can: it hears that it is out, and says that it lives. */
+  /** Waits until the evicted region has rejoined. It does so by itself once it learns of its eviction. */
   #awaitReturn(): void {
     this.#system.queue.after(100, () => {
       if (!this.#isAtPeace()) return this.#awaitReturn();
@@ -154,7 +154,7 @@ export class LinkFaults {
     });
   }
 
-  /** No node takes any region for evicted. */
+  /** Returns true if all nodes are running and none considers any region evicted. */
   #isAtPeace(): boolean {
     return this.#system.machines.every(
       ({ replica }) =>

@@ -12,7 +12,7 @@ interface Subscription {
   readonly partition: PartitionId;
   readonly log: string;
   readonly from: number;
-  /** The next batch. */
+  /** The index of the next batch to deliver. */
   at: number;
   pumping: boolean;
   over: boolean;
@@ -25,14 +25,17 @@ export interface LinkLogsOptions {
   readonly isCut: (from: RegionId, to: RegionId) => boolean;
 }
 
-/** The durable logs of a link that has them, as a broker gives them: at least once, in order, and not to be trusted. */
+/**
+ * Simulates the durable logs of a message broker such as NATS. It delivers batches in order and at least once, but
+ * faults can make it stall or lose data.
+ */
 export class LinkLogs {
   readonly #options: LinkLogsOptions;
   readonly #logs: Map<string, LogBatch[]> = new Map();
   readonly #subscriptions: Map<string, Subscription> = new Map();
-  /** Delivers nothing, and says nothing of that. */
+  /** If true, the broker silently stops delivering. */
   #stalls = false;
-  /** Acknowledges what it does not keep. */
+  /** If true, the broker acknowledges batches without storing them. */
   #lies = false;
 
   constructor(options: LinkLogsOptions) {
@@ -94,7 +97,7 @@ export class LinkLogs {
     this.#lies = lies;
   }
 
-  /** Every log is delivered from its start again. */
+  /** Redelivers every log from its start. */
   replay(): void {
     for (const subscription of this.#subscriptions.values()) {
       subscription.at = 0;
@@ -102,7 +105,7 @@ export class LinkLogs {
     }
   }
 
-  /** All that was kept is gone. */
+  /** Deletes all stored batches. */
   purge(): void {
     for (const log of this.#logs.values()) log.length = 0;
     for (const subscription of this.#subscriptions.values()) subscription.at = 0;

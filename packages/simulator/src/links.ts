@@ -7,7 +7,7 @@ import { draw } from './range.ts';
 import type { Shared } from './shared.ts';
 import type { World } from './world.ts';
 
-/** A link reports a `noticed` break to both ends. It drops the frames of a `silent` one, and seems to work. */
+/** Both ends are notified of a `noticed` break. A `silent` break drops frames while the link appears to work. */
 export type Break = 'noticed' | 'silent';
 
 /** One direction between two regions. */
@@ -17,15 +17,15 @@ interface Direction {
   cut: boolean;
   /** A lasting break, which is independent of `cut` and outlasts `healAll`. */
   broken: Break | null;
-  /** Nothing arrives, and nothing is lost. */
+  /** If true, frames are held back but not lost. */
   stalled: boolean;
   readonly held: (() => void)[];
-  /** The first frames and the last ones, for a replay. */
+  /** The earliest and the most recent frames, kept for replays. */
   readonly first: Uint8Array[];
   readonly last: Uint8Array[];
-  /** By sending machine. */
+  /** The arrival time of each sending machine's latest frame. */
   readonly lastArrivalMs: Map<string, number>;
-  /** When the line has passed all that was sent. */
+  /** The time at which the link will have transmitted everything sent so far. */
   freeAtMs: number;
 }
 
@@ -37,13 +37,13 @@ export interface LinksOptions {
 }
 
 const keptMax = 60;
-/** What waits for the line; more is dropped, as the production link does. */
+/** The size of the send queue. Further frames are dropped, as on the production link. */
 const unsentBytesMax = 16 * 1_024 * 1_024;
 
 /**
- * The link port of every machine (replica's `ports/link.ts`): frames to whichever node of another region, in order while
- * nothing fails; with a log, batches too. A link owes nothing, so while its faults are on it may do anything to a frame but
- * change it.
+ * Simulates the links between regions, as defined in the replica's `ports/link.ts`. It delivers frames to some node of
+ * the other region, in order unless a fault is active. A link with a log also carries batches. The port guarantees
+ * nothing about delivery, so a fault may drop, duplicate, delay or replay a frame, but never corrupts it.
  */
 export class Links {
   readonly faults = { loss: false, duplicates: false, reordering: false };
@@ -102,7 +102,7 @@ export class Links {
     for (const subscription of subscriptions) this.logs.subscribe({ region: from, machine }, subscription);
   }
 
-  /** A process started: it connects to all regions that it can reach. */
+  /** Connects a newly started process to all regions that it can reach. */
   started(region: RegionId, machine: Machine): void {
     for (const { region: other } of this.#options.worlds) {
       if (other !== region) this.#targets.delete(`${machine.name}|${other}`);
@@ -110,7 +110,7 @@ export class Links {
     }
   }
 
-  /** Nothing goes from `from` to `to` any more; after a while both sides notice. */
+  /** Blocks all frames from `from` to `to`. Both sides notice after a delay. */
   cut(from: RegionId, to: RegionId): void {
     const direction = this.#direction(from, to);
     if (direction.cut) return;
@@ -125,7 +125,7 @@ export class Links {
     if (!this.#direction(to, from).cut) this.#tellBoth(direction, true);
   }
 
-  /** Breaks one direction until the next call, or repairs it. */
+  /** Sets a lasting break in one direction, or repairs it if `broken` is null. */
   setBreak(from: RegionId, to: RegionId, broken: Break | null): void {
     const direction = this.#direction(from, to);
     const wasOpen = this.#seemsOpen(from, to);
@@ -148,7 +148,7 @@ export class Links {
     for (const run of direction.held.splice(0)) run();
   }
 
-  /** All that is remembered of a direction comes again, from the start. */
+  /** Delivers the recorded frames of one direction again, oldest first. */
   replay(from: RegionId, to: RegionId): void {
     const direction = this.#direction(from, to);
     const { queue, sometimes } = this.#options.shared;
@@ -237,7 +237,10 @@ export class Links {
     receiver.input(receiver.life, () => receiver.replica?.receiveFrame(direction.from, frame, receiver.now));
   }
 
-  /** The other end of the sender's connection: the same node while that lives, takes links, and its region names it. */
+  /**
+   * Returns the receiver of a sender's frames. It usually stays the same node while that node is running, is not
+   * stranded and is a member.
+   */
   #target({ to }: Direction, sender: Machine | null): Machine | null {
     const { random } = this.#options;
     const name = `${sender?.name ?? ''}|${to}`;
@@ -291,7 +294,7 @@ export class Links {
     );
   }
 
-  /** Whether the replay brings what the other side has already, and must drop. */
+  /** Updates the coverage counter if a replayed frame has entries that the receiver already has and must drop. */
   #noteReplay({ to }: Direction, frame: Uint8Array): void {
     const message = decodeLinkFrame(frame);
     if (message.kind !== 'entries') return;

@@ -5,15 +5,18 @@ import { stillSplitting } from './splits.ts';
 import type { System } from './system.ts';
 import type { World } from './world.ts';
 
-/** How long a healed world may take to become whole. */
+/** How long the cluster may take to converge after all faults are healed. */
 const livenessMsMax = 60_000;
 const settleEveryMs = 50;
-/** After that, applied state is on every disk. */
+/** The time after which applied state has been saved to every disk. */
 const restMs = 300;
-/** Within so long after its time a lease is over, and its keys are gone from every node. */
+/** How long after its TTL a lease may take to expire and have its keys deleted on every node. */
 const leaseSlackMs = 1_500;
 
-/** Runs until nothing is open and all nodes of all regions agree; says what is not so when time is over. */
+/**
+ * Runs until no call is open and all nodes of all regions agree. Returns null on success, or a description of the
+ * problem at the deadline.
+ */
 export async function becomeWhole(system: System, counts: Counts): Promise<string | null> {
   const { queue } = system;
   const endMs = queue.nowMs + livenessMsMax;
@@ -27,7 +30,7 @@ export async function becomeWhole(system: System, counts: Counts): Promise<strin
     const leasesEndMs = queue.nowMs + leaseTtlMsMax + leaseSlackMs;
     while (queue.nowMs < leasesEndMs && holdsLease(system)) await runFor(system, settleEveryMs);
     problem = unsettled(system);
-    // The end of a lease is an entry like any other, and goes to the other regions.
+    // The expiry of a lease is a log entry too, so wait for it to replicate to the other regions.
     while (problem !== null && queue.nowMs < endMs) {
       await runFor(system, settleEveryMs);
       problem = unsettled(system);
@@ -40,7 +43,7 @@ function runFor(system: System, ms: number): Promise<void> {
   return system.run(system.queue.nowMs + ms);
 }
 
-/** Some node knows of a lease that is not over: if its time is, the judge finds its key. */
+/** Returns true if some node still stores a lease. If it is overdue, the final checks find its key. */
 function holdsLease({ machines, plan }: System): boolean {
   if (!plan.operations.includes('lease')) return false;
   return machines.some(({ replica }) =>

@@ -18,7 +18,7 @@ import { Incarnations } from './incarnations.ts';
 import { traitsOf, type Plan } from './plan.ts';
 import { WallClock } from './wall-clock.ts';
 
-/** What a machine tells the world about. */
+/** The callbacks through which a machine reports its effects to the simulation. */
 export interface MachineEvents {
   onMessages(machine: Machine, to: NodeId, messages: readonly PeerMessage[]): void;
   onAnswer(machine: Machine, answer: Effects['answers'][number]): void;
@@ -27,16 +27,16 @@ export interface MachineEvents {
   onCrashInTurn(machine: Machine): void;
   onDiskFailure(machine: Machine, failure: DiskFailure): void;
   onLink(machine: Machine, effects: LinkEffects): void;
-  /** The directory of members or of regions changed. */
+  /** Called when the list of members or of regions has changed. */
   onLearned(machine: Machine, effects: Effects): void;
 }
 
 export interface MachineOptions {
   readonly name: NodeId;
-  /** Replica numbers of one region lie in one block: see {@link homeOf}. */
+  /** The node's number. Each region has its own range of numbers: see {@link homeOf}. */
   readonly number: number;
   readonly region: RegionId;
-  /** The other ones. */
+  /** The other regions in the node's settings. */
   readonly regions: readonly RegionId[];
   /** Members of the new cluster; null on a spare node. */
   readonly bootstrap: readonly NodeId[] | null;
@@ -46,12 +46,12 @@ export interface MachineOptions {
   readonly events: MachineEvents;
 }
 
-/** One computer: a process with the production replica, or none; a disk; clocks. */
+/** A simulated computer, with a disk, clocks and a process that runs the production replica while it is up. */
 export class Machine {
   readonly name: NodeId;
   replica: Replica | null = null;
   storage: MemoryStorage = new MemoryStorage();
-  /** What the process reads through, in worlds in which reads fail. */
+  /** The wrapper that injects read failures, if the plan has that fault. */
   #reads: FailingReads | null = null;
   readonly disk: Disk;
   readonly clock: WallClock;
@@ -60,23 +60,28 @@ export class Machine {
   /** The number of the current data directory. It increases with each wipe. */
   incarnation = 1;
   paused = false;
-  /** The process ends after so many more steps of carrying out what its turns came to; null: it does not. */
+  /**
+   * The number of effects that the process may still carry out before it crashes, or null if no such crash is planned.
+   */
   crashAfterSteps: number | null = null;
-  /** It reaches no leader, and says so: other regions go by other nodes. */
+  /** True if the node reports that it cannot reach a leader. Other regions then send their frames to other nodes. */
   isStranded = false;
   bootstrap: readonly NodeId[] | null;
-  /** It is started with `--sole-survivor`, until the others are off the list. */
+  /** If true, the node starts with `--sole-survivor`. It stays set until the other members are removed. */
   isSoleSurvivor = false;
-  /** It is started with `--restored`, until that is on its disk. */
+  /** If true, the node starts with `--restored`. It stays set until the node's first batch is durable. */
   isRestored = false;
   readonly incarnations: Incarnations = new Incarnations();
   readonly #options: MachineOptions;
   #monoOriginMs = 0;
-  /** What waits while the process is paused. */
+  /** The inputs that arrived while the process was paused. */
   #held: (() => void)[] = [];
   #turnDue = false;
   #turns = 0;
-  /** Ticks that the replica may still be left without, and those that went by so: the server's nodes rest as well. */
+  /**
+   * The number of ticks that the idle replica can still skip, and the number that it has skipped. Production nodes skip
+   * idle ticks too.
+   */
   #restTicks = 0;
   #owedTicks = 0;
 
@@ -125,7 +130,7 @@ export class Machine {
     this.life++;
     this.paused = false;
     this.crashAfterSteps = null;
-    // A monotonic clock starts anywhere.
+    // Vary the origin of the monotonic clock, because it is arbitrary in production.
     this.#monoOriginMs = queue.nowMs - [0, 3_600_000, 12.5][random.uint32() % 3]!;
     const options: ReplicaOptions = {
       node: this.name,
@@ -164,7 +169,7 @@ export class Machine {
     this.#scheduleTurn();
   }
 
-  /** The process is gone, and with it what the disk had not taken. */
+  /** Stops the process, and loses the writes that had not reached the disk. */
   crash(): void {
     this.replica = null;
     this.paused = false;
@@ -173,7 +178,7 @@ export class Machine {
     this.disk.crash();
   }
 
-  /** An empty disk, under a new incarnation. */
+  /** Replaces the disk with an empty one, and starts a new incarnation. */
   wipe(): void {
     this.storage = new MemoryStorage();
     this.incarnation++;
@@ -181,7 +186,7 @@ export class Machine {
     this.incarnations.wipe();
   }
 
-  /** The disk of a process that is down holds these records again, and no others. */
+  /** Replaces the disk's contents with these records. The process must be down. */
   putBack(records: readonly StorageRecord[]): void {
     this.storage = new MemoryStorage();
     this.storage.enqueue(records);
@@ -200,7 +205,10 @@ export class Machine {
     for (const run of held) this.input(this.life, run);
   }
 
-  /** Something reaches the process of that `life`: at once, after its pause, or never. */
+  /**
+   * Delivers an input to the process that started as `life`. The input waits during a pause, and is dropped if that
+   * process has exited.
+   */
   input(life: number, run: () => void): void {
     if (this.replica === null || life !== this.life) return;
     if (this.paused) {
@@ -214,7 +222,7 @@ export class Machine {
     if (isAlive !== null) this.#scheduleTurn();
   }
 
-  /** Hands in what is owed and `more`. */
+  /** Delivers the skipped ticks, plus `more`. */
   #tick(more: number): void {
     const count = this.#owedTicks + more;
     this.#owedTicks = 0;
@@ -236,12 +244,15 @@ export class Machine {
     });
   }
 
-  /** A read of the process that runs now fails after so many more; null: none does. */
+  /** Makes the running process fail a read after `afterReads` further reads. Null cancels the failure. */
   failRead(afterReads: number | null): void {
     this.#reads?.failAfter(afterReads);
   }
 
-  /** What the process does itself, and what came of it. null: a read failed, and it has ended, whatever it was at. */
+  /**
+   * Runs code as the node's process, and returns its result. Returns null if an injected read failure crashed the
+   * process.
+   */
   #process<T>(run: () => T): { readonly came: T } | null {
     const reads = this.#reads;
     if (reads === null) return { came: run() };
@@ -257,7 +268,7 @@ export class Machine {
     }
   }
 
-  /** Inputs that come close together share a turn. */
+  /** Schedules an event-loop turn. Inputs that arrive close together are handled in the same turn. */
   #scheduleTurn(): void {
     if (this.#turnDue) return;
     this.#turnDue = true;
@@ -272,7 +283,7 @@ export class Machine {
 
   #turn(): void {
     const { events } = this.#options;
-    // Some turns are long and some short, whatever there is to do.
+    // Vary the work budget of each turn, independently of how much work is waiting.
     let piecesLeft = this.#turns++ % 4;
     const flushed = this.#process(() => this.replica?.flush(this.now, () => piecesLeft-- > 0) ?? null);
     if (flushed === null) return;
@@ -302,7 +313,7 @@ export class Machine {
     events.onLink(this, effects.link);
   }
 
-  /** All that the replica has written and no batch has. It is of no use afterwards. */
+  /** Returns the replica's writes that are not in any batch yet. The replica must not be used afterwards. */
   takeUnsaved(): NonNullable<Effects['batch']>['writes'] {
     const store = this.replica?.partitionsForTests[0]?.turn.store;
     store?.saveDeferred();
@@ -317,7 +328,7 @@ export class Machine {
   }
 }
 
-/** Nodes of the region with that index, from 0. */
+/** Returns the name of node `number` in the region with the 0-based `index`. */
 export function nodeName(index: number, number: number): NodeId {
   return nodeId(index === 0 ? `n${number}` : `r${index + 1}-n${number}`);
 }

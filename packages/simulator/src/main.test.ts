@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { main, usage } from './main.ts';
 
-describe('the runner', () => {
+describe("the simulator's command line", () => {
   const run = async (argv: readonly string[]): Promise<{ readonly code: number; readonly lines: string[] }> => {
     const lines: string[] = [];
     let usedMs = 0;
@@ -18,7 +18,7 @@ describe('the runner', () => {
     return { code, lines };
   };
 
-  it('says how it is used when it is asked, and runs nothing', async () => {
+  it('prints its usage for --help, and runs nothing', async () => {
     expect(await run(['--help', '--seeds', '2'])).toEqual({ code: 0, lines: [usage] });
   });
 
@@ -43,7 +43,7 @@ describe('the runner', () => {
     expect(summary).toMatchObject({ processorSeconds: 0.1, seedsPerMinute: 1_200, medianSeedsPerMinute: 1_200 });
   });
 
-  it('refuses what it does not know', async () => {
+  it('exits with code 2 on an unknown flag or invalid arguments', async () => {
     expect((await run(['--sed', '1'])).code).toBe(2);
     expect((await run(['--seed'])).code).toBe(2);
     expect((await run(['--time', '10'])).code).toBe(2);

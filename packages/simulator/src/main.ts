@@ -5,21 +5,21 @@ import { runSeed, type RunResult } from './run-seed.ts';
 import { parseRegression, replay, shrinkSeed, type Regression } from './shrink.ts';
 import { sometimesNames } from './sometimes.ts';
 
-/** What the runner needs of its host. */
+/** The I/O and clocks that the command line needs. */
 export interface Host {
   readonly print: (line: string) => void;
-  /** Beside the result: with `-o json` that is all there is on the standard output. */
+  /** Prints a diagnostic to standard error, because with `-o json` standard output must contain only the result. */
   readonly note: (line: string) => void;
-  /** Milliseconds from any origin. */
+  /** Reads a monotonic clock, in milliseconds. */
   readonly elapsedMs: () => number;
   /**
    * The CPU time that this process has used, in milliseconds. Rates per core use it, so that other load does not affect
    * them.
    */
   readonly processorMs: () => number;
-  /** For seeds that nobody named. */
+  /** Returns a random seed, which is used if the command line specifies none. */
   readonly freshSeed: () => number;
-  /** Of the sources that run; null if nobody knows. */
+  /** Returns the git commit of the running sources, or null if it is unknown. */
   readonly commit: () => string | null;
   /** Paths are relative to the repository root. */
   readonly readFile: (path: string) => string;
@@ -97,7 +97,10 @@ export const usage = `usage: sim [--seeds N] [--first N] [--seed N [--trace]] [-
   --replay F  run the world of such a file
   -o json     one object instead of lines`;
 
-/** Runs worlds until their number or time is over. 0: no violation and nothing left undecided; 1: some; 2: bad usage. */
+/**
+ * Runs seeds until the count or the time limit is reached. Returns the exit code: 0 if all passed, 1 if a seed had a
+ * violation or an undecided check, and 2 for a usage error.
+ */
 export async function main(argv: readonly string[], host: Host): Promise<number> {
   if (argv.includes('--help')) {
     host.print(usage);
@@ -157,7 +160,9 @@ function misused({ print }: Host): number {
 
 const shrinkMsMax = 60_000;
 
-/** Shrinks one broken world and writes it where tests replay it; 1, as it is broken. */
+/**
+ * Shrinks a failing seed, and writes its plan to `regressions/`, where tests replay it. Returns 1 if the seed fails.
+ */
 async function shrinkOne(seed: number, settings: Settings, host: Host): Promise<number> {
   const { timeMs } = settings;
   const endMs = host.elapsedMs() + (timeMs > 0 ? timeMs : shrinkMsMax);
@@ -178,7 +183,7 @@ async function shrinkOne(seed: number, settings: Settings, host: Host): Promise<
   return 1;
 }
 
-/** The smallest part of what the clients saw that is no linearizable history, as a timeline. */
+/** Draws the smallest non-linearizable part of the clients' history as a timeline. */
 async function drawHistory(regression: Regression, name: string, host: Host): Promise<void> {
   await replay(regression, {
     inspect: (system, journal) => {
@@ -194,7 +199,7 @@ async function drawHistory(regression: Regression, name: string, host: Host): Pr
   });
 }
 
-/** 0: nothing is broken in it any more. */
+/** Replays a regression file. Returns 0 if it no longer fails. */
 async function replayFile(path: string, { trace }: Settings, host: Host): Promise<number> {
   const regression = parseRegression(host.readFile(path));
   const { violations, unknown } = await replay(regression, trace ? { sink: host.print } : {});

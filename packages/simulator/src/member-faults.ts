@@ -11,8 +11,8 @@ type ChangeMembers = Extract<ControlOperation, { kind: 'changeMembers' }>;
 const retireAfterMs = 5_000;
 
 /**
- * What an operator does to the members, one thing at a time: replaces one that lost its disk, adds, removes. Never so
- * much that what is committed would be lost: a second disk fails only once the first is replaced.
+ * Simulates an operator who adds, removes and replaces members, one change at a time. It never loses committed data: a
+ * second disk fails only after the first has been replaced.
  */
 export class MemberFaults {
   readonly #world: World;
@@ -24,7 +24,7 @@ export class MemberFaults {
     this.#random = random;
   }
 
-  /** The disk of `machine` is lost; it comes back empty and is admitted as another incarnation. */
+  /** Wipes the disk of `machine`, restarts it empty, and admits it as a new incarnation. */
   replace(machine: Machine): void {
     const { members } = this.#world;
     if (this.#underWay || members.size < 3 || !members.has(machine.name) || !this.#isWhole()) return;
@@ -46,7 +46,7 @@ export class MemberFaults {
   loseOthers(survivor: Machine): void {
     const { members } = this.#world;
     if (this.#underWay || members.size < 2 || !members.has(survivor.name) || !this.#isWhole()) return;
-    // A follower applies what the others have committed, also before its own disk has it.
+    // Require an idle disk, because a follower can apply committed entries before they are on its own disk.
     if (survivor.disk.isIdle) this.recoverFrom(survivor);
   }
 
@@ -67,7 +67,7 @@ export class MemberFaults {
     });
   }
 
-  /** One after the other. */
+  /** Adds the machines as members, one at a time. */
   #takeIn([machine, ...others]: readonly Machine[]): void {
     if (machine === undefined) {
       this.#underWay = false;
@@ -80,7 +80,7 @@ export class MemberFaults {
     });
   }
 
-  /** Adds a node that is none, or removes one that is. */
+  /** Adds the node if it is not a member, and removes it otherwise. */
   change(machine: Machine): void {
     const { members, sometimes } = this.#world;
     if (this.#underWay || !this.#isWhole()) return;
@@ -102,14 +102,14 @@ export class MemberFaults {
     }
   }
 
-  /** True if every member has all that is committed: then one disk may go. */
+  /** Returns true if every member has all committed entries, so that one disk can safely be lost. */
   #isWhole(): boolean {
     const { machines, members, plan } = this.#world;
     const states = [...members].map((name) => machines.get(name)?.replica?.status());
     for (const name of members) {
       if ([...members].some((other) => machines.get(name)?.incarnations.lists(other) !== true)) return false;
     }
-    // In the middle of a change the old members decide, too, and may be so few that none can be missed.
+    // During a membership change, the old configuration needs a quorum too, and it may be too small to lose a node.
     for (const name of members) {
       const replica = machines.get(name)?.replica ?? null;
       if (replica === null || isChanging(replica)) return false;
@@ -171,7 +171,10 @@ export class MemberFaults {
   }
 }
 
-/** Some group is in a joint configuration, or would be after a restart: the disk has not the end of it yet. */
+/**
+ * Returns true if a Raft group is in a joint configuration, or would be after a restart because the end of it is not on
+ * disk yet.
+ */
 function isChanging(replica: Replica): boolean {
   return replica.metrics()['joint_configurations'] !== 0;
 }

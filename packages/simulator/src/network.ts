@@ -26,7 +26,7 @@ interface Direction {
 /** Two nodes and the one connection between them. */
 interface Pair {
   readonly nodes: readonly [NodeId, NodeId];
-  /** Number of the connection; null: there is none. */
+  /** The ID of the current connection, or null if there is none. */
   connection: number | null;
   dialling: boolean;
 }
@@ -47,8 +47,9 @@ interface NetworkOptions {
 }
 
 /**
- * Connections as TCP gives them: ordered, cut with a delay until it is noticed, reset with all that is in flight. On top
- * of that, while the faults are on, single messages get lost (an overloaded link drops), come twice or late.
+ * Simulates TCP connections within a region. They deliver in order, notice a partition only after a delay, and lose all
+ * frames in flight on a reset. While the message faults are active, single messages are also dropped (as by an
+ * overloaded link), duplicated or delayed.
  */
 export class Network {
   readonly faults: MessageFaults = { lossy: false, duplicates: false, reordering: false };
@@ -114,12 +115,15 @@ export class Network {
     this.#carry(pair, direction, frame);
   }
 
-  /** A process started: it dials, and is dialled by, everybody it can reach. */
+  /** Connects a newly started process to every peer that it can reach. */
   started(node: NodeId): void {
     for (const pair of this.#pairs.values()) if (pair.nodes.includes(node)) this.#dial(pair);
   }
 
-  /** A process ended. `reset`: its kernel lives and closes the connections; else the others notice by silence. */
+  /**
+   * Ends the connections of a crashed process. With `reset`, its kernel closes them. Otherwise the peers notice only
+   * after a timeout.
+   */
   crashed(node: NodeId, reset: boolean): void {
     const { random } = this.#options;
     for (const pair of this.#pairs.values()) {
@@ -138,7 +142,7 @@ export class Network {
     }
   }
 
-  /** Nothing goes from `from` to `to` any more; after a while the connection is given up. */
+  /** Blocks all frames from `from` to `to`. If the cut lasts, the connection times out. */
   cut(from: NodeId, to: NodeId): void {
     const direction = this.#direction(from, to);
     if (direction.cut) return;
@@ -164,7 +168,7 @@ export class Network {
     for (const pair of this.#pairs.values()) this.#dial(pair);
   }
 
-  /** The connection breaks though both sides live: a reset by something in between. */
+  /** Resets the connection between two running nodes, as a middlebox might. */
   breakConnection(a: NodeId, b: NodeId): void {
     const pair = this.#pair(a, b);
     if (pair.connection === null) return;
@@ -265,7 +269,7 @@ export class Network {
     const other = assertPresent(machines.get(b), 'a node');
     const isOpen = one.isUp && other.isUp && !this.#direction(a, b).cut && !this.#direction(b, a).cut;
     if (!isOpen || pair.connection !== null) return;
-    // Each side first asks whether the other may come; both, though one of them may refuse.
+    // Run the admission check on both sides, even if the first one refuses.
     const admitted = [this.#admits(one, other), this.#admits(other, one)];
     if (admitted.includes(false)) return this.#dial(pair);
     const connection = this.#nextConnection++;

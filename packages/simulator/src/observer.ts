@@ -19,20 +19,20 @@ import type { RunViolation } from './violation.ts';
 
 type Writes = NonNullable<Effects['batch']>['writes'];
 
-/** A committed change of a key, as some node's feed of changes has it. */
+/** A committed change of a key, as recorded in a node's change feed. */
 export interface Committed {
   readonly partition: number;
   readonly index: number;
   readonly key: string;
-  /** null: deleted, or not text. */
+  /** Null for a delete, or for a value that is not text. */
   readonly value: string | null;
   readonly isDeleted: boolean;
   readonly version: string;
-  /** Index of the region where it was written; -1: a delete of which only the effect is known. */
+  /** The index of the region that made the write, or -1 for a delete whose origin is unknown. */
   readonly home: number;
-  /** The value is of another type than the register; `value` is null. */
+  /** True if the value's type is not register. `value` is then null. */
   readonly typed: boolean;
-  /** Positions among the events that clients saw: it took effect between these. */
+  /** The change took effect between these two positions in the sequence of client events. */
   readonly afterAt: number;
   readonly beforeAt: number;
 }
@@ -40,7 +40,7 @@ export interface Committed {
 /** The durable applied state of one node and partition. */
 interface StateHash {
   generation: number;
-  /** By generation: hash of each record by key, and their sum. */
+  /** For each of the two generations, the hash of each record and the sum of all hashes. */
   readonly generations: readonly [GenerationHash, GenerationHash];
 }
 
@@ -61,7 +61,7 @@ export class Observer {
   readonly committed: Committed[] = [];
   readonly #plan: Plan;
   readonly #position: () => number;
-  /** By partition and index: before which event an entry was first written there. */
+  /** For each partition and index, the position in the client events at which an entry was first written there. */
   readonly #writtenAt: Map<string, number> = new Map();
   readonly #sometimes: Sometimes;
   #leaders: LeaderChecker = new LeaderChecker();
@@ -71,17 +71,20 @@ export class Observer {
   /** The run has cross-partition transactions, whose timestamps are reserved in an earlier entry. */
   readonly #reservesStamps: boolean;
   #clamps: ClampChecker;
-  /** Of all regions. */
+  /** This checker is shared by all regions. */
   readonly #regionLogs: RegionLogChecker;
-  /** Partitions in which something has changed. */
+  /** The partitions that have had a committed change. */
   readonly #fed: Set<number> = new Set();
-  /** What the region's logs were called, ever. */
+  /** The IDs of all logs that this region has ever written. */
   readonly #ownLogs: Set<number> = new Set();
   readonly #lastTerms: Map<number, number> = new Map();
   readonly #hashes: Map<string, StateHash> = new Map();
-  /** By machine, partition and index: of the entry that it wrote there last, in which values of its feed stand. */
+  /**
+   * The data of the latest entry for each machine, partition and index. The change feed refers to values in these
+   * entries.
+   */
   readonly #entryData: Map<string, Uint8Array> = new Map();
-  /** By client and sequence: the first dot that a quorum-less write was seen under. */
+  /** The first dot of each quorum-less write, by client and sequence number. */
   readonly #copies: Map<string, string> = new Map();
   readonly #snapshotsUnderWay: Map<string, number> = new Map();
 
@@ -96,7 +99,7 @@ export class Observer {
     this.#regionLogs = regionLogs;
   }
 
-  /** A process sent a message. */
+  /** Observes a message that a process sent. */
   sent(machine: Machine, message: PeerMessage): void {
     if (message.kind === 'chunk') {
       this.#snapshotsUnderWay.set(`${message.partition}`, message.term);
@@ -115,7 +118,7 @@ export class Observer {
     if (this.#snapshotsUnderWay.delete(`${partition}`)) this.#sometimes.saw('leader changed during snapshot');
   }
 
-  /** A process handed a batch to its disk. */
+  /** Observes a batch that a process submitted to its disk. */
   written(machine: Machine, writes: Writes): void {
     for (const { key, value } of writes) {
       if (key.startsWith('s/')) {
@@ -135,7 +138,7 @@ export class Observer {
     }
   }
 
-  /** A batch became durable. */
+  /** Observes a batch that has become durable. */
   durable(machine: Machine, writes: Writes): void {
     let touched: Set<number> | null = null;
     for (const { key, value } of writes) {
@@ -162,14 +165,18 @@ export class Observer {
       else {
         state.header = value === null ? null : headerFacts(value);
         put(state, rest, state.header === null ? 0 : crc32(state.header.common, hashText(rest)));
-        // Between two saves, the state in force has chunks of history that are ahead of its header.
+        // Compare states only when the header is saved. Between two saves, the active state has history chunks that are
+        // ahead of its header.
         if (generation === this.#hashOf(machine, partition).generation) (touched ??= new Set()).add(partition);
       }
     }
     if (touched !== null) for (const partition of touched) this.#compareState(machine, partition);
   }
 
-  /** A crash may have undone an entry that took the place of another one: that is in the log again. */
+  /**
+   * Rereads the log of a starting node. A crash may have undone the replacement of an entry, so the old entry may be
+   * back.
+   */
   starts(machine: Machine): void {
     for (const { key, value } of machine.storage.scan({ from: 'l/', to: 'l0' })) {
       const { index, data } = entryIn(value);
@@ -177,13 +184,16 @@ export class Observer {
     }
   }
 
-  /** The disk is another one now. */
+  /** Forgets the state hashes of a machine whose disk was wiped. */
   wiped(machine: Machine): void {
     for (let partition = 0; partition < (this.#plan.splits?.count ?? this.#plan.partitionCount); partition++)
       this.#hashes.delete(`${machine.name}/${partition}`);
   }
 
-  /** All machines have other disks, of a backup: terms, indexes and numbers of the region's logs are used once more. */
+  /**
+   * Resets the checkers after all disks were restored from a backup, because terms, indexes and region-log sequence
+   * numbers will be reused.
+   */
   putBack(disks: ReadonlyMap<Machine, Writes>): void {
     const logs = [...this.#ownLogs];
     this.#leaders = new LeaderChecker();
@@ -209,7 +219,7 @@ export class Observer {
     this.#states = new StateChecker({ explains: this.#explains });
   }
 
-  /** Of the state that is in force, replicas that applied up to the same index hold the same records. */
+  /** Checks that replicas at the same applied index hold the same records in their active generation. */
   #compareState(machine: Machine, partition: number): void {
     const { generation, generations } = this.#hashOf(machine, partition);
     const stored = generations[generation as 0 | 1];
@@ -217,7 +227,8 @@ export class Observer {
     const { applied, positions, modulus, origin } = stored.header;
     this.#ownLogs.add(origin);
     const { sum, records } = modulus === 0 ? stored : ownPart(stored, partition, modulus);
-    // At the entry that splits it, a partition is first the whole and then a half.
+    // Include the modulus in the ID, because at the index of a split the partition exists both before and after
+    // splitting.
     this.#judge(
       this.#states.holds({ partition: partition + 1_000 * modulus, applied, node: machine.label, sum, records }),
     );
@@ -260,15 +271,15 @@ export class Observer {
     this.#judge(this.#logs.entry({ partition, index, term, hash: crc32(body), node: machine.label }));
   }
 
-  /** Writes that are held pending; a retry may have been accepted by a second node. */
+  /** Observes pending writes, to count the retries that a second node accepted. */
   #pending(key: string, value: Uint8Array): void {
     const reader = new ByteReader(value);
     while (reader.remaining > 0) {
       reader.text();
       reader.u8();
-      // The author and the message.
+      // Skip the author and the message.
       if (reader.skipU8(1)) for (let left = 2; left > 0; left--) if (reader.bool()) reader.text();
-      // A client counts its writes in each partition.
+      // Sequence numbers are per client and partition.
       const name = `${key.slice(2, 6)}:${reader.text()}:${reader.varint()}`;
       reader.varint();
       reader.text();
@@ -337,7 +348,10 @@ export class Observer {
 /** Keys of applied state are `s/PPPP/G/`, then a letter: see replica's `keys.ts`. */
 const letterAt = 9;
 
-/** The record begins with a hash chain, which differs where logs start at different places: `body` is the rest. */
+/**
+ * Decodes a Raft log record. `body` omits the leading hash chain, which differs between logs that start at different
+ * indices.
+ */
 function entryIn(record: Uint8Array): {
   body: Uint8Array;
   index: number;
@@ -354,7 +368,7 @@ function partitionOf(key: string): number {
   return Number.parseInt(key.slice(2, 6), 16);
 }
 
-/** What lasts from one start of the process to the next. */
+/** Identifies a node's data directory, which stays the same across restarts. */
 function folderOf({ name, incarnation }: Machine): string {
   return `${name}#${incarnation}`;
 }
@@ -363,7 +377,10 @@ function emptyGeneration(): GenerationHash {
   return { records: new Map(), sum: 0, header: null };
 }
 
-/** Each node deletes in its own time what a split took away, and has a mark until then. */
+/**
+ * Returns only the records that the partition still owns. After a split, each node deletes the moved records at its own
+ * pace, and stores a marker until it has finished.
+ */
 function ownPart({ records }: GenerationHash, partition: number, modulus: number): GenerationHash {
   const own = emptyGeneration();
   for (const [name, hash] of records) {

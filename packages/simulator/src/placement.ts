@@ -48,7 +48,7 @@ function drawPlaces(random: SeededRandom, { timing }: Plan): Partial<Plan> {
   };
 }
 
-/** The members that are to hold a partition, as the region has written down; all where nothing is. */
+/** Returns the members that the placement table assigns to a partition, or all members if there is no assignment. */
 export function holdersIn({ machines, members }: World, partition: number): NodeId[] {
   for (const name of members) {
     const table = machines.get(name)?.replica?.partitionsForTests[0]?.state.placement.table() ?? null;
@@ -58,11 +58,11 @@ export function holdersIn({ machines, members }: World, partition: number): Node
   return [...members];
 }
 
-/** Of the partition that has the fewest. */
+/** Returns the smallest number of replicas that any of the node's partitions would keep without it. */
 export function copiesLeftWithout(world: World, node: NodeId): number {
   const left = Array.from({ length: partitionCountIn(world) }, (_, partition) => {
     const holders = holdersIn(world, partition);
-    // More holders than copies are wanted may become fewer at any moment.
+    // Count no more than the replication factor, because surplus replicas may be removed at any moment.
     const copies = Math.min(
       holders.length,
       partition === 0 ? holders.length : (world.plan.replication ?? 0) || holders.length,
@@ -77,7 +77,10 @@ export function holds({ replica }: Machine, partition: number): boolean {
   return replica?.partitionsForTests[partition]?.hasState === true;
 }
 
-/** How many copies of each partition there have to be in the end; partition 0 is on every member. */
+/**
+ * Returns the number of replicas that each partition must eventually have, or null without placement. Partition 0 is
+ * always on every member.
+ */
 export function copiesIn({ machines, members }: World): number | null {
   for (const name of members) {
     const rules = machines.get(name)?.replica?.partitionsForTests[0]?.state.placement.table() ?? null;
@@ -86,7 +89,7 @@ export function copiesIn({ machines, members }: World): number | null {
   return null;
 }
 
-/** What is on the disks of a region with placement, as so many whole copies of it as there are of each partition. */
+/** Assembles complete copies of a region's stored keys. The n-th copy combines the n-th replica of each partition. */
 export function storedCopies(world: World): { readonly node: NodeId; readonly found: ListEntry[] }[] {
   const copies: { readonly node: NodeId; readonly found: ListEntry[] }[] = [];
   for (let partition = 0; partition < partitionCountIn(world); partition++) {
@@ -96,7 +99,7 @@ export function storedCopies(world: World): { readonly node: NodeId; readonly fo
       whole.found.push(...entries);
     }
   }
-  // Partition 0 is on every member, the others on some.
+  // Drop the extra copies that contain only partition 0, which is on every member.
   const first = copies[0];
   const count = copiesIn(world) ?? copies.length;
   return first === undefined ? [] : copies.slice(0, Math.max(1, count));
@@ -123,7 +126,7 @@ export function storedLedger(world: World): ConflictEntry[] {
   }).flat();
 }
 
-/** As the node has it now, on the disk or on its way there. */
+/** Reads a replica's current state, including writes that are not on disk yet. */
 function stored<T>(
   world: World,
   { name, partition }: { readonly name: NodeId; readonly partition: number },

@@ -8,7 +8,10 @@ export interface AgePlan {
   readonly keepsLeaders: boolean;
   /** The idle period that ends a *season* outlasts every retention period. */
   readonly seasons: readonly (readonly Cycle[])[];
-  /** The run ends after this many seasons, unless some size has risen in each. It fails if one rises in all seasons. */
+  /**
+   * The run ends after this many seasons, unless some size has risen in each of them. It fails if a size rises in all
+   * `seasons`.
+   */
   readonly seasonsMin: number;
   /** The index of the cycle in whose burst the partitions split, if `Plan.splits` is present. */
   readonly splitCycle: number;
@@ -18,7 +21,7 @@ export interface AgePlan {
 export interface Cycle {
   /** The only partition that the burst writes to, or null for the full workload. */
   readonly partition: number | null;
-  /** If false, nobody takes a lease, so that no leased key ends. */
+  /** If false, the burst takes no lease, so no leased key expires. */
   readonly hasLeases: boolean;
   /** How a lease with hundreds of keys ends, or null if the burst has none. */
   readonly largeLease: 'expires' | 'revoked' | null;
@@ -32,8 +35,9 @@ export interface Cycle {
 export interface IdleStep {
   readonly ms: number;
   /**
-   * How the nodes restart after that time, or null if they do not. With `losingIdleTime`, they all restart from data
-   * without the idle time, as release 0.4 leaves it. A partition without writes then lags behind the others for good.
+   * How the nodes restart after the idle time, or null if they do not. With `losingIdleTime`, they all restart from
+   * data that does not record the idle time, as with release 0.4. The cluster time of a partition without writes then
+   * lags permanently.
    */
   readonly restart: 'allAtOnce' | 'oneAtATime' | 'losingIdleTime' | null;
 }

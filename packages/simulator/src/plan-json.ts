@@ -5,14 +5,14 @@ export interface JsonObject {
   readonly [name: string]: Json;
 }
 
-/** A plan that can be written to a file: a set stands there as `{ "set": […] }`. */
+/** Converts a plan to JSON. A set becomes `{ "set": […] }`. */
 export function planToJson(plan: Plan): JsonObject {
   return JSON.parse(
     JSON.stringify(plan, (_, value: unknown) => (value instanceof Set ? { set: [...(value as Set<Json>)] } : value)),
   ) as JsonObject;
 }
 
-/** What {@link planToJson} gave; what the plan has since then is as `drawn` has it. */
+/** The inverse of {@link planToJson}. Fields that the JSON lacks, such as newer ones, are taken from `drawn`. */
 export function planFromJson(json: JsonObject, drawn: Plan): Plan {
   const stored = JSON.parse(JSON.stringify(json), (_, value: unknown) =>
     isSet(value) ? new Set(value.set) : value,
@@ -30,7 +30,7 @@ function isSet(value: unknown): value is { readonly set: readonly Json[] } {
   );
 }
 
-/** Numbers that make a world smaller, and the smallest there is sense in. */
+/** The numeric fields that the shrinker reduces, each with its minimum. */
 const smallest: Readonly<Record<string, number>> = {
   callsMax: 1,
   safetyMs: 50,
@@ -44,12 +44,15 @@ const smallest: Readonly<Record<string, number>> = {
   pipelineMax: 1,
   moveChance: 0,
 };
-/** Lists from which anything may go. */
+/** The lists from which the shrinker may remove elements. */
 const droppable: ReadonlySet<string> = new Set(['set', 'others', 'types', 'operations', 'tasks']);
-/** Settings that are as in production where they are not named. */
+/** The groups of settings from which the shrinker may remove fields, which then have their production defaults. */
 const optional: ReadonlySet<string> = new Set(['timing', 'limits']);
 
-/** Plans that are a step simpler than this one, the largest steps first, and first those that make a run shorter. */
+/**
+ * Yields plans that are one step simpler. Fields that shorten the run come first, and larger steps precede smaller
+ * ones.
+ */
 export function* simpler(json: Json, name = ''): Generator<Json, void, undefined> {
   if (typeof json === 'number') return yield* smaller(json, smallest[name]);
   if (isList(json)) {
@@ -72,7 +75,7 @@ export function* simpler(json: Json, name = ''): Generator<Json, void, undefined
 
 function* smaller(value: number, least: number | undefined): Generator<number, void, undefined> {
   if (least === undefined || value <= least) return;
-  // The last step is of one where few are left, and does not count down from a thousand.
+  // The smallest step is a sixteenth of the distance, but at least 1, so that large values do not shrink one by one.
   const steps = [
     least,
     (value + least) / 2,
@@ -83,7 +86,9 @@ function* smaller(value: number, least: number | undefined): Generator<number, v
   yield* new Set(whole.filter((step) => step >= least && step < value));
 }
 
-/** Without the whole, a half, a quarter… and each one by itself. */
+/**
+ * Yields the list with one chunk removed: first the whole list, then each half, each quarter, and finally each element.
+ */
 function* shorter(list: readonly Json[], countMin: number): Generator<readonly Json[], void, undefined> {
   for (let size = list.length; size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < list.length; at += size) {

@@ -26,11 +26,11 @@ export interface RegionShape {
   readonly clientCount: number;
 }
 
-/** What a world has beyond one region of registers. */
+/** The part of a plan that describes additional regions and value types. */
 export interface RegionsPlan {
-  /** The regions beside the first; none: it knows of no other. */
+  /** The regions other than the first. It is empty for a single-region cluster. */
   readonly others: readonly RegionShape[];
-  /** Types of values beside the register that the clients use. */
+  /** The value types that the clients use in addition to registers. */
   readonly types: readonly Exclude<ValueType, 'register' | 'boundedCounter'>[];
   /** The probability that a client moves to another region, each time it chooses its next call. */
   readonly moveChance: number;
@@ -51,18 +51,18 @@ export interface RegionsPlan {
 
 export type TopologyShape = 'mesh' | 'hub' | 'chain' | 'ring' | 'random';
 
-/** What an operator does to one region. `topologies/operator.ts` describes each. */
+/** An operator's action on one region. `topologies/operator.ts` describes each. */
 export type RegionEvent = 'outage' | 'rebuild' | 'replace' | 'changeRole' | 'remove' | 'reuseName';
 
 export interface TopologiesPlan {
   /** The first topology, and those that replace it during the run. The last one stays. */
   readonly shapes: readonly TopologyShape[];
-  /** The chances that a broken link fails in only one direction, and that neither end is told. */
+  /** The probabilities that a broken link fails in only one direction, and that neither end is notified. */
   readonly oneWayChance: number;
   readonly silentChance: number;
   /** The indexes of the regions whose settings make them non-voters. */
   readonly nonVoters: readonly number[];
-  /** They happen in this order, one at a time. */
+  /** The events happen in this order, one at a time. */
   readonly events: readonly RegionEvent[];
 }
 
@@ -93,7 +93,7 @@ export interface InstancesPlan {
   /** Instances are cut off from their home region, or from all regions. */
   readonly hasOutages: boolean;
   readonly hasRollouts: boolean;
-  /** What happens in the middle of the run. The disasters of one region need several regions. */
+  /** The disaster in the middle of the run, if any. A disaster of one region requires a cluster of several. */
   readonly disaster: DisasterKind | null;
 }
 
@@ -108,9 +108,9 @@ export interface RolloutsPlan {
   readonly instances: number;
   /** One more instance registers under a longer prefix. */
   readonly hasNestedInstance: boolean;
-  /** How long after the others it starts, so that a rollout can be past its start. */
+  /** How long after the other instances the nested instance starts, so that it can register during a rollout. */
   readonly nestedDelayMs: number;
-  /** Each candidate draws one of these. */
+  /** The qualities from which each candidate draws its own. */
   readonly qualities: readonly CandidateQuality[];
   /** How instances are replaced one by one: the new one starts before the old one stops, or after it. */
   readonly deployment: 'surge' | 'recreate' | null;
@@ -120,53 +120,56 @@ export interface RolloutsPlan {
   readonly isFleetSick: boolean;
   /** All controllers die at the end, and an apply must get past the rollout that they leave open. */
   readonly isAbandoned: boolean;
-  /** How often an instance crashes or pauses. */
+  /** The number of instance crashes and pauses in the run. */
   readonly instanceFaults: number;
   /** The chance that an operator aborts, promotes, undoes or writes a hotfix, instead of running a controller. */
   readonly meddleChance: number;
 }
 
 export interface VotersPlan {
-  /** The first this many regions are in every region's settings. An operator adds the others. */
+  /**
+   * The number of regions, counted from the first, that are in every region's settings. An operator adds the others
+   * later.
+   */
   readonly founders: number;
-  /** How often some regions are cut off while both sides evict each other. */
+  /** The number of outages in which some regions are partitioned and both sides evict each other. */
   readonly outages: number;
-  /** How often a region is rebuilt empty or restored from a backup. */
+  /** The number of times that a region is rebuilt empty or restored from a backup. */
   readonly losses: number;
 }
 
-/** How regions lose each other and meet again. They are named by their index, from 0. */
+/** The schedule by which regions lose contact and reconnect. Regions are identified by their 0-based index. */
 export interface ReturnsPlan {
-  /** By region: those that its settings name. */
+  /** For each region, the other regions in its settings. */
   readonly knows: readonly (readonly number[])[];
-  /** Then operators add as many as it takes for all to hear of all. */
+  /** The time at which operators add enough regions for every region to learn of all others. */
   readonly meetAtMs: number;
-  /** Then the regions fall into two sides, which evict each other. */
+  /** The times at which the regions are partitioned into two sides that evict each other. */
   readonly partAtMs: readonly number[];
   readonly restore: {
     readonly region: number;
     readonly backupAtMs: number;
     readonly atMs: number;
-    /** Only one node keeps its disk of `backupAtMs`, and starts with `--sole-survivor`. */
+    /** If true, only one node keeps its disk as of `backupAtMs`, and it starts with `--sole-survivor`. */
     readonly isSurvivor?: boolean;
   } | null;
 }
 
 export interface LinkPlan {
   readonly delayMs: Range;
-  /** That pass from a region to another one; 125 is a megabit in a second. Absent: any number. */
+  /** The bandwidth in each direction; 125 is 1 Mbit/s. If absent, it is unlimited. */
   readonly bytesPerMs?: number;
-  /** The link has a log, as with NATS; else it carries frames only. */
+  /** True if the link has a durable log, as with NATS. Otherwise it carries only frames. */
   readonly hasLog: boolean;
   readonly faults: ReadonlySet<LinkFaultKind>;
   readonly faultEveryMs: number;
   /** Chance that one frame is lost, repeated or late while that fault is on. */
   readonly frameFaultChance: number;
-  /** Regions are evicted also while others are, and by those that are evicted themselves. Not there in files of before. */
+  /** If true, evictions may overlap, and an evicted region may evict others. Older regression files lack this field. */
   readonly evictsAtOnce?: boolean;
 }
 
-/** What the first region was drawn to be. */
+/** The values that were drawn for the first region. */
 interface FirstRegion {
   readonly nodeCount: number;
   readonly timing: Partial<ReplicaTiming>;
@@ -176,16 +179,16 @@ interface FirstRegion {
 
 const otherTypes = ['multiRegister', 'counter', 'set', 'flag', 'document'] as const satisfies readonly ValueType[];
 /**
- * Sets this stream apart from the one that everything else is drawn from, so that worlds of one region stay what they were;
- * chosen so that the seeds that failed before there were others still make one.
+ * Separates this random stream from the main one, so that drawing regions does not change single-region plans. The
+ * value was chosen so that the older seeds that once found bugs still draw a single region.
  */
 const salt = 3 * 2 ** 33;
-/** More make a world slow and show nothing new. */
+/** More nodes make a run slow without reaching new states. */
 const nodesMax = 9;
 
 /**
- * Half of the worlds have one region with registers only, as the first worlds did. All chance comes from a stream of its
- * own.
+ * Draws the regions of a plan from a separate random stream. Half of the plans have a single region, usually with
+ * registers only.
  */
 export function drawRegions(
   seed: number,
@@ -228,7 +231,7 @@ export function drawRegions(
   };
 }
 
-/** The same world with a region that is evicted and comes back, now and then, if it was not drawn to have one. */
+/** Adds occasional evictions to a plan that has several regions. */
 export function withEvictions<P extends RegionsPlan>(plan: P): P {
   return plan.others.length === 0
     ? plan

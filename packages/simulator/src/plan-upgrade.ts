@@ -4,8 +4,8 @@ const planSalt = 131 * 2 ** 33;
 const upgradedShare = 0.4;
 
 /**
- * Some worlds start as an upgraded cluster of cluster version 0.3. `isForced` makes the others start at version 0.4, as a
- * cluster that the previous release has finalized.
+ * Draws whether a run starts as an upgraded cluster at cluster version 0.3. With `isForced`, all other runs start at
+ * version 0.4, like a cluster that the previous release has finalized.
  */
 export function drawFinalization(
   seed: number,

@@ -16,16 +16,16 @@ export const userTaskKinds = [
 ] as const;
 export type UserTaskKind = (typeof userTaskKinds)[number];
 
-/** What a world has in which real clients make the calls: `packages/client` with its defaults, and the recipes on it. */
+/** The part of a plan for real clients, which run `packages/client` with its defaults and the recipes. */
 export interface UsersPlan {
   readonly tasks: readonly UserTaskKind[];
-  /** Between two times at which a user does several things in one go. */
+  /** The maximum pause between a user's bursts of calls. */
   readonly restMsMax: number;
   readonly faults: ReadonlySet<UserFaultKind>;
   readonly faultEveryMs: number;
-  /** One way to a node of the home region, and to any other. */
+  /** The one-way delay to the home region, and (in `farMs`) to other regions. */
   readonly nearMs: Range;
   readonly farMs: Range;
-  /** Of each client's line; 125 is a megabit in a second. */
+  /** The bandwidth of each client's network link; 125 is 1 Mbit/s. */
   readonly bytesPerMs: number;
 }

@@ -28,11 +28,13 @@ export const faultKinds = [
   'crashInTurn',
   'crashAll',
 ] as const;
-/** Came later: they are drawn from a stream of their own, so that the shapes and loads of older seeds stay what they were. */
+/** These faults are drawn from a separate random stream, so that they do not change the rest of a seed's plan. */
 export const laterFaultKinds = ['tornWrite', 'writeError', 'syncError'] as const;
-/** Came last, and is drawn from another stream again. The seeds that tests keep do not draw it, so that they stay what they were. */
+/**
+ * This fault is drawn from a third stream. Its salt was chosen so that the older seeds pinned in tests do not draw it.
+ */
 export const lastFaultKind = 'readError';
-/** In worlds with real clients only. */
+/** This fault occurs only in runs with real clients. */
 export const userWorldFaultKind = 'disksLost';
 /** Only with partition placement: all replicas of a partition fail at the same time. */
 export const placementFaultKind = 'holdersAway';
@@ -59,40 +61,49 @@ export const operationKinds = [
 ] as const;
 export type OperationKind = (typeof operationKinds)[number];
 
-/** One world, drawn from a seed: its shape, its load and the faults it has to bear. Numbers of nodes and clients are those of one region. */
+/**
+ * The configuration of one run, drawn from a seed: its cluster, its workload and its faults. Node and client counts are
+ * per region.
+ */
 export interface Plan extends RegionsPlan {
   readonly seed: number;
   readonly nodeCount: number;
-  /** Nodes that exist and are no members at first. */
+  /** The number of nodes that exist but are not members initially. */
   readonly spareCount: number;
   readonly partitionCount: number;
-  /** See `ReplicaOptions`. Absent: every node holds everything. */
+  /** The replication factor; see `ReplicaOptions`. If absent, every node hosts every partition. */
   readonly replication?: number | null;
-  /** Over so many the nodes are spread, and some take more than others. Absent: each stands alone. */
+  /**
+   * The number of zones over which the nodes are spread. It also gives them different weights. If absent, nodes have no
+   * zone.
+   */
   readonly zoneCount?: number;
-  /** What `replication` says from the second start of a node on. */
+  /** The `replication` setting that a node uses after its first restart. */
   readonly laterReplication?: number;
-  /** From then on an operator asks for so many partitions. Absent: nobody does. */
+  /** From `atMs` on, an operator requests a split into `count` partitions. If absent, no partition is split. */
   readonly splits?: { readonly count: number; readonly atMs: number };
   /**
-   * The share of `safetyMs` for which nodes do not announce causal-context merge, so that regions of several nodes start on the legacy
-   * rule and switch under load. Absent: the cluster is new.
+   * The fraction of `safetyMs` during which nodes do not announce causal-context merge, so that regions of several
+   * nodes start on the legacy rule and switch under load. If absent, the cluster is new.
    */
   readonly legacyRuleShare?: number;
-  /** The share of `safetyMs` after which an operator finalizes the upgrade. Absent: the cluster is new, and finalizes by itself. */
+  /**
+   * The fraction of `safetyMs` after which an operator finalizes the upgrade. If absent, the cluster is new and
+   * finalizes by itself.
+   */
   readonly finalizeShare?: number;
   /** With `finalizeShare`: the cluster version before the finalization. The default is 0.3. */
   readonly initialRelease?: number;
-  /** Present if the regions record history. `enableAtMs` null: from the start. */
+  /** Present if the regions record history. If `enableAtMs` is null, history is enabled from the start. */
   readonly history?: { readonly enableAtMs: number | null; readonly purgeEveryMs: number | null };
   readonly clientCount: number;
   readonly keyCount: number;
-  /** Time with faults. */
+  /** The duration of the safety phase, in which faults are injected. */
   readonly safetyMs: number;
   readonly thinkMsMax: number;
-  /** So many calls and no more: what the checkers do grows faster than their number. */
+  /** The maximum number of calls. It is limited because the cost of checking grows faster than linearly. */
   readonly callsMax: number;
-  /** Open calls of one client at most. */
+  /** The maximum number of concurrent calls per client. */
   readonly pipelineMax: number;
   readonly timing: Partial<ReplicaTiming>;
   readonly limits: Partial<ReplicaLimits>;
@@ -103,33 +114,37 @@ export interface Plan extends RegionsPlan {
   /** Chance that one message is lost, repeated or late while that fault is on. */
   readonly messageFaultChance: number;
   readonly operations: readonly OperationKind[];
-  /** Inputs of a process that come within so long share a turn of its event loop. */
+  /** Inputs that reach a process within this time may be handled in the same turn of its event loop. */
   readonly turnMsMax: number;
-  /** So many accounts, over all partitions, between which clients move money. Not there in files of before; 0: none. */
+  /**
+   * The number of accounts in the bank test, spread over all partitions. If it is 0 or absent, there is no bank test.
+   */
   readonly accounts?: number;
-  /** No fault and no call comes earlier: regions get to know each other first. Absent: 0. */
+  /**
+   * The quiet time at the start, without faults or calls, in which the regions discover each other. The default is 0.
+   */
   readonly calmMs?: number;
-  /** So many lasting faults replace `faults` and `safetyMs`, and liveness is checked during each. Absent: none. */
+  /** If present, this many lasting faults replace `faults` and `safetyMs`, and liveness is checked during each. */
   readonly lastingFaults?: number;
   /** Present in the `--age` mode, in which `safetyMs` is the length of one burst. */
   readonly age?: AgePlan;
-  /** The clients are real ones; null: they are the simulator's own. */
+  /** The plan for real clients, or null if the run uses simulated clients. */
   readonly users: UsersPlan | null;
 }
 
 const laterSalt = 5 * 2 ** 33;
 const upgradeSalt = 89 * 2 ** 33;
 const lastSalt = 30 * 2 ** 33;
-/** A clock of half as many ticks, with the usual times between heartbeats and before elections. */
+/** Timing with half as many ticks, but the usual heartbeat interval and election timeouts. */
 const coarseTicks = { tickMs: 20, heartbeatTicks: 3, electionTicksMin: 10, electionTicksMax: 20 };
 const safetyMsMin = 4_000;
 /**
- * Of simulated time, over all nodes and partitions: the largest worlds have less of it, or a few of them would take as long as
- * all the others together.
+ * The budget of simulated time, summed over all replicas. It shortens the runs of the largest clusters, a few of which
+ * would otherwise take as long as all other runs together.
  */
 const groupMsMax = 150_000;
 
-/** Without its next draw, which nothing needs: seeds that tests name keep their worlds. */
+/** Discards one random draw, so that the seeds pinned in tests keep their plans. */
 function skipping(random: SeededRandom): SeededRandom {
   randomInt(random, 0, 3);
   return random;
@@ -140,7 +155,10 @@ function drawUpgrade(seed: number): Pick<Plan, 'legacyRuleShare'> {
   return randomChance(random, 0.25) ? { legacyRuleShare: randomPick(random, [0.2, 0.5, 0.9]) } : {};
 }
 
-/** A swarm (Groce et al. 2012): each world has some of the faults and operations only, so that none hides another. */
+/**
+ * Draws a plan by swarm testing (Groce et al. 2012): each run has only a subset of the faults and operations, so that
+ * they do not mask each other.
+ */
 export function drawPlan(seed: number, random: SeededRandom): Plan {
   const isCalm = randomChance(random, 0.08);
   const nodeCount = randomPick(random, [1, 2, 3, 3, 3, 3, 3, 4, 5, 6, 7]);
@@ -184,7 +202,7 @@ export function drawPlan(seed: number, random: SeededRandom): Plan {
   return { ...plan, safetyMs: Math.min(plan.safetyMs, Math.max(safetyMsMin, Math.floor(groupMsMax / groups))) };
 }
 
-/** Small limits often, so that compaction, snapshots and refusals are everyday events. */
+/** Draws limits that are often small, so that compaction, snapshots and rejections happen frequently. */
 function drawLimits(random: SeededRandom): Partial<ReplicaLimits> {
   return {
     logKeepEntries: randomPick(random, [4, 10, 30, 200, 10_000]),
@@ -196,12 +214,12 @@ function drawLimits(random: SeededRandom): Partial<ReplicaLimits> {
   };
 }
 
-/** What is left of the calm. */
+/** Returns how much of the initial quiet time remains. */
 export function calmLeftMs({ calmMs = 0 }: Plan, nowMs: number): number {
   return Math.max(0, calmMs - nowMs);
 }
 
-/** What the node says of itself to the region. */
+/** Returns a node's placement settings: its zone, its weight and its replication factor. */
 export function traitsOf(
   { zoneCount, laterReplication }: Plan,
   { number, life }: { readonly number: number; readonly life: number },

@@ -7,13 +7,13 @@ const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
 /** These plans take seconds each. */
 const long = /^seed-(911041|920649|930678|85400608|1399100061)\./;
 
-describe('regressions/', () => {
-  it('has files', () => {
+describe('the plans in regressions/', () => {
+  it('include at least one file', () => {
     expect(files.length).toBeGreaterThan(0);
   });
 
   for (const file of files)
-    it(`${file} breaks nothing any more`, { tags: long.test(file) ? 'slow' : [] }, async () => {
+    it(`${file} no longer violates an invariant`, { tags: long.test(file) ? 'slow' : [] }, async () => {
       const { violations, unknown } = await replay(parseRegression(readFileSync(new URL(file, folder), 'utf8')));
       expect({ violations, unknown }).toEqual({ violations: [], unknown: [] });
     });

@@ -24,11 +24,11 @@ import type { World } from './world.ts';
 import { Finalizer } from './upgrade.ts';
 
 export interface RunOptions {
-  /** Gets every line of the trace. */
+  /** Receives every line of the trace. */
   readonly sink?: (line: string) => void;
-  /** Changes what the seed drew, to make a failing world smaller. */
+  /** Modifies the plan that the seed drew, for example to apply a mode or to shrink it. */
   readonly adjust?: (plan: Plan) => Plan;
-  /** Gets what is there when the run is over: to look closer at a failure. */
+  /** Receives the final state of the run, so that a caller can examine a failure. */
   readonly inspect?: (system: System, journal: Journal) => void;
 }
 
@@ -36,7 +36,7 @@ export interface RunResult {
   readonly seed: number;
   readonly traceHash: string;
   readonly violations: readonly RunViolation[];
-  /** What a checker could not decide within its limits: no pass. */
+  /** The checks that reached their limits without a verdict. They do not count as passed. */
   readonly unknown: readonly string[];
   readonly operations: number;
   readonly simulatedMs: number;
@@ -44,7 +44,10 @@ export interface RunResult {
   readonly plan: Plan;
 }
 
-/** Runs one world: a safety phase with faults, then all heals and everything must end and converge; then it is judged. */
+/**
+ * Runs one seed. A safety phase injects faults. All faults are then healed, every call must complete and the cluster
+ * must converge. Finally, the checkers examine the history.
+ */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const random = new SeededRandom(seed);
   const drawn = drawWorld(seed, random.fork());
@@ -158,7 +161,10 @@ function resultOf(system: System, verdict: Pick<RunResult, 'violations' | 'unkno
   return { ...run, ...verdict };
 }
 
-/** Client, recipes and the server's connections take a moment to load, and most worlds have none. */
+/**
+ * Imports the real clients lazily, because the client, recipes and server modules are slow to load and most runs do not
+ * use them.
+ */
 async function usersOf(system: System, shared: { journal: Journal; counts: Counts }): Promise<Users | null> {
   const { users } = system.plan;
   if (users === null) return null;
@@ -166,7 +172,7 @@ async function usersOf(system: System, shared: { journal: Journal; counts: Count
   return new module.Users(system, { ...shared, plan: users });
 }
 
-/** What the regions had to do to agree, as far as their nodes still know. */
+/** Updates the coverage counters for anti-entropy and tombstone collection, from the state of the running nodes. */
 function noteRepairs({ machines, sometimes }: System): void {
   for (const { replica } of machines) {
     if ((replica?.metrics()['region_exchanges_total'] ?? 0) > 0) sometimes.saw('state exchanged');

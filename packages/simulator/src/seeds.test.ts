@@ -18,7 +18,7 @@ testSeeds({
   '--rollouts': [17],
 });
 
-describe('in a combination of modes', { tags: 'slow' }, () => {
+describe('the simulator in a combination of modes', { tags: 'slow' }, () => {
   testSeeds({
     '--placement --splits': [1_023],
     '--bank --placement': [41_015],
@@ -27,7 +27,7 @@ describe('in a combination of modes', { tags: 'slow' }, () => {
   });
 });
 
-it('money moves between partitions, and the sum stays the same', async () => {
+it('bank transfers between partitions preserve the total balance', async () => {
   const { sometimes } = await expectNoViolation(1, '--bank');
   expect(sometimes['money moved between partitions']).toBeGreaterThan(0);
 });
@@ -80,7 +80,7 @@ it.each(
       [10, ['cluster restored from a backup', 'client left its home', 'instance reported a lagging node']],
     ],
   ),
-)('instances run whole versions in: npm run sim -- --seed %i --instances', async (seed, events) => {
+)('instances see transactions atomically in: npm run sim -- --seed %i --instances', async (seed, events) => {
   const { sometimes } = await expectNoViolation(seed, '--instances');
   const common = [
     'transaction across partitions',

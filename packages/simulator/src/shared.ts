@@ -4,22 +4,22 @@ import type { EventQueue } from './event-queue.ts';
 import type { Sometimes } from './sometimes.ts';
 import type { Trace } from './trace.ts';
 
-/** What all regions of a run share. */
+/** The state that all regions of a run share. */
 export interface Shared {
   readonly queue: EventQueue;
   readonly trace: Trace;
   readonly sometimes: Sometimes;
-  /** Lines of the trace are wanted. */
+  /** True if the trace is being printed, so that checkers should keep details for their messages. */
   readonly explains: boolean;
-  /** Counts what the clients saw: the order of events for the checkers. */
+  /** Returns the number of client events so far, which the checkers use as their clock. */
   readonly position: () => number;
-  /** Watches the logs that go from region to region. */
+  /** Checks the logs that replicate between regions (I10). */
   readonly regionLogs: RegionLogChecker;
   /**
    * Regions that may show other regions' transactions partially, because they receive values through anti-entropy or
    * one of the regions was evicted.
    */
   readonly inParts: Set<RegionId>;
-  /** Regions that were evicted at some time: others end their leases. */
+  /** The regions that have ever been evicted. Other regions expire their leases. */
   readonly evicted: ReadonlySet<RegionId>;
 }

@@ -5,7 +5,7 @@ import { planFromJson, planToJson } from './plan-json.ts';
 import type { runSeed, RunResult } from './run-seed.ts';
 import { parseRegression, replay, shrinkSeed } from './shrink.ts';
 
-/** A run that is broken where `isBroken` says so. */
+/** Returns a fake `runSeed` that reports a violation for the plans that `isBroken` selects. */
 function runOf(isBroken: (plan: Plan) => boolean): { run: typeof runSeed; seen: Plan[] } {
   const seen: Plan[] = [];
   const run = async (seed: number, options: Parameters<typeof runSeed>[1] = {}): Promise<RunResult> => {
@@ -20,8 +20,8 @@ function runOf(isBroken: (plan: Plan) => boolean): { run: typeof runSeed; seen: 
 
 const never = { isOver: () => false };
 
-describe('shrinking', () => {
-  it('leaves nothing that the violation does not need', async () => {
+describe('shrinking a failing seed', () => {
+  it('removes everything from the plan that the violation does not need', async () => {
     const { run } = runOf(
       ({ faults, nodeCount, callsMax, operations, limits }) =>
         faults.has('crash') &&
@@ -53,14 +53,14 @@ describe('shrinking', () => {
     });
   });
 
-  it('begins with the world as it was run, not as it was drawn', async () => {
+  it('starts from the adjusted plan, not from the plan that the seed drew', async () => {
     const { run } = runOf(({ nodeCount }) => nodeCount > 20);
     expect(await shrinkSeed(1, { ...never, run })).toBeNull();
     const found = await shrinkSeed(1, { ...never, run, adjust: (plan) => ({ ...plan, nodeCount: 22 }) });
     expect(found?.plan).toMatchObject({ nodeCount: 21 });
   });
 
-  it('keeps to the promise that was broken first', async () => {
+  it('preserves the invariant that was originally violated', async () => {
     const { run } = runOf(() => true);
     const other: typeof runSeed = async (seed, options) => {
       const result = await run(seed, options);
@@ -73,17 +73,17 @@ describe('shrinking', () => {
     expect(await shrinkSeed(seed, { ...never, run: other })).toMatchObject({ invariant: 'I4', plan: { nodeCount: 3 } });
   });
 
-  it('ends when its time is over, with what there is by then', async () => {
+  it('stops at its time limit, and returns the smallest plan so far', async () => {
     const { run, seen } = runOf(() => true);
     expect(await shrinkSeed(1, { isOver: () => seen.length >= 3, run })).not.toBeNull();
     expect(seen.length).toBe(3);
   });
 
-  it('finds nothing in a world that is whole', async () => {
+  it('returns null for a seed without a violation', async () => {
     expect(await shrinkSeed(1, { ...never, run: runOf(() => false).run })).toBeNull();
   });
 
-  it('gives what can be written, read and run again', async () => {
+  it('returns a regression that can be serialized, parsed and replayed', async () => {
     const { run, seen } = runOf(({ faults }) => faults.size > 1);
     let seed = 1;
     while ((await run(seed)).violations.length === 0) seed++;
@@ -95,13 +95,13 @@ describe('shrinking', () => {
     expect(planToJson(again.plan)).toEqual(found.plan);
   });
 
-  it('takes from the seed what a plan of before does not name', async () => {
+  it('fills in the fields that an older regression file lacks from the seed', async () => {
     const drawn = drawPlan(1, new SeededRandom(1));
     const { keyCount: _, ...older } = planToJson({ ...drawn, nodeCount: 7 });
     expect(planFromJson(older, drawn)).toEqual({ ...drawn, nodeCount: 7 });
   });
 
-  it('refuses a file that is no regression', async () => {
+  it('rejects a file that is not a regression', async () => {
     expect(() => parseRegression('{"seed":1}')).toThrow('not a regression');
   });
 });

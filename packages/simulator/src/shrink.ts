@@ -2,33 +2,34 @@ import { planFromJson, planToJson, simpler, type JsonObject } from './plan-json.
 import type { Plan } from './plan.ts';
 import { runSeed, type RunResult } from './run-seed.ts';
 
-/** A world that is broken, and by which promise: what a file of `regressions/` holds. */
+/** The contents of a file in `regressions/`: a failing plan, and the invariant that it violated. */
 export interface Regression {
   readonly seed: number;
   readonly invariant: string;
-  /** The first line of what the checker said. */
+  /** The first line of the checker's message. */
   readonly message: string;
   readonly plan: JsonObject;
 }
 
 export interface ShrinkOptions {
-  /** True ends the work with what there is by then. */
+  /** When this returns true, shrinking stops and returns the smallest plan so far. */
   readonly isOver: () => boolean;
   readonly onStep?: (text: string) => void;
-  /** Changes what the seed drew, as in the run that was broken. */
+  /** Modifies the plan that the seed drew, in the same way as in the failing run. */
   readonly adjust?: (plan: Plan) => Plan;
   readonly run?: typeof runSeed;
 }
 
 /**
- * A smaller plan changes what every later draw means, so the violation may hide there although it is possible. A few other
- * seeds are tried before the step is given up.
+ * The number of seeds to try for each smaller plan. A smaller plan changes the meaning of every later random draw, so
+ * one seed may miss a violation that is still possible.
  */
 const seedsPerStep = 3;
 
 /**
- * Makes a broken world as small as it can: less time, fewer calls, clients, nodes, kinds of faults and of operations,
- * fewer unusual settings, as long as the same promise is broken. Null if `seed` breaks none.
+ * Shrinks the plan of a failing seed while the same invariant is still violated. It reduces the duration, the calls,
+ * clients and nodes, the kinds of faults and operations, and the non-default settings. Returns null if the seed does
+ * not fail.
  */
 export async function shrinkSeed(seed: number, options: ShrinkOptions): Promise<Regression | null> {
   const { run = runSeed, adjust } = options;
@@ -36,7 +37,7 @@ export async function shrinkSeed(seed: number, options: ShrinkOptions): Promise<
   const [violation] = first.violations;
   if (violation === undefined) return null;
   let current = regressionOf(first, violation.invariant) as Regression;
-  // A step that failed on a larger world is not tried again before all others were.
+  // Resume at the last successful step. Steps that failed on a larger plan are retried only after all the others.
   let skip = 0;
   for (;;) {
     const step = await nextStep(current, skip, options);
@@ -50,7 +51,7 @@ export async function shrinkSeed(seed: number, options: ShrinkOptions): Promise<
   }
 }
 
-/** Runs the world of a regression; `invariant` is in the violations if it is still broken. */
+/** Runs the plan of a regression. If the bug still exists, the result has a violation of its `invariant`. */
 export function replay(
   regression: Pick<Regression, 'seed' | 'plan'>,
   options: Parameters<typeof runSeed>[1] = {},
@@ -62,7 +63,7 @@ export function replay(
   });
 }
 
-/** Throws if `text` is none. */
+/** Parses a regression file. Throws if `text` is not one. */
 export function parseRegression(text: string): Regression {
   const found = JSON.parse(text) as Partial<Regression>;
   if (typeof found.seed !== 'number' || typeof found.invariant !== 'string' || typeof found.plan !== 'object')

@@ -1,4 +1,7 @@
-/** What a batch of runs must have seen now and then: a run that never gets there proves nothing about it. */
+/**
+ * The coverage events that a batch of runs should reach at least sometimes. A run proves nothing about a state that it
+ * never reaches.
+ */
 export const sometimesNames = [
   'answer lost',
   'leader changed',

@@ -4,13 +4,18 @@ import type { System } from './system.ts';
 import type { World } from './world.ts';
 
 const salt = 67 * 2 ** 33;
-/** Of a region in the end, or the world takes as long as a hundred others. */
+/**
+ * The maximum number of partitions per region after all splits. With more, one run can take as long as a hundred
+ * others.
+ */
 const partitionsMax = 8;
-/** Of time with faults, over all nodes and partitions: the largest worlds have less of it. */
+/** The budget of time with faults, summed over all replicas. It shortens the runs of the largest clusters. */
 const groupMsMax = 100_000;
 const faultyMsMin = 3_000;
 
-/** The same world with an operator who has the partitions split, at any time. They begin as few, and have more keys. */
+/**
+ * Adds an operator who splits the partitions at a random time. The plan starts with few partitions, and has more keys.
+ */
 export function withSplits(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + salt);
   const partitionCount = randomChance(random, 0.6) ? 1 : Math.min(plan.partitionCount, 3);
@@ -36,7 +41,7 @@ export function withSplits(plan: Plan): Plan {
   };
 }
 
-/** Asks some node of some region, again and again until one says that it is done. */
+/** Sends the split request to random nodes of random regions, until one reports that it is done. */
 export function askForSplits({ plan, worlds, queue, sometimes }: System): void {
   if (plan.splits === undefined) return;
   const random = new SeededRandom(plan.seed + salt + 1);
@@ -62,13 +67,16 @@ export function askForSplits({ plan, worlds, queue, sometimes }: System): void {
   queue.after(plan.splits.atMs, ask);
 }
 
-/** Numbers of partitions lie below it, at the node that knows of most. */
+/** Returns the highest partition count that any member knows. */
 export function partitionCountIn({ machines, members, plan }: World): number {
   const known = [...members].map((name) => machines.get(name)?.replica?.partitionsForTests.length ?? 0);
   return Math.max(plan.partitionCount, ...known);
 }
 
-/** Some member has not come to the end of the splits that it knows of, or of those to `count` partitions; null: none. */
+/**
+ * Describes a member that has not finished splitting, or returns null. Each member must have at least `count`
+ * partitions.
+ */
 export function stillSplitting(world: World, count: number): string | null {
   for (const name of world.members) {
     const partitions = world.machines.get(name)?.replica?.partitionsForTests ?? [];

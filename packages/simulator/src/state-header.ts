@@ -3,20 +3,23 @@ import { CausalContext, decodeStamp } from '@skerry/crdt';
 import type { LogPosition } from '@skerry/checkers';
 import { decodeConfigState } from '@skerry/raft';
 
-/** What the record that heads a partition's applied state says. */
+/** The fields of a partition's state header that the checkers use. */
 export interface HeaderFacts {
   readonly applied: number;
-  /** The part that all replicas share: all but where the node's own feed of changes begins. */
+  /** The bytes that must be equal on all replicas: everything except the start of the node's own change feed. */
   readonly common: Uint8Array;
-  /** How far each origin's log was applied, and from where on it is kept. */
+  /** For each origin's log, the last applied entry and the first retained entry. */
   readonly positions: readonly LogPosition[];
-  /** The log that the region writes. */
+  /** The ID of the log that this region writes. */
   readonly origin: number;
-  /** The partition has the keys whose hash, modulo this, is its number; 0: it never began to split. */
+  /**
+   * The partition owns the keys whose hash modulo this value equals its number. It is 0 if the partition has never
+   * split.
+   */
   readonly modulus: number;
 }
 
-/** A second reading of the record, apart from the code that writes it; it breaks loudly when the layout changes. */
+/** Decodes a state header independently of the code that writes it. It throws if the layout has changed. */
 export function headerFacts(bytes: Uint8Array): HeaderFacts {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
@@ -71,7 +74,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
   skipTakenAway(reader);
   reader.varint();
   decodeStamp(reader);
-  // Features that are in use.
+  // Read the names of the features that are in use.
   const features = version > 5 ? Array.from({ length: reader.count() }, () => reader.text()) : [];
   const [modulus = 0] = features.includes('split') ? [reader.varint(), reader.u8(), reader.varint()] : [];
   if (features.includes('split')) for (let left = 3 * reader.count() + 1; left > 0; left--) reader.varint();
@@ -81,7 +84,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
     reader.varint();
     if (version > 6) for (let left = 3; left > 0; left--) reader.varint();
   }
-  // Tagged fields.
+  // Skip the tagged fields.
   for (let left = version > 7 ? reader.count() : 0; left > 0; left--) {
     reader.varint();
     reader.bytes();
@@ -93,7 +96,7 @@ export function headerFacts(bytes: Uint8Array): HeaderFacts {
   return { applied, common, positions, origin: own, modulus };
 }
 
-/** A region: where it is, its nodes, whether it was evicted, and what it reported last. */
+/** Skips a region's record: its addresses, its nodes, whether it was evicted, and its last report. */
 function skipRegion(reader: ByteReader): void {
   reader.text();
   for (let left = reader.count(); left > 0; left--) reader.text();
@@ -107,7 +110,7 @@ function skipRegion(reader: ByteReader): void {
   skipPositions(reader);
 }
 
-/** How far some logs go. */
+/** Skips a list of log positions. */
 function skipPositions(reader: ByteReader): void {
   for (let left = reader.count(); left > 0; left--) {
     reader.u48();
@@ -115,7 +118,10 @@ function skipPositions(reader: ByteReader): void {
   }
 }
 
-/** What was taken away and has not been here: dots, then by key how far increments of each replica and generation are gone. */
+/**
+ * Skips the removals of writes that have not arrived yet: their dots, and then, for each counter key, the removed
+ * increments of each replica and generation.
+ */
 function skipTakenAway(reader: ByteReader): void {
   CausalContext.decode(reader);
   for (let left = reader.count(); left > 0; left--) {

@@ -10,20 +10,20 @@ import { Sometimes } from './sometimes.ts';
 import { Trace } from './trace.ts';
 import { World } from './world.ts';
 
-/** Comes back when all promises that could run on have run on. */
+/** Resolves after all pending promise continuations have run. */
 const promisesRun = (): Promise<void> =>
   new Promise((resolve) => {
     setImmediate(resolve);
   });
 
-/** All regions, and the links between them. */
+/** The whole simulated cluster: all regions, and the links between them. */
 export class System {
   readonly plan: Plan;
   readonly queue: EventQueue = new EventQueue();
   readonly trace: Trace;
   readonly sometimes: Sometimes = new Sometimes();
   readonly worlds: readonly World[];
-  /** null: there is one region only. */
+  /** Null if there is only one region. */
   readonly links: Links | null;
   /** Regions that were evicted at some time. */
   readonly evicted: Set<RegionId> = new Set();
@@ -55,7 +55,7 @@ export class System {
           region,
           index,
           regions: names.filter((_, other) => isConfigured(plan, index, other)),
-          // The first region draws as if it were alone.
+          // The first region uses the main random stream, so that its draws do not depend on the other regions.
           random: index === 0 ? random : regionRandom(plan.seed, index),
           onLink: (machine, effects) => this.#carry(region, machine, effects),
           onStarted: (machine) => this.links?.started(region, machine),
@@ -68,8 +68,8 @@ export class System {
   }
 
   /**
-   * Lets the world run until `endMs`. What is simulated runs at once; real clients wait by promises, which run on between two
-   * events: so one seed makes one history, however fast the machine is.
+   * Runs the simulation until `endMs`. Simulated components run synchronously, but real clients use promises. Their
+   * continuations run between two events, so a seed produces the same history however fast the machine is.
    */
   async run(endMs: number): Promise<void> {
     do {
@@ -79,7 +79,7 @@ export class System {
     } while (this.queue.step(endMs) || this.#owesPromises);
   }
 
-  /** Code that waits by promises has run, or was called. */
+  /** Call this after running asynchronous code, so that its continuations run before the next event. */
   owePromises(): void {
     this.#owesPromises = true;
   }
@@ -98,7 +98,7 @@ export class System {
   }
 }
 
-/** A stream of chance for what belongs to a region other than the first. */
+/** Returns a separate random stream, for a region other than the first or for a component that spans regions. */
 export function regionRandom(seed: number, index: number): SeededRandom {
   return new SeededRandom(seed + index * 0x1_0000_0001 * 8);
 }

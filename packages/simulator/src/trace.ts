@@ -1,6 +1,9 @@
 import { crc32, utf8Encode } from '@skerry/base';
 
-/** All that happens in a run, as lines: two runs of one seed make the same, byte for byte. Only their hash is kept. */
+/**
+ * The log of everything that happens in a run. Two runs of one seed produce identical traces. Only a hash of the trace
+ * is kept.
+ */
 export class Trace {
   readonly #nowMs: () => number;
   readonly #sink: ((line: string) => void) | null;
@@ -20,7 +23,7 @@ export class Trace {
     this.#sink?.(line);
   }
 
-  /** Bytes that went over a wire or to a disk: `what` is only for people. */
+  /** Adds bytes that were sent or stored to the hash. The description `what` is printed but not hashed. */
   bytes(what: () => string, bytes: Uint8Array): void {
     this.#hash(bytes);
     this.#sink?.(`${this.#nowMs().toFixed(3)} ${what()}`);

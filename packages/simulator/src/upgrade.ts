@@ -25,7 +25,10 @@ export class Finalizer {
     });
   }
 
-  /** Call it when the faults are over. Every member must end on the new version, in a new cluster without a command. */
+  /**
+   * Waits until every member is finalized. A new cluster must get there without a command. Call it after the faults
+   * have ended.
+   */
   async finish(): Promise<RunViolation[]> {
     const { queue, worlds } = this.#system;
     const behind = (): string[] =>

@@ -1,6 +1,6 @@
-/** A promise that was seen broken. */
+/** A violation of an invariant in a run. */
 export interface RunViolation {
-  /** `I1` to `I14`, or in words what else must hold. */
+  /** An invariant number such as `I1`, or a short name for an invariant that has no number. */
   readonly invariant: string;
   readonly message: string;
 }

@@ -3,12 +3,12 @@ import type { EventQueue } from './event-queue.ts';
 /** 14 November 2023. */
 export const startWallMs = 1_700_000_000_000;
 
-/** What a machine takes for the time of day: right at first, then as the faults have it. */
+/** A machine's wall clock. It starts out correct, and faults can make it jump, drift or freeze. */
 export class WallClock {
   readonly #queue: EventQueue;
   #setAtMs = 0;
   #readingMs = startWallMs;
-  /** 1: as true time; 0: frozen. */
+  /** The clock's speed: 1 is true time, and 0 is frozen. */
   #rate = 1;
 
   constructor(queue: EventQueue) {
@@ -28,7 +28,7 @@ export class WallClock {
     this.#settle(rate);
   }
 
-  /** As if set by a time server. */
+  /** Resets the clock to true time, as NTP would. */
   correct(): void {
     this.#settle(1);
     this.#readingMs = startWallMs + this.#queue.nowMs;

@@ -6,7 +6,10 @@ import type { System } from './system.ts';
 import type { RunViolation } from './violation.ts';
 
 const salt = 0x3a7c4;
-/** Longer than a node waits before it saves its feed, from which the observer learns what was committed. */
+/**
+ * The wait between checks. It is longer than a node waits to save its change feed, from which the observer learns of
+ * commits.
+ */
 const restMs = 400;
 const catchUpMsMax = 20_000;
 
@@ -23,7 +26,7 @@ export class Watchers {
     );
   }
 
-  /** Call it when the world is whole and nothing is written any more. */
+  /** Checks all watchers. Call it after the cluster has converged and all writes have stopped. */
   async check(): Promise<RunViolation[]> {
     if (this.#watchers.length === 0) return [];
     const { queue } = this.#system;

@@ -23,7 +23,7 @@ import type { Sometimes } from './sometimes.ts';
 import type { Shared } from './shared.ts';
 import type { Trace } from './trace.ts';
 
-/** A request on its way or open at a node. */
+/** A request that a node has received and not yet completed. */
 interface OpenRequest {
   readonly machine: Machine;
   readonly life: number;
@@ -38,44 +38,44 @@ export interface Caller {
    * `seen` is what the node had applied by then, or null if there is only one region.
    */
   onAnswer(answer: Answer, label: string, seen: Seen | null): void;
-  /** The connection to the node is gone. */
+  /** Called when the connection to the node is lost. */
   onLost(): void;
 }
 
-/** What serves real clients, where there are any. */
+/** The listeners that serve real clients, in runs that have them. */
 export interface ClientPort {
   started(machine: Machine): void;
-  /** `reset`: its kernel lives. */
+  /** `reset` is true if the machine's kernel is still running and closes the connections. */
   crashed(machine: Machine, reset: boolean): void;
   /** Returns true if the response was for a real client. */
   answered(machine: Machine, answer: Effects['answers'][number]): boolean;
-  /** Members, leaders or regions are others now. */
+  /** Called when the members, leaders or regions have changed. */
   learned(machine: Machine, effects: Effects): void;
 }
 
 export interface FirstLife {
-  /** Of the first event that clients saw after it. */
+  /** The position of the first client event after the restore. */
   readonly position: number;
-  /** So many of the observer's changes are of it. */
+  /** The number of changes that the observer had recorded before the restore. */
   readonly committedCount: number;
   readonly ledger: readonly ConflictEntry[];
 }
 
 export interface WorldOptions {
-  /** Of this region. */
+  /** The plan, with this region's node and client counts. */
   readonly plan: Plan;
   readonly shared: Shared;
   readonly region: RegionId;
-  /** From 0. */
+  /** The region's 0-based index. */
   readonly index: number;
-  /** The other ones. */
+  /** The other regions in this region's settings. */
   readonly regions: readonly RegionId[];
   readonly random: SeededRandom;
   readonly onLink: (machine: Machine, effects: LinkEffects) => void;
   readonly onStarted: (machine: Machine) => void;
 }
 
-/** One region of machines, their network and the clients' way to them, under virtual time. */
+/** One simulated region: its machines, the network between them, and the clients' connections to them. */
 export class World {
   readonly plan: Plan;
   readonly region: RegionId;
@@ -89,29 +89,29 @@ export class World {
   readonly inParts: Shared['inParts'];
   readonly evicted: Shared['evicted'];
   readonly random: SeededRandom;
-  /** Nodes that are members of the region, or shall be when the change under way is done. */
+  /** The region's members, as they will be once the current membership change has completed. */
   readonly members: Set<NodeId>;
   /** Whether responses can be lost on their way to the client. */
   losesAnswers = false;
-  /** Called when a process ended by itself in the middle of a turn. */
+  /** Called to crash a process in the middle of an event-loop turn. */
   onCrashInTurn: (machine: Machine) => void = () => {};
-  /** Called when the disk gave out, and the process must end. */
+  /** Called when a disk has failed and its process must exit. */
   onDiskFailure: (machine: Machine, failure: DiskFailure) => void = () => {};
   onWiped: (machine: Machine) => void = () => {};
   /** Called before a node's frames and entries leave for other regions. */
   onLinkEffects: (machine: Machine) => void = () => {};
   clientPort: ClientPort | null = null;
-  /** null: nobody asks for them in this world. */
+  /** The writes that originated in this region. Null unless the plan has `returns`. */
   readonly ownWrites: OwnWrites | null;
-  /** null: the region records no history. */
+  /** The authors of this region's writes. Null if the region records no history. */
   readonly writers: Writers | null;
   /** The region's state just before it was restored from a backup, or null if it was never restored. */
   firstLife: FirstLife | null = null;
-  /** Restores after which the nodes started without `--restored`. */
+  /** The number of restores after which the nodes started without `--restored`. */
   untoldRestores = 0;
-  /** An operator has stopped the region for good. */
+  /** True if an operator has permanently stopped the region. */
   isGone = false;
-  /** Clients begin no write here. */
+  /** While this is true, clients start no writes in this region. */
   isClosed = false;
   readonly #options: WorldOptions;
   readonly #clientNet: SeededRandom;
@@ -178,11 +178,14 @@ export class World {
     this.#options.onStarted(machine);
   }
 
-  /** `reset`: the process dies and its kernel closes its connections; else the power goes. */
+  /**
+   * Crashes a machine. With `reset`, only the process dies, and its kernel closes its connections. Otherwise the power
+   * fails.
+   */
   crash(machine: Machine, reset: boolean): void {
     if (!machine.isUp) return;
     this.trace.line(`crash ${machine.label}${reset ? '' : ' (power)'}`);
-    // What it has applied it may have sent, also if no batch has it yet.
+    // The node may have sent applied writes to other regions before they were in any batch, so collect them now.
     this.ownWrites?.collect(machine);
     // Clients may have read the unsaved state too. If the region is restored before the node restarts, that state is
     // never applied again.
@@ -206,7 +209,9 @@ export class World {
     this.onWiped(machine);
   }
 
-  /** All processes end, and their disks are those of a backup. What clients have open here comes to no end. */
+  /**
+   * Crashes all nodes, and replaces their disks with a backup. Calls that are open in this region never get a response.
+   */
   putBack(disks: ReadonlyMap<Machine, readonly StorageRecord[]>, life: Omit<FirstLife, 'committedCount'>): void {
     for (const [machine, records] of disks) {
       this.crash(machine, true);
@@ -242,7 +247,7 @@ export class World {
     return this.machine(name as NodeId).incarnation !== Number.parseInt(rest, 10);
   }
 
-  /** The client of a watch has room for the next page. */
+  /** Tells the node that the client of a watch is ready for the next page. */
   ready(handle: RequestHandle): void {
     const open = this.#open.get(handle);
     open?.machine.input(open.life, () => open.machine.replica?.watchReady(handle, open.machine.now));
@@ -270,7 +275,7 @@ export class World {
     }
     const { label } = machine;
     const seen = this.plan.others.length > 0 ? (machine.replica?.seen() ?? null) : null;
-    // Of a watch several come, and a connection keeps their order.
+    // Streamed responses use a fixed delay, so that they arrive in order, as on a real connection.
     this.queue.after(isStreamed(answer) || answer.kind === 'compacted' ? 1 : this.#clientDelayMs(), () =>
       open.caller.onAnswer(answer, label, seen),
     );

@@ -24,12 +24,12 @@ export function takeCensus(system: System, residents: readonly object[]): Sizes 
   return sizes;
 }
 
-/** The simulator's own objects are no part of the product, and the `parts` of a value are live data. */
+/** Excludes the simulator's own objects, and the `parts` of a value, which are live data. */
 function isExcluded(object: object): boolean {
   return simulatedTypes.some((type) => object instanceof type) || Object.hasOwn(object, 'parts');
 }
 
-/** `s/P/G/c/CLIENT` becomes `s/c`, and `l/P/INDEX` becomes `l`. */
+/** Returns the kind of a storage key: `s/P/G/c/CLIENT` becomes `s/c`, and `l/P/INDEX` becomes `l`. */
 function kindOf(key: string): string {
   const [first = '', , , letter] = key.split('/', 4);
   return first === 's' ? `s/${letter}` : first;

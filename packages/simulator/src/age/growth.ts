@@ -1,9 +1,11 @@
 import { headerBytes } from './census.ts';
 import type { Sizes } from './table-sizes.ts';
 
-/** The beginnings of the names of sizes that a fixed count or size limits, at a level that no run reaches. */
+/**
+ * Name prefixes of tables that the checker ignores. Each has a fixed limit on its count or size, which no run reaches.
+ */
 const limitedByCount: readonly string[] = [
-  // `limits.receiptCountMax`.
+  // These are limited by `limits.receiptCountMax`.
   'Receipts.',
   'stored records s/t',
   // The 256 pages of anti-entropy digests.
@@ -24,14 +26,18 @@ const limitedByCount: readonly string[] = [
   'StoredLog.#terms',
 ];
 
-/** The header's variable-length integers grow by a few bytes with age. A writer ID takes more than this. */
+/**
+ * The smallest increase of the header that counts as growth. Its variable-length integers grow by a few bytes with age,
+ * but a new writer ID takes more than this.
+ */
 const headerBytesRiseMin = 8;
 /** No size may exceed its peak of the first season, which has the heaviest burst, by more than this. */
 const ceiling = { factor: 4, slack: 200 };
 
 /**
- * Finds sizes that do not level off. All seasons end with the same live data and with nothing left to expire, so a
- * leak shows as a size that is higher after each season than after the one before.
+ * Finds sizes that do not level off. A season is a series of bursts that ends with an idle period longer than every
+ * retention period. All seasons end with the same live data and with nothing left to expire, so a leak shows as a size
+ * that is higher after each season than after the previous one.
  */
 export class GrowthChecker {
   /** The highest sizes of the first season. */
@@ -40,7 +46,9 @@ export class GrowthChecker {
   readonly #seasons: Sizes[] = [];
   #latest: Sizes = new Map();
 
-  /** Takes the sizes after a burst and its idle period. Describes a size that is out of proportion, or returns null. */
+  /**
+   * Records the sizes after a burst and its idle period. Describes a size that exceeds the ceiling, or returns null.
+   */
   record(sizes: Sizes): string | null {
     this.#latest = new Map([...sizes].filter(([name]) => !limitedByCount.some((prefix) => name.startsWith(prefix))));
     for (const [name, size] of this.#latest) {

@@ -6,7 +6,10 @@ import { replicasIn } from './replicas.ts';
 import type { Timeline } from './timeline.ts';
 
 export const probePrefix = 'ttl/';
-/** The leader notices an expired lease within a tick, and ends a large one in a few steps. */
+/**
+ * How long after its TTL a lease may still have keys. The leader notices an expiry within a tick, and deletes a large
+ * lease's keys in a few steps.
+ */
 const lateMsMax = 2_000;
 /** A long lease is checked this long before its end. The margin covers the time that the check itself simulates. */
 const earlyCheckMs = 20_000;
@@ -18,7 +21,7 @@ interface Probe {
   readonly ttlMs: number;
   /** The keys must exist until this true time. */
   earliestEndMs: number;
-  /** The keys must be gone from the home region at this {@link Timeline.countedMs}. */
+  /** The keys must be gone from the home region when {@link Timeline.countedMs} reaches this value. */
   latestEndMs: number;
 }
 
@@ -72,7 +75,10 @@ export class LeaseProbes {
     return this.#probes.some(({ latestEndMs }) => latestEndMs < this.#timeline.countedMs + ms);
   }
 
-  /** The time until the next moment at which {@link check} is sharp: just before a lease may end, or when it must have. */
+  /**
+   * The time until {@link check} is next most informative: just before a lease may expire, or when it must have
+   * expired.
+   */
   get msToNextCheck(): number {
     const { nowMs, countedMs } = this.#timeline;
     const times = this.#probes.flatMap(({ earliestEndMs, latestEndMs }) => [
@@ -82,7 +88,10 @@ export class LeaseProbes {
     return Math.ceil(Math.min(...times.filter((ms) => ms > 0)));
   }
 
-  /** Call it while all nodes are running, and not before they have had time to catch up with a skip. */
+  /**
+   * Checks that no lease has expired early or late. Call it while all nodes are running, after they have caught up with
+   * a time skip.
+   */
   check(): void {
     const timeline = this.#timeline;
     this.#probes = this.#probes.filter((probe) => {

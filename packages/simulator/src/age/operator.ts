@@ -54,7 +54,7 @@ export class Operator {
     for (const one of faults) one.heal();
   }
 
-  /** Restarts every node. `settle` waits until the cluster has recovered. */
+  /** Restarts every node. The `settle` callback waits until the cluster has recovered. */
   async restart(how: NonNullable<IdleStep['restart']>, settle: () => Promise<void>): Promise<void> {
     const { worlds, sometimes } = this.#system;
     sometimes.saw('restarted while idle');
@@ -71,7 +71,7 @@ export class Operator {
       });
   }
 
-  /** Cuts a region off, and evicts it in all others. It returns by itself after {@link healLinks}. */
+  /** Partitions a region from the others, and evicts it. It rejoins by itself after {@link healLinks}. */
   async evict({ region }: World): Promise<void> {
     const { worlds, links, evicted, sometimes } = this.#system;
     for (const [from, to] of links?.pairs ?? []) if (from === region || to === region) links?.cut(from, to);

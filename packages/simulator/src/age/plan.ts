@@ -40,7 +40,8 @@ export function withAge(drawn: Plan): Plan {
   return {
     ...rest,
     ...layout,
-    // One leader should outlive the retention periods before the finalization, too.
+    // In a run without leader changes, finalize late, so that one leader also outlives the retention periods before the
+    // finalization.
     ...(finalizeShare === undefined ? {} : { finalizeShare: keepsLeaders ? 0.9 : finalizeShare }),
     ...drawWorkload(random),
     accounts: layout.partitionCount > 1 && regionCount === 1 ? 3 : 0,
@@ -110,7 +111,10 @@ function drawWorkload(random: SeededRandom): Partial<Plan> {
   };
 }
 
-/** One or two cycles with shorter idle periods, then one that outlasts every retention period. */
+/**
+ * Draws a season: one or two cycles with short idle periods, then a cycle whose idle period outlasts every retention
+ * period.
+ */
 function drawSeason(random: SeededRandom, character: Character, season: number): Cycle[] {
   const { keepsLeaders, regionCount, evicts, busyPartition } = character;
   const count = season === 0 ? 2 : randomPick(random, [2, 2, 2, 3]);
@@ -119,7 +123,8 @@ function drawSeason(random: SeededRandom, character: Character, season: number):
     const drains = index === count - 1;
     // The first burst has the largest load, so that it shows which sizes are normal.
     const isFirst = season === 0 && index === 0;
-    // The first leases after a quiet month meet the internal clients that the same leader used before it.
+    // Use a large lease right after the first idle month, when the same leader reuses its internal client sessions from
+    // before that month.
     const isLarge = isFirst || (keepsLeaders && season === 1 && index === 0) || randomChance(random, 0.1);
     const hasLeases = !drains || !endsWithoutLeases;
     const hasLongLease = !isFirst && hasLeases && randomChance(random, drains ? 0.15 : 0.5);
@@ -135,7 +140,10 @@ function drawSeason(random: SeededRandom, character: Character, season: number):
   });
 }
 
-/** Only one partition records two days in its log, and the others lose them in a restart. */
+/**
+ * A cycle that makes the partitions' cluster times diverge. Only one partition records two idle days in its log, and
+ * the others lose them in a restart.
+ */
 function gapCycle(partition: number): Cycle {
   const idle = [{ ms: 2 * dayMs, restart: 'losingIdleTime' } as const];
   return { partition, hasLeases: true, largeLease: null, longTtlMs: null, evicted: null, idle };
@@ -147,8 +155,8 @@ function drawIdle(
   { hasLongLease, isFirst }: { readonly hasLongLease: boolean; readonly isFirst: boolean },
 ): IdleStep[] {
   if (isFirst) return [{ ms: randomInt(random, 3, 30) * minuteMs, restart: null }];
-  // The nodes restart more often than any long lease lasts. The end of the short leases and the collection of their
-  // tombstones come first, because these commits would record the idle time.
+  // Restart the nodes at intervals shorter than any long lease. First wait until the short leases have expired and
+  // their tombstones are collected, because those commits would record the idle time.
   if (hasLongLease && !character.keepsLeaders)
     return [
       { ms: 3 * minuteMs, restart: null },
@@ -160,7 +168,10 @@ function drawIdle(
   return [{ ms: ms + randomInt(random, 0, ms / 10), restart: drawRestart(random, character, 0.5) }];
 }
 
-/** Up to 40 days. Leases end in the first step, the records of that expire in the second, and nothing is left for the third. */
+/**
+ * Draws an idle period of up to 40 days. Leases expire in the first step, the resulting records expire in the second,
+ * and the third has nothing left to expire.
+ */
 function drawDrain(random: SeededRandom, character: Character): IdleStep[] {
   return [
     { ms: randomInt(random, 3, 30) * minuteMs, restart: null },

@@ -57,7 +57,7 @@ export class Resident {
     return (this.#caller as Caller).db;
   }
 
-  /** The objects of the product that the application keeps. */
+  /** The application's long-lived product objects, whose tables are measured for growth. */
   get objects(): object[] {
     return [this.db, this.#config, this.#instance.caller?.db].flatMap((object) => object ?? []);
   }
@@ -74,7 +74,7 @@ export class Resident {
     this.#timeline.fail('I16', `a watch in ${this.world.region} has ended`);
   }
 
-  /** Takes a lock that is free or that it has lost, and keeps it into the idle period. */
+  /** Acquires a lock, checks that its fencing token has increased, and keeps holding it into the idle period. */
   async acquire(name: string): Promise<void> {
     const hold = await lock(this.db, name);
     const last = this.#tokens.get(name) ?? '';
@@ -83,7 +83,10 @@ export class Resident {
     this.#hold = hold;
   }
 
-  /** A running instance registers again at once. It is therefore suspended whenever the cluster should have no lease. */
+  /**
+   * Suspends or resumes the instance. A running instance immediately registers under a new lease, so it is suspended
+   * whenever the cluster should have no lease.
+   */
   setInstanceSuspended(isSuspended: boolean): void {
     if (isSuspended === this.#isInstanceSuspended) return;
     this.#isInstanceSuspended = isSuspended;
@@ -91,7 +94,10 @@ export class Resident {
     else this.#instance.caller?.process.resume();
   }
 
-  /** Call it after a skip, during which the lock was not renewed. */
+  /**
+   * Checks that the holder has reported the loss of its lock. Call it after a time skip, during which the lock was not
+   * renewed.
+   */
   checkLockLost(): void {
     if (this.#hold === null) return;
     const { held, lost } = this.#hold;

@@ -7,7 +7,7 @@ import { isFinalized } from '../upgrade.ts';
 import { replicasIn, type Partition } from './replicas.ts';
 import type { Timeline } from './timeline.ts';
 
-/** As the HTTP API keeps them. */
+/** The retention period of idempotency keys, which is the same as in the HTTP API. */
 export const idempotencyKeepMs: number = dayMs;
 const slackMs = 2 * minuteMs;
 
@@ -42,8 +42,8 @@ export class RetentionChecker {
   /** The {@link Timeline.countedMs} at which each record was first seen. */
   #firstSeenMs: Map<string, number> = new Map();
   /**
-   * A session is dated by the partition that is furthest ahead. A lagging partition keeps it longer by that gap, if it
-   * was created before cluster version 0.5.
+   * Extra time allowed for sessions. A session's timestamp comes from the partition whose cluster time is furthest
+   * ahead. A lagging partition keeps it longer by that gap, if it was created before cluster version 0.5.
    */
   #sessionDelayMs = 0;
 
@@ -57,7 +57,10 @@ export class RetentionChecker {
     return this.#firstSeenMs.size === 0;
   }
 
-  /** The partitions have lost the time since their last writes, so all retention periods may begin again. */
+  /**
+   * Records that the partitions have lost the idle time since their last writes, so all retention periods may begin
+   * again.
+   */
   onIdleTimeLost(): void {
     this.#firstSeenMs.clear();
     for (const world of this.#system.machines.every(isFinalized) ? [] : this.#system.worlds) {

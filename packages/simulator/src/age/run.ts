@@ -20,7 +20,7 @@ import { Workload } from './workload.ts';
 
 /** Longer than the intervals at which a leader looks for expired records and trims its logs. */
 const quietMs = 1_200;
-/** The leases that are due within this time after a burst expire in simulated time, before any skip. */
+/** After a burst, the run waits for the leases that expire within this time, instead of skipping over their expiry. */
 const shortLeaseMsMax = 10_000;
 
 /** Runs the `--age` mode (I26): bursts of load alternate with idle periods, which are skipped. */
@@ -99,7 +99,7 @@ export class AgeRun {
     const [timeline, workload] = [this.#timeline, this.#workload];
     trace.line(`burst ${JSON.stringify(cycle)}`);
     const { seasons, seasonsMin, splitCycle } = this.#plan;
-    // Splitting and finalizing happen before the last season that every run has.
+    // Split and finalize before the last of the `seasonsMin` seasons, which every run completes.
     const cycles = seasons.slice(0, seasonsMin - 1).flat();
     if (cycle === cycles[splitCycle]) this.#operator.split();
     const finalizes = cycle === cycles[Math.floor((plan.finalizeShare ?? 0) * cycles.length)];
@@ -151,7 +151,10 @@ export class AgeRun {
     this.#collectConflicts();
   }
 
-  /** Skips `ms`, lets the cluster catch up, and checks it. Regions that are cut off cannot collect or trim. */
+  /**
+   * Skips `ms`, lets the cluster catch up, and checks it. Retention is not checked while a region is partitioned,
+   * because that blocks tombstone collection and log trimming.
+   */
   async #skip(ms: number, { isWhole }: { readonly isWhole: boolean }): Promise<void> {
     const { probes, residents, users } = this.#workload;
     const hasNothingToExpire = isWhole && this.#retention.isDrained && !this.#hasLeases;
@@ -221,7 +224,7 @@ export class AgeRun {
     return this.#describe(({ log }) => log.lastIndex());
   }
 
-  /** One number for each replica. */
+  /** Formats one measurement of each replica as a list. */
   #describe(measure: (partition: Partition) => number): string {
     return `[${replicasIn(this.#system.worlds)
       .map(({ partition }) => measure(partition))

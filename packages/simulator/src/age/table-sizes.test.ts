@@ -18,7 +18,7 @@ class Node extends Cache {
   }
 }
 
-it('sums tables by class and field, including private and inherited fields, and survives a cycle', () => {
+it('tableSizes sums tables by class and field, including private and inherited fields, and handles cycles', () => {
   expect(Object.fromEntries(tableSizes([new Node()], () => false))).toEqual({
     'Node.#caches': 2,
     'Node.#entries': 1,
@@ -28,7 +28,7 @@ it('sums tables by class and field, including private and inherited fields, and 
   });
 });
 
-it('does not enter an excluded object', () => {
+it('tableSizes skips excluded objects', () => {
   const sizes = tableSizes([new Node()], (object) => object.constructor === Cache);
   expect([...sizes.keys()].filter((name) => name.startsWith('Cache'))).toEqual([]);
 });

@@ -47,14 +47,20 @@ export function tableSizes(roots: readonly object[], isExcluded: (object: object
   return sizes;
 }
 
-/** A queue clears the slots of removed elements, and cuts its array only now and then. */
+/**
+ * Counts only occupied slots, because a queue clears the slots of removed elements and shortens its array only
+ * occasionally.
+ */
 function isOccupied(element: unknown): boolean {
   return element !== undefined;
 }
 
 const privateFields = new Map<object, readonly string[]>();
 
-/** Finds the declarations in the source text. It omits a name that a class and its ancestor both declare, which is ambiguous. */
+/**
+ * Finds a class's private fields in its source text. It omits a name that both the class and an ancestor declare,
+ * because that name is ambiguous.
+ */
 function privateFieldsOf(type: object): readonly string[] {
   let fields = privateFields.get(type);
   if (fields === undefined) {

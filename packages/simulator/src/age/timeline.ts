@@ -18,7 +18,7 @@ export class AgeViolation extends Error implements RunViolation {
   }
 }
 
-/** Advances the time of an aging run, and knows how much of it the cluster must have counted. */
+/** Advances the time of an aging run, and tracks a lower bound on the cluster time that must have passed. */
 export class Timeline {
   readonly #system: System;
   #lostMs = 0;
@@ -63,7 +63,7 @@ export class Timeline {
     }
   }
 
-  /** Moves all clocks forward, at the next moment at which nothing is in flight. */
+  /** Waits until no message is in flight, and then moves all clocks forward by `ms`. */
   async skip(ms: number, clients: { readonly isIdle: boolean }): Promise<void> {
     const { machines, worlds, links, queue, trace, sometimes } = this.#system;
     const parts = [clients, ...machines, ...worlds.map(({ network }) => network), ...(links === null ? [] : [links])];

@@ -19,8 +19,8 @@ import { idempotencyKeepMs } from './retention.ts';
 import { AgeViolation, type Timeline } from './timeline.ts';
 
 /**
- * The clients of an aging run. Real clients live through all of it. The simulator's own clients, which make the calls
- * that real ones lack, are new in each burst, and so leave sessions behind.
+ * The clients of an aging run. Real clients live for the whole run. Simulated clients make the calls that the real ones
+ * do not. They are recreated in each burst, and so leave idle sessions behind.
  */
 export class Workload {
   readonly users: Users;
@@ -140,7 +140,8 @@ export class Workload {
       world,
       journal: this.#journal,
       counts: this.#counts,
-      // Real clients have `k1` and `k2`. The checkers of sessions need to know the node of each call, which they hide.
+      // Avoid `k1` and `k2`, which the real clients use. The session checkers need the node of each call, and real
+      // clients do not reveal it.
       keys: this.#keys(cycle, 'kk', plan.keyCount),
       twins: isFull ? findTwins(this.#system.plan) : null,
       mix: isFull ? { ...plan, operations } : { operations, types: [] },

@@ -9,14 +9,14 @@ import type { CallEnd } from './write-call.ts';
 const openingBalance = 100;
 
 /**
- * Moves money between two accounts in one transaction, or reads all of them in one: their sum stays what it was, or a transaction is
- * not atomic. Each account is also judged as a key of its own.
+ * Runs one step of the bank test: a transfer between two accounts, or a read of all accounts, each in one transaction.
+ * The sum of the balances stays constant if transactions are atomic. Each account is also checked as an individual key.
  */
 export function useBank(client: Caller): void {
   const { world } = client.load;
   const accounts = Array.from({ length: world.plan.accounts ?? 0 }, (_, i) => `account${i}`);
   if (randomChance(client.random, 0.3)) return look(client, randomPick(client.random, accounts), null);
-  // Elsewhere nobody moves any, or two regions would do it at once, and one of them would lose.
+  // Only the first region makes transfers. Transfers in two regions could be concurrent, and one would lose the merge.
   if (world.index > 0 || randomChance(client.random, 0.4))
     return read(client, accounts, (values) => audit(client, values));
   const from = randomPick(client.random, accounts);
@@ -113,7 +113,7 @@ function transfer(client: Caller, keys: readonly [string, string], values: reado
     const results = resultsOf(end);
     if (end.kind === 'noEffect') world.sometimes.saw('transfer given up');
     for (const [i, entry] of entries.entries()) {
-      // A comparison that failed is as good as a call that had no effect.
+      // A transaction whose comparison failed is recorded as having had no effect.
       if (end.kind === 'noEffect' || results?.length === 0) journal.fail(entry);
       if (results === null || results.length === 0) continue;
       noteWay(entry, end);

@@ -5,16 +5,16 @@ import type { World } from '../world.ts';
 import type { Journal } from './journal.ts';
 import type { CallEnd } from './write-call.ts';
 
-/** What all clients of a run share, whatever region they are in. */
+/** The counters that the clients of all regions share. */
 export interface Counts {
-  /** Calls that have not ended. */
+  /** The number of open calls. */
   open: number;
   nextValue: number;
-  /** No new calls any more. */
+  /** Once this is true, clients start no new calls. */
   stopped: boolean;
 }
 
-/** What all clients of a region share. */
+/** The workload that the clients of one region share. */
 export interface Load {
   readonly world: World;
   readonly journal: Journal;
@@ -29,25 +29,28 @@ export interface Load {
   readonly counts: Counts;
 }
 
-/** What a kind of call needs of the client that makes it. */
+/** The client interface that the individual workloads use to make their calls. */
 export interface Caller {
   readonly name: string;
   readonly load: Load;
   readonly random: SeededRandom;
-  /** A node of that region: the one where the client is, or one where it still waits for something. */
+  /** Picks a node of the given region, which is the client's current region or a previous one with an open call. */
   readonly pickNode: (world: World) => NodeId;
-  /** A value that nobody wrote before. */
+  /** Returns a value that is unique within the run. */
   newValue(): string;
   drawTimeoutMs(): number | null;
-  /** What the session has seen, and the node has to have applied for a read; nothing where there is one region. */
+  /**
+   * Returns a read's timeout, and the session's positions that the node must have applied before it responds. A
+   * single-region cluster needs no positions.
+   */
   patience(key: string, timeoutMs: number | null): Pick<ClientRequest, 'after' | 'timeoutMs'>;
   /** Records that the client accepted a response from a node that had applied the positions in `seen`. */
   saw(seen: Seen): void;
-  /** A quorum-less write was accepted. */
+  /** Records that a node accepted a quorum-less write of this session. */
   wrote(receipt: string, isMoot: () => boolean): void;
-  /** Runs a write until its end. */
+  /** Sends a write and retries it as needed, then calls `onEnd` with its outcome. */
   write(key: string, operation: WriteOperation, onEnd: (end: CallEnd) => void): void;
-  /** A call that is no write begins; {@link finish} ends it. */
+  /** Counts the start of a call that is not a write. {@link finish} counts its end. */
   begin(): void;
   finish(): void;
 }
@@ -60,7 +63,7 @@ export function textOf(value: Uint8Array | null): string | null {
   return value === null ? null : utf8Decode(value);
 }
 
-/** Of what a client wrote itself. */
+/** Decodes a value that a simulated client wrote, which is always valid UTF-8. */
 export function wordOf(value: Uint8Array): string {
   return assertPresent(utf8Decode(value), 'text');
 }

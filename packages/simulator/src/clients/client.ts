@@ -26,11 +26,14 @@ import { WriteCall, type CallEnd } from './write-call.ts';
 
 const catchUpMs = 1_000;
 
-/** A client session: it thinks, calls, and keeps its promises about sequences. */
+/**
+ * A simulated client session. It alternates between think time and calls, and numbers its writes as the protocol
+ * requires.
+ */
 export class Client implements Caller {
   readonly name: string;
   readonly random: SeededRandom;
-  /** Of every region. */
+  /** The workload of each region, by index. */
   readonly #loads: readonly Load[];
   readonly #token: Token = new Token();
   #load: Load;
@@ -38,7 +41,7 @@ export class Client implements Caller {
   /** For each partition: the next sequence number, and the sequence numbers that await a response. */
   #sequences: Map<number, { next: number; readonly open: Set<number> }> = new Map();
   #openCalls = 0;
-  /** The node it likes, as its connection is there. */
+  /** The preferred node, which stands for the client's current connection. */
   #home: NodeId;
 
   constructor(name: string, { loads, region }: { loads: readonly Load[]; region: number }, random: SeededRandom) {
@@ -57,7 +60,8 @@ export class Client implements Caller {
 
   patience(key: string, timeoutMs: number | null): Pick<ClientRequest, 'after' | 'timeoutMs'> {
     const after = this.#loads.length === 1 ? undefined : this.#token.of(this.partitionOf(key));
-    // As the production client does it: what a lost region had not sent may come in hours, or never.
+    // Limit the wait, as the production client does. Writes that a lost region had not replicated may arrive hours
+    // later, or never.
     return after === undefined ? { timeoutMs } : { timeoutMs: timeoutMs ?? catchUpMs, after };
   }
 
@@ -69,7 +73,7 @@ export class Client implements Caller {
     if (this.#loads.length > 1) this.#token.wrote(receipt, isMoot);
   }
 
-  /** The partition of a key, computed apart from the code under test. */
+  /** Computes a key's partition independently of the code under test. */
   partitionOf(key: string): number {
     return hashText(key) % this.load.world.plan.partitionCount;
   }
@@ -85,7 +89,7 @@ export class Client implements Caller {
     return `v${this.load.counts.nextValue++}`;
   }
 
-  /** Runs a write until its end. */
+  /** Sends a write and retries it as needed, then calls `onEnd` with its outcome. */
   write(key: string, operation: WriteOperation, onEnd: (end: CallEnd) => void): void {
     const { world } = this.load;
     const partition = this.partitionOf(key);
@@ -146,7 +150,7 @@ export class Client implements Caller {
     });
   }
 
-  /** On in another region: as a session of its own to the nodes there, with what it has seen. */
+  /** Moves the client to another region. It gets a new client ID there, but keeps its session token. */
   #move(): void {
     this.#load = randomPick(
       this.random,
@@ -210,7 +214,8 @@ export class Client implements Caller {
           if (copies > 1) world.sometimes.saw('read merged');
           if (answer.behind === true) world.sometimes.saw('read behind');
           else if (seen !== null) this.saw(seen);
-          // A local view that is behind promises nothing; a consistent read is one all the same.
+          // A local read that is marked `behind` guarantees nothing, so it is not recorded. A consistent read is
+          // linearizable either way.
           const { value, version, behind } = answer;
           if (behind !== true || consistent)
             journal.ok(entry, { outcome: 'read', value: textOf(value), version: version ?? undefined, behind });
@@ -245,7 +250,7 @@ export class Client implements Caller {
   }
 
   #accepted(entry: Entry, answer: Answer, w: number): void {
-    // It went to a holder that was not heard of any more.
+    // The write was forwarded to a replica that never responded.
     const isLost = answer.kind === 'key' && answer.receipt === undefined && answer.outcome === 'undecided';
     if (isLost && this.load.world.plan.replication !== undefined) return;
     if (answer.kind !== 'key' || answer.receipt === undefined)
@@ -278,7 +283,7 @@ export class Client implements Caller {
     });
   }
 
-  /** A transaction that does what a swap does. */
+  /** Performs a compare-and-swap as a transaction. */
   #transaction(key: string): void {
     const { journal } = this.load;
     const oldValue = this.#guess(key);
@@ -306,7 +311,7 @@ export class Client implements Caller {
     });
   }
 
-  /** Each key of the page, and each that is missing in it, is a read of its own. */
+  /** Lists the keys. The journal records a separate read for each key, whether the page contains it or not. */
   #list(consistent: boolean): void {
     const { journal, world, keys } = this.load;
     const entries = keys.map((key) =>
@@ -336,7 +341,7 @@ export class Client implements Caller {
     });
   }
 
-  /** A value that may well be there. */
+  /** Guesses the key's current value from recent calls, so that some swaps succeed. */
   #guess(key: string): string | null {
     if (randomChance(this.random, 0.2)) return null;
     for (let i = this.load.journal.entries.length - 1, seen = 0; i >= 0 && seen < 30; i--, seen++) {

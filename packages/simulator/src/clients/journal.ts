@@ -1,15 +1,17 @@
 import type { History, HistoryEvent, KeyValueInput, KeyValueOutput, PlainAction } from '@skerry/checkers';
 import type { ReceiptState } from '@skerry/replica';
 
-/** What is waited for by a receipt. */
+/** The receipt state of a write in the journal. */
 export interface Receipted {
-  /** Of a quorum-less write: what its receipt said in the end. */
+  /** The final state of a quorum-less write's receipt, or null until it is known. */
   receipt: { readonly state: ReceiptState; readonly version: string | null } | null;
-  /** The only disk that is known to have held it was wiped before it was promoted: it may be lost. */
+  /**
+   * True if the write may be lost, for example because the only disk known to hold it was wiped before its promotion.
+   */
   forsaken: boolean;
 }
 
-/** One write of a value of another type than the register. */
+/** A write to a value whose type is not register. */
 export interface Update extends Receipted {
   readonly key: string;
   readonly action: PlainAction;
@@ -18,13 +20,13 @@ export interface Update extends Receipted {
   readonly session: string;
   readonly consistent: boolean;
   readonly invokedAt: number;
-  /** null: it was not acknowledged, as far as its client knows. */
+  /** Null if the client received no acknowledgement. */
   acknowledgedAt: number | null;
   outcome: 'applied' | 'noEffect' | 'undecided';
   label: string | null;
 }
 
-/** One call as the client knows it; positions count all events of the run. */
+/** One call, as its client observed it. Times are positions in the sequence of all events of the run. */
 export interface Entry extends Receipted {
   readonly call: number;
   readonly process: string;
@@ -33,13 +35,16 @@ export interface Entry extends Receipted {
    * that is known.
    */
   region: number;
-  /** One of the reads that one call came to: a page of a list, a transaction. Such calls do not ask for what the session saw. */
+  /**
+   * True if this is one of the reads of a list or a transaction. Those calls do not wait for the positions that the
+   * session has seen.
+   */
   readonly listed: boolean;
   readonly input: KeyValueInput;
   readonly consistent: boolean;
   readonly invokedAt: number;
   readonly timeMs: number;
-  /** Nodes whose local views a read merged; 1 otherwise. */
+  /** The number of nodes whose local views a read merged. It is 1 for all other calls. */
   readonly copies: number;
   /** The process that responded, as `node#incarnation.life`. */
   label: string | null;
@@ -49,17 +54,17 @@ export interface Entry extends Receipted {
   end: { readonly kind: 'ok' | 'fail'; readonly at: number; readonly output: KeyValueOutput | null } | null;
 }
 
-/** A write of another region, as it takes effect in this one between two of the events. */
+/** A write from another region that took effect in this region between the positions `afterAt` and `beforeAt`. */
 export interface Arrival {
   readonly key: string;
   readonly value: string | null;
-  /** undefined: it says nothing of what comes before and after. */
+  /** Undefined if the version does not order this write relative to others. */
   readonly version: string | undefined;
   readonly afterAt: number;
   readonly beforeAt: number;
 }
 
-/** All that the clients of a run did and saw. */
+/** Records every call that the clients of a run made, and its result. */
 export class Journal {
   readonly entries: Entry[] = [];
   readonly updates: Update[] = [];
@@ -75,7 +80,7 @@ export class Journal {
     return this.#position;
   }
 
-  /** Calls of all kinds. */
+  /** The total number of calls, including updates. */
   get callCount(): number {
     return this.entries.length + this.updates.length;
   }
@@ -142,7 +147,10 @@ export class Journal {
     entry.end = { kind: 'fail', at: this.#position++, output: null };
   }
 
-  /** `process` and `node` name whom the checkers shall hold to a promise; entries without a process are left out. */
+  /**
+   * Converts the journal into a history for the checkers. `process` and `node` map each entry to the session and the
+   * node whose guarantees apply. Entries for which `process` returns null are omitted.
+   */
   history(
     process: (entry: Entry) => string | null,
     node: (entry: Entry) => string | undefined,
@@ -173,7 +181,8 @@ export class Journal {
     }
     for (const [i, { key, value, version, afterAt, beforeAt }] of arrivals.entries()) {
       const base = { process: 'another region', call: this.entries.length + i, timeMs: 0 };
-      // Between the events of the clients; at the same place it may be before or after others of its kind.
+      // Fractional positions place the arrival between client events. Arrivals in the same gap overlap, so they may
+      // take effect in any order.
       events.push({
         at: afterAt - 0.6,
         event: {

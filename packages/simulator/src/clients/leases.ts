@@ -6,8 +6,8 @@ import type { CallEnd } from './write-call.ts';
 export const leaseTtlMsMax = 2_000;
 
 /**
- * Grants a lease, hangs a key of its own on it and reads the key: until the lease can have ended the key is there, after
- * a revocation it is not. That it goes in the end is seen when the run is over.
+ * Grants a lease, attaches a new key to it, and reads the key. The key must exist until the lease can have expired, and
+ * must be gone after a revocation. The checks at the end of the run verify that it eventually expires.
  */
 export function holdLease(client: Caller): void {
   const { load, random } = client;

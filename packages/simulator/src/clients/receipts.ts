@@ -4,7 +4,9 @@ import type { Entry, Receipted } from './journal.ts';
 
 type Settled = NonNullable<Receipted['receipt']>;
 
-/** Follows the receipt of an accepted write until it is settled, which is when the write ends for the consistent view. */
+/**
+ * Waits until an accepted write's receipt is settled, and records that as the end of the write in the consistent view.
+ */
 export function awaitEntry(client: Caller, entry: Entry, receipt: string): void {
   const { journal, world } = client.load;
   awaitReceipt(client, { of: entry, receipt }, ({ state, version }) => {
@@ -16,7 +18,10 @@ export function awaitEntry(client: Caller, entry: Entry, receipt: string): void 
   });
 }
 
-/** Calls `onSettled` when the write is no longer `accepted`, unless it is forsaken. */
+/**
+ * Calls `onSettled` when the write leaves the `accepted` state. Stops waiting if the write may have been lost
+ * (`forsaken`).
+ */
 export function awaitReceipt(
   client: Caller,
   { of: entry, receipt }: { of: Receipted; receipt: string },

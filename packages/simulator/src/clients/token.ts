@@ -1,15 +1,18 @@
 import type { Causality, Seen } from '@skerry/replica';
 import { dotFromText, type Dot } from '@skerry/crdt';
 
-/** What a session's own quorum-less write is known by. */
+/** Identifies one of the session's own quorum-less writes. */
 interface OwnWrite {
   readonly partition: number;
   readonly dot: Dot;
-  /** The write may be lost with its disk, or is settled: nobody waits for it. */
+  /** Returns true once reads need not wait for the write, because it is settled or may have been lost with its disk. */
   readonly isMoot: () => boolean;
 }
 
-/** What a session has seen (docs/internals/replication.md); its reads ask for that, wherever they go. */
+/**
+ * A session token: the positions and writes that a session has seen (docs/internals/replication.md). Its reads require
+ * them on every node.
+ */
 export class Token {
   readonly #positions: Map<number, Map<Seen['partitions'][number]['positions'][number]['origin'], number>> = new Map();
   #own: OwnWrite[] = [];
@@ -23,14 +26,14 @@ export class Token {
     }
   }
 
-  /** A quorum-less write was accepted. */
+  /** Records that a node accepted a quorum-less write of this session. */
   wrote(receipt: string, isMoot: () => boolean): void {
     const [, partition, text = ''] = receipt.split(':');
     const dot = dotFromText(text);
     if (dot !== null) this.#own.push({ partition: Number(partition), dot, isMoot });
   }
 
-  /** undefined: nothing was seen of that partition. */
+  /** Returns what a read of the partition must wait for, or undefined if the session has seen nothing of it. */
   of(partition: number): Causality | undefined {
     this.#own = this.#own.filter(({ isMoot }) => !isMoot());
     const positions = Array.from(this.#positions.get(partition) ?? [], ([origin, sequence]) => ({

@@ -4,8 +4,8 @@ import type { Plan } from '../plan.ts';
 import { textOf, type Caller } from './caller.ts';
 
 /**
- * Writes both twins in one transaction, or reads both in one: they are equal for every observer, or a transaction is
- * not atomic. Each twin is also judged as a key of its own.
+ * Writes or reads both twin keys in one transaction. If transactions are atomic, every reader sees equal values. Each
+ * twin is also checked as an individual key.
  */
 export function transactTwins(client: Caller): void {
   const { journal, twins, world } = client.load;
@@ -61,7 +61,10 @@ export function transactTwins(client: Caller): void {
   );
 }
 
-/** A split may part them, unless other regions write them, too: those merge partition by partition. */
+/**
+ * Finds two keys in the same partition. In a single region, a split may separate them later. With several regions they
+ * must stay together, because regions merge each partition separately.
+ */
 export function findTwins({ others, splits, partitionCount: roots }: Plan): [string, string] | null {
   const partitionCount = others.length > 0 ? (splits?.count ?? roots) : roots;
   for (let i = 1; i < 100; i++) {

@@ -9,12 +9,15 @@ import { awaitReceipt } from './receipts.ts';
 type Typed = Exclude<ValueType, 'register'>;
 
 const keysPerType = 2;
-/** Keys that end so are deleted now and then, which the plain model does not know. */
+/** Keys with this suffix are occasionally deleted. The reference model does not support that, so it skips them. */
 export const deletedSuffix = '-deleted';
-/** Elements of sets that are added and removed again and again; the others are added once. */
+/** The number of set elements that are added and removed repeatedly. All other elements are added only once. */
 const sharedElements = 3;
 
-/** One call on a value of another type than the register: a write, for a multi-value register or a set after a read. */
+/**
+ * Makes one write to a value whose type is not register. For a multi-value register or a set, a read may precede the
+ * write.
+ */
 export function callTyped(client: Caller): void {
   const { random, load } = client;
   const type = randomPick(random, load.world.plan.types);
@@ -69,7 +72,8 @@ export function callTyped(client: Caller): void {
         });
       });
     case 'document': {
-      // Nodes take changes as they come; a chunk is replaced by none here.
+      // Nodes store document changes as opaque chunks, and this workload never replaces one. A document thus behaves
+      // like a multi-value register.
       const value = client.newValue();
       return write(client, {
         key,
@@ -136,7 +140,7 @@ function write(
       return;
     }
     journal.acknowledge(update);
-    // There was nothing to take away.
+    // A removal that found nothing to remove has no receipt.
     if (answer.receipt === undefined && (action.type === 'set' || action.type === 'flag')) return;
     if (answer.receipt === undefined)
       return load.onAnomaly('answer', `a quorum-less update was answered ${JSON.stringify(answer)}`);
@@ -148,7 +152,8 @@ function write(
 
 function settle(client: Caller, update: Update, { receipt, fenced }: { receipt: string; fenced: boolean }): void {
   awaitReceipt(client, { of: update, receipt }, ({ state }) => {
-    // A set or a flag may have nothing to change; only a multi-value register has a limit of its own, and a fence is asked for.
+    // A rejection is valid only for a multi-value register, which has a limit of its own, or after the client requested
+    // a fence. A set or a flag may have nothing to change, but that is not a rejection.
     if (state === 'rejected' && update.action.type !== 'multi' && !fenced)
       client.load.onAnomaly('I12', `an acknowledged update of ${update.key} was rejected`);
   });

@@ -2,21 +2,21 @@ import { randomChance, randomInt, randomPick, type SeededRandom } from '@skerry/
 import type { Answer, RequestHandle, WatchAnswer, WatchEvent } from '@skerry/replica';
 import type { World } from '../world.ts';
 
-/** A complete state, or the changes of one response. */
+/** One delivery of a watch: a complete snapshot, or the changes of one response. */
 export interface Delivery {
-  /** The cursor before the changes; null: the events are a state. */
+  /** The cursor before the changes, or null if the events are a snapshot. */
   readonly from: string | null;
   readonly to: string;
   readonly events: readonly WatchEvent[];
 }
 
 /**
- * Keeps a copy of one key or all keys of a region through a watch. It reads pages slowly, and resumes on another node whenever its
- * connection is lost and now and then without a reason. Sometimes it asks for the state again.
+ * Maintains a copy of one key or of all keys of a region through a watch. It reads pages slowly, and resumes on a
+ * random node whenever its connection is lost, and also at random times. Sometimes it requests a new snapshot.
  */
 export class Watcher {
   readonly world: World;
-  /** null: all keys. */
+  /** The watched key, or null for all keys. */
   readonly key: string | null;
   readonly deliveries: Delivery[] = [];
   /** Responses that no watch should get. */
@@ -24,7 +24,7 @@ export class Watcher {
   readonly copy: Map<string, WatchEvent> = new Map();
   readonly #random: SeededRandom;
   #cursor = '';
-  /** Of the state that is being sent. */
+  /** The events received so far of a snapshot that arrives in pages. */
   #pages: WatchEvent[] | null = null;
   #connection = 0;
   #handle: RequestHandle | null = null;
@@ -38,7 +38,10 @@ export class Watcher {
     this.#connect();
   }
 
-  /** Reconnects, since a fault may have swallowed a response. From now on, no reconnect or new state hides a watch that is stuck or wrong. */
+  /**
+   * Reconnects one last time, because a fault may have dropped a response. After that, the watcher neither reconnects
+   * at random nor requests new snapshots, which could hide a stuck or wrong watch.
+   */
   finish(): void {
     this.#isFinishing = true;
     this.#connect();

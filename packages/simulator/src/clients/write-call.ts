@@ -2,19 +2,21 @@ import { randomChance, randomInt, randomPick, type NodeId, type SeededRandom } f
 import type { Answer, ProgramOperation, RequestHandle, Seen, WriteId, WriteOperation } from '@skerry/replica';
 import type { World } from '../world.ts';
 
-/** How a write ended for its client. */
+/** The outcome of a write, as its client saw it. */
 export type CallEnd =
   | {
       readonly kind: 'answer';
       readonly answer: Answer;
       readonly label: string;
-      /** It was sent more than once, each time to any node. */
+      /** True if the write was sent more than once, possibly to different nodes. */
       readonly retried: boolean;
       readonly seen: Seen | null;
-      /** Its client had asked for its ticket by then, so that a fence may beat it after all. */
+      /**
+       * True if the client had begun to resolve the write's ticket, so the resulting fence may still reject the write.
+       */
       readonly fenced: boolean;
     }
-  /** It had no effect, and never will. */
+  /** The write had no effect, and never will. */
   | { readonly kind: 'noEffect' }
   | { readonly kind: 'unknown' };
 
@@ -24,7 +26,7 @@ export interface WriteCallOptions {
   readonly operation: WriteOperation | ProgramOperation;
   readonly id: Omit<WriteId, 'retry' | 'answeredBelow'>;
   readonly answeredBelow: () => number;
-  /** null: blocking. */
+  /** Null for a blocking call. */
   readonly timeoutMs: number | null;
   readonly pickNode: (world: World) => NodeId;
   readonly onEnd: (end: CallEnd) => void;
@@ -32,7 +34,7 @@ export interface WriteCallOptions {
   readonly onAnomaly: (message: string) => void;
 }
 
-/** Refusals of a node that did nothing with the request. */
+/** Error codes that mean that the node rejected the request without processing it. */
 const refusals = new Set(['OVERLOADED', 'STORAGE_FULL', 'PENDING_FULL']);
 
 /**
@@ -102,7 +104,7 @@ export class WriteCall {
         if (this.#attempts === 1 && !this.#resolving) return this.#end({ kind: 'noEffect' });
         return this.#againSoon(attempt);
       }
-      // Not all nodes have said yet that they can do it.
+      // Some nodes have not yet announced support for cross-partition transactions.
       if (answer.code === 'CROSS_PARTITION') return this.#end({ kind: 'noEffect' });
       if (answer.code === 'LEASE_NOT_FOUND' || answer.code === 'LEASE_EXISTS' || answer.code === 'LIMIT_EXCEEDED')
         return this.#end({ kind: 'noEffect' });
@@ -114,7 +116,7 @@ export class WriteCall {
       world.sometimes.saw(this.#resolving || this.#attempts > 1 ? 'fence won' : 'not applied without a log');
       return this.#end({ kind: 'noEffect' });
     }
-    // Neither a holder nor the disk of the node that was asked had said anything in time.
+    // The write timed out before a replica or the receiving node's own disk confirmed it, so it has no receipt.
     if (outcome === 'undecided' && this.#isQuorumless && !('receipt' in answer) && !this.#resolving)
       return this.#end({ kind: 'unknown' });
     if (outcome === 'undecided' && !this.#isQuorumless) {
@@ -125,7 +127,7 @@ export class WriteCall {
       return this.#attempt(null);
     }
     if (this.#resolving) world.sometimes.saw('resolved');
-    // It was accepted and promoted; by which receipt nobody was told.
+    // The write was accepted and promoted, but the client never received its receipt.
     if (this.#resolving && this.#isQuorumless && !('receipt' in answer)) return this.#end({ kind: 'unknown' });
     const isLate = timeoutMs !== null && attempt === 1 && world.queue.nowMs - this.#startMs > timeoutMs + 5;
     if (outcome === 'applied' && (isLate || this.#resolving)) world.sometimes.saw('request won against fence');

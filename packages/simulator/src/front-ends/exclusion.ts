@@ -10,23 +10,28 @@ export const prefixes = ['', 'a/', 'a/b/', 'c/'] as const;
 export const counterKeys: readonly string[] = prefixes.map((prefix) => `${prefix}counter`);
 export const lockKeys: readonly string[] = prefixes.map((prefix) => `${prefix}lock`);
 
-/** What a region had committed when it was last seen. */
+/** A region's committed lock state when it was last observed. */
 interface CommittedLocks {
   readonly life: World['firstLife'];
   readonly applied: number;
-  /** The lock keys for which it accepts guarded writes, and those that one of its leases holds. */
+  /**
+   * The lock keys for which the region accepts guarded writes, and (in `holds`) the keys that one of its leases holds.
+   */
   readonly accepts: readonly string[];
   readonly holds: readonly string[];
 }
 
-/** Checks that only a prefix's lock region accepts its guarded writes: by what clients are told, and by each region's state. */
+/**
+ * Checks that only a prefix's lock region accepts its guarded writes. It examines both the responses to clients and
+ * each region's state.
+ */
 export class Exclusion {
   readonly violations: RunViolation[] = [];
   readonly #system: System;
   /** Every rule that an operator has tried to set. */
   readonly #assigned: { readonly prefix: string; readonly region: string | null }[] = [];
   readonly #standings: Map<RegionId, CommittedLocks> = new Map();
-  /** By counter and count: the region that acknowledged the increment. */
+  /** The region that acknowledged each increment, by counter key and resulting count. */
   readonly #counts: Map<string, RegionId> = new Map();
   #hasEvicted = false;
 
@@ -39,7 +44,10 @@ export class Exclusion {
     this.#assigned.push({ prefix, region });
   }
 
-  /** A region has applied a guarded write. `count`: it was a successful increment to this count. */
+  /**
+   * Records that a region applied a guarded write. `count` is the result of a successful increment, and null for other
+   * writes.
+   */
   accepted({ region, index }: World, key: string, count: number | null): void {
     const { plan, worlds, sometimes } = this.#system;
     const wasAlone = index === 0 && plan.frontEnds?.founders === 1;
@@ -54,14 +62,19 @@ export class Exclusion {
     if ((this.#counts.get(`${key} ${count - 1}`) ?? region) !== region) sometimes.saw('lock region moved');
   }
 
-  /** Every eviction in this mode is of a live region. */
+  /**
+   * Returns true if exclusion is guaranteed for the key. Any eviction voids the guarantee, because this mode evicts
+   * only live regions.
+   */
   #isExclusive(key: string): boolean {
     return (
       !this.#hasEvicted && !this.#assigned.some(({ prefix, region }) => key.startsWith(prefix) && region === 'any')
     );
   }
 
-  /** Runs before anything that the node has applied can reach another region. */
+  /**
+   * Records and checks a node's lock state. It runs before anything that the node has applied can reach another region.
+   */
   #observe(world: World, { replica }: Machine): void {
     const [partition] = replica?.partitionsForTests ?? [];
     if (partition === undefined) return;
@@ -69,7 +82,8 @@ export class Exclusion {
     const known = this.#standings.get(world.region);
     if (known?.life === world.firstLife && known.applied >= state.applied) return;
     this.#hasEvicted ||= [...state.header.regions.values()].some(({ evicted }) => evicted);
-    // A region applies no write before it has recorded the regions in its settings, or before it has left the log of a backup.
+    // A region applies no write until it has recorded its configured regions and, after a restore, has started a new
+    // log.
     const isServing =
       turn.options.regions.every(({ region }) => state.header.regions.has(region)) &&
       !turn.restored.isRestoredLog(state.header.origin);

@@ -54,7 +54,10 @@ export class RegionClients {
     else await this.#compact(Math.max(1, this.#latest - randomInt(random, 0, 30)));
   }
 
-  /** Follows all keys on one node for a while, and resolves to the last revision reported; null: `after` is not retained. */
+  /**
+   * Watches all keys on one node for `forMs`. Resolves to the last reported revision, or to null if `after` is no
+   * longer retained.
+   */
   watch(node: NodeId, after: number, forMs: number): Promise<number | null> {
     const { world } = this;
     const revisions = this.#revisions;
@@ -78,7 +81,10 @@ export class RegionClients {
     });
   }
 
-  /** Watches in turns on random nodes, and reads all keys to start again, as an informer of Kubernetes does. */
+  /**
+   * Watches all keys on one random node after another. When it cannot resume, it lists all keys again, like a
+   * Kubernetes informer.
+   */
   async follow(isStopped: () => boolean): Promise<void> {
     for (let after: number | null = null; !isStopped();) {
       after ??= await this.#range(null);
@@ -95,7 +101,7 @@ export class RegionClients {
     await Promise.all([...this.world.members].map((node) => this.watch(node, oldest, 300)));
   }
 
-  /** Whether the region applies a guarded write of the key; null: unknown. */
+  /** Tests whether the region accepts a guarded write of the key. Resolves to null if that cannot be determined. */
   async accepts(key: string): Promise<boolean | null> {
     const condition = { interval: { key }, relation: '<', operand: { kind: 'modRevision', number: 0 } } as const;
     const steps = [{ kind: 'put', key, value: utf8Encode(''), onlyIf: condition }] as const;

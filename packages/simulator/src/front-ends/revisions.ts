@@ -10,7 +10,10 @@ interface Page {
   readonly events: readonly ChangeEvent[];
 }
 
-/** What the nodes of one region, between two losses of its data, have told clients about its revisions. */
+/**
+ * Records and checks the revisions that one region's nodes reported to clients. A region that loses its data gets a new
+ * instance.
+ */
 export class Revisions {
   /** How many ranges {@link judge} has reproduced from an earlier one. */
   replayedCount = 0;
@@ -46,7 +49,7 @@ export class Revisions {
         );
   }
 
-  /** A program's response has named the revision of its write. */
+  /** Records the revision that the response to a program reported for its write. */
   wrote(revision: number, key: string, value: string): void {
     this.#writes.push({ revision, key, value });
   }

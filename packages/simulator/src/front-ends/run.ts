@@ -14,7 +14,10 @@ import { RegionClients } from './region-clients.ts';
 const recoveryMsMax = 40_000;
 const lookEveryMs = 200;
 
-/** Runs the `--front-ends` mode: calls and changes of rules under faults, and then every rule must take effect. */
+/**
+ * Runs the `--front-ends` mode. Clients make calls and operators change lock-region rules under faults. Afterwards,
+ * every rule must take effect.
+ */
 export class FrontEndsRun {
   readonly #system: System;
   readonly #plan: VotersPlan;
@@ -79,7 +82,7 @@ export class FrontEndsRun {
     if (system.worlds.some(({ writers }) => writers?.hasExchanged)) system.sometimes.saw('state exchanged');
   }
 
-  /** Changes a rule that is in effect in this region, or gives a longer prefix a rule of its own. */
+  /** Reassigns a prefix whose lock region is this region, or adds a rule for a longer prefix under it. */
   async #handOver(clients: RegionClients, usesAny: boolean): Promise<void> {
     const answer = await clients.ask({ operation: { kind: 'lockRegions' }, timeoutMs: 400 });
     const rules = answer?.kind === 'lockRegions' ? answer.rules : [];
@@ -118,7 +121,10 @@ export class FrontEndsRun {
     else this.#violations.push({ ...problem, message: `after ${recoveryMsMax} ms without faults, ${problem.message}` });
   }
 
-  /** All regions must list the same rules as in effect, and exactly the regions that those name must accept guarded writes. */
+  /**
+   * Describes why the regions have not converged, or returns null. All regions must list the same rules, with none
+   * pending, and exactly the named regions must accept guarded writes.
+   */
   async #problem(): Promise<RunViolation | null> {
     let agreed: readonly LockRegionRule[] | null = null;
     for (const clients of this.#regions) {

@@ -37,7 +37,7 @@ export function judgeHistories(system: System): RunViolation[] {
   return violations.slice(0, 20);
 }
 
-/** The observer sees the feed only when a node saves it, which the last changes have not been. */
+/** Passes the latest changes to the observer, which otherwise sees the change feed only when a node saves it. */
 function observeUnsaved({ machines, observer }: World): void {
   for (const machine of machines.values())
     for (const { state } of machine.replica?.partitionsForTests ?? [])
@@ -114,7 +114,10 @@ interface Place {
   readonly modulus: number;
 }
 
-/** Each key's history must be the end of what the watch feed shows as committed, and all of it unless something was trimmed. */
+/**
+ * Checks each key's history against the committed changes in the watch feed. It must be a suffix of them, and complete
+ * unless history was trimmed.
+ */
 function checkKeys(place: Place, report: Report): void {
   const { world, state, modulus } = place;
   const byKey = new Map<string, Committed[]>();
@@ -146,10 +149,10 @@ function checkSource({ system, world }: Place, entry: HistoryEntry, report: Repo
   const { key, value, region, author, revision } = entry;
   if (entry.baseline || entry.purged || system.plan.users !== null) return;
   const mayLackAuthor = author === null && world.writers?.hasExchanged === true;
-  // A lease or another type of value deletes a register without a client's request.
+  // A register can be deleted without an author, when its lease expires or a value of another type replaces it.
   if (author === null && entry.deleted) return;
   if (mayLackAuthor && region === null) return;
-  // An exchange brings the author with the value, and the writer's region only if the exchange is completed.
+  // Anti-entropy transfers the author with the value, but the writer's region is known only if the exchange completes.
   const isUnplaced = region === null && world.writers?.hasExchanged === true;
   const origins = system.worlds.filter((one) => isUnplaced || one.region === region);
   const authors = new Set(origins.flatMap(({ writers }) => [...(writers?.authorsOf(key, value) ?? [])]));

@@ -28,7 +28,10 @@ export function withThreeRegions(plan: Plan): Plan {
   };
 }
 
-/** The same world with history, which an operator enables under load in some worlds, and with limits that often trim it. */
+/**
+ * Adds history to a plan, with limits that often trim it. In an upgraded cluster, an operator enables history under
+ * load.
+ */
 export function withHistory(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + salt);
   const isUpgraded = plan.legacyRuleShare !== undefined;

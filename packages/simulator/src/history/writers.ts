@@ -4,12 +4,18 @@ import type { Machine } from '../machine.ts';
 
 /** The writes that one region's nodes received, which the history must attribute to them. */
 export class Writers {
-  /** Some node of the region has exchanged state with another region, which brings values without authors before the finalization, and may miss purges. */
+  /**
+   * True if a node of the region has run anti-entropy with another region. That can miss purges and, before the
+   * finalization, transfers values without their authors.
+   */
   hasExchanged = false;
   /** By key: the highest version below which a purge was acknowledged, or '' if none was. */
   readonly purges: Map<string, string> = new Map();
   readonly #region: RegionId;
-  /** By key and value. A node that does not know of the history yet may drop the author, which is null then. */
+  /**
+   * The possible authors of each key and value. They include null if the receiving node did not know yet that history
+   * is enabled, because it may then drop the author.
+   */
   readonly #authors: Map<string, Set<string | null>> = new Map();
 
   constructor(region: RegionId) {

@@ -32,8 +32,8 @@ class History {
   }
 }
 
-describe('a version', () => {
-  it('is torn if it has only some values of a transaction', () => {
+describe('in the I24 checker, a configuration version', () => {
+  it('is reported as torn if it has only some values of a transaction', () => {
     const history = new History(['a=1 b=1', 'a=2 b=2']);
     expect(history.run('a=1', 'a=1 b=1', 'a=2 b=1', 'a=2 b=2')).toEqual(['torn', 'ok', 'torn', 'ok']);
   });
@@ -43,7 +43,7 @@ describe('a version', () => {
     expect(history.run('b=1', 'a=1 b=2', 'b=2')).toEqual(['torn', 'torn', 'ok']);
   });
 
-  it('may have a later transaction without an earlier one of other keys', () => {
+  it('may include a later transaction without an earlier one that changed other keys', () => {
     expect(new History(['a=1 b=1', 'a=2', 'b=3']).run('a=1 b=3')).toEqual(['ok']);
   });
 
@@ -54,12 +54,12 @@ describe('a version', () => {
     expect(history.run('a=3 b=1')).toEqual(['ok']);
   });
 
-  it('is whole if any delete of a missing key explains it', () => {
+  it('is not torn if any delete of a missing key explains it', () => {
     const history = new History(['a=1 b=1', '-a', 'a=3', '-a b=4']);
     expect(history.run('b=1', 'a=3 b=1', 'b=1')).toEqual(['ok', 'ok', 'torn']);
   });
 
-  it('is torn across layers, while a value below an override may be any', () => {
+  it('is checked for tearing across layers, ignoring values that an override hides', () => {
     const writes = ['default/a=1 default/b=1 r1/a=x', 'default/a=2 -r1/a', 'default/b=3 r1/a=y r2/a=z'];
     const history = new History(writes, ['default/', 'r1/']);
     expect(history.run('a=x b=1', 'a=1 b=1', 'a=2 b=3', 'a=y b=3')).toEqual(['ok', 'torn', 'torn', 'ok']);
@@ -75,13 +75,13 @@ describe('a version', () => {
     expect(history.run('a=2 b=1', 'a=1 b=1', 'a=3 b=2')).toEqual(['ok', 'went back', 'torn']);
   });
 
-  it('does not count a write that was refused', () => {
+  it('is rejected if it has the value of a write that was not applied', () => {
     const history = new History(['a=1']);
     history.ledger.withdraw(history.ledger.add('r1', new Map([['a', '2']])));
     expect(history.run('a=2')).toEqual(['unknown value']);
   });
 
-  it("may have a candidate's value only if the instance does not call it stored", () => {
+  it("may have a candidate's value only if the instance does not report it as stored", () => {
     const { checker } = new History(['mode=1']);
     const values = new Map([['mode', 'candidate2']]);
     expect(checker.check({ values, isStored: false })).toBeNull();
@@ -89,7 +89,7 @@ describe('a version', () => {
   });
 });
 
-describe('an instance goes back', () => {
+describe('the I24 checker reports an instance that goes back', () => {
   it.each([
     ['to an older value', ['a=1', 'a=2'], 'a=2', 'a=1'],
     ['to a deleted key', ['a=1', '-a b=2'], 'b=2', 'a=1'],
@@ -99,12 +99,12 @@ describe('an instance goes back', () => {
     expect(new History(writes).run(first, second)).toEqual(['ok', 'went back']);
   });
 
-  it('if a key returns after a single delete', () => {
+  it('to a key that a non-transactional delete removed', () => {
     expect(new History(['a=1', '-a']).run('a=1', '', 'a=1')).toEqual(['ok', 'ok', 'went back']);
   });
 });
 
-describe('after a restore', () => {
+describe('in the I24 checker, after a restore from a backup,', () => {
   /** The instance has run the second write, which the backup lacks. */
   function restored({ hasReported }: { readonly hasReported: boolean }): History {
     const history = new History(['a=1 b=1', 'a=2 c=2']);
@@ -114,7 +114,7 @@ describe('after a restore', () => {
     return history;
   }
 
-  it('an instance may keep the lost version, and then take the stored one for good', () => {
+  it('an instance may keep a lost version, but must not return to it after running the restored one', () => {
     const verdicts = restored({ hasReported: true }).run('a=2 b=1 c=2', 'a=1 b=1', 'a=2 b=1 c=2');
     expect(verdicts).toEqual(['ok', 'ok', 'leftover']);
   });
@@ -123,18 +123,18 @@ describe('after a restore', () => {
     expect(restored({ hasReported: false }).run('a=1 b=1')).toEqual(['silent reset']);
   });
 
-  it('a lost key must not stay beside restored or new values', () => {
+  it('a version must not mix a lost write with restored or new values', () => {
     const history = restored({ hasReported: true });
     history.write('b=3');
     expect(history.run('a=1 b=1 c=2', 'a=2 b=3 c=2')).toEqual(['leftover', 'leftover']);
   });
 
-  it('the empty prefix is not a version', () => {
+  it('an instance must not run the empty prefix', () => {
     expect(restored({ hasReported: true }).run('')).toEqual(['empty']);
   });
 });
 
-it("a region's loss does not excuse going back behind a surviving write", () => {
+it('the loss of a region does not allow an instance to revert a write that survived', () => {
   const history = new History(['a=1 b=1', 'a=2']);
   history.write('b=3', 'r2');
   history.run('a=2 b=3');
@@ -143,7 +143,7 @@ it("a region's loss does not excuse going back behind a surviving write", () => 
   expect(history.run('a=1 b=1', 'a=2 b=1')).toEqual(['went back', 'ok']);
 });
 
-it('the ledger finds a stored value that is not the last acknowledged write', () => {
+it('the write ledger detects a stored value that differs from the last acknowledged write', () => {
   const ledger = new Ledger();
   ledger.add('r1', new Map([['a', '1']])).isAcknowledged = true;
   const last = ledger.add('r1', new Map([['a', '2']]));

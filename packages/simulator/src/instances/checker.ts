@@ -6,9 +6,9 @@ export const candidateMark = 'candidate';
 
 /** A version that an instance has begun to run. */
 export interface Run {
-  /** By name: the key without the prefix and the layer. */
+  /** The values by name, which is the key without its prefix and layer. */
   readonly values: Values;
-  /** The instance says that no value is a candidate's. */
+  /** True if the instance reports that none of the values comes from a candidate. */
   readonly isStored: boolean;
 }
 
@@ -18,7 +18,7 @@ export interface Finding {
   readonly message: string;
 }
 
-/** By key, the number of a write. 0 stands for the time before the key's first write. */
+/** Maps each key to the number of a write. 0 stands for the time before the key's first write. */
 type Positions = ReadonlyMap<string, number>;
 /** Selects the writes that can explain a version. */
 type History = (write: Write) => boolean;
@@ -26,10 +26,11 @@ type History = (write: Write) => boolean;
 const surviving: History = ({ isLost }) => !isLost;
 
 /**
- * Checks I24 for one instance, across its restarts, from only the versions that it runs and the writes in the ledger.
+ * Checks I24 for one instance across its restarts, using only the versions that it runs and the writes in the ledger.
  *
- * A value identifies its write. A missing key could stem from any of its deletes, and a key below an override from any write. So the
- * checker collects the possible writes of each key, and accepts a version if some choice among them is whole and goes back nowhere.
+ * A value identifies its write. A missing key could stem from any of its deletes, and a key hidden by an override from
+ * any write. The checker therefore collects the possible writes of each key. It accepts a version if some choice among
+ * them tears no transaction and moves no key backwards.
  */
 export class VersionChecker {
   /** The regions that the instance has read from. */
@@ -49,7 +50,7 @@ export class VersionChecker {
     this.#layers = layers;
   }
 
-  /** The instance has reported the problem `reset`. */
+  /** Records that the instance has reported the problem `reset`. */
   noteReset(): void {
     this.#hasReportedReset ||= this.#ledger.loss !== null;
   }
@@ -66,7 +67,7 @@ export class VersionChecker {
     if (loss === null || !('kind' in held)) return this.#advance(held);
     const taken = this.#explain(run, surviving, this.#survivingFloors());
     if ('kind' in taken) return taken.kind === 'leftover' && held.kind === 'torn' && !loss.isTotal ? held : taken;
-    // If every lost write was overwritten, or deleted a key that is missing anyway, the instance has given nothing up.
+    // No reset report is needed if every lost write was overwritten, or deleted a key that is missing anyway.
     const asIfNothingLost = this.#explain(run, () => true, this.#floors);
     this.hasGivenUp = true;
     this.#floors = taken;
@@ -80,7 +81,9 @@ export class VersionChecker {
     return null;
   }
 
-  /** A loss excuses going back to the last surviving write of a key, and no further. */
+  /**
+   * Lowers each key's floor to its last surviving write. After a loss, an instance may go back that far and no further.
+   */
   #survivingFloors(): Positions {
     const lower = (key: string, floor: number): number =>
       this.#ledger.writesOf(key).findLast(({ number, isLost }) => !isLost && number <= floor)?.number ?? 0;
@@ -111,7 +114,10 @@ export class VersionChecker {
     return this.#findTear(choices, history) ?? new Map([...choices].map(([key, [oldest = 0]]) => [key, oldest]));
   }
 
-  /** What the version says about each key: its value, null if it is missing, or undefined if an override or a candidate hides it. */
+  /**
+   * Returns the state of each key in the version: its value, null if it is missing, or undefined if an override or a
+   * candidate hides it.
+   */
   #shownKeys({ values, isStored }: Run): Map<string, string | null | undefined> {
     const shown = new Map<string, string | null | undefined>();
     for (const key of this.#ledger.keys) if (this.#layers.some((layer) => key.startsWith(layer))) shown.set(key, null);
@@ -128,8 +134,9 @@ export class VersionChecker {
   }
 
   /**
-   * Removes each key's newest choice while it needs a newer write of another key than that key's choices have. A newer write of one key
-   * never makes another key's choice torn, so the version is whole exactly if every key keeps a choice.
+   * Looks for a torn transaction. It repeatedly discards a key's newest possible write if that write implies a newer
+   * write of another key than the other key can have. A newer write of one key never makes another key's choice torn,
+   * so the version is consistent exactly if every key keeps a possible write.
    */
   #findTear(choices: ReadonlyMap<string, number[]>, history: History): Finding | null {
     const exemptUpTo = this.#ledger.lastRepairedIn(this.regions);

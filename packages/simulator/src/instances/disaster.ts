@@ -16,8 +16,9 @@ interface DisasterOptions {
 }
 
 /**
- * Destroys the disks of one region or of all. The other faults of the cluster must be healed meanwhile, but not those of the instances.
- * Every region has every write at the start, and the doomed writes cannot leave their regions, so the ledger knows exactly what is lost.
+ * Destroys the disks of one region or of all regions. The cluster's other faults must be healed meanwhile, but the
+ * instances' faults may continue. Every region has every write at the start, and the writes that are meant to be lost
+ * cannot leave their regions, so the ledger knows exactly which writes are lost.
  */
 export class Disaster {
   readonly #stage: Stage;
@@ -32,7 +33,7 @@ export class Disaster {
     this.#random = random;
   }
 
-  /** Leaves the writers running, unless the cluster stays empty. */
+  /** Runs the disaster. The writers resume afterwards, unless the cluster is to stay empty. */
   async strike(kind: DisasterKind): Promise<void> {
     await this.#writers.pause();
     await this.#writers.settle();
@@ -72,7 +73,7 @@ export class Disaster {
     writers.leave(victim, lost);
     if (kind === 'regionEvicted') return this.#evict(victim);
     await this.#restart(new Map([[victim, backup]]));
-    // Instances find the region serving before it has recovered anything from the others.
+    // Keep the links cut for a while, so that instances find the region serving before it has recovered any data.
     await stage.sleep(randomInt(this.#random, 0, 2_500));
     this.#setLinks(victim, 'heal');
   }
@@ -95,7 +96,7 @@ export class Disaster {
     this.#stage.system.trace.line(`fault ${what}; lost writes: ${numbers.join(' ') || 'none'}`);
   }
 
-  /** Restarts the regions from these backups, or empty, and some of their instances. */
+  /** Restarts each region from its backup, or empty if it has none. Also restarts some of the regions' instances. */
   async #restart(backups: ReadonlyMap<World, Disks | null>): Promise<void> {
     for (const [world, backup] of backups) loseDisks(world, backup);
     await this.#stage.closeClients();
@@ -104,7 +105,7 @@ export class Disaster {
     await this.#stage.sleep(randomInt(this.#random, 1_000, 1_500));
     for (const world of backups.keys()) for (const machine of world.machines.values()) world.start(machine);
     if (!this.#stage.plan.hasRestarts) return;
-    // Only its disk then tells an instance that the region has lost something.
+    // A restarted instance can detect the region's loss only from the state on its own disk.
     for (const instance of this.#instances) {
       if (!instance.isUp || !backups.has(instance.shape.home) || randomChance(this.#random, 0.6)) continue;
       instance.crash();

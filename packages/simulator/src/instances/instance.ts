@@ -8,32 +8,35 @@ import type { World } from '../world.ts';
 import { candidateMark, VersionChecker, type Run } from './checker.ts';
 import type { Stage } from './stage.ts';
 
-/** Failovers and returns take seconds less than by default, so that a short run has several. */
+/** Failovers and returns are several seconds faster than by default, so that a short run has several. */
 const timing = { regionGoneMs: 150, returnAfterMs: 600, returnProbeEveryMs: 300, idleMs: 500 };
 const layers = ['default', '{region}'];
 
 export interface InstanceShape {
   readonly name: string;
   readonly home: World;
-  /** It uses `bindConfig`, and otherwise `followPrefix`. A binding has no cache here, so each of its processes starts afresh. */
+  /**
+   * True if the instance uses `bindConfig` instead of `followPrefix`. A binding has no cache here, so it keeps no state
+   * across restarts.
+   */
   readonly isBinding: boolean;
   readonly hasLayers: boolean;
 }
 
-/** One process of an instance. A crashed one is no longer the instance's, and its callbacks have no effect. */
+/** One process of an instance. After a crash, the instance drops it and ignores its callbacks. */
 interface Process {
   readonly host: RoamingProcess;
   db: Client | null;
 }
 
-/** An application with its disk, through all its restarts. */
+/** A simulated application instance and its disk, across all its restarts. */
 export class Instance {
   readonly shape: InstanceShape;
-  /** What the current process runs; null until it runs anything. */
+  /** The values that the current process runs, or null until it has any. */
   values: Values | null = null;
   /** When the current process last reported that its node is behind. */
   behindMs: number = -Infinity;
-  /** It fails its health check while it runs a candidate. */
+  /** If true, the instance fails its health check while it runs a candidate. */
   rejectsCandidates = false;
   /** Called once, after the next switch to a version. */
   onRun: (() => void) | null = null;
@@ -63,7 +66,7 @@ export class Instance {
     return this.values !== null && this.#stage.isCandidate(this.values);
   }
 
-  /** The region that it is connected to, or null. */
+  /** The region that the instance is connected to, or null. */
   get region(): string | null {
     return this.#process?.db?.connection?.region ?? null;
   }
@@ -138,7 +141,10 @@ export class Instance {
     return { prefix, instance: this.shape.name, runtime: host.runtime, health, healthIntervalMs: 250, healthMisses: 1 };
   }
 
-  /** Uses the steps as the agent does. They take time, so that a crash can fall between any two of their effects. */
+  /**
+   * Follows the prefix with the same steps as the agent. The steps take time, so that a crash can happen between any
+   * two of their effects.
+   */
   #follow(process: Process): void {
     const work = (): Promise<void> | undefined =>
       randomChance(this.#random, 0.3) ? process.host.sleep(randomInt(this.#random, 1, 20)) : undefined;
@@ -215,7 +221,7 @@ export class Instance {
     this.onRun = null;
   }
 
-  /** Counts the situation in which the instance switches to `values`. */
+  /** Updates the coverage counters for a switch to `values`. */
   #count(values: Values): void {
     const { sometimes, worlds } = this.#stage.system;
     const isCandidate = this.#stage.isCandidate(values);

@@ -1,4 +1,4 @@
-/** A new value, or null for a delete, by key without the prefix. */
+/** Maps each key, without the prefix, to its new value, or to null for a delete. */
 export type Changes = ReadonlyMap<string, string | null>;
 
 /** One transaction or single write. It counts from when it is sent, because an instance can see it before its writer has a response. */
@@ -7,13 +7,13 @@ export interface Write {
   readonly number: number;
   readonly region: string;
   readonly changes: Changes;
-  /** Its writer knows that it was applied. */
+  /** True if the writer received confirmation that the write was applied. */
   isAcknowledged: boolean;
-  /** No region has it any more. */
+  /** True if the write was lost in every region. */
   isLost: boolean;
 }
 
-/** Values were lost for good. */
+/** A permanent loss of data. */
 export interface Loss {
   /** All regions lost their data, so no later write ever existed together with a lost one. */
   readonly isTotal: boolean;
@@ -21,7 +21,7 @@ export interface Loss {
   readonly lastWrite: number;
 }
 
-/** What the writers of one run have stored, and what became of it. */
+/** Records every write of a run, and whether it was acknowledged or lost. */
 export class Ledger {
   /** A run has at most one loss. */
   loss: Loss | null = null;
@@ -46,7 +46,10 @@ export class Ledger {
     return last?.changes.get(key) ?? null;
   }
 
-  /** Describes a key whose stored value is not that of its last surviving write, provided that this was acknowledged. */
+  /**
+   * Describes a key whose stored value differs from its last surviving write, or returns null. It skips keys whose last
+   * write is unacknowledged.
+   */
   contradiction(stored: ReadonlyMap<string, string>): string | null {
     for (const key of this.keys) {
       const last = this.writesOf(key).findLast(({ isLost }) => !isLost);
@@ -80,12 +83,14 @@ export class Ledger {
     return lost;
   }
 
-  /** Anti-entropy sends keys to the region, which can therefore show part of any write so far. */
+  /**
+   * Records that anti-entropy sent keys to the region, which may therefore show only part of any transaction so far.
+   */
   noteAntiEntropy(region: string): void {
     this.#repairedUpTo.set(region, this.lastWrite);
   }
 
-  /** The last write that one of these regions may show in part, or 0. */
+  /** Returns the number of the last write that one of these regions may show only partially, or 0. */
   lastRepairedIn(regions: Iterable<string>): number {
     return Math.max(0, ...Array.from(regions, (region) => this.#repairedUpTo.get(region) ?? 0));
   }

@@ -6,7 +6,7 @@ const salt = 157 * 2 ** 33;
 const nodeFaults = ['crash', 'powerCut', 'pause', 'cut', 'slowDisk', 'clockJump', 'transfer'] as const;
 const clusterDisasters = ['clusterRestored', 'clusterRewound', 'clusterReplaced', 'clusterEmptied'] as const;
 
-/** Choices that replace the seed's, to look at one situation. */
+/** Overrides for the seed's random choices, to reproduce a specific situation. */
 export type InstancesChoices = Partial<InstancesPlan & Pick<Plan, 'partitionCount'> & { readonly regionCount: number }>;
 
 /** One to three small regions with writers, and with instances that fail over, restart and outlive lost data. */
@@ -17,7 +17,8 @@ export function withInstances(plan: Plan, choices: InstancesChoices = {}): Plan 
     partitionCount: randomPick(random, [1, 2, 2, 2, 3, 3, 4]),
   };
   const { regionCount, partitionCount, ...chosen } = { ...drawn, ...choices };
-  // An evicted region that rejoins makes it a matter of timing whether an instance may give up that region's values.
+  // Exclude evictions. If an evicted region rejoins, it depends on timing whether an instance may drop that region's
+  // values.
   const linkFaults = linkFaultKinds.filter((kind) => kind !== 'regionEvict' && randomChance(random, 0.25));
   const disaster = randomPick(random, regionCount === 1 ? clusterDisasters : disasterKinds);
   const instances: InstancesPlan = {

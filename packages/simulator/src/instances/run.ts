@@ -24,7 +24,7 @@ export class InstancesRun {
   readonly #random: SeededRandom;
   readonly #writers: Writers;
   readonly #instances: readonly Instance[];
-  /** What the script is waiting for, or null once it has ended. */
+  /** The step that the run is waiting for, or null once the run has ended. */
   #step: string | null = 'the first write';
 
   constructor(system: System, plan: InstancesPlan, random: SeededRandom) {
@@ -98,7 +98,10 @@ export class InstancesRun {
     if (await this.#converge()) await this.#probeLostQuorum();
   }
 
-  /** No step fails on stored values here, so no instance has a reason to run anything else. */
+  /**
+   * Waits until every instance runs the stored values. No step fails on stored values in this mode, so there are no
+   * exceptions.
+   */
   async #converge(): Promise<boolean> {
     const stage = this.#stage;
     const endMs = stage.system.queue.nowMs + convergeMsMax;
@@ -130,10 +133,10 @@ export class InstancesRun {
     return null;
   }
 
-  /** In a cluster that stays empty, an instance keeps its values and must say that they are not the stored ones. */
+  /** Checks that, in a cluster that stays empty, each instance that keeps its values reports `behind`. */
   async #requireReports(sinceMs: number): Promise<void> {
     const isSilent = ({ values, behindMs }: Instance): boolean => (values?.size ?? 0) > 0 && behindMs < sinceMs;
-    // An instance takes the state of a replaced cluster only after some quiet seconds.
+    // An instance adopts the state of a replaced cluster only after several seconds without changes.
     await this.#stage.sleep(6_000);
     await this.#stage.until(() => !this.#instances.some(isSilent), convergeMsMax);
     for (const { shape } of this.#instances.filter(isSilent))
@@ -143,7 +146,10 @@ export class InstancesRun {
       );
   }
 
-  /** Takes the quorum from one partition in the middle of a transaction. A change of other partitions must still arrive. */
+  /**
+   * Makes one partition lose its quorum during a transaction, and checks that a change to other partitions still
+   * arrives.
+   */
   async #probeLostQuorum(): Promise<void> {
     const [stage, random] = [this.#stage, this.#random];
     const { plan, trace, sometimes } = stage.system;

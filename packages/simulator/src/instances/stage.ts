@@ -11,7 +11,7 @@ import { describeWrite, Ledger, type Changes, type Write } from './ledger.ts';
 
 const pollMs = 50;
 
-/** What the writers, instances and faults of one run share. */
+/** The state that the writers, instances and faults of one run share. */
 export class Stage {
   readonly system: System;
   readonly plan: InstancesPlan;
@@ -20,7 +20,7 @@ export class Stage {
   readonly ledger: Ledger = new Ledger();
   /** The values of the rollouts whose promotion was sent. */
   readonly promoted: Set<string> = new Set();
-  /** The regions that are not gone for good. */
+  /** The regions that have not been permanently lost. */
   living: readonly World[];
   readonly #random: SeededRandom;
   #clients = new Map<World, Promise<Client>>();
@@ -34,7 +34,7 @@ export class Stage {
     this.#random = random;
   }
 
-  /** Reports a violation of I24, also in the trace, where it then follows its cause. */
+  /** Reports a violation of I24. It also writes it to the trace, where it appears after its cause. */
   violate(kind: string, message: string): void {
     this.system.trace.line(`violation I24 ${kind}: ${message}`);
     this.fleet.checker.violate('I24', `${kind}: ${message}`);
@@ -65,7 +65,7 @@ export class Stage {
     return client;
   }
 
-  /** Closes those clients, whose sessions would wait for lost writes. */
+  /** Closes the clients from {@link clientIn}, whose sessions would otherwise wait for lost writes. */
   async closeClients(): Promise<void> {
     const clients = [...this.#clients.values()];
     this.#clients = new Map();
@@ -79,7 +79,10 @@ export class Stage {
     return write;
   }
 
-  /** Stores the changes atomically. Returns false if the outcome is unknown, so that no later write of these keys has a known order. */
+  /**
+   * Stores the changes atomically. Returns false if the outcome is unknown, in which case later writes of these keys
+   * would have no known order.
+   */
   async store(world: World, changes: Changes): Promise<boolean> {
     const db = await this.clientIn(world);
     const write = this.record(world, changes);

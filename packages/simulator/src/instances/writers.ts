@@ -8,21 +8,27 @@ import { candidateMark } from './checker.ts';
 import type { Changes, Write } from './ledger.ts';
 import type { Stage } from './stage.ts';
 
-/** Rollouts change these keys. Nobody deletes them, so the prefix is empty only in a replaced cluster. */
+/** Rollouts change these keys. They are never deleted, so the prefix is empty only in a replaced cluster. */
 const rolloutKeys = ['default/mode', 'default/level'];
 const groupNames = ['abc', 'def', 'gh'];
 
 /** Keys that one writer changes, one write after the other. */
 interface Group {
   readonly keys: readonly string[];
-  /** Where it writes now. */
+  /** The region in which the writer currently writes. */
   world: World;
-  /** The region that it moves to next, which may be the same. With only two, a move needs only the writes since the last one. */
+  /**
+   * The region that the writer moves to next, which may be its current one. Because it alternates between only two
+   * regions, a move waits only for the writes since the previous move.
+   */
   other: World;
   isRetired: boolean;
 }
 
-/** The writers of a run. Their keys are disjoint, and each moves to another region only once that has all of its writes. */
+/**
+ * The writers of a run. Their keys are disjoint, and a writer moves to another region only once that region has all of
+ * its writes.
+ */
 export class Writers {
   /** While this is false, no writer changes its region. */
   mayMove = true;
@@ -34,7 +40,7 @@ export class Writers {
   #isPaused = false;
   #busyCount = 0;
   #valueCount = 0;
-  /** Ends the think time of each group. */
+  /** For each group, a function that ends its think time early. */
   readonly #wakers = new Map<Group, () => void>();
 
   constructor(stage: Stage, random: SeededRandom) {
@@ -75,7 +81,10 @@ export class Writers {
     if (plan.hasRollouts) fleet.spawn(this.#repeat(wait, () => this.#rollOut()));
   }
 
-  /** Lets a writer start its next burst now. Writes are the main cost of a run, so they are aimed at the moments that matter. */
+  /**
+   * Makes a random writer start its next burst now. Writes dominate the cost of a run, so they are concentrated around
+   * faults.
+   */
   hurry(): void {
     this.#wakers.get(randomPick(this.#random, this.#groups))?.();
   }
@@ -123,7 +132,7 @@ export class Writers {
   async #writeBurst(group: Group): Promise<void> {
     const random = this.#random;
     for (let left = randomPick(random, [1, 1, 2, 4]); left > 0 && !group.isRetired; left--) {
-      // It stays retired if the call throws.
+      // Mark the group as retired first, so that it stays retired if the call throws.
       group.isRetired = true;
       group.isRetired = !(await this.#stage.store(group.world, this.#drawChanges(group)));
     }

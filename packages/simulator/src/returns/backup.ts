@@ -19,7 +19,7 @@ export interface BackupOptions {
   readonly survivor: Machine | null;
 }
 
-/** True if every disk of the region has the names of its logs. Nobody backs up a region that has not begun. */
+/** Returns true if every disk of the region has recorded the IDs of its logs. A region is backed up only after that. */
 export function hasBegun({ machines, plan }: World): boolean {
   return [...machines.values()].every(({ storage }) => {
     const headers = headersOn(storage);
@@ -31,12 +31,12 @@ function headersOn(storage: StorageReader): HeaderFacts[] {
   return storedPartitions(storage).map(({ keys }) => headerFacts(storage.get(keys.header) as Uint8Array));
 }
 
-/** What the disks of one region hold at one moment. */
+/** A copy of one region's disks at one instant. */
 export class Backup {
   readonly #system: System;
   readonly #options: BackupOptions;
   readonly #disks: ReadonlyMap<Machine, readonly StorageRecord[]>;
-  /** By log: so many entries are in it. */
+  /** The number of entries of each log that the backup contains. */
   readonly #kept: Map<number, number> = new Map();
 
   constructor(system: System, options: BackupOptions) {
@@ -95,8 +95,9 @@ export class Backup {
   }
 
   /**
-   * The region's updates may be lost. The model of the merge rule requires those that the backup or another region has, but it does not
-   * judge counters. So for each such increment, one acknowledged update of the same amount stays required.
+   * Marks the region's updates as possibly lost. The merge model still requires the updates that the backup or another
+   * region has, but it does not check counters. For each such increment, one acknowledged update of the same amount
+   * therefore stays required.
    */
   #forsakeUpdates(isTold: boolean): void {
     const { world, journal } = this.#options;
@@ -113,7 +114,7 @@ export class Backup {
     }
   }
 
-  /** What another region has on a disk stays, whatever happens. */
+  /** Returns how many entries of a log other regions have applied. Those entries survive the restore. */
   #heldByOthers(partition: number, origin: ReplicaId): number {
     const machines = this.#system.machines.filter((machine) => !this.#disks.has(machine));
     return Math.max(
@@ -133,7 +134,10 @@ export class Backup {
     });
   }
 
-  /** All its nodes hear all other regions, and have all that those have of its logs. */
+  /**
+   * Returns true if all nodes of the restored region see all other regions as up, and have recovered every entry of its
+   * own logs from them.
+   */
   #isLevel(): boolean {
     const { worlds, machines } = this.#system;
     const { region } = this.#options.world;

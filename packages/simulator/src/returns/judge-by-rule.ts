@@ -6,17 +6,23 @@ import type { System } from '../system.ts';
 import type { RunViolation } from '../violation.ts';
 import type { OwnWrite } from './own-writes.ts';
 
-/** Counters and documents are not judged here: their writes are not alive one by one. */
+/**
+ * The keys that the merge model checks. It excludes counters and documents, whose writes do not survive or disappear
+ * individually.
+ */
 const judged = /^(k\d|multiRegister-|set-|flag-)/;
 
-/** The second opinion: the model of the merge rule joins all that the regions wrote, and the real regions must have come to that. */
+/**
+ * Merges all writes of all regions in an independent model of the merge rule, and checks that the real regions reached
+ * the same result.
+ */
 export function judgeByModel(system: System, conflicts: readonly Conflict[]): RunViolation[] {
   const byKey = new Map<string, RuledWrite[]>();
   const add = (key: string, write: RuledWrite): void => {
     if (judged.test(key)) byKey.set(key, [...(byKey.get(key) ?? []), write]);
   };
   const lost = new Set(conflicts.map(({ key, loser }) => `${key}=${loser}`));
-  /** The names of the writes in the region logs, by key and version. */
+  /** The dots of the writes in the region logs, by key and version. */
   const logged = new Map<string, string>();
   for (const write of system.worlds.flatMap(({ ownWrites }) => ownWrites?.all ?? [])) {
     const { body } = write.op;
@@ -52,7 +58,10 @@ function leftBy(body: OperationBody): RuledWrite['leaves'] {
   return 'action' in body && (body.action === 'remove' || body.action === 'disable') ? null : 'element';
 }
 
-/** All nodes have the same by now, or the world is not whole. */
+/**
+ * Returns the dots of the key's live writes. Reading one node is enough, because the liveness check requires all nodes
+ * to agree.
+ */
 function aliveAt({ machines }: System, key: string): string[] {
   const states = machines[0]?.replica?.partitionsForTests ?? [];
   const value: Value | undefined = states

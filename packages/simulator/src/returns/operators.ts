@@ -16,7 +16,10 @@ export interface OperatorsOptions {
   readonly random: SeededRandom;
 }
 
-/** The operators of all regions: they add regions that theirs does not know, and evict those that they cannot reach. */
+/**
+ * Simulates the operators of all regions. They add regions that their own region does not know, and evict unreachable
+ * regions.
+ */
 export class Operators {
   readonly #system: System;
   readonly #options: OperatorsOptions;
@@ -28,14 +31,18 @@ export class Operators {
     const { plan } = options;
     for (const world of worlds) world.inParts.add(world.region);
     if (worlds.some(({ index }) => (plan.knows[index]?.length ?? 0) < worlds.length - 1)) {
-      // Deletes are forgotten without a region that is not known, as without one that is evicted.
+      // Treat all regions as evicted, because tombstone collection waits for an unknown region no more than for an
+      // evicted one.
       for (const { region } of worlds) system.evicted.add(region);
       queue.at(plan.meetAtMs, () => this.#introduce());
     }
     for (const atMs of plan.partAtMs) queue.at(atMs, () => this.#part());
   }
 
-  /** Each region and one of those before it come to know each other. Of the others they hear. */
+  /**
+   * Introduces each region to one random earlier region, in both directions. The regions then learn of the others by
+   * themselves.
+   */
   #introduce(): void {
     const { worlds, queue, sometimes } = this.#system;
     const { plan, random } = this.#options;
@@ -52,7 +59,10 @@ export class Operators {
     }
   }
 
-  /** Two sides do not reach each other for some seconds. One region evicts one of the other side at least; maybe all evict all. */
+  /**
+   * Partitions the regions into two sides for some seconds. At least one region evicts a region of the other side, and
+   * possibly all do.
+   */
   #part(): void {
     const { worlds, queue, trace } = this.#system;
     const { links, random } = this.#options;
@@ -80,7 +90,7 @@ export class Operators {
     this.#order(by, { kind: 'evictRegion', region }, () => sometimes.saw('region evicted'));
   }
 
-  /** Asks until it is done: a region that is not known yet cannot be evicted. */
+  /** Retries a command until it succeeds. An eviction, for example, fails while the region is still unknown. */
   #order(world: World, operation: RegionOperation, onDone: () => void): void {
     const { counts, random } = this.#options;
     counts.open++;

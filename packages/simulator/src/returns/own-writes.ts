@@ -19,14 +19,17 @@ export interface OwnWrite {
   isSure: boolean;
 }
 
-/** All that a region ever had in its own logs, read before they are cut. A region that knows of no other one logs nothing. */
+/**
+ * Collects every write in a region's own logs before the logs are trimmed. A region that knows no other region logs
+ * nothing.
+ */
 export class OwnWrites {
   readonly all: OwnWrite[] = [];
-  /** By partition and log: so many entries are read. */
+  /** The number of entries read so far, by partition and log. */
   readonly #read: Map<string, number> = new Map();
   readonly #watched: WeakSet<State> = new WeakSet();
 
-  /** Call it after each turn. */
+  /** Reads the node's new log entries. Call it after each event-loop turn. */
   collect({ replica }: Machine): void {
     for (const { id, state } of replica?.partitionsForTests ?? []) {
       this.#readBeforeTrims(id, state);
@@ -34,7 +37,9 @@ export class OwnWrites {
     }
   }
 
-  /** A region that has evicted all others can append an entry and trim it in one turn. */
+  /**
+   * Hooks into log trimming, because a region that has evicted all others can append an entry and trim it in one turn.
+   */
   #readBeforeTrims(partition: number, state: State): void {
     if (this.#watched.has(state)) return;
     this.#watched.add(state);
@@ -52,7 +57,7 @@ export class OwnWrites {
     const last = state.regions.received(origin);
     for (let number = (this.#read.get(log) ?? 0) + 1; number <= last; number++) {
       const [entry] = state.values.log.read(origin, number, 0);
-      // This node has it by a snapshot, and another one as an entry.
+      // This node skipped the entry by installing a snapshot. Another node has the entry itself.
       if (entry === undefined) continue;
       this.#read.set(log, number);
       for (const { key, op } of decodeRegionEntry(entry.slice()).effects)
@@ -61,8 +66,8 @@ export class OwnWrites {
   }
 
   /**
-   * A region that is not told of its backup writes by itself before it notices, as when a lease ends. Of two writes with one dot either may be
-   * lost (docs/lost-disks.md).
+   * Marks writes that share a dot as possibly lost (docs/lost-disks.md). A region that was restored without
+   * `--restored` can reuse a dot before it detects the restore, for example when a lease expires.
    */
   doubtDotsGivenTwice(): void {
     const stamps = new Map<string, Set<string>>();
@@ -73,7 +78,7 @@ export class OwnWrites {
     for (const write of ofLogs) write.isSure &&= stamps.get(nameOf(write))?.size === 1;
   }
 
-  /** True if no log is longer than that. */
+  /** Returns true if no log has more entries than `lengthOf` returns for it. */
   isAllWithin(lengthOf: (partition: number, origin: ReplicaId) => number): boolean {
     return [...this.#read].every(([log, count]) => {
       const [partition = 0, origin = 0] = log.split('/').map(Number);

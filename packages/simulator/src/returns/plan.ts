@@ -5,7 +5,7 @@ import type { Plan } from '../plan.ts';
 const salt = 71 * 2 ** 33;
 const survivorSalt = 73 * 2 ** 33;
 const types = ['multiRegister', 'counter', 'set', 'flag', 'document'] as const;
-/** A backup is of the members that there are; nobody changes them in these worlds. */
+/** These faults are excluded, because a backup is valid only for the members that existed when it was taken. */
 const memberFaults: ReadonlySet<string> = new Set(['wipe', 'members', 'disksLost']);
 
 /**
@@ -52,7 +52,7 @@ export function withReturns(plan: Plan): Plan {
   };
 }
 
-/** A world of `withReturns` in which the first region loses all nodes but one, whose disk is seconds behind. */
+/** Like `withReturns`, but the first region loses all nodes except one, whose disk is seconds out of date. */
 export function withSoleSurvivor(drawn: Plan): Plan {
   const plan = withReturns(drawn);
   const random = new SeededRandom(plan.seed + survivorSalt);

@@ -9,7 +9,7 @@ import { Operators } from './operators.ts';
 const afterOpeningMs = 1_500;
 const closedMsMax = 60_000;
 
-/** Sets going what `plan.returns` says. */
+/** Schedules the operator actions, the backup and the restore in `plan.returns`. */
 export function startReturns(system: System, { journal, counts }: { journal: Journal; counts: Counts }): void {
   const { plan, links, queue, worlds } = system;
   if (plan.returns === undefined || links === null) return;

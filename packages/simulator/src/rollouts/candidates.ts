@@ -22,7 +22,7 @@ export function hasQuality(values: Values, quality: CandidateQuality): boolean {
   return [...values.values()].some((value) => value.includes(`.${quality}`));
 }
 
-/** How long after the switch a candidate of the quality `crash` or `quit` ends its process. */
+/** Returns the delay after which a candidate of the quality `crash` or `quit` ends the process that switched to it. */
 export function fuseMsOf(tag: string): number {
   return Number(tag.split('.')[3]);
 }

@@ -16,14 +16,17 @@ import type { Life } from './life.ts';
 import { selectedLives, type Rollout } from './rollout.ts';
 import { prefix, type Changes, type Values } from './values.ts';
 
-/** Checks I22, I23 and I25 against the calls of the controllers and what the instances ran, in true time. It uses none of their decisions. */
+/**
+ * Checks I22, I23 and I25 against the controllers' calls and the values that the instances ran, in true time. It does
+ * not rely on the controllers' own decisions.
+ */
 export class RolloutChecker {
   readonly violations: RunViolation[] = [];
   readonly rollouts: Map<string, Rollout> = new Map();
   readonly registrations: Map<string, Life> = new Map();
   /** The stored values from which each candidate was planned, by its tag. */
   readonly planned: Map<string, Values> = new Map();
-  /** A hotfix, a plain apply or an undo was sent. */
+  /** True once a hotfix, a plain apply or an undo has been sent. */
   hasMeddled = false;
   readonly #system: System;
   /** Every value that was sent or proposed for a key, as `KEY=VALUE`. */
@@ -38,7 +41,7 @@ export class RolloutChecker {
       this.violations.push({ invariant, message: `at ${Math.round(this.#system.queue.nowMs)} ms, ${message}` });
   }
 
-  /** Call it before the values are sent. */
+  /** Records values that may be written. Call it before they are sent. */
   mayWrite(changes: Changes): void {
     for (const [key, value] of changes) this.#written.add(`${key}=${value}`);
   }
@@ -124,7 +127,7 @@ export class RolloutChecker {
     }
   }
 
-  /** The rollouts that are not promoted, and of which `values` has a part. */
+  /** Returns the unpromoted rollouts that contributed at least one of `values`. */
   candidatesIn(values: Values): Rollout[] {
     const tags = new Set([...values.values()].map(tagOf));
     return [...this.rollouts.values()].filter(({ tag, promotions }) => promotions === 0 && tags.has(tag));
@@ -149,7 +152,10 @@ export class RolloutChecker {
     }
   }
 
-  /** True if these keys of one name, the lowest layer first, can give `value` under the candidate. */
+  /**
+   * Returns true if a name can have `value` under the candidate. `stack` lists the name's key in each layer, lowest
+   * first.
+   */
   #mayResultIn(stack: readonly string[], changes: Changes, value: string | undefined): boolean {
     for (const key of stack.toReversed()) {
       const changed = changes.get(key);

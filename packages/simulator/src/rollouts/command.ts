@@ -16,20 +16,26 @@ export function valuesIn(state: RegionState): Values {
   );
 }
 
-/** The gaps that the checker has found at a promotion. */
+/** The untested keys and instances that the checker has found at a promotion. */
 export interface TrueGaps {
   readonly keys: readonly string[];
   /** The affected instances that have registered under a longer prefix. */
   readonly nested: readonly string[];
 }
 
-/** One call of the delivery package, and what it could know: the true state of its region whenever it began to list records. */
+/**
+ * One call to the delivery package. It records the true state of the region at the start of each listing, which is the
+ * most that the call could know.
+ */
 export class Command {
   readonly world: World;
   readonly isForced: boolean;
-  /** Its next advance needs signs of life from after this time: its own start, or that of its stage, or the end of its gate. */
+  /**
+   * The command's next advance needs health checks after this time: its own start, the start of its stage, or the end
+   * of its gate.
+   */
   freshMs: number;
-  /** Set when it sends an unforced promotion. */
+  /** Set when the command sends an unforced promotion. */
   gaps: TrueGaps | null = null;
   readonly #listings: { readonly start: string; readonly state: RegionState }[] = [];
 
@@ -39,19 +45,24 @@ export class Command {
     this.freshMs = world.queue.nowMs;
   }
 
-  /** Call it before a listing of the records whose keys begin with `start`. */
+  /** Captures the region's state. Call it before the command lists the records whose keys begin with `start`. */
   lists(start: string): void {
     this.#listings.push({ start, state: stateOf(this.world) });
   }
 
-  /** The states before the listings that included the key, the latest last. If several kinds do, the narrowest is meant to read it. */
+  /**
+   * Returns the states before each listing that included the key, oldest first. If listings of several prefixes did,
+   * only the longest prefix counts.
+   */
   statesFor(key: string): RegionState[] {
     const including = this.#listings.filter(({ start }) => key.startsWith(start));
     const length = Math.max(...including.map(({ start }) => start.length));
     return including.filter(({ start }) => start.length === length).map(({ state }) => state);
   }
 
-  /** The record that its last listing of the key must have found, unless the record changed meanwhile. */
+  /**
+   * Returns the record that the command's last listing of the key must have found, unless the record changed meanwhile.
+   */
   knew(key: string): string | undefined {
     return this.statesFor(key).at(-1)?.get(key);
   }

@@ -13,7 +13,7 @@ interface EvidenceOptions {
   readonly stage: number;
 }
 
-/** What the instances had really done when a controller decided that a stage has passed (I23, I25). */
+/** Compares a controller's decision that a stage has passed with what the instances had really done (I23, I25). */
 export class Evidence {
   readonly #rollout: Rollout;
   readonly #options: EvidenceOptions;
@@ -23,13 +23,16 @@ export class Evidence {
     this.#options = options;
   }
 
-  /** Why the stage should not have passed, or null. One of the forms in which controllers have sent the stage must have passed. */
+  /**
+   * Returns why the stage should not have passed, or null. If controllers sent several versions of the stage's record,
+   * one of them must have passed.
+   */
   findProblem(): { readonly invariant: string; readonly message: string } | null {
     const problems = this.#forms().map((processes) => this.#problemOf(processes));
     return problems.includes(null) ? null : (problems[0] ?? null);
   }
 
-  /** The keys that an instance known to the controller would run, and that none has tested. */
+  /** Returns the changed keys that an instance known to the controller would run, but that no instance has tested. */
   findGaps(): TrueGaps {
     const [rollout, { registrations, command, system }] = [this.#rollout, this.#options];
     const now = stateOf(command.world);
@@ -51,7 +54,10 @@ export class Evidence {
     return { keys: [...untested], nested: [...nested] };
   }
 
-  /** The processes that count in each form of the stage: those of its record, and those whose selection the controller has listed. */
+  /**
+   * Returns the processes that count for each version of the stage's record: those in the record, and those whose
+   * selection the controller has listed.
+   */
   #forms(): string[][] {
     const [{ id, stages, selected, unaffected }, { command, stage }] = [this.#rollout, this.#options];
     const listed = [...selected].filter((process) => {
@@ -63,7 +69,10 @@ export class Evidence {
     );
   }
 
-  /** A sign of life counts from this time. A bake whose report has not reached the controller's region does not delay it. */
+  /**
+   * Returns the time after which a passed health check counts as fresh. A bake whose report has not reached the
+   * controller's region does not move that time.
+   */
   #freshMs(processes: readonly string[]): number {
     const [rollout, { registrations, command }] = [this.#rollout, this.#options];
     const bakedMs = processes.map((process) => {
@@ -104,7 +113,10 @@ export class Evidence {
     return life !== undefined && (life.isStopped || life.movedHome.has(process));
   }
 
-  /** The report was in the controller's region before its last listing, and still is. Reports that it never listed count too. */
+  /**
+   * Returns true if the controller must know the process: its report was in the controller's region before the last
+   * listing, and still is. This applies even if the controller never listed that prefix.
+   */
   #isKnown(process: string, life: Life, now: RegionState): boolean {
     const { command } = this.#options;
     const key = rolloutKeys(life.prefix).report(process);
@@ -113,8 +125,9 @@ export class Evidence {
   }
 
   /**
-   * A hotfix can change which keys take effect. A key therefore counts only if it does so in each state that the controller may have
-   * used. A selected instance reports the effect itself, from the values of the region that serves it.
+   * Returns the changed keys that an instance would run. A hotfix can change which keys take effect, so a key counts
+   * only if it takes effect in every state that the controller may have used. A selected instance reports the effect
+   * itself, from the values of the region that serves it.
    */
   #wouldRun(life: Life, { now, isSelected }: { readonly now: RegionState; readonly isSelected: boolean }): string[] {
     const [{ changes }, { command, system }] = [this.#rollout, this.#options];

@@ -19,18 +19,18 @@ export interface ControllerRun {
   readonly id: string;
   readonly world: World;
   readonly startMs: number;
-  /** When it returned, was canceled or crashed; infinite before that. */
+  /** When the call returned, was canceled or crashed. It is infinite until then. */
   endMs: number;
 }
 
-/** Longer than any run, so that a process that stalls for so long has crashed. */
+/** Longer than any run, so that stalling a process for this long simulates a crash. */
 export const foreverMs = 1e9;
 
-/** What the instances and the operators of one run share. */
+/** The state that the instances and the operators of one run share. */
 export class Fleet {
   readonly system: System;
   readonly checker: RolloutChecker;
-  /** The faults are over, and nobody starts anything new. */
+  /** True once the faults have ended. No new task starts after that. */
   isStopped = false;
   /** The number of tags so far. */
   tagCount = 0;
@@ -80,13 +80,13 @@ export class Fleet {
     });
   }
 
-  /** Runs a task beside the others. A refusal or a failed call is an ordinary end. */
+  /** Runs a task concurrently. A refusal or a failed call ends it without a violation. */
   spawn(task: Promise<unknown>): void {
     void this.attempt(task);
     this.system.owePromises();
   }
 
-  /** Resolves when the task has ended, also by a refusal or a failed call. */
+  /** Resolves when the task has ended, even if it was refused or a call failed. Any other error is a violation. */
   async attempt(task: Promise<unknown>): Promise<void> {
     await task.catch((error: Error) => {
       if (error instanceof SkerryError || error instanceof DeliveryError) this.system.trace.line(error.message);
@@ -95,7 +95,10 @@ export class Fleet {
   }
 }
 
-/** The client with some of its methods replaced, so that the checker sees what production code sends and receives. */
+/**
+ * Returns a proxy of the client with some methods replaced, so that the checker sees what production code sends and
+ * receives.
+ */
 export function tapped(db: Client, methods: Readonly<Partial<Record<keyof Client, unknown>>>): Client {
   return new Proxy(db, {
     get: (target, name): unknown => {

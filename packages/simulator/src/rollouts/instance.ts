@@ -19,28 +19,33 @@ import { prefix, textOf, valuesText, type Values } from './values.ts';
 /** How long an instance may take to leave a candidate after it has seen the failure or the abort. */
 const leaveMsMax = 300;
 
-/** A rollout that ended so shortly before another began may have been concurrent with it, as its region was cut off. */
+/**
+ * A rollout that ended within this time before another began may have been concurrent with it, if its region was
+ * partitioned.
+ */
 const rivalMs = 8_000;
 
 /** How long a candidate of the quality `wedge` keeps the application from recovering. */
 const wedgeMs = 1_200;
 
-/** Failovers and returns take seconds less than by default, so that a short run has both. */
+/** Failovers and returns are several seconds faster than by default, so that a short run has both. */
 const failoverTiming = { regionGoneMs: 150, returnAfterMs: 600, returnProbeEveryMs: 300, idleMs: 1_000 };
 
 export interface InstanceShape {
   readonly name: string;
   readonly world: World;
-  /** It uses `bindConfig`, and otherwise `followPrefix`, as the agent does. */
+  /** True if the instance uses `bindConfig`. Otherwise it uses `followPrefix`, as the agent does. */
   readonly isBinding: boolean;
-  /** It follows this directory of the prefix, and registers under it. Empty for the prefix itself. */
+  /**
+   * The subdirectory of the prefix that the instance follows and registers under. It is empty for the prefix itself.
+   */
   readonly scope: string;
   readonly layers: readonly string[];
-  /** It also fails its health check on values that others accept. */
+  /** If true, the instance also fails its health check on values of the quality `picky`. */
   readonly isPicky: boolean;
-  /** How long its checks keep failing after it has left values that make it sick. */
+  /** How long the instance's health checks keep failing after it has switched away from bad values. */
   readonly recoveryMs: number;
-  /** It knows the nodes of all regions, and fails over quickly. */
+  /** If true, the instance knows the nodes of all regions, and fails over quickly. */
   readonly mayFailOver: boolean;
 }
 
@@ -48,11 +53,11 @@ export interface InstanceShape {
 export class Instance {
   readonly shape: InstanceShape;
   readonly life: Life;
-  /** What a restart finds on its disk. */
+  /** The state on disk that a restarted process finds. */
   kept: Pick<PrefixVersion, 'values' | 'memory'> | undefined;
   /** Called when a candidate ends the process. */
   onFatal: (how: 'crash' | 'quit') => void = () => {};
-  /** When its last pause ends. */
+  /** The time at which the instance's last pause ends. */
   awakeMs = 0;
   readonly #fleet: Fleet;
   #caller: Caller | null = null;
@@ -62,9 +67,9 @@ export class Instance {
   #sickUntilMs = 0;
   #wedgedUntilMs = 0;
   readonly #leases: Lease[] = [];
-  /** The rollouts whose tagged values it runs. */
+  /** The rollouts whose candidate values the instance runs. */
   readonly #running = new Set<Rollout>();
-  /** The rollouts that it has seen fail or be aborted. */
+  /** The rollouts that the instance has seen fail or be aborted. */
   readonly #condemned = new Set<Rollout>();
 
   constructor(fleet: Fleet, shape: InstanceShape, kept?: Instance['kept']) {
@@ -81,7 +86,7 @@ export class Instance {
     });
   }
 
-  /** Its client and process, or null until it has connected. */
+  /** The instance's client and process, or null until it has connected. */
   get caller(): Caller | null {
     return this.#caller;
   }
@@ -90,12 +95,12 @@ export class Instance {
     return this.life.values;
   }
 
-  /** It has its first values, and has neither crashed nor begun to stop. */
+  /** True if the instance has its first values, and has neither crashed nor begun to stop. */
   get isUp(): boolean {
     return this.values.size > 0 && !this.#isDead && !this.life.isStopped;
   }
 
-  /** True if it runs a candidate from which the application may refuse to switch back. */
+  /** True if the instance runs a candidate from which the application may refuse to switch back. */
   get isWedged(): boolean {
     return hasQuality(this.values, 'wedge') && this.#wedgedUntilMs > 0;
   }
@@ -116,7 +121,7 @@ export class Instance {
     this.#caller?.process.stall(foreverMs);
   }
 
-  /** Stops as after SIGTERM. */
+  /** Stops the instance cleanly, as on SIGTERM. */
   async stop(): Promise<void> {
     const { checker, system } = this.#fleet;
     system.trace.line(`${this.shape.name} stops`);
@@ -251,7 +256,9 @@ export class Instance {
     });
   }
 
-  /** An instance does not return to the old values after a promotion that nothing has disturbed. */
+  /**
+   * Returns true if the instance may stop running a rollout's values. It must keep them after an undisturbed promotion.
+   */
   #mayLeave(rollout: Rollout): boolean {
     const { rollouts, hasMeddled } = this.#fleet.checker;
     const hasRival = [...rollouts.values()].some(

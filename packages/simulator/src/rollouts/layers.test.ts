@@ -5,7 +5,7 @@ const directories = ['default/', 'r1/'];
 const mapOf = <T>(values: Record<string, T>): Map<string, T> => new Map(Object.entries(values));
 const stored = mapOf({ 'default/a': 'a', 'default/b': 'b', 'r1/a': 'a1', 'r2/a': 'a2' });
 
-describe('the model of layers', () => {
+describe("the rollout checker's model of layers", () => {
   it.each<[string, Record<string, string | null>, string[]]>([
     ['a hidden default', { 'default/a': 'new' }, []],
     ['a visible default', { 'default/b': 'new' }, ['default/b']],
@@ -27,7 +27,7 @@ describe('the model of layers', () => {
     ['r1/a', null, { a: 'a1' }, false],
     ['r1/a', null, { a: 'a' }, true],
     ['r2/a', null, { a: 'a' }, false],
-  ])('decides whether %s=%s shows in %j', (key, value, values, expected) => {
+  ])('decides whether the change %s=%s is visible in the values %j', (key, value, values, expected) => {
     const candidate = { changes: mapOf({ [key]: value }), replaced: stored };
     expect(showsChange(candidate, key, { directories, values: mapOf(values) })).toBe(expected);
   });

@@ -2,7 +2,7 @@ import type { InstanceReport } from '@skerry/protocol';
 import { showsChange, type Candidate } from './layers.ts';
 import type { Values } from './values.ts';
 
-/** So many failed checks in a row make an instance unhealthy. */
+/** The number of consecutive failed checks that make an instance unhealthy. */
 export const healthMisses = 2;
 
 /** A switch to other values, or a health check. */
@@ -17,27 +17,30 @@ export interface Trial extends Candidate {
   readonly bakeMs: number;
 }
 
-/** An instance has run a change for the whole bake time, with passing checks. */
+/** A completed bake: an instance has run a change for the whole bake time, with passing checks. */
 export interface Bake {
   readonly doneMs: number;
-  /** When it last passed a check while it ran the change. */
+  /** When the instance last passed a check while it ran the change. */
   readonly lastPassMs: number;
 }
 
-/** What one process of an application really did, in true time. It can register several times. */
+/** Records what one application process really did, in true time. The process can register several times. */
 export class Life {
   readonly name: string;
   readonly home: string;
-  /** The prefix under which it registers. */
+  /** The prefix under which the process registers. */
   readonly prefix: string;
-  /** Its layers, without the prefix of the rollouts. */
+  /** The directories of its layers, relative to the rollouts' prefix. */
   readonly directories: readonly string[];
   values: Values = new Map();
-  /** The last report that it has sent. */
+  /** The last report that the process has sent. */
   report: InstanceReport | null = null;
-  /** It was told to stop cleanly. */
+  /** True if the process was told to stop cleanly. */
   isStopped = false;
-  /** Its registrations through other regions that it has ended with a notice, in order to register at home. */
+  /**
+   * The registrations through other regions that the process ended with a stop notice, in order to register in its home
+   * region.
+   */
   readonly movedHome: Set<string> = new Set();
   readonly #moments: Moment[] = [];
 
@@ -52,7 +55,7 @@ export class Life {
     this.#moments.push({ atMs, values: this.values, kind });
   }
 
-  /** Its last complete bake of at least one of `keys`, or null if there is none. */
+  /** Returns the process's last complete bake of at least one of `keys`, or null if there is none. */
   bakeOf(trial: Trial, keys: readonly string[] = [...trial.changes.keys()]): Bake | null {
     const { directories } = this;
     let bake: Bake | null = null;
@@ -64,14 +67,14 @@ export class Life {
       if (kind === 'failed') misses++;
       if (kind === 'passed' || !isRunning) misses = 0;
       sinceMs = isRunning && misses < healthMisses ? (sinceMs ?? atMs) : null;
-      // Timers have whole milliseconds.
+      // Allow 1 ms of slack, because timers have millisecond resolution.
       if (kind === 'passed' && sinceMs !== null && atMs - sinceMs >= trial.bakeMs - 1)
         bake = { doneMs: sinceMs + trial.bakeMs - 1, lastPassMs: atMs };
     }
     return bake;
   }
 
-  /** True if it has passed a check since it last ran values for which `isCandidate` holds. */
+  /** Returns true if the process has passed a check since it last ran values for which `isCandidate` holds. */
   hasPassedAfter(isCandidate: (values: Values) => boolean): boolean {
     const last = this.#moments.findLast(({ values, kind }) => isCandidate(values) || kind === 'passed');
     return last !== undefined && !isCandidate(last.values);

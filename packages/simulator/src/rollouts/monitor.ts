@@ -10,11 +10,14 @@ const leaveMsMax = 300;
 /** How long an instance may take to register after a failover: it waits for its old lease, and then for a random backoff. */
 const registerMsMax = 3_000;
 
-/** Checks what an instance must do without a controller, and within a time limit. It judges only instances in steady regions. */
+/**
+ * Checks the actions that an instance must take by itself within a time limit. It checks only instances in regions that
+ * have had no fault.
+ */
 export class Monitor {
   readonly #fleet: Fleet;
   readonly #instances: ReadonlySet<Instance>;
-  /** Since when each duty has been open without interruption, by its description. */
+  /** The time since which each required action has been outstanding, by its description. */
   #sinceMs = new Map<string, number>();
   readonly #counted = new Set<Rollout>();
 

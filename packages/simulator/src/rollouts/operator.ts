@@ -11,19 +11,19 @@ import { Pipeline } from './pipeline.ts';
 import { keys, type Rollout } from './rollout.ts';
 import { prefix, textOf, valuesText } from './values.ts';
 
-/** Operators act at multiples of this, so that those of different regions often act at the same moment. */
+/** Operators act at multiples of this interval, so that operators in different regions often act simultaneously. */
 const slotMs = 500;
 const actions = ['abort', 'abort', 'promote', 'force', 'hotfix', 'hotfix', 'delete', 'apply', 'undo', 'undo'] as const;
 
-/** The CI jobs and the people of one region. */
+/** Simulates the CI jobs and the human operators of one region. */
 export class Operator {
   readonly pipeline: Pipeline;
   readonly #fleet: Fleet;
   readonly #world: World;
   readonly #random: SeededRandom;
-  /** Each crashes one running job. */
+  /** One function for each running job, which crashes that job. */
   readonly #crashes = new Set<() => void>();
-  /** The promoted rollouts that a plain apply of this region has followed. */
+  /** The promoted rollouts after which this region has made a plain apply. */
   readonly #overtaken = new Set<string>();
 
   constructor(fleet: Fleet, world: World, random: SeededRandom) {
@@ -140,7 +140,7 @@ export class Operator {
     checker.hasMeddled = true;
     if (action === 'apply') return this.#apply(db, key);
     if (action === 'undo') return this.#undo(db, key);
-    // No instance's layers become empty.
+    // Never delete `default/a`, so that every instance keeps at least one value.
     if (action === 'delete') return key === 'default/a' ? null : db.delete(prefix + key);
     const value = `${pipeline.newTag('hotfix')}@${key}`;
     checker.mayWrite(new Map([[key, value]]));

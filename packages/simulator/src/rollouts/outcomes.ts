@@ -5,7 +5,7 @@ import type { Command } from './command.ts';
 import type { Fleet } from './fleet.ts';
 import { selectedLives, type Rollout } from './rollout.ts';
 
-/* Checks of what the delivery package tells its caller. */
+/* The coverage event for each reason that can end a rollout. */
 
 const eventsByReason: Readonly<Partial<Record<NonNullable<RolloutOutcome['reason']>, SometimesName>>> = {
   'instance-failed': 'rollout stopped by an instance',
@@ -91,7 +91,10 @@ export function checkAborted(fleet: Fleet, outcome: RolloutSummary, command: Com
     );
 }
 
-/** In a calm run, only the limit on replacements may stop a rollout. Without stops or nested instances, it also tests every key. */
+/**
+ * Checks the outcome of a calm run, in which only the limit on replacements may stop a rollout. Without stops or nested
+ * instances, every key must also be tested.
+ */
 export function checkCalm({ checker, system }: Fleet, outcome: RolloutOutcome): void {
   const { deployment, hasNestedInstance } = system.plan.rollouts ?? {};
   const { id, message, state, reason, abort, gaps } = outcome;

@@ -6,16 +6,16 @@ import { prefix } from './values.ts';
 export const keys: RolloutKeys = rolloutKeys(prefix);
 
 /**
- * What is known of one rollout from the writes of its controllers and instances. A write counts from when it is sent until it is
- * refused, because an instance can see it before its sender has a response.
+ * The checker's record of one rollout, built from the writes of its controllers and instances. A write counts from when
+ * it is sent until it is refused, because an instance can see it before its sender has a response.
  */
 export interface Rollout extends Trial {
   readonly id: string;
   readonly settings: RolloutSettings & { readonly tolerate: { readonly count: number } };
-  /** Marks the values that no other rollout introduces. */
+  /** The tag that marks the values of this rollout and of no other. */
   readonly tag: string;
   readonly selected: Set<string>;
-  /** The processes of each stage, in every form that a controller has sent. */
+  /** The processes of each stage, in every version of the stage's record that a controller has sent. */
   readonly stages: Map<number, (readonly string[])[]>;
   /** The processes that have reported healthy on the candidate. */
   readonly healthy: Set<string>;
@@ -29,7 +29,7 @@ export interface Rollout extends Trial {
   aborts: number;
 }
 
-/** Each process that has sent a report, with the life to which it belongs. */
+/** Maps each process ID that has sent a report to the record of its application process. */
 export type Registrations = ReadonlyMap<string, Life>;
 
 export function selectedLives({ selected }: Rollout, registrations: Registrations): Life[] {

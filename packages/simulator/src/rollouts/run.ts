@@ -161,7 +161,7 @@ export class RolloutsRun {
     }
   }
 
-  /** A stop notice or a heartbeat has a lease, or the end of a later rollout deletes it. */
+  /** Checks that each stop notice and heartbeat has a lease, or is deleted when a later rollout ends. */
   async #requireCleanUp({ pipeline }: Operator, db: Client): Promise<void> {
     const fleet = this.#fleet;
     const find = (): string[] =>

@@ -58,7 +58,7 @@ export class Supervisor {
     return instance;
   }
 
-  /** The next process has the same name and disk, or is a new pod. */
+  /** Restarts an instance, either with the same name and disk, or as a new pod. */
   async #restart(instance: Instance, how: 'crash' | 'quit'): Promise<void> {
     const { shape } = instance;
     if (how === 'quit') await instance.stop();

@@ -3,7 +3,7 @@ import type { Client } from '@skerry/client';
 
 export const prefix = 'app/';
 
-/** Values by their keys without the prefix, or by their names after an instance's layers. */
+/** Values by key, without the prefix. For an instance's merged layers, the layer is omitted too. */
 export type Values = ReadonlyMap<string, string>;
 
 /** New values by their keys without the prefix. Null deletes the key. */

@@ -44,7 +44,7 @@ export class ScriptedCluster {
     return this.system.queue.nowMs;
   }
 
-  /** One client in each of these regions, counted from 1. */
+  /** Connects one client in each of the given regions, which are numbered from 1. */
   async clients<const T extends readonly number[]>(
     regions: T,
     options: Partial<ConnectOptions> = {},
@@ -81,7 +81,10 @@ export class ScriptedCluster {
     }
   }
 
-  /** Makes the region unreachable for everybody, while its clients still reach the other regions. */
+  /**
+   * Makes the region unreachable for all other regions and all clients. Its own clients can still reach the other
+   * regions.
+   */
   destroy(region: number): void {
     const world = this.#world(region);
     this.set(region, 'cut');

@@ -11,26 +11,26 @@ import { ServedSocket } from './served-socket.ts';
 import { Stream } from './stream.ts';
 import type { UserProcess } from './user-process.ts';
 
-/** From a client to a region and back. */
+/** The two directions of the network path between a client and a region. */
 export interface Roads {
   readonly to: Road;
   readonly from: Road;
 }
 
-/** Two connections to one region that last for so long are both used. */
+/** If two connections to one region both last this long, the client is using both. */
 const besidesMs = 1_000;
-/** About what a handshake or a frame's head takes. */
+/** The approximate sizes of a handshake and of a frame header. */
 const handshakeBytes = 200;
 const headBytes = 60;
-/** The client's socket for Node asks for a pong after so many bytes: what comes back says how far a large frame is. */
+/** The client's Node.js socket sends a ping after this many bytes. The pongs show the progress of a large frame. */
 const pingEveryBytes = 32 * 1_024;
 const pongBytes = 6;
 
-/** Where clients knock: the client ports of all machines, by their addresses. */
+/** The client ports of all simulated machines, which real clients dial by address. */
 export class ClientListeners implements ClientPort {
   readonly #system: System;
   readonly #fronts: Map<Machine, Front> = new Map();
-  /** Without power: nobody says that nobody is there. */
+  /** The machines that have lost power. Connections to them get no reset, so they time out. */
   readonly #dark: Set<Machine> = new Set();
   readonly #machines: ReadonlyMap<string, Machine>;
   /** Since when each process has had a connection to a machine. */
@@ -131,7 +131,7 @@ export class ClientListeners implements ClientPort {
     };
     to.send(handshakeBytes, () => {
       if (!machine.isUp) return refuse('nobody listens there');
-      // As a server does it: nobody is served by a node that is yet to be taken in.
+      // Like the production server, refuse clients until the node has joined its region.
       if (!holds(machine, 0)) return refuse('the node joins the region');
       machine.input(machine.life, () => {
         served = new ServedSocket({

@@ -9,7 +9,10 @@ interface Held {
   readonly hold: Hold;
 }
 
-/** What must not happen to users of one home: two who hold the same, have created the same, or were given the same record. */
+/**
+ * Checks the guarantees among users with the same home region. No two of them may hold the same lock, create the same
+ * key or receive the same log record.
+ */
 export class Evidence {
   readonly stock: Stock = new Stock();
   readonly violations: RunViolation[] = [];
@@ -18,9 +21,9 @@ export class Evidence {
   readonly #holds: Map<string, Held[]> = new Map();
   readonly #creators: Map<string, User> = new Map();
   readonly #records: Map<string, User> = new Map();
-  /** By home: additions that were acknowledged, and those nobody knows of. */
+  /** For each home region, the number of acknowledged increments, and of increments with an unknown outcome. */
   readonly #sums: Map<number, { applied: number; perhaps: number }> = new Map();
-  /** So that one cause does not fill the report. */
+  /** The violations already reported for each user, so that one cause does not fill the report. */
   readonly #said: Set<string> = new Set();
 
   constructor(reach: Reach, clock: () => number) {
@@ -52,7 +55,10 @@ export class Evidence {
     else if (!this.#mayHaveLeft(first, user)) this.#say('exclusion', user, `created ${key}, and so had ${first.name}`);
   }
 
-  /** Locks never move, so little excuses two holders: an eviction frees the locks of a region that lives, and its holders hear of it. */
+  /**
+   * Records that a user holds a lock, and checks that no other user does. Locks never fail over, so the only exception
+   * is the eviction of a live region, which frees its locks before their holders learn of it.
+   */
   holds(user: User, name: string, hold: Hold): void {
     const others = (this.#holds.get(name) ?? []).filter((other) => other.hold.held);
     const [other] = others;
@@ -85,17 +91,20 @@ export class Evidence {
     if (!isWhole) this.#say('value', user, 'read a large value that nobody wrote');
   }
 
-  /** A call did not know of the one before. */
+  /** Reports that a write did not see the same client's previous write. */
   forgot(user: User, what: string, met: string | null): void {
     this.#say('order', user, `met ${met ?? 'nothing'} at ${what}`);
   }
 
-  /** What users get to catch is a `SkerryError`, which says what became of the call. */
+  /**
+   * Reports an error that is not a `SkerryError`. Applications must see only those, because they state the call's
+   * outcome.
+   */
   rejected(user: User, error: unknown): void {
     this.#say('error', user, `was told by something else than a SkerryError: ${String(error)}`);
   }
 
-  /** `sums`: what the counters came to, by home. */
+  /** Checks the final counter values, which `sums` gives by home region, against the recorded increments. */
   finish(users: readonly User[], sums: ReadonlyMap<number, number>): void {
     for (const [home, { applied, perhaps }] of this.#sums) {
       const sum = sums.get(home);

@@ -22,9 +22,9 @@ import type { Machine } from '../machine.ts';
 import type { Plan } from '../plan.ts';
 import type { ServedSocket } from './served-socket.ts';
 
-/** Handles of these requests lie above those that the world itself gives. */
+/** The request handles of real clients start here, above the handles that `World` assigns. */
 const firstHandle = 2 ** 40;
-/** How often the production server looks at its connections. */
+/** How often the production server checks its connections. */
 const checkMs = 250;
 
 export interface FrontOptions {
@@ -68,13 +68,13 @@ export class Front implements ConnectionHost {
     );
   }
 
-  /** `heardBytes`: those that came from the client by now. */
+  /** Accepts a connection. `heardBytes` returns the number of bytes received from the client so far. */
   accept(socket: ServedSocket, heardBytes: () => number): void {
     this.#connections.set(new ClientConnection(socket, this, heardBytes), socket);
     if (this.#connections.size === 1) this.schedule(checkMs, () => this.#check());
   }
 
-  /** True if it was for one of these connections. */
+  /** Delivers a response. Returns false if it belongs to a simulated client instead of one of these connections. */
   answered({ handle, answer }: { readonly handle: number; readonly answer: Answer }): boolean {
     if (handle < firstHandle) return false;
     const seen = this.#options.machine.replica?.seen();
@@ -98,7 +98,7 @@ export class Front implements ConnectionHost {
     return this.#members.features;
   }
 
-  /** The process has ended. `reset`: its kernel tells the clients. */
+  /** Drops all connections when the process exits. With `reset`, its kernel notifies the clients. */
   ends(reset: boolean): void {
     for (const socket of this.#connections.values()) socket.die(reset);
     this.#connections.clear();
@@ -113,7 +113,7 @@ export class Front implements ConnectionHost {
     queue.after(delayMs, () => machine.input(this.#life, run));
   }
 
-  /** Takes no time here, however much a client sends. */
+  /** Returns the current time. A turn takes no virtual time, however much a client sends. */
   turn(): number {
     return this.nowMs();
   }

@@ -2,10 +2,10 @@ import type { System } from '../system.ts';
 import type { Roads } from './client-listeners.ts';
 
 const lookEveryMs = 25;
-/** A region that is silent for less is no reason to leave it. */
+/** A client must not fail over from a region that was unreachable for less than this time. */
 const patienceMs = 1_000;
 
-/** Knows what no client can: which regions were really there for whom. */
+/** Tracks which regions were really reachable for each user, which the clients themselves cannot know. */
 export class Reach {
   readonly #system: System;
   readonly #roads: Map<string, readonly Roads[]> = new Map();
@@ -17,7 +17,7 @@ export class Reach {
     this.#look();
   }
 
-  /** `roads`: to each region. */
+  /** Registers a user, with its network path to each region. */
   add(user: string, roads: readonly Roads[]): void {
     this.#roads.set(user, roads);
   }
@@ -27,7 +27,7 @@ export class Reach {
     return this.#gone.has(`${user} ${region}`);
   }
 
-  /** Somebody elsewhere has given up on the region, which may well live. */
+  /** Returns true if another region has evicted this region, which may still be running. */
   wasEvicted(region: number): boolean {
     const world = this.#system.worlds[region];
     return world !== undefined && this.#system.evicted.has(world.region);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { EventQueue } from '../event-queue.ts';
 import { Road } from './road.ts';
 
-/** A line of a megabit in a second, and 40 ms long. */
+/** Builds a link with a bandwidth of 1 Mbit/s and a delay of 40 ms. */
 function roadOf(): {
   queue: EventQueue;
   road: Road;
@@ -23,8 +23,8 @@ function runAll(queue: EventQueue, untilMs: number): void {
   while (queue.step(untilMs));
 }
 
-describe('a line', () => {
-  it('takes its time for the bytes, and what comes after a large frame waits for it', () => {
+describe('a simulated client network link', () => {
+  it('delays frames by their size, and queues later frames behind a large one', () => {
     const { queue, arrived, send } = roadOf();
     send('large', 125_000);
     send('small', 125);
@@ -35,7 +35,7 @@ describe('a line', () => {
     ]);
   });
 
-  it('says what waits in front of the kernel, which takes 64 KiB', () => {
+  it("reports as buffered the bytes that exceed the kernel's 64 KiB send buffer", () => {
     const { queue, road, send } = roadOf();
     send('a', 125_000);
     expect(road.bufferedBytes).toBe(125_000 - 65_536);
@@ -50,7 +50,7 @@ describe('a line', () => {
     expect(takenMs).toBeCloseTo((126_250 - 65_536) / 125);
   });
 
-  it('loses nothing while it is cut, and keeps the order', () => {
+  it('holds frames back while it is cut, and then delivers all of them in order', () => {
     const { queue, road, arrived, send } = roadOf();
     send('before', 125);
     road.cut();

@@ -3,24 +3,24 @@ import type { EventQueue } from '../event-queue.ts';
 import { draw, type Range } from '../range.ts';
 
 export interface RoadShape {
-  /** One way. */
+  /** The one-way delay. */
   readonly delayMs: Range;
-  /** 125 is a megabit in a second. */
+  /** The bandwidth; 125 is 1 Mbit/s. */
   readonly bytesPerMs: number;
 }
 
-/** What the sender's kernel takes before the line does. */
+/** The size of the send buffer in the sender's kernel. */
 const kernelBytes = 64 * 1_024;
 
 /**
- * One way of a line: what is sent passes in order, at the line's speed, whatever connections it belongs to. While the way is
- * cut nothing arrives and nothing is lost: TCP sends it again.
+ * One direction of a client's network link. The data of all connections shares its bandwidth, and arrives in order.
+ * While the link is cut, nothing arrives, but nothing is lost either, because TCP retransmits it.
  */
 export class Road {
   readonly #queue: EventQueue;
   readonly #random: SeededRandom;
   readonly #shape: RoadShape;
-  /** When the line has passed all that was sent. */
+  /** The time at which the link will have transmitted everything sent so far. */
   #freeAtMs = 0;
   #lastArrivalMs = 0;
   #cut = false;
@@ -41,13 +41,16 @@ export class Road {
     return this.#lastArrivalMs < this.#queue.nowMs && this.#held.length === 0;
   }
 
-  /** What waits in front of the sender's kernel. */
+  /** The number of unsent bytes that do not fit in the kernel's send buffer. */
   get bufferedBytes(): number {
     const left = (this.#freeAtMs - this.#queue.nowMs) * this.#shape.bytesPerMs;
     return Math.max(0, Math.floor(left - kernelBytes));
   }
 
-  /** `onTaken` is told when the kernel has it all. Returns when its first and its last byte come, unless the way is cut. */
+  /**
+   * Sends `bytes`, and calls `onTaken` when the kernel has accepted all of them. Returns the arrival times of the first
+   * and the last byte, assuming that the link is not cut.
+   */
   send(bytes: number, arrive: () => void, onTaken?: () => void): { readonly fromMs: number; readonly toMs: number } {
     const { delayMs, bytesPerMs } = this.#shape;
     this.#freeAtMs = Math.max(this.#freeAtMs, this.#queue.nowMs) + bytes / bytesPerMs;
@@ -68,7 +71,7 @@ export class Road {
   }
 
   #arrive(arrive: () => void): void {
-    // What was cut off goes first, also where it is cut off once more.
+    // Data that is held back keeps its order, even if the link is cut again.
     if (this.#cut) this.#held.push(arrive);
     else arrive();
   }

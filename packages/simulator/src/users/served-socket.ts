@@ -1,8 +1,8 @@
 import type { ClientSocket } from '@skerry/server';
 
-/** The way to the client, and what it hears there. */
+/** The transport from a server-side socket to its client. */
 export interface SocketWay {
-  /** Bytes that the kernel has not taken. */
+  /** Returns the number of bytes that the kernel has not accepted yet. */
   readonly bufferedBytes: () => number;
   readonly send: (piece: Uint8Array, fin: boolean, onTaken: () => void) => void;
   readonly ping: () => void;
@@ -46,7 +46,7 @@ export class ServedSocket implements ClientSocket {
   }
 
   send(data: Uint8Array, { fin }: { readonly fin: boolean }, taken: () => void): void {
-    // Encoders use their buffers again.
+    // Copy the data, because encoders reuse their buffers.
     if (this.isOpen) this.#way.send(data.slice(), fin, taken);
   }
 
@@ -73,7 +73,7 @@ export class ServedSocket implements ClientSocket {
     this.close(1_006, '');
   }
 
-  /** A whole message of the client is there. */
+  /** Delivers a complete message from the client. */
   receive(bytes: Uint8Array): void {
     if (!this.isOpen) return;
     if (this.#paused) this.#unread.push(bytes);
@@ -84,14 +84,14 @@ export class ServedSocket implements ClientSocket {
     if (this.isOpen) for (const listener of this.#listeners.pong) listener();
   }
 
-  /** The client has closed. */
+  /** Handles the client's closing of the connection. */
   left(): void {
     if (!this.isOpen) return;
     this.#readyState = 3;
     for (const listener of this.#listeners.close) listener();
   }
 
-  /** The process of the server is gone, and hears of nothing any more. `reset`: the client does. */
+  /** Closes the socket without notifying the server, whose process has exited. With `reset`, the client is notified. */
   die(reset: boolean): void {
     if (!this.isOpen) return;
     this.#readyState = 3;

@@ -3,26 +3,27 @@ import { SkerryError, type Client } from '@skerry/client';
 import type { RunViolation } from '../violation.ts';
 import type { User } from './user.ts';
 
-/** All users of all regions sell the same. */
+/** The bounded counter that all users of all regions share. */
 export const stockKey = 'stock';
 const deliveryMax = 40;
 const soldMax = 3;
 
 /**
- * What was delivered and sold of one bounded counter, as its users were told. Whatever happens to regions and lines between them,
- * no more may be sold than was delivered; and what is there in the end is the rest, unless a region took its share with it.
+ * Models a bounded counter as a stock, and tracks the deliveries and sales that its users were told about. Under any
+ * fault, users must not sell more than was delivered. At the end, the counter must equal the remainder, unless a region
+ * lost its share with its disks.
  */
 export class Stock {
-  /** Deliveries that were acknowledged, and all that were begun. */
+  /** The amount in acknowledged deliveries, and the amount in all deliveries that may have been applied. */
   #delivered = 0;
   #deliveredPerhaps = 0;
-  /** The same of what was sold. */
+  /** The same two amounts for sales. */
   #sold = 0;
   #soldPerhaps = 0;
   #refused = 0;
   readonly violations: RunViolation[] = [];
 
-  /** One delivery or one sale; ends. */
+  /** Makes one delivery or one sale. */
   async trade(user: User): Promise<void> {
     const counter = user.db.boundedCounter(stockKey);
     const isDelivery = this.#deliveredPerhaps === 0 || randomChance(user.random, 0.08);
@@ -47,7 +48,7 @@ export class Stock {
     return this.#refused > 0 && this.#sold > 0;
   }
 
-  /** When the world is whole: `isWhole`, no region lost its disks. */
+  /** Checks the remaining stock after the cluster has converged. `isWhole` means that no disk was lost. */
   async finish(db: Client, { isWhole }: { readonly isWhole: boolean }): Promise<void> {
     if (this.#deliveredPerhaps === 0) return;
     const { value } = await db.boundedCounter(stockKey).get();

@@ -3,19 +3,22 @@ import type { Road } from './road.ts';
 
 interface Passage {
   readonly bytes: number;
-  /** When its first and its last byte come. */
+  /** The arrival times of the message's first and last byte. */
   readonly fromMs: number;
   readonly toMs: number;
   hasCome: boolean;
 }
 
-/** One way of one connection: what of it is under way on the road that it shares with others. */
+/**
+ * One direction of one connection. It tracks the connection's bytes in flight on a link that it shares with other
+ * connections.
+ */
 export class Stream {
   readonly #queue: EventQueue;
   readonly #road: Road;
   #passages: Passage[] = [];
   #sentBytes = 0;
-  /** Of passages that have come and are forgotten. */
+  /** The bytes of the messages that have arrived and were removed from `#passages`. */
   #settledBytes = 0;
   #heardBytes = 0;
 
@@ -24,7 +27,7 @@ export class Stream {
     this.#road = road;
   }
 
-  /** Bytes that the far end has by now, those of an unfinished message included. */
+  /** The number of bytes that the receiver has so far, including those of an incomplete message. */
   get heardBytes(): number {
     const { nowMs } = this.#queue;
     let bytes = this.#settledBytes;
@@ -42,7 +45,7 @@ export class Stream {
     return this.#sentBytes - this.heardBytes;
   }
 
-  /** Bytes that the kernel of this end has not taken yet. */
+  /** The number of bytes that the sender's kernel has not accepted yet. */
   get bufferedBytes(): number {
     return Math.min(this.unheardBytes, this.#road.bufferedBytes);
   }

@@ -7,10 +7,10 @@ import type { Evidence } from './evidence.ts';
 
 const holdMsMax = 1_500;
 const logEveryMs = 40;
-/** The product takes 512 KiB. */
+/** Just below the product's limit of 512 KiB per value. */
 const largeBytesMax = 500_000;
 
-/** Does one thing that users do, and ends. All users of one home do it with the same names. */
+/** Runs one task of the given kind. All users with the same home region use the same keys and lock names. */
 export async function carryOut(kind: UserTaskKind, user: User, evidence: Evidence): Promise<void> {
   const { home, random, process, db } = user;
   switch (kind) {
@@ -53,7 +53,7 @@ export async function carryOut(kind: UserTaskKind, user: User, evidence: Evidenc
     case 'order':
       return user.during(() => writeInOrder(user, evidence));
     case 'large':
-      // Seldom: each goes to all nodes of all regions.
+      // Write large values rarely, because each replicates to all nodes of all regions.
       if (!randomChance(random, 0.03)) return;
       return user.during(() => writeLarge(user, evidence));
     case 'lastLog':
@@ -66,7 +66,10 @@ export async function carryOut(kind: UserTaskKind, user: User, evidence: Evidenc
   }
 }
 
-/** With a quorum, without one, and with one again: each knows of the one before, also where another node is asked. */
+/**
+ * Makes a consistent write, a quorum-less write and a consistent swap. Each must see the previous one, even if the
+ * client sends it to another node.
+ */
 async function writeInOrder(user: User, evidence: Evidence): Promise<void> {
   const { db } = user;
   const key = `order-${user.newValue()}`;
@@ -79,13 +82,13 @@ async function writeInOrder(user: User, evidence: Evidence): Promise<void> {
   ]) {
     const response = await tried(user, evidence, write);
     regions.add(response?.region);
-    // Who is at another node by now is promised less.
+    // The guarantee does not apply if the client has switched its main node or its region meanwhile.
     if (response === null || response.timeout || regions.size > 1 || db.connection?.node !== node) return;
     if (!response.valid) evidence.forgot(user, `${key}, where it had written 'second'`, response.value);
   }
 }
 
-/** A value that takes a while on a slow line is written and read like any other. */
+/** Checks that a value that takes long to transfer over a slow link is written and read intact. */
 async function writeLarge(user: User, evidence: Evidence): Promise<void> {
   const { db, home, random } = user;
   const key = `large-${home}`;
@@ -95,7 +98,7 @@ async function writeLarge(user: User, evidence: Evidence): Promise<void> {
   if (read !== null && read.value !== null) evidence.readLarge(user, isWhole(read.value));
 }
 
-/** Tells its length in its first word. */
+/** Builds a value whose first word states its length, so that a reader can verify it. */
 function largeValue(name: string, bytes: number): string {
   return `${name}/${bytes} `.padEnd(bytes, '.');
 }
@@ -115,7 +118,7 @@ async function holdFor(
   await tried(user, evidence, () => hold.release());
 }
 
-/** null: it was rejected, as a user may see it. */
+/** Runs a call, and returns null if it rejects. An error that is not a `SkerryError` is a violation. */
 async function tried<T>(user: User, evidence: Evidence, run: () => Promise<T>): Promise<T | null> {
   try {
     return await run();

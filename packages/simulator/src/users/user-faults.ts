@@ -9,7 +9,7 @@ interface Place {
   readonly roads: readonly Roads[];
 }
 
-/** What goes wrong on the side of the clients. */
+/** Injects faults on the clients' side: pauses, a busy event loop and network partitions. */
 export class UserFaults {
   readonly #system: System;
   readonly #plan: UsersPlan;
@@ -61,7 +61,7 @@ export class UserFaults {
         const { to, from } = randomPick(this.#random, roads);
         to.cut();
         from.cut();
-        // Often long enough to give a region up that says nothing.
+        // The cut often lasts long enough for the client to fail over from the silent region.
         queue.after(3 * forMs, () => {
           to.heal();
           from.heal();
@@ -70,7 +70,7 @@ export class UserFaults {
     }
   }
 
-  /** Other work takes most of the thread, some tens of milliseconds at a time. */
+  /** Simulates other work that occupies the thread most of the time, in slices of tens of milliseconds. */
   #keepBusy(process: UserProcess, untilMs: number): void {
     const { queue } = this.#system;
     if (queue.nowMs >= untilMs || this.#stopped) return;

@@ -20,8 +20,8 @@ function processOf(): { queue: EventQueue; process: UserProcess; seen: string[];
   return { queue, process, seen, note };
 }
 
-describe('the process of a client', () => {
-  it('does nothing while it is stalled, then all that was due: timers first, then sockets, as Node does', () => {
+describe('a simulated client process', () => {
+  it('runs nothing while stalled, then runs due timers before socket events, as Node.js does', () => {
     const { queue, process, seen, note } = processOf();
     process.stall(500);
     queue.at(100, () => process.receive(note('frame')));
@@ -32,7 +32,7 @@ describe('the process of a client', () => {
     expect(seen).toEqual(['timer at 500', 'later timer at 500', 'frame at 500', 'immediate at 500']);
   });
 
-  it('leaves out a timer that was cancelled by what ran just before it', () => {
+  it('skips a due timer that an earlier callback cancelled', () => {
     const { queue, process, seen, note } = processOf();
     const cancel = process.setTimer(200, note('timer'));
     process.setTimer(100, () => cancel());
@@ -41,7 +41,7 @@ describe('the process of a client', () => {
     expect(seen).toEqual([]);
   });
 
-  it('tells a clock that goes on while it is stalled', () => {
+  it('has a clock that keeps running while the process is stalled', () => {
     const { queue, process } = processOf();
     const fromMs = process.nowMs();
     process.stall(500);

@@ -15,13 +15,13 @@ export interface UserProcessOptions {
   readonly queue: EventQueue;
   readonly random: SeededRandom;
   readonly dial: (url: string, listener: SocketListener) => Socket;
-  /** Code of the client has run: what its promises come to must run before the next event. */
+  /** Called after client code has run, so that its promise continuations can run before the next event. */
   readonly onRun: () => void;
 }
 
 /**
- * The process that a real client runs in, under virtual time. It has one thread: while that is busy elsewhere, or the
- * machine sleeps, whatever comes waits, and then comes all at once: timers first, then sockets, as in Node.
+ * The single-threaded process in which a real client runs under virtual time. While the thread is busy or the machine
+ * sleeps, events queue up. They then run in the order of Node's event loop: timers first, then sockets.
  */
 export class UserProcess implements Host {
   readonly random: SeededRandom;
@@ -40,7 +40,7 @@ export class UserProcess implements Host {
 
   readonly setTimer = (delayMs: number, run: () => void): (() => void) => {
     let cancelled = false;
-    // Of `setTimeout`: whole milliseconds, and one at least.
+    // Like `setTimeout`, round up to whole milliseconds, with a minimum of 1.
     const atMs = this.#options.queue.nowMs + Math.max(1, Math.ceil(delayMs));
     this.#options.queue.at(atMs, () => {
       if (!cancelled)
@@ -63,7 +63,7 @@ export class UserProcess implements Host {
 
   readonly openSocket = (url: string, listener: SocketListener): Socket => this.#options.dial(url, listener);
 
-  /** Something came in by a socket. */
+  /** Delivers a socket event. */
   receive(run: () => void): void {
     this.#enter('sockets', { atMs: this.#options.queue.nowMs, run });
   }
@@ -75,7 +75,7 @@ export class UserProcess implements Host {
     });
   }
 
-  /** The thread does something else for so long. */
+  /** Blocks the thread for `ms`. */
   stall(ms: number): void {
     const { queue } = this.#options;
     const untilMs = queue.nowMs + ms;
@@ -108,7 +108,7 @@ export class UserProcess implements Host {
     if (queue.nowMs < this.#busyUntilMs) return;
     for (const phase of phases) {
       const held = this.#held[phase].splice(0).sort((a, b) => a.atMs - b.atMs);
-      // Each by itself, as promises run on between them.
+      // Schedule each callback as a separate event, so that promise continuations run between them.
       for (const due of held) queue.after(0, () => this.#enter(phase, due));
     }
   }

@@ -5,7 +5,7 @@ import type { Counts } from '../clients/caller.ts';
 import type { Entry, Journal } from '../clients/journal.ts';
 import type { UserProcess } from './user-process.ts';
 
-/** What all users of a run share. */
+/** The state that all users of a run share. */
 export interface UserLoad {
   readonly journal: Journal;
   readonly counts: Counts;
@@ -17,10 +17,10 @@ export interface UserLoad {
 /** A response, with the region that sent it. */
 type Answered = Response & { readonly region?: string | null | undefined };
 
-/** A real client and its process; every call is written down as the judge wants it. */
+/** A real client and its process. It records its calls in the journal for the checkers. */
 export class User {
   readonly name: string;
-  /** Index of the region whose endpoints it was given. */
+  /** The index of the user's home region, whose endpoints it was given. */
   readonly home: number;
   readonly process: UserProcess;
   readonly random: SeededRandom;
@@ -36,7 +36,7 @@ export class User {
     this.load = options.load;
   }
 
-  /** A value that nobody wrote before. */
+  /** Returns a value that is unique within the run. */
   newValue(): string {
     return `v${this.load.counts.nextValue++}`;
   }
@@ -56,7 +56,7 @@ export class User {
     );
   }
 
-  /** Something that is open until it ends, and must end. */
+  /** Counts `run` as an open call, which the liveness check requires to complete. */
   async during<T>(run: () => Promise<T>): Promise<T> {
     const { counts } = this.load;
     counts.open++;
@@ -67,7 +67,7 @@ export class User {
     }
   }
 
-  /** null: it was rejected. */
+  /** Makes a call and records it. Returns null if it rejects with a `SkerryError`. */
   #call(
     input: KeyValueInput,
     { consistent, make }: { consistent: boolean; make: () => Promise<Response> },
@@ -108,7 +108,7 @@ function end(journal: Journal, entry: Entry, response: Response): void {
     if (!timeout) journal.ok(entry, { outcome: 'read', value, version, behind });
   } else if (outcome === 'applied') journal.ok(entry, { outcome, version });
   else if (outcome === 'refused') {
-    // It promises nothing to the session.
+    // A refusal that is marked `behind` has no session guarantee, so give it a label of its own.
     if (behind === true) entry.label = `behind in call ${entry.call}`;
     journal.ok(entry, { outcome, current: value, version });
   } else if (outcome === 'notApplied') journal.fail(entry);

@@ -16,12 +16,12 @@ import { User } from './user.ts';
 
 const salt = 42 * 2 ** 33;
 const shortcutEveryMs = 1_000;
-/** Between two things that a user does in one go. */
+/** The maximum pause between two calls in a burst. */
 const burstMsMax = 40;
-/** A call of a whole system takes no longer. */
+/** The maximum duration of a call in a healthy cluster. */
 const callMsMax = 30_000;
 
-/** The users of a world: real clients that were given the endpoints of one region each, and nothing else. */
+/** The users of a run: real clients, each configured with only the endpoints of one region. */
 export class Users {
   readonly listeners: ClientListeners;
   readonly #system: System;
@@ -66,7 +66,7 @@ export class Users {
     this.#faults.heal();
   }
 
-  /** Call it when the world is whole: looks at what all of it came to. */
+  /** Runs the final checks and closes the clients. Call it after the cluster has converged. */
   async finish(): Promise<void> {
     const sums = new Map<number, number>();
     for (const { index: home, region } of this.#system.worlds) {
@@ -166,7 +166,7 @@ export class Users {
     const db = await connectWith(process, {
       endpoints,
       connectTimeoutMs: 120_000,
-      // Users of these worlds have little to say.
+      // These users make few calls, so let even a low call rate open a direct connection to the leader.
       timing: { shortcutEveryMs },
       onMove: (region) => sometimes.saw(region === worlds[home]?.region ? 'client came home' : 'client left its home'),
     });
@@ -189,7 +189,7 @@ export class Users {
 
   async #work(user: User, tasks: UsersPlan['tasks']): Promise<void> {
     const { process, random } = user;
-    // Each kind for itself, as the parts of a program would.
+    // Run each kind of task concurrently, like the independent parts of an application.
     await Promise.all(
       tasks.map(async (task) => {
         while (!this.#counts.stopped && this.#journal.callCount < this.#system.plan.callsMax) {
@@ -200,7 +200,7 @@ export class Users {
     );
   }
 
-  /** Writes that nobody heard of again belong to the region whose log has them. */
+  /** Assigns each write without a response to the region that committed it as its own. */
   #findRegions(): void {
     const homes = new Map<string, number>();
     for (const { observer } of this.#system.worlds)

@@ -67,7 +67,7 @@ export class Callers {
   }
 }
 
-/** A call that the client rejects promises nothing. */
+/** Ignores a `SkerryError`, because a rejected call guarantees nothing. Rethrows any other error. */
 export function ignoreRejected(error: unknown): undefined {
   if (!(error instanceof SkerryError)) throw error;
   return undefined;

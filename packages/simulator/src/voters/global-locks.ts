@@ -11,7 +11,9 @@ import { RoamingProcess } from './roaming-process.ts';
 const contendersMax = 3;
 const checkEveryMs = 20;
 const tokenKey = 'skerry/election/e@global/token';
-/** Above every timestamp. From here on, only the protocol makes tokens increase, without help from the clocks. */
+/**
+ * A fencing token above every timestamp. Once it is stored, only the protocol can make tokens increase, not the clocks.
+ */
 const highToken = 'f'.padEnd(28, '0');
 
 interface Contender {
@@ -73,7 +75,9 @@ export class GlobalLocks {
     for (const { process } of this.#contenders) for (const world of this.#system.worlds) process.heal(world);
   }
 
-  /** Call it when the voters are forced, which voids the guarantee until the final check. */
+  /**
+   * Suspends the checks until the final one. Call it when an operator forces the voter set, which voids the guarantee.
+   */
   forget(): void {
     this.#isVoid = true;
   }
@@ -211,7 +215,10 @@ function describe({ contender, hold, sinceMs }: Tenure): string {
   return `${contender.name} (token ${hold.token}, since ${Math.round(sinceMs)} ms)`;
 }
 
-/** A region that has evicted a majority of the voters does not tell its clients where they are. */
+/**
+ * Ignores `REGION_UNKNOWN`. A region that has evicted a majority of the voters does not give its clients their
+ * addresses.
+ */
 function ignoreUnknownRegion(error: unknown): null {
   if (error instanceof SkerryError && error.code === 'REGION_UNKNOWN') return null;
   throw error;

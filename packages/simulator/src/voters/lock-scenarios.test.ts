@@ -6,13 +6,13 @@ import { ScriptedCluster } from '../testing/scripted-cluster.ts';
 const ttlMs = 3_000;
 const global = { scope: 'global', ttlMs } as const;
 
-/** Regions in which a global lock can have the TTL of these tests. */
+/** Builds a cluster whose maximum TTL for global locks is the TTL of these tests. */
 const clusterOf = (regionCount: number, seed = 1): ScriptedCluster =>
   new ScriptedCluster(regionCount, { seed, timing: { tickMs: 20, globalLockTtlMsMax: ttlMs } });
 
 describe('a global lock in three regions', () => {
   it.each(casesInCi([1], [1, 3]))(
-    'moves to one of two contenders within its TTL and 2 s of a cut (seed %i)',
+    "moves to one of two contenders within its TTL plus 2 s after its holder's region is cut off (seed %i)",
     async (seed) => {
       const cluster = clusterOf(3, seed);
       const [holder, ...contenders] = await cluster.clients([1, 2, 3]);
@@ -30,7 +30,7 @@ describe('a global lock in three regions', () => {
     },
   );
 
-  it('is acquired and released without waiting for a silent region, and stays held when another one is cut off', async () => {
+  it('is acquired and released while one region is unreachable, and stays held when another is cut off', async () => {
     const cluster = clusterOf(3);
     const [db] = await cluster.clients([1]);
     cluster.set(3, 'cut');
@@ -50,7 +50,7 @@ describe('a global lock in three regions', () => {
     expect(holds.filter((hold) => hold !== null)).toHaveLength(1);
   });
 
-  it('stays held when a region that is cut off evicts the others and returns', { tags: 'slow' }, async () => {
+  it('stays held when a partitioned region evicts the others and then rejoins', { tags: 'slow' }, async () => {
     const cluster = clusterOf(3);
     const [holder, operator] = await cluster.clients([1, 3]);
     const hold = await cluster.finish(lock(holder, 'l', global));
@@ -64,7 +64,7 @@ describe('a global lock in three regions', () => {
     expect(hold.held).toBe(true);
   });
 
-  it("leaves the application's session alone, so that its reads do not wait for a lost region", async () => {
+  it("does not change the application's session token, so its reads do not wait for a lost region", async () => {
     const cluster = clusterOf(3);
     const [db] = await cluster.clients([1]);
     const token = db.token();
@@ -116,7 +116,7 @@ describe('a global lock', () => {
     expect([hold.lost.aborted, await cluster.finish(hold.release())]).toEqual([true, false]);
   });
 
-  it('reports a TTL that is shorter than a ballot', async () => {
+  it('reports ttlTooShort if its TTL is shorter than a round of voting', async () => {
     const cluster = clusterOf(2);
     const [db] = await cluster.clients([1]);
     const waits: Waiting[] = [];
@@ -128,7 +128,7 @@ describe('a global lock', () => {
     expect(waits).toEqual([{ reason: 'ttlTooShort', ttlMs: 1 }]);
   });
 
-  it('needs both of two regions, says which one it waits for, and frees its votes when it is aborted', async () => {
+  it('needs both of two regions, reports the unavailable one, and releases its votes on abort', async () => {
     const cluster = clusterOf(2);
     const [db] = await cluster.clients([1]);
     const hold = await cluster.finish(lock(db, 'l', global));
@@ -149,7 +149,7 @@ describe('a global lock', () => {
 });
 
 describe('a regional lock', () => {
-  it('that is released in an evicted region leaves the lock of a newer holder elsewhere alone', async () => {
+  it("that is released in an evicted region does not release a newer holder's lock in another region", async () => {
     const cluster = clusterOf(2);
     const [first, second] = await cluster.clients([1, 2]);
     const old = await cluster.finish(lock(first, 'l'));
@@ -165,7 +165,7 @@ describe('a regional lock', () => {
     expect(await cluster.finish(lock(first, 'l', { wait: false }))).toBeNull();
   });
 
-  it('reports its holder and a lost home region, and is acquired in the new home that the application names', async () => {
+  it('reports its holder and a lost home region, and is acquired in the region set by setHome', async () => {
     const cluster = clusterOf(2);
     const [holder, db] = await cluster.clients([1, 1], { failover: false });
     await cluster.finish(lock(holder, 'l', { holder: 'web 1' }));

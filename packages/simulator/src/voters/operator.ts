@@ -38,13 +38,17 @@ export class Operator {
         queue.at(randomInt(random, 1_000, atMs), () => {
           const backup = backupOf(world);
           const losses = this.#lost.length;
-          // A backup is of one incarnation's data directories.
+          // Use the backup only if no region was lost since, because it is valid only for the same incarnation of the
+          // data directories.
           queue.at(atMs, () => this.#lose(world, this.#lost.length === losses ? backup : null));
         });
     }
   }
 
-  /** True if a region was lost together with another, or while the voters may have been changing. Then only force may help. */
+  /**
+   * True if a region was lost together with another, or while the voters may have been changing. Recovery may then
+   * require forcing the voters.
+   */
   get mayHaveLostMajority(): boolean {
     const { outages, founders } = this.#options.plan;
     const isChanging = outages > 0 || founders < this.#system.worlds.length;
@@ -82,7 +86,8 @@ export class Operator {
   #lose(world: World, backup: Disks | null): void {
     const { queue, trace, sometimes, worlds } = this.#system;
     const { plan, random } = this.#options;
-    // If every founder is lost, the new regions cannot be told from a new cluster.
+    // Keep at least one of the initial regions. If all were lost, the rebuilt regions could not be distinguished from a
+    // new cluster.
     if (new Set([...this.#lost, world.region]).size >= plan.founders) return;
     this.#lost.push(world.region);
     trace.line(`fault ${world.region} is ${backup === null ? 'rebuilt' : 'restored'}`);
@@ -93,7 +98,7 @@ export class Operator {
         if (!machine.isUp) world.start(machine);
       });
     }
-    // The late region may have been known to this one only.
+    // Add the late regions again, because the lost data may have been the only record of them.
     for (const { region } of worlds.slice(plan.founders))
       if (region !== world.region) this.#order(world, { kind: 'addRegion', region, urls: [`ws://${region}`] });
   }

@@ -5,7 +5,10 @@ import type { Plan } from '../plan.ts';
 const salt = 97 * 2 ** 33;
 const nodeFaults = ['crash', 'powerCut', 'pause', 'cut', 'clockDrift', 'clockJump', 'transfer'] as const;
 
-/** Two to five small regions whose real clients wait for each other, while the voters are cut off, evicted, lost and added. */
+/**
+ * Two to five small regions whose real clients make cross-region calls, while voting regions are partitioned, evicted,
+ * lost and added.
+ */
 export function withVoters(plan: Plan): Plan {
   const random = new SeededRandom(plan.seed + salt);
   const count = randomPick(random, [2, 3, 3, 3, 3, 4, 4, 5]);

@@ -6,7 +6,10 @@ import type { RunViolation } from '../violation.ts';
 
 type Result = Promise<{ readonly valid: boolean }>;
 
-/** A write, the removal that undoes it, and a read that says whether the write shows (null: the read timed out). */
+/**
+ * A write, the removal that undoes it, and a read that tests whether the write is visible. The read returns null on a
+ * timeout.
+ */
 interface Kind {
   readonly name: string;
   readonly write: (db: Client, key: string, options: CallOptions) => Result;
@@ -68,7 +71,7 @@ export class ReplicatedRemovals {
     this.#system = system;
   }
 
-  /** Call it when the voters are forced, which voids the guarantee for earlier removals. */
+  /** Forgets the earlier removals. Call it when an operator forces the voter set, which voids their guarantee. */
   forget(): void {
     this.#removed = [];
   }

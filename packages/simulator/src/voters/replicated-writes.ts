@@ -14,7 +14,10 @@ interface Acknowledged {
 export class ReplicatedWrites {
   readonly violations: RunViolation[] = [];
   readonly #system: System;
-  /** Counts other than majorities promise an overlap only while the voters do not change. */
+  /**
+   * The values of the `regions` option to use. Numeric counts guarantee overlapping reads and writes only while the
+   * voters do not change.
+   */
   readonly #counts: readonly RegionCount[];
   #acknowledged: Acknowledged[] = [];
   #nextKey = 1;
@@ -25,7 +28,7 @@ export class ReplicatedWrites {
     this.#counts = ['majority', 'majority', 'majority', 'all', ...numbers];
   }
 
-  /** Call it when the voters are forced, which voids the guarantee for earlier writes. */
+  /** Forgets the earlier writes. Call it when an operator forces the voter set, which voids their guarantee. */
   forget(): void {
     this.#acknowledged = [];
   }

@@ -12,10 +12,13 @@ import { Operator } from './operator.ts';
 import { ReplicatedRemovals } from './replicated-removals.ts';
 import { ReplicatedWrites } from './replicated-writes.ts';
 
-/** How long the healed regions may take to count each other again. */
+/** How long the healed regions may take until each counts all others as voters again. */
 const recoveryMsMax = 40_000;
 
-/** Runs the `--voters` mode: real clients under faults, and then every region must vote and read every write, and locks must work. */
+/**
+ * Runs the `--voters` mode. Real clients make calls under faults. Afterwards, every region must vote and read every
+ * write, and global locks must work.
+ */
 export class VotersRun {
   callCount = 0;
   readonly #system: System;
@@ -85,7 +88,7 @@ export class VotersRun {
   async #live(world: World): Promise<void> {
     const random = this.#random.fork();
     const { db, process } = await this.#callers.connect(world, random);
-    // Several calls are open at once, so that they share rounds.
+    // Run several calls concurrently, so that they share cross-region round trips.
     const loop = async (workload: ReplicatedWrites | ReplicatedRemovals): Promise<void> => {
       while (!this.#isStopped) {
         await process.sleep(randomInt(random, 1, this.#system.plan.thinkMsMax));
