@@ -46,7 +46,9 @@ export function entryList(operations: readonly Operation<unknown, unknown>[]): E
   return end;
 }
 
-/** Takes a call and its return out of the list. Their own links stay, so that {@link unlift} is its exact inverse. */
+/**
+ * Removes a call and its return from the list. They keep their own links, so that {@link unlift} can undo the removal.
+ */
 export function lift(call: Entry): void {
   unlink(call);
   if (call.match !== null) unlink(call.match);

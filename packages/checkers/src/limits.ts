@@ -5,7 +5,7 @@ import { assert } from '@skerry/base';
  * search that reaches a limit returns `unknown`. A limit of 0 allows no work; it does not mean unlimited.
  */
 export interface Limits {
-  /** Attempts to place an operation, over all partitions. Default {@link stepsMaxDefault}. */
+  /** The maximum number of attempts to place an operation, over all partitions. Default {@link stepsMaxDefault}. */
   readonly stepsMax?: number;
   /**
    * The maximum number of cached configurations per partition, which bounds memory. Default

@@ -46,7 +46,7 @@ test('a register may or may not hold an undecided write', () => {
   expect(problems(register('b', '0'), writes)).toBe(1);
 });
 
-test('a deleted register is gone unless it was set after that', () => {
+test('a deleted register must be absent unless a later write set it', () => {
   const [earlier, later] = [{ fromMs: 10 }, { fromMs: 20 }];
   expect(problems(null, [set('a', '1', earlier), set(null, null, later)])).toBe(0);
   expect(problems(register('a', '1'), [set('a', '1', earlier), set(null, null, later)])).toBe(1);
@@ -80,7 +80,7 @@ const elements = (...all: string[]): Shown => ({ type: 'set', elements: new Set(
 const add = (options: Partial<Write> = {}): Write => write({ type: 'set', action: 'add', element: 'e' }, options);
 const remove = (options: Partial<Write> = {}): Write => write({ type: 'set', action: 'remove', element: 'e' }, options);
 
-test('an element that was added stays unless a removal can have seen it', () => {
+test('a set element must remain unless a removal may have seen its addition', () => {
   expect(problems(elements('e'), [add()])).toBe(0);
   expect(problems(elements(), [add()])).toBe(1);
   expect(problems(elements('f'), [add()])).toBe(2);
@@ -89,7 +89,7 @@ test('an element that was added stays unless a removal can have seen it', () => 
   expect(problems(elements(), [add(), remove({ fromMs: 1, isApplied: false })])).toBe(0);
 });
 
-test('an element whose every addition was seen by a removal is gone', () => {
+test('a set element must be absent if removals have seen all its additions', () => {
   expect(problems(elements('e'), [add(), remove({ fromMs: 20 })])).toBe(1);
   expect(problems(elements('e'), [add(), remove({ fromMs: 20, region: 1 })])).toBe(0);
   expect(problems(elements('e'), [add(), remove({ fromMs: 20, isApplied: false })])).toBe(0);

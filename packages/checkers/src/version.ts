@@ -4,7 +4,7 @@
  */
 export type Version = string;
 
-/** Negative, zero or positive. */
+/** Returns a negative number if `a` is the earlier version, 0 if they are equal, and a positive number otherwise. */
 export function compareVersions(a: Version, b: Version): number {
   if (a.length !== b.length) return a.length - b.length;
   if (a === b) return 0;

@@ -28,7 +28,7 @@ export class HistoryRecorder {
     });
   }
 
-  /** What was recorded so far; calls that are still open have an unknown outcome. */
+  /** Returns the history so far. Calls that are still open have an unknown outcome. */
   history(): History {
     return { initial: null, events: [...this.#events] };
   }

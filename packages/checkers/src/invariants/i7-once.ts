@@ -101,7 +101,9 @@ export interface Addition {
   readonly outcome: 'applied' | 'noEffect' | 'undecided';
 }
 
-/** I7 for counters: the total has each applied increment once, and each undecided one at most once. */
+/**
+ * Checks I7 for counters: the total includes each applied increment once, and each undecided increment at most once.
+ */
 export function checkCounterTotals(additions: readonly Addition[], totals: ReadonlyMap<string, number>): Violation[] {
   const violations: Violation[] = [];
   for (const key of new Set([...additions.map((addition) => addition.key), ...totals.keys()])) {

@@ -128,7 +128,7 @@ describe('I4 and I5 (acknowledged writes are durable)', () => {
     ]);
   });
 
-  it('are violated by a value whose only write was not applied', () => {
+  it('are violated by a value that no client wrote', () => {
     expect(messages(checkAcknowledgedWrites(writes.slice(0, 1), [dump('n1', { value: '4', version: '12' })]))).toEqual([
       'I4 write of "1" @8 by c1 was acknowledged, but n1 holds "4" @12, which nobody wrote',
     ]);

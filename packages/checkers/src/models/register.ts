@@ -2,7 +2,7 @@ import { hashText } from '@skerry/base';
 import { illegal, outputOf, type Effect, type Model, type Operation, type Step } from '../model.ts';
 import { isDroppable, timed, type TimedEffect } from './effects.ts';
 
-/** Null is the empty register. */
+/** A null value means that the register is empty. */
 export type RegisterInput =
   | { readonly op: 'read' }
   | { readonly op: 'write'; readonly value: string | null }

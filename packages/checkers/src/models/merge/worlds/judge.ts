@@ -89,7 +89,8 @@ function isInLedger(world: World, deed: Call): boolean {
 
 /** Checks the invariants that must hold after every step, on the keys that have changed. */
 export function judgeNow(world: World, areAllLevel = false): void {
-  // A log continues from a backup and no region has noticed. Other regions may lack writes until states are exchanged.
+  // Skip the checks if a restored region continues its old log unnoticed, because other regions may lack writes until a
+  // state transfer.
   if (!world.options.isTold && world.mayBeLost.size > 0 && !areAllLevel) return;
   for (const place of world.places) {
     if (place.region.witness.hasLostTwice)
