@@ -47,7 +47,7 @@ const allViews: readonly View[] = [
 
 type AppProps = Pick<ViewProps, 'nodes' | 'databases'> & { readonly fleetStore: Store<Fleet> };
 
-/** The header, the banners that every view shows, and the view that the address names. */
+/** Renders the header, the banners, and the view that the URL names. */
 export function App({ nodes, databases, fleetStore }: AppProps): JSX.Element {
   const cluster = useStore(nodes.cluster);
   const incidents = useStore(nodes.incidents);

@@ -20,7 +20,7 @@ export interface ListedChange {
   readonly change: Change<Uint8Array>;
   /** The key has no later change, not even one that the filter omits. */
   readonly isLatest: boolean;
-  /** False for an encrypted file, which the page only describes. */
+  /** True if the value must be hidden. It is false for an encrypted file, whose description is shown instead. */
   readonly isSecret: boolean;
 }
 

@@ -94,7 +94,8 @@ export async function sendCommand(
   const [db, caller] = await Promise.all([database(), readCaller(nodes)]);
   const options = { ...patience, id, author: caller?.author ?? null };
   if (command.kind === 'promote') {
-    // A tab must not act as a controller for a whole bake time, nor promote with gaps that appeared after its user confirmed.
+    // A browser tab must not act as the controller for a whole bake time. It also must not promote untested keys that
+    // appeared after the user confirmed.
     return promoteRollout(db, prefix, {
       ...options,
       replace: false,

@@ -1,7 +1,7 @@
 import { pageUrl } from './page-url.ts';
 import { Store } from './store.ts';
 
-/** The address after `#`: the name of a view, and either that view's argument or a query. */
+/** The URL fragment: the name of a view, and either that view's argument or a query. */
 export interface Route {
   readonly view: string;
   readonly rest: string;
@@ -32,7 +32,7 @@ export function goTo(view: string, rest = ''): void {
   location.hash = linkTo(view, rest);
 }
 
-/** Replaces the address, so that typing a filter does not fill the browser's history. */
+/** Replaces the URL instead of navigating, so that typing a filter does not fill the browser's history. */
 export function setQuery(query: string): void {
   history.replaceState(null, '', pageUrl(linkTo(route.value.view) + (query === '' ? '' : `?${query}`)));
   route.set(read());

@@ -17,7 +17,7 @@ export interface SignedIn extends LoginTokens {
   readonly issuer: LoginIssuer;
 }
 
-/** Kept in this tab while the browser is at the provider. */
+/** The state of a sign-in, which this tab stores while the browser visits the identity provider. */
 interface Attempt {
   readonly issuer: LoginIssuer;
   readonly checks: Required<Pick<oidc.AuthorizationCodeGrantChecks, 'pkceCodeVerifier' | 'expectedNonce'>> & {
@@ -67,7 +67,7 @@ export async function finishSignIn(): Promise<SignedIn | null> {
   if (!redirected.searchParams.has('state')) return null;
   const attempt = JSON.parse(sessionStorage.getItem(attemptKey) ?? 'null') as Attempt | null;
   sessionStorage.removeItem(attemptKey);
-  // The code must not stay in the address bar or the history.
+  // The authorization code must not stay in the address bar or the browser's history.
   history.replaceState(null, '', pageUrl(attempt?.hash ?? ''));
   dispatchEvent(new HashChangeEvent('hashchange'));
   if (attempt === null) return null;

@@ -145,7 +145,7 @@ function guided(cluster: Cluster): Cluster {
   return { ...cluster, guide: next.id };
 }
 
-/** The guide's last report. Null until a node responds. */
+/** Returns the last report of the guide (see `Cluster.guide`), or null until a node responds. */
 export function guideOf({ nodes, guide }: Cluster): NodeStatus | null {
   return nodes.find(({ id }) => id === guide)?.status ?? null;
 }

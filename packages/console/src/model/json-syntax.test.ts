@@ -23,6 +23,6 @@ test.each([
   ['app.json', '12', 'replaces'],
   ['app.json', 'broken', 'named'],
   ['app.JSON', null, 'named'],
-])('the key %s with the value %j has the JSON expectation %s', (key, previous, expected) => {
+])('jsonExpectation for the key %s with the previous value %j is %s', (key, previous, expected) => {
   expect(jsonExpectation(key, previous)).toBe(expected);
 });

@@ -87,7 +87,7 @@ test.each<readonly [string, Faults, readonly string[], Readonly<Record<string, s
   expect(Object.fromEntries(marked.map(({ name, conditions }) => [name, conditions.join()]))).toEqual(marks);
 });
 
-test('a relayed link is a warning, and its voters count as connected, also after fault injection', () => {
+test('a relayed link is only a warning and its voting regions count as connected, even if the fault was injected', () => {
   const cluster = clusterWith(shapeOf(3), { relays: { 'r1 r3': 'r2' }, change: { 'r1-1': { cutRegions: ['r3'] } } });
   expect(diagnose(cluster)).toMatchObject([
     { severity: 'warning', title: expect.stringContaining('through r2 (fault injection)') },
@@ -103,7 +103,7 @@ test('a polling round without changes polls at most nine regions, and successive
   expect(nodesOfRound(clusterOf(shapeOf(8)), 1)).toHaveLength(8);
 });
 
-test('a change of a link or a node is a reason to poll every region, and a growing backlog is not', () => {
+test('a changed link or node triggers a poll of every region, but a growing backlog does not', () => {
   const cluster = clusterOf(shape);
   const reporting = (faults: Faults): boolean =>
     isNews(cluster, { kind: 'answered', status: statusWith(shape, 'r1-1', faults), isHost: true });
@@ -117,7 +117,7 @@ test('a change of a link or a node is a reason to poll every region, and a growi
   expect([cluster, clusterWith(shape, { dead: ['r7-1'] })].map((each) => isNews(each, silent))).toEqual([true, false]);
 });
 
-test('the chart of unconfirmed writes shows the highest sources, not every pair', () => {
+test('with many regions, the chart of unconfirmed writes shows the regions with the most, not every pair', () => {
   const histories = names.map((region, writes) => {
     const disk = { writtenBytes: 0, lastSyncMs: 0, usedBytes: 0 };
     const figures = all(without(region), { writes, seconds: 0 });

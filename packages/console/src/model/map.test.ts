@@ -28,7 +28,7 @@ test.each<readonly [string, Faults, number]>([
     { dead: ['a-5'], change: withVoters(nodesOf(five), ['a-1', 'a-4', 'a-5']) },
     0,
   ],
-])('the tolerated failures follow the weakest partition: %s', (_, faults, expected) => {
+])('a region tolerates as many node failures as its weakest partition: %s', (_, faults, expected) => {
   expect(regionsOf(clusterWith(five, faults)).map(toleratedFailures)).toEqual([expected]);
 });
 

@@ -102,7 +102,7 @@ export function reporterOf(nodes: readonly NodeFact[]): NodeStatus | undefined {
   return withQuorum.find(({ partitions }) => partitions[0]?.role === 'leader') ?? withQuorum[0] ?? statuses[0];
 }
 
-/** The reports of each status by region, because the links look up every pair of regions. */
+/** Caches each status's reports by region, because building the links looks up every pair of regions. */
 const reportsByStatus = new WeakMap<NodeStatus, ReadonlyMap<string, RegionStatus>>();
 
 function reportOf(status: NodeStatus | undefined, region: string): RegionStatus | undefined {

@@ -97,7 +97,7 @@ function openStage(
 
 function endedStage({ promotion, stage, failure, reason }: RolloutSummary, number: number): Omit<Step, 'title'> {
   if (reason === 'forced') return { state: 'waiting', detail: 'not checked' };
-  // The promotion of an undone rollout may have been forced.
+  // Show "passed" only if that is the recorded reason, because the promotion of an undone rollout may have been forced.
   if (promotion !== null) return { state: 'passed', detail: reason === 'passed' ? 'passed' : 'ended' };
   if (stage === null) return { state: 'waiting', detail: 'no result' };
   if (number === stage) return { state: 'stopped', detail: failure === null ? 'aborted' : 'failed' };

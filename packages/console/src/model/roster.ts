@@ -37,7 +37,8 @@ export function rosterOf(overview: Overview): RosterEntry[] {
   const linked = regions.filter((region) => canLink(region) && !evicted.includes(region.name));
   const faults = linkFaultsOf(linked, overview);
   const groups = groupsOf(linked, faults.working);
-  // The largest group stands for the cluster, unless another is as large.
+  // The largest connected group counts as the cluster, and the others as partitioned. If there is a tie, all count as
+  // partitioned.
   const minorities = groups[0]?.length === groups[1]?.length ? groups : groups.slice(1);
   const apart = new Set(minorities.flat().map(({ name }) => name));
   const broken = attribute(

@@ -14,23 +14,23 @@ const elected = (atMs: number, ...partitions: number[]): NodeEvent => ({
   atMs,
 });
 
-test('an occurrence that several nodes observe is one entry, and the newest entry comes first', () => {
+test('an event that several nodes observe is one timeline entry, and the newest entry comes first', () => {
   expect(
     texts({ 'a-2': [nodeDown(100), elected(600, 0), elected(1_100, 1)], 'a-3': [nodeDown(300), elected(800, 0, 1)] }),
   ).toEqual(['600 a-2 was elected leader of partitions 0 and 1 in a.', '100 a-1 became unreachable from a-2 and a-3.']);
 });
 
-test('an occurrence that repeats within seconds is listed each time', () => {
+test('an event that repeats within seconds is listed in the timeline each time', () => {
   expect(
     texts({ 'a-2': [nodeDown(0), nodeDown(1_000, false), nodeDown(2_000), elected(3_000, 0), elected(4_000, 0)] }),
   ).toHaveLength(5);
 });
 
-test('observations that are far apart are separate entries', () => {
+test('observations of an event that are 6 s apart are separate timeline entries', () => {
   expect(texts({ 'a-2': [nodeDown(0)], 'a-3': [nodeDown(6_000)] })).toHaveLength(2);
 });
 
-test('an outage and an eviction are merged across regions', () => {
+test("the timeline merges several regions' reports of an outage and an eviction", () => {
   const seen: NodeEvent[] = [
     { kind: 'regionDown', subject: 'b', active: true, atMs: 0 },
     { kind: 'evicted', subject: 'b', active: true, atMs: 9_000 },

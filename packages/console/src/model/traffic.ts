@@ -9,7 +9,7 @@ export interface Sample {
   readonly settled: number;
   readonly pending: number;
   readonly conflicts: number;
-  /** Nodes of 0.2 omit these three. */
+  /** Nodes of version 0.2 omit `errors`, `elections` and `unconfirmed`. */
   readonly errors?: Readonly<Record<string, number>>;
   readonly elections?: number;
   readonly unconfirmed?: Readonly<Record<string, { readonly writes: number | null; readonly seconds: number | null }>>;
@@ -38,7 +38,9 @@ export interface ChartData {
 
 const stepMs = 5_000;
 const steps = 180;
-/** A chart with more series shows only the highest, as many as there are colours. */
+/**
+ * A chart with more than `seriesMax` series shows only the `highestSeries` with the highest peaks, one for each colour.
+ */
 const seriesMax = 12;
 const highestSeries = 8;
 

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 const restMs = 200;
 
-/** Follows a text once the typing pauses. */
+/** Returns `text`, updated only after the typing pauses. */
 export function useDebounced(text: string): string {
   const [settled, setSettled] = useState(text);
   useEffect(() => {

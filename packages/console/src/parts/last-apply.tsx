@@ -28,7 +28,7 @@ export function CommitHash({ hash }: Pick<Commit, 'hash'>): JSX.Element {
 
 export const modifiedText = 'The applied files may differ from that commit.';
 
-/** A sentence about the commit of a prefix, which can be later than its last change. */
+/** Describes the commit that a prefix is on. That commit can be later than the prefix's last change. */
 export function OnCommit({ hash, subject, modified }: Commit): JSX.Element {
   return (
     <>

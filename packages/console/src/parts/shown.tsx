@@ -1,7 +1,10 @@
 import type { JSX } from 'preact';
 import { piecesOf } from '../model/visible.ts';
 
-/** Shows untrusted text in its own direction, with invisible characters replaced by their code points. */
+/**
+ * Shows untrusted text with its writing direction isolated, and with invisible characters replaced by their code
+ * points.
+ */
 export function Shown({ text }: { readonly text: string }): JSX.Element {
   return (
     <bdi>

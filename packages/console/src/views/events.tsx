@@ -7,7 +7,7 @@ import type { ViewProps } from './props.ts';
 
 const pageEntries = 100;
 
-/** The timeline of the whole cluster. The address can name one topic. */
+/** Shows the timeline of the whole cluster. The URL can select one topic. */
 export function EventsView({ cluster, rest }: ViewProps): JSX.Element {
   const [count, setCount] = useState(pageEntries);
   const topic = topics.find((name) => name === rest) ?? '';

@@ -25,7 +25,7 @@ const columns: readonly Column<PartitionStatus>[] = [
   { heading: 'Pending', cell: ({ pending }) => numberText(pending), isNumber: true },
 ];
 
-/** The page of one node. The address contains its id. */
+/** Shows the node whose id is in the URL. */
 export function NodePage({ cluster, incidents, nodes, rest }: ViewProps): JSX.Element {
   const node = regionsOf(cluster)
     .flatMap((region) => region.nodes)

@@ -8,7 +8,7 @@ import type { ViewProps } from './props.ts';
 import { PrefixPage } from './rollouts/prefix.tsx';
 import { Prefixes } from './rollouts/prefixes.tsx';
 
-/** The overview of all prefixes, or the prefix that the address names. */
+/** Shows the overview of all prefixes, or the prefix that the URL names. */
 export function RolloutsView({ cluster, fleet, nodes, databases, rest }: ViewProps): JSX.Element {
   const region = guideOf(cluster)?.region ?? '';
   const source = { nodes, database: () => databases.ofRegion(region) };

@@ -45,7 +45,7 @@ const columns: readonly Column<SchemaSummary>[] = [
   { heading: 'Values', cell: ({ secret }) => (secret ? <State tone="soon">secret</State> : 'visible') },
 ];
 
-/** All schemas, or the one that the address names, and the stored values that violate them. */
+/** Shows all schemas, or the schema that the URL names, with the stored values that violate them. */
 export function SchemasView({ cluster, nodes, rest }: ViewProps): JSX.Element {
   const region = guideOf(cluster)?.region ?? '';
   return (

@@ -4,7 +4,7 @@ import { regionNames } from '../model/cluster.ts';
 import type { ViewProps } from './props.ts';
 import { Charts } from './traffic/charts.tsx';
 
-/** The charts of the region that the address names, or of all regions. */
+/** Shows the charts of the region that the URL names, or of all regions. */
 export function TrafficView({ cluster, nodes, rest }: ViewProps): JSX.Element {
   const regions = regionNames(cluster);
   const region = regions.find((name) => name === rest) ?? null;

@@ -133,7 +133,7 @@ test('an injected partition is reported as fault injection, even before the node
   ]);
 });
 
-test('a cluster that does not respond at all is one finding', () => {
+test('a cluster in which no node responds produces exactly one finding', () => {
   expect(titles({ dead: nodesOf(three) })).toEqual(['No node responds to this browser']);
 });
 
@@ -156,6 +156,6 @@ test.each<readonly [Readonly<Record<string, Partial<NodeStatus>>>, string]>([
     { 'b-1': seeing('b-1', { a: { clockOffsetMs: 2_500 }, c: { clockOffsetMs: 2_500 } }) },
     'The clock of b is off by 2.5 s',
   ],
-])('a fault that nodes report themselves is one finding (%#)', (change, title) => {
+])('a fault that nodes report in their own status produces exactly one finding (%#)', (change, title) => {
   expect(titles({ change })).toEqual([title]);
 });

@@ -42,7 +42,7 @@ export function latest(times: readonly number[]): number | null {
   return times.length === 0 ? null : Math.max(...times);
 }
 
-/** When nodes that are down stopped responding to their peers or to this page, whichever was earlier. */
+/** Returns when dead nodes stopped responding to their peers or to this page, whichever was earlier. */
 export function downSince(nodes: readonly NodeFact[], recorded: readonly number[]): number | null {
   const seen = nodes.flatMap(({ status, silentSinceMs }) => (status === null ? [] : (silentSinceMs ?? [])));
   const times = [latest(recorded), latest(seen)].filter((time) => time !== null);

@@ -17,7 +17,7 @@ const titlesOf = (states: readonly Incidents[]): string[] => [
   ...new Set(states.flatMap(({ open }) => open.map(({ title }) => title))),
 ];
 
-test('a region that dies and returns is one incident, although the reports lag behind at both ends', () => {
+test('a region that dies and returns is one incident, although other regions detect both changes late', () => {
   const states = watch(
     ...times(3, {}),
     ...times(4, { hidden: ['b-1'] }),

@@ -27,7 +27,10 @@ export const noIncidents: Incidents = {
   updatedMs: Number.NEGATIVE_INFINITY,
 };
 
-/** Longer than an election, and than the 3 s plus one poll after which other regions report a dead region. */
+/**
+ * How long a possibly transient finding must last. It exceeds an election, and the 3 s plus one poll that other regions
+ * need to report a dead region.
+ */
 const confirmMs = 5_000;
 /** Findings from the first polls need no confirmation, because their faults began before the page started polling. */
 const firstPollsMs = 1_500;

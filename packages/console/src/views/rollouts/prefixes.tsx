@@ -23,7 +23,10 @@ import { PrefixRows } from './prefix-table.tsx';
 /** The number of rows shown at first, and added by "Show more prefixes". The totals and the filter cover all rows. */
 const pageRows = 250;
 
-/** The overview of all prefixes. It makes no request, because every view follows the fleet. */
+/**
+ * Shows the overview of all prefixes. It makes no request, because the console already follows this data for every
+ * view.
+ */
 export function Prefixes({ fleet }: { readonly fleet: Fleet }): JSX.Element {
   const blindness = blindnessOf(fleet);
   if (fleet.state === 'known' && !fleet.isSupported) return <NotFinalized />;

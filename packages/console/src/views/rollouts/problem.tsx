@@ -10,7 +10,7 @@ export interface Problem {
   readonly error: unknown;
 }
 
-/** Why a command was refused, or that its outcome is unknown. */
+/** Explains why a command was refused, or reports that its outcome is unknown. */
 export function ProblemAlert({ prefix, done, error }: Problem & { readonly prefix: string }): JSX.Element {
   const { text, command } = withCommand(whyOf(error), prefix);
   return (

@@ -90,7 +90,7 @@ function ValueForm(props: ValueFormProps): JSX.Element {
       </div>
       {conflictButtons ?? (
         <p key="usual" class="buttons">
-          {/* With `disabled`, Tab and Enter would reach Cancel and discard the edit. */}
+          {/* Use `aria-disabled`, because with `disabled`, Tab and Enter would reach Cancel and discard the edit. */}
           <button type="submit" class="main" aria-disabled={isViolated}>
             Review…
           </button>

@@ -41,7 +41,9 @@ export function Review({ draft, check, onChange, save, onBack }: ReviewProps): J
       <h3 ref={heading} tabIndex={-1}>
         Review the change
       </h3>
-      {/* The editor of an existing secret is open only while its value is shown. */}
+      {/*
+       * Hide the diff only for a new key. The editor of an existing secret is open only while its value is revealed.
+       */}
       <Secret name={draft.key} isSecret={check.secret && draft.base === null}>
         <Diff name={draft.key} label="Effect of the edit" from={draft.base?.value ?? null} to={bytes} />
       </Secret>
