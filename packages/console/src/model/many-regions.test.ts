@@ -87,7 +87,7 @@ test.each<readonly [string, Faults, readonly string[], Readonly<Record<string, s
   expect(Object.fromEntries(marked.map(({ name, conditions }) => [name, conditions.join()]))).toEqual(marks);
 });
 
-test('a relayed link is only a warning and its voting regions count as connected, even if the fault was injected', () => {
+test('a relayed link is a warning and its voting regions count as connected, even for an injected fault', () => {
   const cluster = clusterWith(shapeOf(3), { relays: { 'r1 r3': 'r2' }, change: { 'r1-1': { cutRegions: ['r3'] } } });
   expect(diagnose(cluster)).toMatchObject([
     { severity: 'warning', title: expect.stringContaining('through r2 (fault injection)') },
