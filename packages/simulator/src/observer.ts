@@ -165,8 +165,8 @@ export class Observer {
       else {
         state.header = value === null ? null : headerFacts(value);
         put(state, rest, state.header === null ? 0 : crc32(state.header.common, hashText(rest)));
-        // Check the replica only when it saves a header. Between two saves, the active state has history chunks that are
-        // ahead of its header.
+        // Check the replica only when it saves a header. Between two saves, the active state has history chunks that
+        // are ahead of its header.
         if (generation === this.#hashOf(machine, partition).generation) (touched ??= new Set()).add(partition);
       }
     }
