@@ -13,9 +13,10 @@ import type { RequestHandle } from '@skerry/replica';
 import { CallerView, cleanupCallerOf } from '../access/caller-view.ts';
 import { callerKey, type Caller } from '../access/table.ts';
 import { starting, type NotReadyReason } from '../lifecycle/not-ready-reason.ts';
+import type { RequestOwner } from '../requests/open-request.ts';
 import { countdown } from '../runtime/countdown.ts';
 import { untilDrained } from '../runtime/poll.ts';
-import type { OpenRequests, RequestOwner } from '../requests/requests.ts';
+import type { OpenRequests } from '../requests/requests.ts';
 import { SessionPool, type PooledWrite, type SessionPoolOptions } from '../requests/session-pool.ts';
 
 export interface FrontEndCallsOptions extends Pick<SessionPoolOptions, 'clusterNowMs' | 'timing'> {

@@ -4,7 +4,7 @@ import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { callerOf, retryAfter } from './callers.ts';
 import type { ClientLimits } from '../config/limits.ts';
-import type { RequestOwner } from '../requests/requests.ts';
+import type { RequestOwner } from '../requests/open-request.ts';
 import type { HttpDispatcher } from './dispatcher.ts';
 import { expectAnswer, watchEvent } from './bodies.ts';
 import { readParameters } from './parameters.ts';

@@ -6,7 +6,7 @@ import type { NodeAnswer, RequestHandle } from '@skerry/replica';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { parseJson } from '../access/records.ts';
-import type { RequestOwner } from '../requests/requests.ts';
+import type { RequestOwner } from '../requests/open-request.ts';
 import { eraseFromRecords, hashOf } from './erasure.ts';
 import { RecordStore, type RecordStoreOptions, type Stored } from './record-store.ts';
 

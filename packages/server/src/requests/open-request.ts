@@ -1,5 +1,5 @@
 import { LinkedList, type Linked } from '@skerry/base';
-import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
+import type { ClientRequest, Effects, NodeAnswer, RequestHandle } from '@skerry/replica';
 import type { ResponseFilter } from '../access/decide.ts';
 import type { HeldWrites } from '../access/held-writes.ts';
 import type { Caller } from '../access/table.ts';
@@ -21,6 +21,14 @@ export interface RequestOwner {
   readonly overallTimeoutMs?: number | undefined;
   /** No client waits for its requests, so they are left out of the request latencies. */
   readonly isBackground?: boolean;
+}
+
+/** The part of the table of open requests that its stages use. */
+export interface RequestTable {
+  get(handle: RequestHandle): OpenRequest | undefined;
+  newHandle(): RequestHandle;
+  open(owner: RequestOwner, request: ClientRequest, caller: Caller | null): RequestHandle;
+  deliver(answers: Effects['answers']): void;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { equalBytes } from '@skerry/base';
 import type { NodeAnswer, RequestHandle, WatchPage } from '@skerry/replica';
-import type { OpenRequests, RequestOwner } from '../requests/requests.ts';
+import type { RequestOwner } from '../requests/open-request.ts';
+import type { OpenRequests } from '../requests/requests.ts';
 import type { RecordCache } from './rules-cache.ts';
 import type { RuleChange } from '../access/records.ts';
 

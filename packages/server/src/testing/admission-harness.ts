@@ -1,8 +1,9 @@
 import { partitionOf, type Operation } from '@skerry/protocol';
 import type { ClientRequest, NodeAnswer, RequestHandle } from '@skerry/replica';
 import { anyone } from '../access/table.ts';
+import { overloadError } from '../requests/admission-stage.ts';
 import { RequestSource } from '../requests/open-request.ts';
-import { OpenRequests, overloadError } from '../requests/requests.ts';
+import { OpenRequests } from '../requests/requests.ts';
 
 const partitionCount = 2;
 export const keyIn = (partition: number): string =>
