@@ -50,7 +50,7 @@ describe('the audit log', () => {
     ]);
   });
 
-  test('says that a change failed after it was allowed', async () => {
+  test('records a change that was authorized and then failed', async () => {
     const admin = await secure.connect(bootstrapToken);
     const refused = [{ what: 'changeMembers', remove: ['nobody'], refused: containing('MEMBER_UNKNOWN') }];
     const overHttp = { body: { remove: ['nobody'] }, port: 'admin' } as const;
@@ -78,7 +78,7 @@ describe('the audit log', () => {
     ['secrets', 1],
     ['secrets/db', 1],
     ['secretary', 0],
-  ])('has for each read of the prefix "%s" %i lines', async (prefix, count) => {
+  ])('records each read of the prefix "%s" in %i lines', async (prefix, count) => {
     const operations = [
       { kind: 'list', prefix, after: '', limit: 10, consistent: true, keysOnly: false },
       { kind: 'watch', key: prefix, prefix: true, cursor: '' },
@@ -89,7 +89,7 @@ describe('the audit log', () => {
     for (const operation of operations) expect(await audited(() => app.ask(operation))).toHaveLength(count);
   });
 
-  test('has no line for a single key that only begins like an audited prefix', async () => {
+  test('has no line for a single key that is only the beginning of an audited prefix', async () => {
     expect(await audited(() => app.ask({ kind: 'watch', key: 'secrets', prefix: false, cursor: '' }))).toEqual([]);
     expect(await audited(() => app.ask(setOf('sec', 'x')))).toEqual([]);
   });

@@ -30,13 +30,19 @@ const named: readonly (readonly [string, (key: string) => Operation])[] = [
   ['update', (key) => ({ kind: 'update', key, change: { type: 'counter', action: 'reset' }, consistent: true })],
   ['leaseGrant', (key) => ({ kind: 'leaseGrant', lease: 'l', ttlMs: 1, key })],
   ['watch', (key) => ({ kind: 'watch', key, prefix: false, cursor: null })],
-  ['a compare', (key) => ({ kind: 'txn', compares: [{ kind: 'value', key, equals: null }], then: [], otherwise: [] })],
-  ['then', (key) => ({ kind: 'txn', compares: [], then: [{ kind: 'set', key, value: bytes }], otherwise: [] })],
-  ['otherwise', (key) => ({ kind: 'txn', compares: [], then: [], otherwise: [{ kind: 'get', key }] })],
+  [
+    "a transaction's comparison",
+    (key) => ({ kind: 'txn', compares: [{ kind: 'value', key, equals: null }], then: [], otherwise: [] }),
+  ],
+  [
+    'a step in "then"',
+    (key) => ({ kind: 'txn', compares: [], then: [{ kind: 'set', key, value: bytes }], otherwise: [] }),
+  ],
+  ['a step in "otherwise"', (key) => ({ kind: 'txn', compares: [], then: [], otherwise: [{ kind: 'get', key }] })],
 ];
 
-describe('a key that is named', () => {
-  test.each(named)('by %s must lie under a prefix that allows it', (_, make) => {
+describe('authorization of a named key', () => {
+  test.each(named)('allows %s only under a prefix that a rule covers', (_, make) => {
     expect(ask(make('app/x'), app).kind).toBe('pass');
     for (const key of ['ap', 'other/x', 'application']) {
       const decision = ask(make(key), app);
@@ -44,11 +50,11 @@ describe('a key that is named', () => {
     }
   });
 
-  test.each(named)('by %s is never one of the system itself', (_, make) => {
+  test.each(named)('refuses %s with a system key, even with all rights', (_, make) => {
     expect(ask(make(`${accessPrefix}on`), allRights).kind).toBe('refuse');
   });
 
-  test('in one place of a transaction that is not allowed refuses all of it', () => {
+  test('refuses a whole transaction if one of its steps is not allowed', () => {
     const then = [{ kind: 'get', key: 'shared/a' } as const, { kind: 'delete', key: 'shared/a' } as const];
     expect(ask({ kind: 'txn', compares: [], then, otherwise: [] }, app)).toEqual({
       kind: 'refuse',
@@ -56,7 +62,7 @@ describe('a key that is named', () => {
     });
   });
 
-  test('may be written without being read: the answer says nothing of the value', () => {
+  test('omits the value from the response to a caller that may write but not read', () => {
     const change = { type: 'counter', action: 'add', amount: 1 } as const;
     const decision = ask({ kind: 'update', key: 'app/x', change, consistent: true }, writer);
     const answer = { kind: 'key', valid: true, timeout: false, value: bytes, version: '1' } as const;
@@ -74,7 +80,7 @@ const administration: readonly Operation[] = [
   { kind: 'removeRegion', region: 'r' as never },
 ];
 
-test.each(administration)('administration needs operate: $kind', (operation) => {
+test.each(administration)('$kind needs the "operate" right', (operation) => {
   expect(ask(operation, app).kind).toBe('refuse');
   expect(ask(operation, operator).kind).toBe('pass');
   expect(ask({ kind: 'get', key: 'app/x', consistent: true }, operator).kind).toBe('refuse');
@@ -133,26 +139,26 @@ const stored = [
 ];
 const readable = stored.filter((key) => app.may('read', key));
 
-describe('of a listing what may not be read is not there:', () => {
-  test.each([1, 2, 3, 100])('with pages of %i', (limit) => {
+describe('a listing', () => {
+  test.each([1, 2, 3, 100])('omits the keys that the caller may not read, with pages of %i', (limit) => {
     expect(listed('', app, { limit })).toEqual(readable);
     expect(listed('a', app, { limit })).toEqual(readable.filter((key) => key.startsWith('a')));
     expect(listed('app/i', app, { limit })).toEqual(['app/inner/1']);
     for (const prefix of ['b', 'z', accessPrefix]) expect(listed(prefix, app, { limit })).toEqual([]);
   });
 
-  test('whoever may read all sees all but the keys of the system itself', () => {
+  test('shows a caller with all rights every key except the system keys', () => {
     for (const limit of [1, 2, 100]) expect(listed('', allRights, { limit })).toEqual(stored.slice(3));
     expect(listed('\u0000', allRights)).toEqual([]);
     expect(listed(accessPrefix, allRights)).toEqual([]);
   });
 });
 
-describe('of a watch', () => {
+describe('a watch', () => {
   const operation = { kind: 'watch', key: '', prefix: true, cursor: '' } as const;
   const event = (key: string) => ({ key, value: bytes, version: '1' });
 
-  test('only changes are told that may be watched, by the rules of that moment', () => {
+  test("delivers only the events that the caller's current rights allow", () => {
     const decision = ask(operation, app);
     const change = { kind: 'watch', events: ['app/1', 'shared/1', 'z'].map(event), cursor: 'c' } as const;
     expect(shownBy(decision, change, app)).toEqual({ ...change, events: [event('app/1')] });
@@ -161,13 +167,13 @@ describe('of a watch', () => {
     expect(shownBy(decision, state, new Rights([]))).toEqual({ ...state, events: [] });
   });
 
-  test('nobody is told of the keys of the system itself', () => {
+  test('never delivers events of system keys', () => {
     const change = { kind: 'watch', events: [event(`${accessPrefix}on`)], cursor: 'c' } as const;
     expect(shownBy(ask(operation, allRights), change, allRights)).toBeNull();
   });
 });
 
-test('the ledger tells of keys alone that may be read', () => {
+test('the conflict ledger shows only the keys that the caller may read', () => {
   const entries = ['app/1', 'z'].map((key) => ({ key }));
   const answer = { kind: 'conflicts', entries, next: null } as unknown as NodeAnswer;
   const decision = ask({ kind: 'conflicts', prefix: '', limit: 10 }, app);

@@ -40,7 +40,7 @@ beforeAll(async () => {
 });
 afterAll(() => secure.region.stop());
 
-it('a record needs the right on all of its prefix', async () => {
+it("access to a delivery record needs the right on the record's whole prefix", async () => {
   const outcomes = async (client: TokenClient) => [
     outcomeOf(await client.ask({ kind: 'get', key: recordOf('shop/'), consistent: true })),
     outcomeOf(await client.ask(setOf(recordOf('shop/'), '{}'))),
@@ -59,7 +59,7 @@ it('a record needs the right on all of its prefix', async () => {
     expect(await outcomes(await clientWith(name, prefix, ['read', 'write']))).toEqual(Array(3).fill('FORBIDDEN'));
 });
 
-it('a listing or watch of records shows those about the prefixes of the caller', async () => {
+it("a listing or watch of delivery records shows only the records of the caller's prefixes", async () => {
   const client = await clientWith('bank', 'bank/', ['read', 'watch']);
   for (const operation of [list(deliveryPrefix), watch(recordsUnder('apply', ''))]) {
     expect(keysIn(await client.ask(operation))).toEqual([recordOf('bank/loans/')]);
@@ -67,7 +67,7 @@ it('a listing or watch of records shows those about the prefixes of the caller',
   expect(keysIn(await admin.ask(list(deliveryPrefix)))).toEqual([recordOf('bank/loans/'), recordOf('shop/')]);
 });
 
-it('no other call sees a record', async () => {
+it('no other operation reveals a delivery record', async () => {
   for (const prefix of ['', '\0', '\0skerry/']) {
     for (const operation of [list(prefix), watch(prefix)])
       expect(keysIn(await admin.ask(operation)).filter((key) => key !== 'shop/a')).toEqual([]);
@@ -81,7 +81,7 @@ it('no other call sees a record', async () => {
   expect((await secure.http(`GET /v1/kv?prefix=${encodeURIComponent(deliveryPrefix)}`)).status).toBe(403);
 });
 
-it('a record that contains or lies in another one is refused, without naming the other', async () => {
+it('a record whose prefix overlaps that of another record is refused, without naming the other prefix', async () => {
   for (const prefix of ['shop/prod/eu/', 'bank/']) {
     const answer = await admin.ask(setOf(recordOf(prefix), '{}'));
     expect(answer).toMatchObject({ code: 'BAD_REQUEST', detail: expect.stringContaining('another prefix') });
@@ -154,7 +154,7 @@ describe('the records of a rollout', () => {
     },
   );
 
-  it('a ticket shows a record only to those who may read it', async () => {
+  it('resolving a ticket reveals a record only to tokens that may read it', async () => {
     const txn = { kind: 'txn', compares: [], then: [{ kind: 'get', key: keys.current }], otherwise: [] } as const;
     await admin.ask(txn);
     const resolves = [0, 1].map((partition) => ({
@@ -169,7 +169,7 @@ describe('the records of a rollout', () => {
     expect(await results(await clientWith('teller', 'bank/', ['read', 'write']))).toEqual([]);
   });
 
-  it('one renewal covers the leases of reports and of keys, and leaves out those of others', async () => {
+  it('one renewal covers the leases of reports and of keys, but not a lease that the token may not use', async () => {
     const rules = [
       { prefix: 'shop/', allow: ['report'] },
       { prefix: 'app/', allow: ['write'] },

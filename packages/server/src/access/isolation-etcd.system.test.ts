@@ -107,7 +107,7 @@ const transports = {
   },
 };
 
-test('every call that the etcd front end serves has a row', () => {
+test('the isolation table covers every call that the etcd front end serves', () => {
   const paths = Object.keys(calls).map((name) => methods[name as MethodName].path);
   // The health service is public.
   const served = routes.map(({ method }) => method.path).filter((path) => !path.startsWith('/grpc.health.'));

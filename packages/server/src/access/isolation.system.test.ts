@@ -308,7 +308,7 @@ async function bodyOf(response: Response): Promise<string> {
 }
 
 describe('over WebSocket', () => {
-  test('every operation has a row', () => {
+  test('the isolation table covers every operation', () => {
     type Schema = z.ZodObject<{ kind: z.ZodLiteral<string> }> | { readonly options: readonly Schema[] };
     const kindsOf = (schema: Schema): string[] =>
       'options' in schema ? schema.options.flatMap(kindsOf) : [schema.shape.kind.value];
@@ -335,7 +335,7 @@ describe('over WebSocket', () => {
 });
 
 describe('over HTTP', () => {
-  test('every route of both ports has a row', () => {
+  test('the isolation table covers every route of both ports', () => {
     expect(Object.keys(routes).toSorted()).toEqual([...served].toSorted());
   });
 
@@ -408,7 +408,7 @@ describe('over the Consul API', () => {
     await as(bootstrapToken).json(`PUT /v1/kv/${lock}?acquire=${session}`, secret);
   });
 
-  test('every route has a row', () => {
+  test('the isolation table covers every route', () => {
     const names = consulRoutes.flatMap(({ path, methods }) => [...methods.keys()].map((method) => `${method} ${path}`));
     expect(Object.keys(consulRows).toSorted()).toEqual(names.toSorted());
   });

@@ -132,7 +132,7 @@ describe('a lease that was granted without a key', () => {
     expect(await outcomesOf(reader, [grant('none')])).toEqual(['FORBIDDEN']);
   });
 
-  test("is its token's alone while it has no key, and then open to tokens that may write all of its keys", async () => {
+  test('is usable only by its own token while it has no key, and then also by tokens that may write all of its keys', async () => {
     await owner.ask(grant('l'));
     expect(await outcomesOf(peer, usesOf('l', 'a/p'))).toEqual(forbidden);
     await owner.ask(setOf('a/1', 'v', 'l'));

@@ -108,13 +108,13 @@ test('a receipt is known only to tokens with a right to its key', async () => {
   expect(await ask('shop', query)).toMatchObject({ state: 'unknown', version: null });
 });
 
-test('the IDs under which nodes pass on lease orders can be neither fenced nor used', async () => {
+test('a client can neither fence nor use the client IDs that nodes use for lease commands', async () => {
   const client = await newClient('f'.repeat(20));
   expect(await ask('shop', resolving(client))).toMatchObject({ code: 'FORBIDDEN' });
   expect(await ask('shop', swapOf('shop/x'), client)).toMatchObject({ code: 'FORBIDDEN' });
 });
 
-test('an acknowledgement discards the results before it, although its sender does not wait', async () => {
+test('an acknowledgement discards earlier results, even if its sender disconnects without waiting', async () => {
   const client = await writtenByAdmin(swapOf('secret/password'));
   const connection = await connect('admin');
   const operation = { kind: 'resolve', ticket: `region-1:0:${client}:2:ack` } as const;
@@ -124,7 +124,7 @@ test('an acknowledgement discards the results before it, although its sender doe
   expect(await ask('admin', resolving(client))).toMatchObject({ code: 'TICKET_UNKNOWN' });
 });
 
-test('after a restart, tickets, write IDs and receipts give the same to each token as before', async () => {
+test('after a restart, tickets, write IDs and receipts still reveal only what each token may read', async () => {
   const client = await writtenByAdmin(swapOf('secret/password'));
   const write = { kind: 'set', key: 'secret/y', value: secret, consistent: false } as const;
   const { receipt, version } = (await ask('admin', write, await newClient())) as { receipt: string; version: string };

@@ -20,7 +20,7 @@ function requestOf(...steps: ProgramStep[]): ClientRequest {
 it.each<[string, ProgramStep, string]>([
   ['put', { kind: 'put', key: 'w/k', value }, 'pass'],
   ['delete a range', { kind: 'delete', interval: { key: 'w/', end: 'w0' } }, 'pass'],
-  ['delete beyond it', { kind: 'delete', interval: { key: 'w/', end: 'w1' } }, 'refuse'],
+  ['delete a range that exceeds the prefix', { kind: 'delete', interval: { key: 'w/', end: 'w1' } }, 'refuse'],
   ['put with the previous value', { kind: 'put', key: 'w/k', value, report: 'previous' }, 'refuse'],
   ['delete with the previous value', { kind: 'delete', interval: { key: 'w/k' }, report: 'previous' }, 'refuse'],
 ])('write access alone allows only writes that reveal no value: %s', (_, step, kind) => {

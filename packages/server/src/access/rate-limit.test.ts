@@ -14,7 +14,7 @@ function meterOf(...limit: Parameters<RateLimiter['setLimit']>): RateLimiter {
   return meter;
 }
 
-test('in no span of time does more pass than what it allows, and one second more', () => {
+test('the rate limiter never passes more than its rate plus a burst of one second, in any interval', () => {
   const steps = fc.array(fc.tuple(fc.nat(1_500), fc.integer({ min: 1, max: 40 })), { maxLength: 60 });
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 30 }), steps, (requestsPerSecond, times) => {
@@ -34,7 +34,7 @@ test('in no span of time does more pass than what it allows, and one second more
   );
 });
 
-test('who waits as long as it is told passes', () => {
+test('a refused request passes after the delay that its error names', () => {
   const meter = meterOf({ requestsPerSecond: 7 }, 0);
   for (let i = 0; i < 7; i++) expect(meter.takeOrReject(0, 0)).toBeNull();
   expect(meter.takeOrReject(0, 0)).toBe('the rate limit is 7 requests per second on each node; retry in 143 ms');
@@ -42,7 +42,7 @@ test('who waits as long as it is told passes', () => {
   expect(meter.refusedCount).toBe(2);
 });
 
-test('a value larger than a second allows passes, and so does what was read; both are paid for after', () => {
+test('a value larger than the limit per second passes, and its bytes and those of responses delay later requests', () => {
   const meter = meterOf({ bytesPerSecond: 100 }, 0);
   expect(meter.takeOrReject(250, 0)).toBeNull();
   expect(meter.takeOrReject(1, 1_500)).toContain('100 bytes per second on each node; retry in 10 ms');
@@ -51,14 +51,14 @@ test('a value larger than a second allows passes, and so does what was read; bot
   expect(meter.waitMs(1_510)).toBe(5_010);
 });
 
-test('of several roles the largest limit counts, and none is the largest', () => {
+test('a token with several roles gets the largest limit, and a role without a limit removes it', () => {
   const [small, large] = [{ requestsPerSecond: 5, bytesPerSecond: 9 }, { requestsPerSecond: 50 }];
   expect(largestLimit([small, large])).toEqual({ requestsPerSecond: 50 });
   expect(largestLimit([small, undefined])).toEqual({});
   expect(largestLimit([small])).toEqual(small);
 });
 
-test('bytes are those of keys and values, wherever they stand', () => {
+test('the size of an operation includes the keys and values of its nested steps', () => {
   const value = new Uint8Array(100);
   const then = [{ kind: 'set', key: 'key', value }] as const;
   expect(operationBytes({ kind: 'txn', compares: [], then, otherwise: [] })).toBe('txnsetkey'.length + 100);
@@ -96,7 +96,7 @@ describe('tokens of a role with a limit', () => {
       store(tokenKey(id), { name: 'shop', hash, roles: ['app'], endMs: null, madeMs: 0 });
   });
 
-  test('share it among their connections, and not with each other', () => {
+  test('each have their own budget, which all of their connections share', () => {
     const [first, second, other] = [one, one, two].map(({ text }) => table.callerOf(text)) as [Caller, Caller, Caller];
     expect([first, second, first, second].map((caller) => ask(caller))).toEqual([
       'passed',
@@ -116,7 +116,7 @@ describe('tokens of a role with a limit', () => {
     expect(ask(second)).toBe('passed');
   });
 
-  test('feel another limit at once, and none', () => {
+  test('get a changed or removed limit immediately', () => {
     const caller = table.callerOf(one.text);
     expect([ask(caller), ask(caller), ask(caller)]).toEqual(['passed', 'passed', 'RATE_LIMITED']);
     // An unrelated rule change does not refill the bucket.
@@ -129,7 +129,7 @@ describe('tokens of a role with a limit', () => {
   });
 });
 
-test('where there are no rules, all callers share the limit of the settings', () => {
+test('without access rules, all callers share the rate limit from the settings', () => {
   const table = new AccessTable({
     issuers: new TestIssuers().issuers,
     bootstrapToken: null,

@@ -27,21 +27,21 @@ beforeEach(() => {
   table = make();
 });
 
-test('without rules everybody may do all, with a token or without', () => {
+test('without access rules, every caller has all rights, with or without a token', () => {
   for (const text of [null, token.text, 'nonsense']) {
     expect(table.callerOf(text).problem()).toBeNull();
     expect(table.callerOf(text).rights()).toBe(allRights);
   }
 });
 
-describe('with rules', () => {
+describe('with access rules', () => {
   beforeEach(() => {
     store(accessEnabledKey, {});
     store(roleKey('app'), { rules: [{ prefix: 'app/', allow: ['read'] }] });
     storeToken();
   });
 
-  test('a token may do what its roles allow, and nobody else does anything', () => {
+  test('a token has the rights of its roles, and a missing or unknown token has none', () => {
     expect(table.callerOf(token.text).rights()?.may('read', 'app/x')).toBe(true);
     expect(table.callerOf(token.text).rights()?.may('write', 'app/x')).toBe(false);
     expect(table.callerOf(null).problem()).toContain('an access token is required');
@@ -52,14 +52,14 @@ describe('with rules', () => {
     }
   });
 
-  test('the rules of a token are built once for all its requests, and again after a change', () => {
+  test("a token's rights are computed once for all its requests, and again after a rule changes", () => {
     const rights = table.callerOf(token.text).rights();
     expect(table.callerOf(token.text).rights()).toBe(rights);
     store(roleKey('app'), { rules: [{ prefix: 'other/', allow: ['read'] }] });
     expect(table.callerOf(token.text).rights()?.may('read', 'app/x')).toBe(false);
   });
 
-  test('who is connected already feels each change at once', () => {
+  test('a change of a role or token applies immediately to a connected caller', () => {
     const caller = table.callerOf(token.text);
     expect(caller.rights()?.may('write', 'app/x')).toBe(false);
     store(roleKey('app'), { rules: [{ prefix: 'app/', allow: ['write'] }] });
@@ -75,7 +75,7 @@ describe('with rules', () => {
     expect(caller.problem()).toContain('unknown access token');
   });
 
-  test('a record that cannot be read allows nothing', () => {
+  test('a malformed role record grants nothing', () => {
     table.apply([{ key: roleKey('app'), value: utf8Encode('{"rules":[{"prefix":"","allow":["all"]}]}') }]);
     expect(table.callerOf(token.text).rights()?.may('read', 'app/x')).toBe(false);
     table.apply([{ key: `${accessPrefix}later/thing`, value: utf8Encode('{}') }]);
@@ -83,7 +83,7 @@ describe('with rules', () => {
   });
 });
 
-test('a bootstrap token may do everything, and turns the rules on', () => {
+test('a bootstrap token has all rights, and turns access control on', () => {
   table = make({ bootstrapToken: 'a-token-to-begin-with' });
   expect(table.callerOf('a-token-to-begin-with').rights()).toBe(allRights);
   expect(table.callerOf('a-token-to-begin-witH').rights()).toBeNull();

@@ -111,7 +111,7 @@ describe('a resumed watch', () => {
     expect(resume(() => allow(...now))).toBe(cursor);
   });
 
-  it('gets the state again if the rules changed, and changed back, during its last one', () => {
+  it('gets the state again if the rules changed and changed back while the previous state was being sent', () => {
     const { handle, send, resume, allow } = watching('', true);
     send(handle, ['a/1'], 'more');
     allow('a/');

@@ -53,8 +53,8 @@ function led(leader: string | null, quorum = true): NodeStatus {
 
 const emptyList = { kind: 'list', entries: [], next: null, timeout: false } as const;
 
-describe('health', () => {
-  test('alive without a quorum, ready for local calls, not for consistent ones', async () => {
+describe('the health and status endpoints', () => {
+  test('report a node without a quorum as alive and ready for local calls, but not for consistent calls', async () => {
     const server = await start();
     for (const status of [led(null), led('b', false)]) {
       server.replica.nodeStatus = status;
@@ -71,7 +71,7 @@ describe('health', () => {
     expect(await call(server, '/readyz?mode=other')).toMatchObject({ status: 400, body: { code: 'BAD_REQUEST' } });
   });
 
-  test('is asked for by HEAD, too, as balancers do, and by no method that changes something', async () => {
+  test('accept HEAD, which load balancers use, and refuse DELETE', async () => {
     const { adminUrl, replica } = await start();
     replica.nodeStatus = led(null);
     const ask = (path: string, method: string) => fetch(adminUrl + path, { method });
@@ -81,7 +81,7 @@ describe('health', () => {
     expect([refused.status, refused.headers.get('allow')]).toEqual([405, 'GET, HEAD']);
   });
 
-  test('metrics have the prefix, the partition and the numbers of the replica', async () => {
+  test("serve the replica's metrics with the skerry_ prefix and a partition label", async () => {
     const server = await start();
     server.replica.nodeStatus = led('fake');
     server.replica.numbers = { commands_applied_total: 7, sessions: 3 };
@@ -100,7 +100,7 @@ describe('health', () => {
     );
   });
 
-  test('status tells who the node is', async () => {
+  test('identify the node in /status', async () => {
     const server = await start();
     expect((await call(server, '/status')).body).toMatchObject({
       node: 'fake',
@@ -114,8 +114,8 @@ describe('health', () => {
   });
 });
 
-describe('orders', () => {
-  test('a change of members and a transfer reach the replica', async () => {
+describe('admin commands', () => {
+  test('a membership change and a leadership transfer reach the replica', async () => {
     const server = await start();
     server.replica.onRequest = () => ({ kind: 'done' });
     const add = [{ node: 'c', peerUrl: 'ws://c:1', replica: 5 }];
@@ -144,7 +144,7 @@ describe('orders', () => {
     expect(server.replica.of('request')).toEqual([]);
   });
 
-  test('cuts are listed and healed, all of them if none is named', async () => {
+  test('injected network cuts are listed and healed, and an empty heal request heals all of them', async () => {
     const server = await start({ unsafeFaultInjection: true });
     const order = async (action: string, body: object): Promise<unknown> =>
       (await call(server, `/chaos/${action}`, body)).body;
@@ -158,8 +158,8 @@ describe('orders', () => {
   });
 });
 
-describe('a start that fails', () => {
-  test('gives back the folder and the ports', async () => {
+describe('starting a node', () => {
+  test('closes the storage if a port is already in use', async () => {
     const first = await start();
     let closed = 0;
     const { port } = new URL(first.clientUrl);
@@ -168,7 +168,7 @@ describe('a start that fails', () => {
     expect(closed).toBe(1);
   });
 
-  test('a folder that was begun to join does not make a cluster, whatever the flags say later', async () => {
+  test('never bootstraps a cluster from a data directory that began to join one, even with other flags', async () => {
     const joining = await start({ join: true, bootstrap: [], peers: [{ node: 'b', peerUrl: 'ws://127.0.0.1:1' }] });
     expect(joining.replicaOptions.bootstrap).toBeNull();
     const again = await start({}, { get: (key) => (key === 'server/joined' ? Uint8Array.of(1) : undefined) });
@@ -177,8 +177,8 @@ describe('a start that fails', () => {
   });
 });
 
-describe('the end of a node', () => {
-  test('a planned stop hands over, answers what is open, and says goodbye with STOPPING', async () => {
+describe('stopping a node', () => {
+  test('a graceful stop transfers leadership, completes open requests, and closes connections with STOPPING', async () => {
     const server = await start();
     server.replica.nodeStatus = led('fake');
     const busy = await TestClient.greeted(server.clientUrl);
@@ -211,7 +211,7 @@ describe('the end of a node', () => {
     expect(busy.of('goodbye')).toMatchObject([{ code: 'STOPPING' }]);
   });
 
-  test('a stop ends in time although nobody takes over and requests stay open', async () => {
+  test('a stop finishes within stopMsMax although no node takes over and requests stay open', async () => {
     const server = await start({ stopMsMax: 300 });
     server.replica.nodeStatus = led('fake');
     const client = await TestClient.greeted(server.clientUrl);
@@ -224,7 +224,7 @@ describe('the end of a node', () => {
     expect(client.of('goodbye')).toMatchObject([{ code: 'STOPPING' }]);
   });
 
-  test('a disk that fails ends the node at once: connections go, nothing is answered', async () => {
+  test('a disk failure stops the node immediately, and closes connections without responses', async () => {
     let fails = false;
     const submit = (): Promise<void> => (fails ? Promise.reject(new StorageFailedError('EIO')) : Promise.resolve());
     const server = await start({}, { submit });
@@ -243,7 +243,7 @@ describe('the end of a node', () => {
     await expect(fetch(`${server.adminUrl}/livez`)).rejects.toThrow();
   });
 
-  test('rot that the background check meets ends the node, and says where', async () => {
+  test('corruption that the background scrub finds stops the node, and the error names the record', async () => {
     let rotten = false;
     const server = await start(
       { scrubIntervalMs: 1 },
@@ -260,7 +260,7 @@ describe('the end of a node', () => {
     expect(server.fatals[0]?.message).toContain('key log/3');
   });
 
-  test('a full disk is told to the replica', async () => {
+  test('the replica is notified when the disk becomes full, and when it has space again', async () => {
     const server = await start();
     server.storageEvents.onFull(true);
     server.storageEvents.onFull(false);

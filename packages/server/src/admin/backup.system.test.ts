@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { TestRegion } from '../testing/region.ts';
 
-test('a backup without a quorum has what the node has just acknowledged', async () => {
+test('a backup without a quorum contains the writes that the node has just acknowledged', async () => {
   const region = await TestRegion.start(['a'], {});
   onTestFinished(() => region.stop());
   await region.untilLeader();

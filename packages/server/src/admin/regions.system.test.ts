@@ -48,7 +48,7 @@ const own = region('region-1', {
   nodes: [{ node: nodeId('fake'), clientUrl: 'ws://c', peerUrl: 'ws://p', adminUrl: 'http://a' }],
 });
 
-test('readiness shows the lag of every other region, and is not lost by it', async () => {
+test('/readyz reports the lag of every other region, and the node stays ready despite it', async () => {
   const server = await start(own, region('region-2'), region('region-3', { state: 'down', clockOffsetMs: null }));
   const lag = {
     lagEntries: 2,
@@ -72,7 +72,7 @@ test('readiness shows the lag of every other region, and is not lost by it', asy
   });
 });
 
-test('a clock that is further off than it may be is warned of, in either direction', async () => {
+test("/readyz warns if another region's clock is too far ahead or behind", async () => {
   const server = await start(
     own,
     region('region-2', { clockOffsetMs: -501 }),
@@ -85,7 +85,7 @@ test('a clock that is further off than it may be is warned of, in either directi
   });
 });
 
-test('the description of a node names the regions', async () => {
+test('/status lists the regions', async () => {
   const server = await start(own, region('region-2'));
   const { body } = await call(server, '/status');
   expect(body).toMatchObject({ node: 'fake', regions: [own, region('region-2')] });
@@ -167,7 +167,7 @@ test('a relayed region is up with its lag in every API, and only clients that ca
   }
 });
 
-test('orders to add, evict and remove a region reach the replica, and the regions are answered', async () => {
+test('commands to add, evict and remove a region reach the replica, and the response lists the regions', async () => {
   const server = await start(own);
   server.replica.onRequest = () => ({ kind: 'done' });
   const urls = ['ws://a:1', 'ws://b:1'];
@@ -185,7 +185,7 @@ test('orders to add, evict and remove a region reach the replica, and the region
   ]);
 });
 
-test('orders about voting reach the replica', async () => {
+test("commands that add a non-voting region or change a region's vote reach the replica", async () => {
   const server = await start(own);
   server.replica.onRequest = () => ({ kind: 'done' });
   const added = { region: 'region-2', urls: ['ws://a:1'] };
@@ -197,7 +197,7 @@ test('orders about voting reach the replica', async () => {
   ]);
 });
 
-test('an order that the replica refuses is a problem', async () => {
+test("a region command that the replica refuses returns the replica's error", async () => {
   const server = await start(own);
   server.replica.onRequest = () => ({ kind: 'error', code: 'REGION_UNKNOWN', detail: 'region-9 is not known' });
   expect(await call(server, '/admin/regions', { evict: 'region-9' })).toMatchObject({
@@ -213,7 +213,7 @@ test.each([
   [{ add: { region: 'region-2', urls: [] } }],
   [{ add: { region: 'region-2', urls: ['http://a:1'] } }],
   [{ add: { region: 'region-2', urls: ['ws://a:1'] }, evict: 'region-3' }],
-])('the order %j is refused', async (body) => {
+])('the invalid region command %j is refused with 400', async (body) => {
   const server = await start(own);
   const { status } = await call(server, '/admin/regions', body);
   expect([status, server.replica.of('request')]).toEqual([400, []]);

@@ -41,13 +41,13 @@ const facts = ({
 
 const told = (before: never, now: never) => statusChanges(before, now).map(({ level, text }) => `${level}: ${text}`);
 
-describe('the log tells', () => {
-  test('nothing while nothing changes', () => {
+describe('the log of status changes', () => {
+  test('has no line while nothing changes', () => {
     const all = facts({ regions: { r1: 'self', r2: 'up' } });
     expect(told(all, all)).toEqual([]);
   });
 
-  test('once that housekeeping is stalled, with the refusal, and once that it no longer is', () => {
+  test('reports once that housekeeping is stalled, with the error code, and once that it has recovered', () => {
     const overdue = (forMs: number) =>
       facts({ stalls: [{ partition: 1, task: 'leases', forMs, refusal: 'SESSION_EXPIRED' }] });
     expect(told(facts(), overdue(12_500))).toEqual([
@@ -59,13 +59,13 @@ describe('the log tells', () => {
     ]);
   });
 
-  test('how many conflicts a full ledger has dropped since the last look', () => {
+  test('reports how many conflicts a full ledger has dropped since the previous check', () => {
     expect(told(facts({ conflictsDropped: 2 }), facts({ conflictsDropped: 7 }))).toEqual([
       'warn: the conflict ledger is full and dropped 5 of its oldest records: raise limits.ledgerCountMax to keep more',
     ]);
   });
 
-  test('who leads, and when the majority is lost and found', () => {
+  test('reports the leader, and the loss and return of the quorum', () => {
     const alone = facts({ partitions: [partition({ leader: null, quorum: false })] });
     expect(told(facts(), alone)).toEqual([
       'warn: quorum lost (partition 0): consistent calls wait, quorum-less calls continue',
@@ -77,13 +77,13 @@ describe('the log tells', () => {
     ]);
   });
 
-  test('one line for all partitions that change together', () => {
+  test('has one line for all partitions that change together', () => {
     const both = (leader: string) =>
       facts({ partitions: [partition({ leader }), partition({ partition: 1, leader })] });
     expect(told(both('b'), both('c'))).toEqual(['info: c leads partitions 0, 1 (term 3)']);
   });
 
-  test("each partition's own term", () => {
+  test("reports each partition's own term", () => {
     const led = (...groups: [leader: string, term: number][]) =>
       facts({ partitions: groups.map(([leader, term], id) => partition({ partition: id, leader, term })) });
     expect(told(led(['b', 3], ['b', 3], ['b', 8]), led(['a', 4], ['c', 4], ['c', 9]))).toEqual([
@@ -93,22 +93,22 @@ describe('the log tells', () => {
     ]);
   });
 
-  test('no leader of a new partition before its term is known', () => {
+  test('omits the leader of a new partition until its term is known', () => {
     expect(told(facts(), facts({ partitions: [partition(), partition({ partition: 1, term: 0 })] }))).toEqual([]);
   });
 
-  test('a leader that was elected again', () => {
+  test('reports the re-election of a leader', () => {
     expect(told(facts(), facts({ partitions: [partition({ term: 5 })] }))).toEqual([
       'info: b leads partition 0 (term 5)',
     ]);
   });
 
-  test('who is a member', () => {
+  test('reports a change of the members', () => {
     const joined = facts({ partitions: [partition({ learners: ['d'] })] });
     expect(told(facts(), joined)).toEqual(['info: region members: a, b, c; learners: d']);
   });
 
-  test('that a region is relayed, and how that ends', () => {
+  test('reports that a region is relayed, and when it is connected directly or lost', () => {
     const of = (r2: string) => facts({ regions: { r1: 'self', r2 } });
     const relayed = facts({ regions: { r1: 'self', r2: 'up' }, indirect: { via: ['r3'] } });
     const text = 'region r2 is reachable only through r3; replication continues';
@@ -119,7 +119,7 @@ describe('the log tells', () => {
     expect(told(relayed, of('down'))).toEqual(['warn: region r2 is unreachable; both regions continue independently']);
   });
 
-  test('which regions come and go, and not that none was heard of at the start', () => {
+  test('reports regions that connect, fail or are evicted, but not those that are still down at startup', () => {
     const of = (r2: string) => facts({ regions: { r1: 'self', r2 } });
     expect(told(facts(), of('down'))).toEqual([]);
     expect(told(of('down'), of('up'))).toEqual(['info: region r2 is connected']);
@@ -129,7 +129,7 @@ describe('the log tells', () => {
     ]);
   });
 
-  test('that the disk is slow, once', () => {
+  test('reports a slow disk once, and its recovery', () => {
     const waits = (diskWaitsMs: number) => facts({ diskWaitsMs });
     expect(told(waits(10), waits(2_500))).toEqual(['warn: slow disk: a write has been pending for 2.5 s']);
     expect(told(waits(2_500), waits(3_500))).toEqual([]);

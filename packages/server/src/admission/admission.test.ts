@@ -17,7 +17,7 @@ describe('a node with more requests than it can serve', () => {
     expect(large.credit).toBeLessThan(200);
   });
 
-  it('delays a light client by little', () => {
+  it('keeps the latency of a client with few requests low', () => {
     const node = new Node();
     const [loud, light] = [new Client(node), new Client(node)];
     node.run(3_000, () => {
@@ -27,7 +27,7 @@ describe('a node with more requests than it can serve', () => {
     expect(Math.max(...light.latenciesMs)).toBeLessThan(30);
   });
 
-  it('does not take the slow start of a burst for a slow disk', () => {
+  it('does not mistake the slow start of a burst for a slow disk', () => {
     const node = new Node();
     const [loud, light] = [new Client(node), new Client(node)];
     node.perMs = 1;
@@ -49,7 +49,7 @@ describe('a node with more requests than it can serve', () => {
     expect(node.requests.queuedCount).toBe(0);
   });
 
-  it('leaves a lone client a full batch when rounds become slow', () => {
+  it("keeps a lone client's whole batch in flight when commits become slow", () => {
     const node = new Node();
     const client = new Client(node);
     node.perMs = 100;

@@ -147,7 +147,7 @@ describe('a burst without a quorum', () => {
     expect(herd.outcomes).toEqual({ NO_LEADER: 2_001 - endsMs.length });
   });
 
-  it('fails as soon although reads under a stale prefix succeed', () => {
+  it('fails just as quickly while reads under a stale-read prefix succeed', () => {
     const node = new Node();
     const [herd, stale] = [new FrontEnd(node), new FrontEnd(node)];
     const summary = { count: 0, more: false, revision: 1, term: 1, hasLeader: false };
@@ -175,8 +175,8 @@ describe('the responses to reads that complete together', () => {
     return Math.max(...totals.map((total, index) => total - (totals[index - 1] ?? 0)));
   }
 
-  it('leave a few large ones per turn', () => expect(mostPerTurn(512 * 1_024, 200)).toBeLessThanOrEqual(4));
-  it('leave a few hundred small ones per turn', () => expect(mostPerTurn(1, 4_000)).toBeLessThanOrEqual(256));
+  it('are sent a few per turn if they are large', () => expect(mostPerTurn(512 * 1_024, 200)).toBeLessThanOrEqual(4));
+  it('are sent a few hundred per turn if they are small', () => expect(mostPerTurn(1, 4_000)).toBeLessThanOrEqual(256));
 
   it('are not sent once their request is canceled', () => {
     const node = new Node();

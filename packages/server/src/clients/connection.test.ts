@@ -45,8 +45,8 @@ function wait(ms: number): void {
   connection.check(nowMs);
 }
 
-describe('a client on a slow line', () => {
-  test('is not idle while a large frame of it is on its way, and is when nothing comes any more', () => {
+describe('a client on a slow connection', () => {
+  test('is not closed as idle while its large frame is arriving, but is once no more bytes arrive', () => {
     for (let second = 0; second < 60; second++) {
       heardBytes += 20_000;
       wait(1_000);
@@ -56,7 +56,7 @@ describe('a client on a slow line', () => {
     expect(socket.closes).toMatchObject([{ reason: expect.stringContaining('IDLE') as string }]);
   });
 
-  test('has the rest of its answers after a goodbye, as long as it takes them', () => {
+  test('receives its remaining responses after a goodbye, as long as it keeps reading', () => {
     for (const requestId of [1, 2, 3]) {
       connection.onAnswer(requestId, {
         kind: 'key',

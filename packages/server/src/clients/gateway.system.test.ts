@@ -39,7 +39,7 @@ async function counter(server: TestServer, line: RegExp): Promise<number> {
 }
 
 describe('a client', () => {
-  test('is welcomed with limits, members and leaders', async () => {
+  test('receives the limits, members and leaders in the welcome message', async () => {
     const server = await start();
     server.replica.announce([
       {
@@ -64,7 +64,7 @@ describe('a client', () => {
     await until('the members', () => client.of('members').length > 0 || client.of('welcome')[0]?.members.length === 1);
   });
 
-  test('gets the answers of one turn in one frame, each to its request', async () => {
+  test('gets all responses of one turn in one frame, each with its request ID', async () => {
     const server = await start();
     server.replica.onRequest = ({ operation }) => (operation.kind === 'get' ? value(3) : { kind: 'done' });
     const client = await TestClient.greeted(server.clientUrl);
@@ -76,7 +76,7 @@ describe('a client', () => {
     expect(client.frameSizes).toEqual([2, 3]);
   });
 
-  test('is told of a new leader', async () => {
+  test('is notified of a new leader', async () => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
     server.replica.nodeStatus = {
@@ -103,7 +103,7 @@ describe('a client', () => {
     await until('the leader', () => client.of('members').some(({ leaders }) => leaders[0] === 'b'));
   });
 
-  test('that goes away has its requests cancelled', async () => {
+  test('that disconnects has its requests canceled', async () => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
     client.request(1, get);
@@ -113,7 +113,7 @@ describe('a client', () => {
     await until('both cancelled', () => server.replica.of('cancel').length === 2);
   });
 
-  test('cancels a request, and a late answer is not sent', async () => {
+  test('gets no late response to a request that it canceled', async () => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
     client.request(1, get);
@@ -149,11 +149,11 @@ describe('bad input', () => {
 
   test.each([
     ['garbage', createHash('sha512').update('garbage').digest(), 'MALFORMED_FRAME'],
-    ['a frame that is no array', Buffer.from([0xc0]), 'MALFORMED_FRAME'],
+    ['a frame that is not an array', Buffer.from([0xc0]), 'MALFORMED_FRAME'],
     ['text', 'hello', 'MALFORMED_FRAME'],
     ['a second hello', encodeFrame([hello]), 'MALFORMED_FRAME'],
     ['a frame a little beyond the limit', Buffer.alloc(4 * 1_024 * 1_024 + 1), 'FRAME_TOO_LARGE'],
-  ])('%s ends the connection with a reason, and the node goes on', async (_, frame, code) => {
+  ])('%s closes the connection with a reason, and other clients are still served', async (_, frame, code) => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
     const bystander = await TestClient.greeted(server.clientUrl);
@@ -174,7 +174,7 @@ describe('bad input', () => {
     expect(await counter(server, /goodbyes_total\{.*FRAME_TOO_LARGE/)).toBe(1);
   });
 
-  test('bytes that are no WebSocket frame end the connection', async () => {
+  test('bytes that are not a WebSocket frame close the connection', async () => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
     const raw = client.socket as unknown as { _socket: { write(bytes: Buffer): void } };
@@ -187,7 +187,7 @@ describe('bad input', () => {
     ['an unknown operation', '91960101c0c0917fc0', 'UNKNOWN_OPERATION'],
     ['an unknown field of a request', '91980101c0c0910dc0c0c0', 'UNKNOWN_FIELD'],
     ['an unknown field of an operation', '91960101c0c0920dc0c0', 'UNKNOWN_FIELD'],
-  ])('%s is refused by itself and the connection goes on', async (_, frame, code) => {
+  ])('%s fails only that request, and the connection stays open', async (_, frame, code) => {
     const server = await start();
     server.replica.onRequest = () => ({ kind: 'done' });
     const client = await TestClient.greeted(server.clientUrl);
@@ -218,7 +218,7 @@ describe('bad input', () => {
     expect(server.replica.of('request')).toHaveLength(2);
   });
 
-  test('watches do not count as open requests, and beyond their own limit are refused for good', async () => {
+  test('watches do not count as open requests, and are refused with LIMIT_EXCEEDED beyond their own limit', async () => {
     const server = await start({ clientLimits: { requestsOpenMax: 2, watchesMax: 3 } });
     const client = await TestClient.greeted(server.clientUrl);
     for (const requestId of [1, 2, 3, 4]) client.request(requestId, watch);
@@ -238,7 +238,7 @@ describe('bad input', () => {
     expect(status).toBe(503);
   });
 
-  test('an upgrade at another path is not found', async () => {
+  test('a WebSocket upgrade at an unknown path gets 404', async () => {
     const server = await start();
     const refused = new WebSocket(`${server.clientUrl}/elsewhere`);
     const status = await new Promise((resolve) => {
@@ -249,14 +249,14 @@ describe('bad input', () => {
 });
 
 describe('connections that stall', () => {
-  test('one that says no hello is closed with IDLE', async () => {
+  test('a connection that sends no hello is closed with IDLE', async () => {
     const server = await start({ clientLimits: { handshakeMs: 100 } });
     const client = await TestClient.open(server.clientUrl);
     await client.untilClosed();
     expect(client.of('goodbye')).toMatchObject([{ code: 'IDLE' }]);
   });
 
-  test('an idle one that answers pings stays, a half-open one is closed with IDLE', async () => {
+  test('an idle connection that responds to pings stays open, and a half-open one is closed with IDLE', async () => {
     const server = await start({ clientLimits: { pingMs: 300 } });
     const alive = await TestClient.greeted(server.clientUrl);
     const halfOpen = await TestClient.greeted(server.clientUrl, { autoPong: false });
@@ -265,7 +265,7 @@ describe('connections that stall', () => {
     expect(alive.closed).toBeNull();
   });
 
-  test('a client that does not read is not read either, and closed with SLOW_CONSUMER', async () => {
+  test('a client that does not read its responses is closed with SLOW_CONSUMER', async () => {
     const server = await start({
       clientLimits: { unreadBytesPause: 1_000_000, unreadBytesMax: 8_000_000, slowConsumerMs: 500 },
     });
@@ -280,7 +280,7 @@ describe('connections that stall', () => {
     expect(await counter(server, /^skerry_client_connections/)).toBe(0);
   });
 
-  test('a client that reads late gets everything, however much it asked for at once', async () => {
+  test('a client that reads late gets every response, however many requests it sent together', async () => {
     const server = await start({ clientLimits: { unreadBytesPause: 1_000_000, unreadBytesMax: 4_000_000 } });
     server.replica.onRequest = () => value(500_000);
     const client = await TestClient.greeted(server.clientUrl);
@@ -296,7 +296,7 @@ describe('connections that stall', () => {
     expect(client.closed).toBeNull();
   });
 
-  test('a watcher that does not read is closed when changes pile up', async () => {
+  test('a watcher that does not read is disconnected when its events pile up', async () => {
     const server = await start({ clientLimits: { unreadBytesPause: 500_000, unreadBytesMax: 2_000_000 } });
     const client = await TestClient.greeted(server.clientUrl);
     client.request(1, watch);
@@ -347,7 +347,7 @@ describe('connections that stall', () => {
     expect(server.replica.of('watchReady').length).toBe(99);
   });
 
-  test('watched states of many watches take turns', async () => {
+  test('the initial states of many watches all arrive without exceeding the limit of unread bytes', async () => {
     const server = await start({ clientLimits: { unreadBytesPause: 1_000_000, unreadBytesMax: 2_000_000 } });
     pagesOf(server, 5);
     const client = await TestClient.greeted(server.clientUrl);
@@ -356,7 +356,7 @@ describe('connections that stall', () => {
     expect(client.closed).toBeNull();
   });
 
-  test('a client that vanished in mid-frame does not disturb the node', async () => {
+  test('a client that disconnects in the middle of a frame does not affect the node', async () => {
     const server = await start();
     const { port } = new URL(server.httpUrl);
     const socket = connect(Number(port), '127.0.0.1');

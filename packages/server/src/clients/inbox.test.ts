@@ -42,8 +42,8 @@ function nextTurn(): void {
 
 test.each([
   ['one frame', (count: number) => inbox.add(pings(0, count))],
-  ['a frame each', (count: number) => pings(0, count).forEach((ping) => inbox.add([ping]))],
-])('what comes in %s is taken in for two milliseconds of a turn, in order', (_, send) => {
+  ['separate frames', (count: number) => pings(0, count).forEach((ping) => inbox.add([ping]))],
+])('messages that arrive in %s are processed in order, for at most 2 ms per turn', (_, send) => {
   send(100);
   expect(handled.length).toBe(32);
   expect(socket.paused).toBe(true);
@@ -52,7 +52,7 @@ test.each([
   expect(socket.paused).toBe(false);
 });
 
-test('a client that does not read its answers is asked for nothing more, and goes on where it was', () => {
+test('the inbox pauses for a client that does not read its responses, and later resumes where it stopped', () => {
   inbox.add(pings(0, 100));
   held = true;
   nextTurn();

@@ -55,8 +55,8 @@ function order(): (number | string)[] {
   });
 }
 
-describe('what a client is sent over a slow line', () => {
-  test('lets a pong, what is seen and small answers pass megabytes that came before them', () => {
+describe('the outbox of a client on a slow connection', () => {
+  test('lets pongs, applied positions and small responses overtake large responses', () => {
     for (let id = 1; id <= 8; id++) outbox.push(answer(id, 500_000));
     outbox.flush();
     outbox.push(pong);
@@ -67,7 +67,7 @@ describe('what a client is sent over a slow line', () => {
     expect(order()).toEqual([1, 'pong', 'seen', 9, 2, 3, 4, 5, 6, 7, 8]);
   });
 
-  test('keeps the order of one watch, whose small batches wait behind its large ones', () => {
+  test('keeps the events of one watch in order, even if a small batch follows a large one', () => {
     outbox.push(answer(1, 500_000));
     outbox.push(watched(2, 'first', 100_000));
     outbox.flush();
@@ -78,7 +78,7 @@ describe('what a client is sent over a slow line', () => {
     expect(order()).toEqual([1, 'other', 'first', 'second']);
   });
 
-  test('shows a bounded counter as a counter until it has said that it knows it', () => {
+  test('sends a bounded counter as a plain counter to a client that has not announced support for it', () => {
     const view = { type: 'boundedCounter', total: '7', regions: [] } as const;
     const told: ServerMessage = {
       kind: 'answer',
@@ -98,7 +98,7 @@ describe('what a client is sent over a slow line', () => {
     expect(views).toEqual([{ type: 'counter', total: '7' }, view]);
   });
 
-  test('says goodbye last', () => {
+  test('sends the goodbye after all responses', () => {
     outbox.push(answer(1, 500_000));
     outbox.push(answer(2, 500_000));
     outbox.push({ kind: 'goodbye', code: 'STOPPING', detail: '' });
@@ -107,7 +107,7 @@ describe('what a client is sent over a slow line', () => {
     expect(order()).toEqual([1, 2, 'goodbye']);
   });
 
-  test('is in frames of about 64 KiB, whatever a turn came to', () => {
+  test('splits the responses of a turn into frames of about 64 KiB', () => {
     for (let id = 1; id <= 400; id++) outbox.push(answer(id, 1_000));
     outbox.flush();
     passAll();
@@ -115,7 +115,7 @@ describe('what a client is sent over a slow line', () => {
     expect(Math.max(...socket.frames.map((frame) => frame.length))).toBeLessThan(70);
   });
 
-  test('is not overdue while parts of one large message pass, and is when none does', () => {
+  test('counts as stuck only when no data has been sent for the timeout', () => {
     for (let id = 1; id <= 12; id++) outbox.push(answer(id, 500_000));
     outbox.flush();
     expect(socket.paused).toBe(true);
@@ -130,7 +130,7 @@ describe('what a client is sent over a slow line', () => {
     expect(socket.paused).toBe(false);
   });
 
-  test('leaves turns to the others though the line takes everything at once', () => {
+  test('spreads a large backlog over several turns, even if the socket accepts everything immediately', () => {
     for (let id = 1; id <= 12; id++) outbox.push(answer(id, 500_000));
     outbox.flush();
     socket.pass();

@@ -32,14 +32,14 @@ function withPositions(
   };
 }
 
-describe('what a client has not been told', () => {
+describe('the update of applied positions for a client', () => {
   const view = (...states: readonly Seen[]): AppliedPositionsTracker => {
     const made = new AppliedPositionsTracker();
     for (const state of states) made.set(state);
     return made;
   };
 
-  test('is everything at first', () => {
+  test('contains every partition at first', () => {
     const state = seen(0, [3, 0], [4, 0]);
     expect(view(state).since(-1)).toEqual({ kind: 'seen', partitions: state.partitions });
   });
@@ -49,13 +49,13 @@ describe('what a client has not been told', () => {
     ['settled a write', seen(8, [3, 1], [4, 3])],
     ['has another origin', withPositions(seen(8, [3, 1], [4, 2]), [6, 4])],
     ['knows one more origin', withPositions(seen(8, [3, 1], [4, 2]), [5, 4], [6, 1])],
-  ])('is the partition that %s', (_, after) => {
+  ])('contains only the partition that %s', (_, after) => {
     const made = view(seen(7, [3, 1], [4, 2]), after);
     expect(made.version).toBe(8);
     expect(made.since(7)).toEqual({ kind: 'seen', partitions: [after.partitions[1]] });
   });
 
-  test('adds up over versions that it was not told of', () => {
+  test('accumulates the changes of all versions that the client missed', () => {
     const last = seen(9, [1, 0], [4, 0], [6, 0]);
     const made = view(seen(7, [0, 0], [4, 0], [5, 0]), seen(8, [1, 0], [4, 0], [5, 0]), last);
     expect(made.since(7).partitions).toEqual([last.partitions[0], last.partitions[2]]);
@@ -75,7 +75,7 @@ async function start(): Promise<TestServer> {
 }
 
 describe('a client', () => {
-  test('is told what the node has applied after the welcome, and before the first answer of a turn in which it changed', async () => {
+  test('receives the applied positions after the welcome, and before the first response of a turn that changed them', async () => {
     const server = await start();
     server.replica.onRequest = () => ({ kind: 'done' });
     server.replica.applied = seen(1, [3, 0]);
@@ -103,7 +103,7 @@ describe('a client', () => {
     expect(other.of('seen').length).toBe(1);
   });
 
-  test('has what its session saw passed on with a read', async () => {
+  test("has its session's positions passed to the replica with a read", async () => {
     const server = await start();
     const client = await TestClient.greeted(server.clientUrl);
     const after = {
@@ -116,7 +116,7 @@ describe('a client', () => {
     expect(server.replica.of('request')[0]?.request).toMatchObject({ operation, timeoutMs: 50, after });
   });
 
-  test('gets the features with the welcome, and behind on a list, only if it has asked for them', async () => {
+  test('gets the feature list, and the behind flag of a listing, only if it has announced support', async () => {
     const server = await start();
     server.replica.onRequest = () => ({ kind: 'list', entries: [], next: null, timeout: false, behind: true });
     const [old, current] = [await TestClient.greeted(server.clientUrl), await TestClient.open(server.clientUrl)];
@@ -132,7 +132,7 @@ describe('a client', () => {
     expect(firstFrame).toEqual(expect.arrayContaining(['welcome', 'features']));
   });
 
-  test('is told of the regions and where they take clients, without those that were evicted', async () => {
+  test('receives the regions and their client URLs, without evicted regions', async () => {
     const server = await start();
     const region = (name: string, ...clientUrls: string[]): RegionDirectoryEntry => ({
       region: regionId(name),

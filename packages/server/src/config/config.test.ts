@@ -28,7 +28,7 @@ describe('loadConfig', () => {
     expect(config.clientLimits.requestsOpenMax).toBe(1_024);
   });
 
-  test('takes a flag over the environment over the file', () => {
+  test('prefers a flag to the environment, and the environment to the file', () => {
     const config = loadConfig({
       file: { ...single, clientPort: 1, peerPort: 2, adminPort: 3, timing: { tickMs: 5, fenceGraceMs: 100 } },
       environment: {
@@ -45,7 +45,7 @@ describe('loadConfig', () => {
 
   // Kubernetes and Docker set these three for services called skerry-client, skerry-peer and skerry-admin.
   test.each(['clientPort', 'peerPort', 'adminPort'] as const)(
-    'a variable of a service link is passed over where a flag says what %s is, and named where none does',
+    'ignores a Kubernetes service-link variable if a flag sets %s, and otherwise names it in the error',
     (field) => {
       const variable = `SKERRY_${field.replace('Port', '').toUpperCase()}_PORT`;
       const environment = { [variable]: 'tcp://10.96.0.7:7110', [`${variable}_7110_TCP`]: 'tcp://10.96.0.7:7110' };
@@ -59,7 +59,7 @@ describe('loadConfig', () => {
     },
   );
 
-  test('what is replaced may be nonsense, whatever kind it is of; overrides are merged, so each must be right', () => {
+  test('ignores an invalid value that a later source replaces, but not one in a group whose sources are merged', () => {
     const environment = { SKERRY_JOIN: 'perhaps', SKERRY_PEERS: 'b', SKERRY_REGIONS: '=', SKERRY_HOST: '' };
     const flags = { join: 'false', peers: 'b=ws://b:1', regions: 'x=ws://c:1' };
     expect(
@@ -71,7 +71,7 @@ describe('loadConfig', () => {
     ]);
   });
 
-  test('a value of the environment that may not be is called by its variable, and no other is', () => {
+  test('names the environment variable in an error only if the invalid value came from it', () => {
     const file = { ...single, limits: { colour: 3 }, adminPort: 70_001 };
     const environment = { SKERRY_CLIENT_PORT: '70000', SKERRY_LIMITS: 'keys=3', SKERRY_PEERS: 'b=http://b:1' };
     expect(problemsOf(() => loadConfig({ file, environment })).map((problem) => problem.split(': ', 1)[0])).toEqual([
@@ -95,7 +95,7 @@ describe('loadConfig', () => {
     expect(config.unsafeFaultInjection).toBe(true);
   });
 
-  test('reads origins as browsers write them, and refuses what no browser says', () => {
+  test('normalizes origins to the form that browsers send, and refuses text that is not an origin', () => {
     const read = (allowedOrigins: string) => loadConfig({ file: single, flags: { allowedOrigins } }).allowedOrigins;
     expect(read('https://App.example.com:443/,http://x:8080')).toEqual(['https://app.example.com', 'http://x:8080']);
     expect(problemsOf(() => read('app.example.com'))).toEqual([
@@ -126,11 +126,11 @@ describe('loadConfig', () => {
     ['a port that is not a number', { clientPort: '7x' }, /^clientPort: must be a number, not "7x"$/],
     ['a name with a slash', { region: 'a/b' }, /^region: must be 1 to 64/],
     [
-      'a peer address that is no WebSocket',
+      'a peer address that is not a WebSocket URL',
       { peers: [{ node: 'b', peerUrl: 'http://b' }] },
       /^peers\.0\.peerUrl: must be a ws:/,
     ],
-    ['bootstrap and join at once', { join: true, peers: 'b=ws://b:1' }, /^join: cannot be combined with bootstrap/],
+    ['bootstrap together with join', { join: true, peers: 'b=ws://b:1' }, /^join: cannot be combined with bootstrap/],
     ['neither bootstrap nor join', { bootstrap: [] }, /^bootstrap: list the initial voters/],
     ['join without a peer', { bootstrap: [], join: true }, /^peers: must list at least one peer/],
     [
@@ -148,7 +148,7 @@ describe('loadConfig', () => {
     ['a front end without history', { consulPort: 5, history: false }, /^consulPort: requires history/],
     ['one port for two listeners', { clientPort: 5, peerPort: 5 }, /^clientPort: .* must differ/],
     [
-      'every address without one to advertise',
+      'the host 0.0.0.0 without all advertised URLs',
       { host: '0.0.0.0', advertiseClientUrl: 'ws://a:1', advertisePeerUrl: 'ws://a:2' },
       /^advertiseAdminUrl: is required/,
     ],
@@ -164,16 +164,16 @@ describe('loadConfig', () => {
       /^regions: must not include this node's own region, r$/,
     ],
     ['a region named twice', { regions: 'x=ws://b:1,x=ws://c:1' }, /^regions: lists a region twice$/],
-    ['a region with an address of the web', { regions: 'x=http://b:1' }, /^regions\.0\.urls\.0: must be a ws:/],
-    ['a region that is no pair', { regions: 'x=ws://b:1=2' }, /^regions: must be region=ws:/],
-    ['a link that there is not', { link: 'pigeon' }, /^link: /],
+    ['a region with an http:// address', { regions: 'x=http://b:1' }, /^regions\.0\.urls\.0: must be a ws:/],
+    ['a region that is not of the form name=address', { regions: 'x=ws://b:1=2' }, /^regions: must be region=ws:/],
+    ['an unknown kind of link', { link: 'pigeon' }, /^link: /],
     ['nats without a server', { link: 'nats' }, /^natsServers: is required when link is nats$/],
     [
-      'a seed in place of the credentials file',
+      'a NATS seed in place of the credentials file',
       { natsCredentialsFile: `SU${'A'.repeat(56)}` },
       /^natsCredentialsFile: must be the path of a file, not its contents$/,
     ],
-    ['an address that is none of NATS', { natsServers: 'ws://b:1' }, /^natsServers\.0: must be a nats:/],
+    ['a NATS server with a ws:// address', { natsServers: 'ws://b:1' }, /^natsServers\.0: must be a nats:/],
     [
       'a link limit below two frames',
       { linkLimits: { unsentBytesMax: 9 } },
@@ -186,7 +186,7 @@ describe('loadConfig', () => {
     expect(problems[0]).toMatch(problem);
   });
 
-  test('names every field that is missing at once', () => {
+  test('reports all missing fields together', () => {
     expect(problemsOf(() => loadConfig({})).filter((line) => line.endsWith('is required'))).toEqual([
       'node: is required',
       'region: is required',

@@ -41,7 +41,7 @@ test.each(
       ['smallest', { ...smallest, journalFileBytes: 64 * 1_024 }],
     ],
   ),
-)('a region with the %s valid limits serves, also after a node has been away', async (_, settings) => {
+)('a region with the %s valid limits serves, also after a node was down', async (_, settings) => {
   const region = await TestRegion.start(names, settings);
   onTestFinished(() => region.stop());
   for (const name of names) await region.untilReady(name);

@@ -75,7 +75,7 @@ test('a stop lets a call finish, and ends one that does not', async () => {
   expect(answers).toMatchObject([{ kind: 'done' }, { code: 'STOPPING' }]);
 });
 
-test('a receiver that throws is logged and cancelled, and the exception does not reach the turn', () => {
+test('a response handler that throws is logged and its request canceled, and the exception does not reach the event loop', () => {
   const { calls, call, respond, sent, cancelled, defects } = setUp();
   calls.start();
   const defect = new Error('defect');

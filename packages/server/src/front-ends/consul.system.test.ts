@@ -142,7 +142,7 @@ describe('a session', () => {
     expect(answer).toMatchObject({ entries: [{ ttlMs: 20_000 }] });
   });
 
-  test('that ends keeps others from its keys for the lock delay, and no longer', async () => {
+  test('that expires blocks other sessions from its keys for the lock delay, and no longer', async () => {
     const [first, second] = [await consul.createSession({ LockDelay: '500ms' }), await consul.createSession()];
     await consul.json(`PUT /v1/kv/delayed?acquire=${first}`);
     const startMs = performance.now();

@@ -58,7 +58,7 @@ describe('with access rules, the etcd front end', () => {
     expect(await client.call('Range', { key: base64('app/b') }, { token })).toMatchObject({ code: 16 });
   });
 
-  test("applies a token's rate limit, and no other token suffers", async () => {
+  test("applies a token's rate limit without affecting other tokens", async () => {
     const rules = [{ prefix: 'app/', allow }];
     const token = await secure.token('slow', rules);
     await secure.http('PUT /v1/access/roles/slow', { body: { rules, limit: { requestsPerSecond: 1 } } });

@@ -35,7 +35,7 @@ describe('a node that shuts down', () => {
     await stopped;
   });
 
-  test('ends a blocking query with its result, which a lock holder does not take for a loss', async () => {
+  test('completes a blocking query with its result, so that a lock holder does not think it lost the lock', async () => {
     await consul.json('PUT /v1/kv/lock', 'held');
     const { index } = await consul.call('GET /v1/kv/lock');
     const blocked = consul.call(`GET /v1/kv/lock?index=${index}`, { headers: { connection: 'keep-alive' } });

@@ -25,20 +25,20 @@ async function raw(lines: string): Promise<string> {
 }
 const inject = (call: InjectOptions) => harness.api.app.inject(call);
 
-describe('the key of an address', () => {
+describe('the key in a URL', () => {
   test.each([
     ['/v1/kv/a%2F..%2Fb', 'a/../b'],
     ['/v1/kv/a/../b', 'a/../b'],
     ['http://kv.example.com/v1/kv/a', 'a'],
     ['HTTP://127.0.0.1:7110/v1/kv/a/b?consistent=false', 'a/b'],
     ['/v1/kv/http://x/y', 'http://x/y'],
-  ])('%s is %j', async (url, key) => {
+  ])('%s names the key %j', async (url, key) => {
     expect(await raw(`GET ${url} HTTP/1.1\r\nHost: x`)).toContain('HTTP/1.1 200');
     expect(harness.requests[0]?.operation).toMatchObject({ kind: 'get', key });
   });
 
   test.each(['.', '..', 'a/../b', 'a/./b', './a', 'a/..', '%2e%2e', 'a?b#c', '100%'])(
-    'passes URL libraries by encodeURIComponent: %j',
+    'survives URL parsing after encodeURIComponent, unless it is a dot segment: %j',
     (key) => {
       const { pathname } = new URL(`http://x/v1/kv/${encodeURIComponent(key)}`);
       // Only these two keys are treated as dot segments however they are encoded, as docs/http.md notes.
@@ -47,7 +47,7 @@ describe('the key of an address', () => {
     },
   );
 
-  test('a query that is not UTF-8, or says a thing twice, is refused rather than read as another', async () => {
+  test('is refused if the query is not UTF-8 or repeats a parameter', async () => {
     for (const query of ['prefix=%E9', 'prefix=a&prefix=b']) {
       expect((await inject({ url: `/v1/kv?${query}` })).statusCode).toBe(400);
       expect(harness.requests).toEqual([]);
@@ -56,15 +56,15 @@ describe('the key of an address', () => {
     expect(harness.requests[0]?.operation).toMatchObject({ prefix: 'a b+é=c', limit: 5 });
   });
 
-  test('true and false may be written as Python does', async () => {
+  test("may be followed by boolean parameters in Python's spelling, True and False", async () => {
     await inject({ url: '/v1/kv/k?consistent=False&blocking=True' });
     expect(harness.requests[0]).toMatchObject({ operation: { consistent: false }, timeoutMs: null });
     expect((await inject({ url: '/v1/kv/k?consistent=no' })).statusCode).toBe(400);
   });
 });
 
-describe('methods', () => {
-  test('HEAD is there wherever GET is, and tells the same without the body', async () => {
+describe('HTTP methods', () => {
+  test('HEAD works wherever GET does, with the same status, ETag and length', async () => {
     for (const url of ['/v1/kv/k', '/v1/kv/k?raw', '/v1/kv', '/v1/flag/k', '/openapi.json', '/nowhere']) {
       const [head, get] = [await inject({ method: 'HEAD', url }), await inject({ url })];
       expect([head.statusCode, head.headers['etag'], head.headers['content-length']]).toEqual([
@@ -75,7 +75,7 @@ describe('methods', () => {
     }
   });
 
-  test.each(['/v1/kv/k', '/v1/watch?key=k'])('HEAD %s is over with its head', async (url) => {
+  test.each(['/v1/kv/k', '/v1/watch?key=k'])('the response to HEAD %s ends after its headers', async (url) => {
     expect(await raw(`HEAD ${url} HTTP/1.1\r\nHost: x`)).toMatch(/^HTTP\/1.1 200[^]*\r\n\r\n$/);
   });
 
@@ -86,24 +86,24 @@ describe('methods', () => {
     ['PUT', '/v1/counter/k', 'GET, HEAD, POST'],
     ['PUT', '/v1/watch', 'GET, HEAD'],
     ['DELETE', '/v1/receipts/r', 'GET, HEAD'],
-  ] as const)('%s %s is refused with those that are taken', async (method, url, allow) => {
+  ] as const)('%s %s gets 405 with the allowed methods', async (method, url, allow) => {
     const response = await inject({ method, url });
     expect([response.statusCode, response.headers['allow']]).toEqual([405, allow]);
     const options = await inject({ method: 'OPTIONS', url });
     expect([options.statusCode, options.headers['allow']]).toEqual([204, allow]);
   });
 
-  test('a method that nobody knows is refused like any other, whatever its body is', async () => {
+  test('an unknown method gets 405', async () => {
     expect(await raw('QUERY /v1/kv/k HTTP/1.1\r\nHost: x')).toMatch(/^HTTP\/1.1 405/);
   });
 
-  test('an address where nothing is has no methods', async () => {
+  test('an unknown path gets 404 instead of a list of methods', async () => {
     for (const method of ['PATCH', 'OPTIONS'] as const)
       expect((await inject({ method, url: '/v1/kvx' })).statusCode).toBe(404);
   });
 });
 
-test('a cache asks each time, and keeps nothing but values', async () => {
+test("Cache-Control makes caches revalidate a key's value, and store no other response", async () => {
   const { headers } = await inject({ url: '/v1/kv/k' });
   expect([headers['cache-control'], headers['vary']]).toEqual(['no-cache', 'Accept, Origin']);
   for (const call of [
@@ -115,11 +115,11 @@ test('a cache asks each time, and keeps nothing but values', async () => {
     expect((await inject(call as InjectOptions)).headers['cache-control']).toBe('no-store');
 });
 
-describe('web pages', () => {
+describe('cross-origin requests', () => {
   const ours = { origin: 'https://app.example.com' };
   const theirs = { origin: 'https://evil.example' };
 
-  test('one that is listed may ask beforehand, and read the answer with its headers', async () => {
+  test("a listed origin passes the preflight request, and may read the response's headers", async () => {
     const harness = new HttpApiHarness(() => found, {}, [ours.origin]);
     const preflight = await harness.api.app.inject({
       method: 'OPTIONS',
@@ -138,7 +138,7 @@ describe('web pages', () => {
     await harness.api.terminate();
   });
 
-  test('a foreign one changes nothing and reads nothing, also without asking beforehand', async () => {
+  test('an unlisted origin can neither read nor write, with or without a preflight request', async () => {
     for (const method of ['GET', 'PUT', 'OPTIONS', 'DELETE'] as const) {
       const response = await inject({ method, url: '/v1/kv/k', headers: theirs });
       expect([response.statusCode, response.headers['access-control-allow-origin']]).toEqual([400, undefined]);

@@ -36,12 +36,15 @@ describe('a request with a session header', () => {
     [`/v1/kv/${key}?consistent=false`, 'PUT', 'v', old],
     ['/v1/kv?prefix=a', 'GET', undefined, { kind: 'list', entries: [], next: null, timeout: false, behind: true }],
     ['/v1/conflicts', 'GET', undefined, { kind: 'conflicts', entries: [], next: null, behind: true }],
-  ])('is one request with after, and its response passes behind on: %s (%s)', async (path, method, body, answer) => {
-    harness.reply = () => answer;
-    const response = await harness.call(method, path, { headers, ...(body !== undefined && { body }) });
-    expect(response.body).toMatchObject({ behind: true });
-    expect(harness.requests).toMatchObject([{ after }]);
-  });
+  ])(
+    "reaches the replica once with the session's positions, and returns the behind flag: %s (%s)",
+    async (path, method, body, answer) => {
+      harness.reply = () => answer;
+      const response = await harness.call(method, path, { headers, ...(body !== undefined && { body }) });
+      expect(response.body).toMatchObject({ behind: true });
+      expect(harness.requests).toMatchObject([{ after }]);
+    },
+  );
 
   test('waits until its own timeout if it reads a key', async () => {
     await harness.call('GET', `/v1/kv/${key}?timeout=5000`, { headers });
@@ -50,7 +53,7 @@ describe('a request with a session header', () => {
     ]);
   });
 
-  test('keeps its token, and gets behind in a header if it asked for bytes', async () => {
+  test('keeps its session token, and gets the behind flag in a header if it requested raw bytes', async () => {
     const accept = { ...headers, accept: 'application/octet-stream' };
     const response = await harness.api.app.inject({ url: `/v1/kv/${key}`, headers: accept });
     expect([response.body, response.headers['skerry-behind']]).toEqual(['v', 'true']);
@@ -63,7 +66,7 @@ describe('a request with a session header', () => {
     expect(harness.requests.map((request) => request.after)).toEqual([undefined, undefined]);
   });
 
-  test('is told if a precondition was checked against a value that may be stale', async () => {
+  test('reports that a failed precondition was checked against a value that may be stale', async () => {
     harness.reply = () => ({
       kind: 'txn',
       timeout: false,
@@ -83,7 +86,7 @@ describe('a request with a session header', () => {
   });
 
   test.each([`key=${key}&cursor=`, 'prefix=&cursor=', `key=${key}`])(
-    'passes both on for the watch %s',
+    "passes on the session's positions and returns the behind flag for the watch %s",
     async (query) => {
       harness.reply = () => ({ kind: 'watch', events: [], cursor: 'c', behind: true });
       const url = await harness.api.app.listen({ host: '127.0.0.1', port: 0 });

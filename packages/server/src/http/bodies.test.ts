@@ -16,7 +16,7 @@ async function send(call: InjectOptions): Promise<[number, unknown]> {
   return [response.statusCode, response.json()];
 }
 
-describe('the body of PUT is the value', () => {
+describe('the body of a PUT', () => {
   const put = (headers: Record<string, string>, payload: string | Buffer = '{"port": 1.10}\r\n') =>
     send({ method: 'PUT', url: '/v1/kv/k', payload, headers });
 
@@ -27,7 +27,7 @@ describe('the body of PUT is the value', () => {
     'application/xml',
     'text/plain; format=flowed; charset="UTF-8"',
     'application/gzip',
-  ])('as it is, also as %s', async (type) => {
+  ])('is stored unchanged with the content type %s', async (type) => {
     const payload = Buffer.from('\uFEFF{"port": 1.10}\r\n');
     expect((await put({ 'content-type': type }, payload))[0]).toBe(200);
     expect(harness.requests[0]?.operation).toMatchObject({ kind: 'set', value: payload });
@@ -47,11 +47,14 @@ describe('the body of PUT is the value', () => {
     },
   );
 
-  test.each(['identity', 'UTF-8'])('a body that is not packed may say so: %s', async (encoding) => {
-    expect((await put({ 'content-encoding': encoding }))[0]).toBe(200);
-  });
+  test.each(['identity', 'UTF-8'])(
+    'is accepted with Content-Encoding: %s, which means no compression',
+    async (encoding) => {
+      expect((await put({ 'content-encoding': encoding }))[0]).toBe(200);
+    },
+  );
 
-  test('one that is too large is told its size, the limit and the setting', async () => {
+  test('is refused if it is too large, with its size, the limit and the setting', async () => {
     const [status, problem] = await put({}, 'x'.repeat(1_001));
     expect([status, problem]).toMatchObject([
       413,
@@ -60,7 +63,7 @@ describe('the body of PUT is the value', () => {
   });
 });
 
-describe('JSON is read as people save it', () => {
+describe('a JSON body', () => {
   const add = (payload: Buffer, type = 'application/json') =>
     send({ method: 'POST', url: '/v1/set/k', payload, headers: { 'content-type': type } });
   const element = (): unknown => {
@@ -70,22 +73,22 @@ describe('JSON is read as people save it', () => {
       : null;
   };
 
-  test.each(['utf8', 'utf16le'] as const)('with a byte-order mark, in %s', async (encoding) => {
+  test.each(['utf8', 'utf16le'] as const)('is accepted with a byte-order mark, in %s', async (encoding) => {
     expect((await add(Buffer.from('\uFEFF{"add": "é"}', encoding)))[0]).toBe(200);
     expect(element()).toBe('é');
   });
 
   test.each([
     ['Windows-1252', Buffer.from('{"add": "caf\xe9"}', 'latin1'), '0xE9'],
-    ['UTF-16 without its mark', Buffer.from('{"add": "a"}', 'utf16le'), 'UTF-16'],
-    ['half a character', Buffer.from('{"add": "\\ud83d"}'), 'lone surrogate'],
-  ])('%s is refused by its name, and no character is put in place of it', async (_, payload, word) => {
+    ['UTF-16 without a byte-order mark', Buffer.from('{"add": "a"}', 'utf16le'), 'UTF-16'],
+    ['a lone surrogate', Buffer.from('{"add": "\\ud83d"}'), 'lone surrogate'],
+  ])('is refused with the cause, instead of getting a replacement character: %s', async (_, payload, word) => {
     const [status, problem] = await add(payload);
     expect([status, problem]).toMatchObject([400, { detail: expect.stringContaining(word) as string }]);
     expect(harness.requests).toEqual([]);
   });
 
-  test('another encoding that is named is taken as far as it says the same', async () => {
+  test('that declares another charset is accepted only if its text is the same as in UTF-8', async () => {
     const type = 'application/json; charset=iso-8859-1';
     expect((await add(Buffer.from('{"add": "a"}'), type))[0]).toBe(200);
     expect(await add(Buffer.from('{"add": "é"}'), type)).toMatchObject([400, { code: 'BAD_REQUEST' }]);
@@ -103,7 +106,7 @@ describe('a swap with a precondition', () => {
   const swap = (headers: Record<string, string>) =>
     send({ method: 'POST', url: '/v1/kv/k/swap', payload: { newValue: 'b', oldValue: 'a' }, headers });
 
-  test('asks for the version and the value at once', async () => {
+  test('compares the version and the value in one transaction', async () => {
     harness.reply = () => ({
       kind: 'txn',
       timeout: false,

@@ -27,8 +27,8 @@ const accepted = (dot: string, partition = 0): KeyAnswer => ({
   receipt: `region-1:${partition}:${dot}`,
 });
 
-describe('what a caller has seen', () => {
-  test('keeps the mark of a value that was ahead of its log until a node has reached that position', () => {
+describe('a session token', () => {
+  test('keeps the marker of a value that was ahead of its log until a node has reached that position', () => {
     const token = CausalToken.parse('0:a-5+70000000a-9:', 4);
     token.mergeApplied(seen(0, [8, 1], 0));
     expect(token.toString()).toBe('0:a-8+70000000a-9+b-1:');
@@ -36,7 +36,7 @@ describe('what a caller has seen', () => {
     expect(token.toString()).toBe('0:a-9+b-1:');
   });
 
-  test('is the farthest position of each origin', () => {
+  test('keeps the highest position of each origin', () => {
     const token = CausalToken.parse('', 4);
     token.mergeApplied(seen(0, [5, 300], 0));
     token.mergeApplied(seen(0, [7, 200], 0));
@@ -52,7 +52,7 @@ describe('what a caller has seen', () => {
     expect(token.after(1)).toEqual([]);
   });
 
-  test('has its own pending writes until a position covers them', () => {
+  test("keeps the session's pending writes until a position covers them", () => {
     const token = CausalToken.parse('', 4);
     token.mergeApplied(seen(0, [5, 0], 0));
     for (const dot of ['000000000001-3', '000000000001-4', '000000000002-1']) token.recordWrite(accepted(dot));
@@ -66,7 +66,7 @@ describe('what a caller has seen', () => {
     ]);
   });
 
-  test('of one partition leaves the others as they were, and reads back from its text', () => {
+  test('updates one partition without changing the others, and round-trips through its text', () => {
     const text = '3:a-1:ff-2/0:a-5+b-0:';
     const token = CausalToken.parse(text, 4);
     expect(token.toString()).toBe(text);
@@ -79,7 +79,7 @@ describe('what a caller has seen', () => {
     });
   });
 
-  test('stays short enough for a header, however many writes are pending', () => {
+  test('keeps at most 100 pending writes, so that it fits in a header', () => {
     const token = CausalToken.parse('', 4);
     for (let sequence = 1; sequence <= 150; sequence++) token.recordWrite(accepted(`000000000001-${sequence}`));
     expect(token.after(0)[0]?.dots.map(({ sequence }) => sequence)).toEqual(
@@ -87,7 +87,7 @@ describe('what a caller has seen', () => {
     );
   });
 
-  test('stays short enough for all headers of nginx together, and forgets the oldest first', () => {
+  test("stays within nginx's limit for all headers by dropping its oldest partitions first", () => {
     const token = CausalToken.parse('', 1_024);
     for (let round = 1; round <= 100; round++)
       for (let partition = 0; partition < 200; partition++) {
@@ -115,7 +115,7 @@ describe('what a caller has seen', () => {
     '0:1000000000000-1:',
     '0:a-5:/',
     '01:a-5:',
-  ])('is not read from %j', (text) => {
+  ])('is refused if its text is %j', (text) => {
     expect(() => CausalToken.parse(text, 4)).toThrow('BAD_REQUEST');
   });
 });
@@ -125,7 +125,7 @@ describe('a session over HTTP', () => {
   afterEach(() => harness.api.terminate());
   const key = Array.from({ length: 20 }, (_, at) => `k${at}`).find((name) => partitionOf(name, 4) === 2) ?? '';
 
-  test('is handed out with every answer about a key, and what it has seen goes with reads and not with plain writes', async () => {
+  test('is returned with every response about a key, and applies to reads but not to plain writes', async () => {
     harness = new HttpApiHarness(() => ({ kind: 'key', valid: true, timeout: false, value: null, version: null }));
     harness.seen = { version: 1, partitions: [seen(0, [9, 9], 9), seen(2, [5, 300], 0)] };
     const written = await harness.call('PUT', `/v1/kv/${key}`, { body: 'v' });
@@ -159,21 +159,21 @@ describe('a session over HTTP', () => {
     expect(await headerAfter(65)).toHaveLength(1_794);
   });
 
-  test('names the pending write that was accepted', async () => {
+  test('includes an accepted quorum-less write in its token', async () => {
     harness = new HttpApiHarness(() => accepted('000000000001-7', 2));
     harness.seen = { version: 1, partitions: [seen(2, [5, 0], 6)] };
     const { headers } = await harness.call('PUT', `/v1/flag/${key}?consistent=false`, { body: { enabled: true } });
     expect(headers[sessionHeader]).toBe('2:a-5+b-0:1-7');
   });
 
-  test('that is none of this cluster is refused', async () => {
+  test('is refused if its token names a partition that the cluster does not have', async () => {
     harness = new HttpApiHarness(() => ({ kind: 'done' }));
     const response = await harness.call('GET', '/v1/kv/k', { headers: { [sessionHeader]: '4:a-5:' } });
     expect(response).toMatchObject({ status: 400, body: { code: 'BAD_REQUEST' } });
     expect(harness.requests).toEqual([]);
   });
 
-  test('whose node could not catch up in time is told so', async () => {
+  test('gets the behind flag if its node cannot catch up in time', async () => {
     harness = new HttpApiHarness(() => ({
       kind: 'key',
       valid: true,
@@ -188,7 +188,7 @@ describe('a session over HTTP', () => {
   });
 });
 
-test('of a partition that has split, a token takes what is about the key alone', () => {
+test('after a partition split, a session token takes only the positions that concern the key', () => {
   const shown = (rank: number, sequence: number) => ({
     origin: replicaId(rank * 2 ** 40 + 10),
     sequence: rank * 2 ** 40 + sequence,

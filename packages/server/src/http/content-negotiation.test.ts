@@ -27,14 +27,14 @@ test.each([
   ['text', 'text/plain', text],
   ['text with a parameter', 'Text/Plain; charset=UTF-8', text],
   ['any text', 'text/*', text],
-  ['text, else anything', 'text/plain, */*', text],
-  ['anything, text named last', '*/*, text/plain', text],
+  ['text before a wildcard', 'text/plain, */*', text],
+  ['text after a wildcard', '*/*, text/plain', text],
   ['bytes', 'application/octet-stream', bytes],
   ['bytes before JSON', 'application/octet-stream, application/json', bytes],
   ['text rather than JSON', 'application/json;q=0.5, text/plain;q=0.9', text],
   ['JSON rather than text', 'text/plain;q=0.5, application/json', json],
   ['anything but text', 'text/plain;q=0, */*', json],
-  ['what there is not', 'image/png', json],
+  ['an unsupported type', 'image/png', json],
 ] as const)('a caller that asks for %s (%j) gets %s', async (_, accept, type) => {
   const response = await get(accept);
   expect([response.statusCode, response.headers['content-type']]).toEqual([200, type]);
@@ -46,7 +46,7 @@ test.each([
   ['application/json, text/plain, */*', text],
   ['application/json', bytes],
   ['text/plain', text],
-])('?raw is the value alone, whatever else is asked for (%j)', async (accept, type) => {
+])('?raw returns only the value, whatever the Accept header is (%j)', async (accept, type) => {
   for (const query of ['?raw', '?raw=true']) {
     const response = await get(accept, query);
     expect([response.body, response.headers['content-type']]).toEqual(['1.10', type]);
@@ -56,19 +56,19 @@ test.each([
   });
 });
 
-test('a missing key is an answer to axios, and 404 to who wants the value alone', async () => {
+test("a missing key returns JSON for axios's default Accept header, and 404 for ?raw", async () => {
   harness.reply = () => ({ ...found, value: null, version: null });
   expect((await get('application/json, text/plain, */*')).json()).toMatchObject({ valid: true, value: null });
   expect((await get(null, '?raw')).statusCode).toBe(404);
 });
 
-test('bytes that are no text are not called text', async () => {
+test('a value that is not UTF-8 is served as application/octet-stream, even if text was requested', async () => {
   harness.reply = () => ({ ...found, value: Uint8Array.of(0xe9, 0x41) });
   const response = await get('text/plain');
   expect([response.headers['content-type'], [...response.rawPayload]]).toEqual([bytes, [0xe9, 0x41]]);
 });
 
-test('each form has a tag of its own, which any write takes', async () => {
+test('each representation has its own ETag, and If-Match accepts any of them', async () => {
   const tags = await Promise.all(['application/json', 'text/plain', bytes].map((accept) => get(accept)));
   const [inJson, asText, asBytes] = tags.map(({ headers }) => String(headers['etag']));
   expect(inJson).toBe('"5"');

@@ -14,7 +14,7 @@ function patch(path: string, body: object | string, { headers, ...options }: Cal
 
 const contentOf = async (key: string): Promise<unknown> => (await region.call(`GET /v1/doc/${key}`)).body['content'];
 
-test('GET returns the content beside the chunks, or alone', async () => {
+test("GET returns a document's content, with or without its chunks", async () => {
   expect(await contentOf('d')).toBeNull();
   expect((await region.call('GET /v1/doc/d?raw')).status).toBe(404);
   const written = await patch('d', '{"n": 9007199254740993}');
@@ -88,7 +88,7 @@ test('a patch that fails or has another type changes nothing', async () => {
 });
 
 test.each(['true', 'false'])(
-  'a retry gets the first conflict although it fits now, with consistent=%s',
+  'a retried patch gets its first 409 again although it would now succeed, with consistent=%s',
   async (consistent) => {
     await region.untilFinalized();
     for (const op of ['test', 'replace']) {

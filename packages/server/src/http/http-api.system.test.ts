@@ -88,7 +88,7 @@ async function problem(call: Call): Promise<HttpProblem> {
 }
 
 describe('reading a key', () => {
-  test('answers JSON with the version as ETag', async () => {
+  test('returns JSON with the version as the ETag', async () => {
     const response = await inject({ url: '/v1/kv/etc/hosts' });
     expect(response.statusCode).toBe(200);
     expect(httpKeyResponseSchema.parse(response.json())).toEqual({
@@ -119,12 +119,12 @@ describe('reading a key', () => {
     expect(asked[0]?.request.operation).toMatchObject({ kind: 'get', key });
   });
 
-  test('passes options on', async () => {
+  test('passes the query options to the replica', async () => {
     await inject({ url: '/v1/kv/k?consistent=false&r=2&blocking=false&timeout=70' });
     expect(asked[0]?.request).toEqual({ operation: { kind: 'get', key: 'k', consistent: false, r: 2 }, timeoutMs: 70 });
   });
 
-  test('gives the bytes alone when asked for them', async () => {
+  test('returns the raw bytes if the client requests them', async () => {
     const bytes = Uint8Array.of(0xff, 0);
     reply = () => ({ ...found, value: bytes });
     const raw = await inject({ url: '/v1/kv/k', headers: { accept: 'application/octet-stream' } });
@@ -132,7 +132,7 @@ describe('reading a key', () => {
     expect((await inject({ url: '/v1/kv/k' })).json()).toMatchObject({ value: '/wA=', encoding: 'base64' });
   });
 
-  test('a missing key is a valid answer, but has no bytes', async () => {
+  test('returns a null value for a missing key as JSON, and 404 as raw bytes', async () => {
     reply = () => ({ ...found, value: null, version: null });
     expect((await inject({ url: '/v1/kv/k' })).json()).toMatchObject({ valid: true, value: null });
     expect(await problem({ url: '/v1/kv/k', headers: { accept: 'text/plain' } })).toMatchObject({
@@ -141,7 +141,7 @@ describe('reading a key', () => {
     });
   });
 
-  test('a known version is not sent again', async () => {
+  test('returns 304 if If-None-Match has the current version', async () => {
     expect((await inject({ url: '/v1/kv/k', headers: { 'if-none-match': '"5.1"' } })).statusCode).toBe(304);
     expect((await inject({ url: '/v1/kv/k', headers: { 'if-none-match': '"5.0"' } })).statusCode).toBe(200);
   });
@@ -170,7 +170,7 @@ describe('reading a key', () => {
 });
 
 describe('writing a key', () => {
-  test('the body is the value, and every write has an id of its own', async () => {
+  test('stores the body as the value, and gives every write its own ID', async () => {
     reply = () => ({ ...found, value: null, outcome: 'applied' });
     const put = { method: 'PUT', url: '/v1/kv/k', payload: Buffer.from([0, 0xff]) } as const;
     expect((await inject(put)).json()).toMatchObject({ valid: true, outcome: 'applied', version: '5.1' });
@@ -182,7 +182,7 @@ describe('writing a key', () => {
     expect(second?.id).toMatchObject({ sequence: 2, answeredBelow: 2, client: first?.id?.client });
   });
 
-  test("the body is taken as it is under curl's default content type", async () => {
+  test("stores the body unchanged with curl's default content type", async () => {
     reply = () => ({ ...found, value: null, outcome: 'applied' });
     const payload = 'a=%20b&c+d';
     for (const type of ['application/x-www-form-urlencoded', 'Application/X-WWW-Form-Urlencoded; charset=UTF-8']) {
@@ -192,7 +192,7 @@ describe('writing a key', () => {
     }
   });
 
-  test('another content type is refused with those that are taken', async () => {
+  test('refuses an unsupported content type, and lists the supported types', async () => {
     const put = {
       method: 'PUT',
       url: '/v1/kv/k',
@@ -205,7 +205,7 @@ describe('writing a key', () => {
       expect(detail).toContain(type);
   });
 
-  test('sequences count per partition', async () => {
+  test('counts sequence numbers per partition', async () => {
     reply = () => ({ ...found, outcome: 'applied' });
     for (const key of ['a', 'b', 'c', 'd', 'e', 'f'])
       await inject({ method: 'PUT', url: `/v1/kv/${key}`, payload: 'v' });
@@ -218,7 +218,7 @@ describe('writing a key', () => {
     for (const list of sequences.values()) expect(list).toEqual(list.map((_, i) => i + 1));
   });
 
-  test('a session is born in the time of the cluster, and renewed where the region has forgotten it', async () => {
+  test("dates a session by the cluster's clock, and replaces it when the region has expired it", async () => {
     const birthMs = ({ id }: ClientRequest) => Number.parseInt(id?.client.slice(0, 12) ?? '', 16);
     reply = () => ({ ...found, outcome: 'applied' });
     const put = { method: 'PUT', url: '/v1/kv/k', payload: 'v' } as const;
@@ -238,7 +238,7 @@ describe('writing a key', () => {
     expect(asked.at(-1)?.request.id).toMatchObject({ sequence: 1, answeredBelow: 1, retry: false });
   });
 
-  test('an undecided write has the address of its ticket', async () => {
+  test('returns the URL of a ticket if the outcome is undecided', async () => {
     reply = ({ operation }) =>
       operation.kind === 'resolve'
         ? { ...found, outcome: 'applied' }
@@ -256,7 +256,7 @@ describe('writing a key', () => {
     expect(asked[1]?.request.operation).toEqual({ kind: 'resolve', ticket: 't/1' });
   });
 
-  test('a timeout of which it is known that nothing came says so', async () => {
+  test('reports a timeout as definite if the write is known not to be applied', async () => {
     reply = () => ({ kind: 'key', valid: false, timeout: true, value: null, version: null, outcome: 'notApplied' });
     expect(await problem({ method: 'DELETE', url: '/v1/kv/k?timeout=5' })).toMatchObject({
       code: 'TIMEOUT',
@@ -265,7 +265,7 @@ describe('writing a key', () => {
     });
   });
 
-  test('a quorum-less write is accepted, with the address of its receipt', async () => {
+  test('returns 202 and the URL of a receipt for a quorum-less write', async () => {
     reply = () => ({ ...found, value: null, outcome: 'applied', receipt: 'r/1' });
     const response = await inject({ method: 'PUT', url: '/v1/kv/k?consistent=false&w=2', payload: 'v' });
     expect(response.statusCode).toBe(202);
@@ -320,7 +320,7 @@ describe('writing a key', () => {
   });
 });
 
-describe('bad input gets a problem', () => {
+describe('error responses', () => {
   const json = { 'content-type': 'application/json' };
   const cases: [Call, string, number][] = [
     [{ url: '/v1/kv/%FF' }, 'KEY_NOT_UTF8', 400],
@@ -374,7 +374,7 @@ describe('bad input gets a problem', () => {
     expect(asked).toEqual([]);
   });
 
-  test('an error of the replica comes with the text and status of the table', async () => {
+  test('an error of the replica gets its type, status and retry advice from the error table', async () => {
     reply = () => ({ kind: 'error', code: 'STORAGE_FULL', detail: 'no space' });
     expect(await problem({ method: 'PUT', url: '/v1/kv/k', payload: 'v' })).toMatchObject({
       type: 'urn:skerry:error:STORAGE_FULL',
@@ -393,7 +393,7 @@ describe('over a socket', () => {
     return api.app.listen({ host: '127.0.0.1', port: 0 });
   }
 
-  test('a caller that goes away has its request cancelled', async () => {
+  test('the request of a client that disconnects is canceled', async () => {
     reply = () => null;
     const abort = new AbortController();
     const call = fetch(`${await listen()}/v1/kv/k`, { signal: abort.signal }).catch(() => 'aborted');
@@ -404,7 +404,7 @@ describe('over a socket', () => {
     expect(cancelled).toEqual([asked[0]?.handle]);
   });
 
-  test('watch is a stream of events that goes on from Last-Event-ID', async () => {
+  test('a watch is a stream of server-sent events that resumes from Last-Event-ID', async () => {
     reply = () => ({ kind: 'watch', events: [{ key: 'a/1', value: utf8('x'), version: '3' }], cursor: 'c3' });
     const response = await fetch(`${await listen()}/v1/watch?prefix=a%2F`, { headers: { 'last-event-id': 'c2' } });
     expect(response.headers.get('content-type')).toBe('text/event-stream');
@@ -416,7 +416,7 @@ describe('over a socket', () => {
     await until('cancelled', () => cancelled.length === 1);
   });
 
-  test('a watch that is cut off within a state is given that again', async () => {
+  test("a partial page of a watch's state has no event ID, so a reconnect keeps the previous cursor", async () => {
     const event = { key: 'a/1', value: utf8('x'), version: '3' };
     reply = () => ({ kind: 'watch', events: [event], cursor: '', reset: 'more' });
     const response = await fetch(`${await listen()}/v1/watch?prefix=a%2F`, { headers: { 'last-event-id': 'c2' } });
@@ -428,7 +428,7 @@ describe('over a socket', () => {
   });
 
   test.each(casesInCi([1], ['state', 'missed'] as const))(
-    'the next page of a watch (%s) is asked for when the one before is taken',
+    'the next page of a watch (%s) is requested only when the client has read the previous one',
     async (of) => {
       const page = (rest: number): Answer => ({
         kind: 'watch',
@@ -456,14 +456,14 @@ describe('over a socket', () => {
     },
   );
 
-  test('a watch that is refused has the status of its error', async () => {
+  test('a refused watch returns the HTTP status of its error', async () => {
     reply = () => ({ kind: 'error', code: 'CURSOR_INVALID', detail: 'c' });
     const response = await fetch(`${await listen()}/v1/watch?key=k&cursor=c`);
     expect(response.status).toBe(400);
     expect(httpProblemSchema.parse(await response.json())).toMatchObject({ code: 'CURSOR_INVALID' });
   });
 
-  test('a stop answers what is open, refuses what is new and ends streams', async () => {
+  test('a stop completes open requests, refuses new ones and ends event streams', async () => {
     reply = () => null;
     const url = await listen();
     const watching = fetch(`${url}/v1/watch?key=k`);
@@ -479,7 +479,7 @@ describe('over a socket', () => {
   });
 });
 
-test('the OpenAPI document names every address that there is', async () => {
+test('the paths and methods in the OpenAPI document are served', async () => {
   const document = (await inject({ url: '/openapi.json' })).json<{
     info: object;
     paths: Record<string, Record<string, unknown>>;

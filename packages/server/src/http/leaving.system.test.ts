@@ -16,7 +16,7 @@ beforeEach(async () => {
 afterEach(() => harness.api.terminate());
 
 describe('a node that stops', () => {
-  test('answers what it cannot finish: of a write with where its outcome can be asked for', async () => {
+  test('fails unfinished requests with STOPPING, and returns a ticket for a write', async () => {
     const reading = fetch(`${url}/v1/kv/k`);
     const writing = fetch(`${url}/v1/kv/k`, { method: 'PUT', body: 'v' });
     await until('both', () => harness.requests.length === 2);
@@ -34,7 +34,7 @@ describe('a node that stops', () => {
     });
   });
 
-  test('says that the connection ends with what it still answers', async () => {
+  test('sends Connection: close with the responses that it still completes', async () => {
     const reading = fetch(`${url}/v1/kv/k`);
     await until('the request', () => harness.requests.length === 1);
     const stopped = harness.api.stop(5_000);
@@ -44,10 +44,10 @@ describe('a node that stops', () => {
   });
 });
 
-describe('an event source comes again', () => {
+describe('an EventSource client', () => {
   const state: Answer = { kind: 'watch', events: [], cursor: 'north:1', reset: 'last' };
 
-  test('to a node that does not serve yet: it is told by an event, all others by the status', async () => {
+  test('gets an error event from a node that is not serving, so that it reconnects, while other clients get 503', async () => {
     harness.api.rejectClients({ code: 'STOPPING', detail: 'the node is starting' });
     const stopping = harness.api.stop(0);
     const [stream, plain] = await Promise.all([
@@ -60,14 +60,14 @@ describe('an event source comes again', () => {
     await stopping;
   });
 
-  test('after too many watches: that passes, too', async () => {
+  test('gets an error event from an overloaded node, so that it reconnects', async () => {
     harness.reply = () => ({ kind: 'error', code: 'OVERLOADED', detail: 'too many' });
     const stream = await fetch(`${url}/v1/watch?key=k`, { headers: eventSource });
     expect([stream.status, await stream.text()]).toEqual([200, expect.stringContaining('event: error\n')]);
     expect((await fetch(`${url}/v1/watch?key=k`)).status).toBe(503);
   });
 
-  test('with a cursor that nobody knows any more: it begins with the state', async () => {
+  test('gets the full state if it reconnects with an invalid cursor', async () => {
     harness.reply = ({ operation }) =>
       'cursor' in operation && operation.cursor === '' ? state : { kind: 'error', code: 'CURSOR_INVALID', detail: 'c' };
     const resumed = await fetch(`${url}/v1/watch?key=k`, { headers: { ...eventSource, 'last-event-id': 'north:1.2' } });
@@ -77,7 +77,7 @@ describe('an event source comes again', () => {
     expect((await fetch(`${url}/v1/watch?key=k&cursor=north:1.2`)).status).toBe(400);
   });
 
-  test('its events pass nginx one by one', async () => {
+  test('gets headers that turn off buffering in nginx', async () => {
     harness.reply = () => state;
     const { headers, body } = await fetch(`${url}/v1/watch?key=k`, { headers: eventSource });
     expect([headers.get('x-accel-buffering'), headers.get('cache-control')]).toEqual(['no', 'no-store']);

@@ -36,7 +36,7 @@ function ask(socket: Socket, to: number): void {
 
 const keys = () => harness.requests.map(({ operation }) => ('key' in operation ? operation.key : ''));
 
-test('requests sent ahead are carried out a few at a time while nobody reads their answers, and all of them in the end', async () => {
+test('pipelined requests are throttled while the client reads no responses, and all complete once it does', async () => {
   const socket = await dial();
   const count = 1_000;
   ask(socket, count);
@@ -61,13 +61,13 @@ test('requests sent ahead are carried out a few at a time while nobody reads the
   expect(keys()).toEqual(Array.from({ length: count }, (_, at) => `k${at}`));
 }, 60_000);
 
-test('requests sent ahead are carried out side by side', async () => {
+test('pipelined requests run concurrently', async () => {
   harness.reply = () => null;
   ask(await dial(), 8);
   await until('all of them', () => keys().length === 8);
 });
 
-test('those of a caller that is gone are cancelled, also where an earlier answer was awaited first', async () => {
+test('the pipelined requests of a client that disconnects are all canceled', async () => {
   harness.reply = () => null;
   const socket = await dial();
   ask(socket, 30);
@@ -78,7 +78,7 @@ test('those of a caller that is gone are cancelled, also where an earlier answer
   expect(keys().length).toBe(asked);
 });
 
-test('a caller that reads nothing of its answer is cut off in the end, and one that waits for it is not', async () => {
+test('a client that does not read its responses is disconnected, but one that waits for a response is not', async () => {
   await harness.api.terminate();
   harness = new HttpApiHarness(() => large, { httpUnreadMs: 500 });
   harness.reply = ({ operation }) => ('key' in operation && operation.key === 'slow' ? null : large);

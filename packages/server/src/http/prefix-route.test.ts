@@ -29,7 +29,7 @@ function answer({ operation }: ClientRequest): Answer {
   return { kind: 'txn', timeout: false, outcome: 'applied', succeeded: !keys.delete(one?.key ?? ''), results };
 }
 
-test('all keys of a prefix go, however many, and are counted', async () => {
+test('a prefix deletion deletes and counts all keys of the prefix, across pages', async () => {
   const warnings: string[] = [];
   const note = ({ name }: Error): unknown => warnings.push(name);
   process.on('warning', note);
@@ -42,7 +42,7 @@ test('all keys of a prefix go, however many, and are counted', async () => {
   expect(warnings).toEqual([]);
 });
 
-test('a key that somebody else deletes meanwhile is not counted', async () => {
+test('a prefix deletion does not count a key that another client deletes meanwhile', async () => {
   harness.reply = (request) => {
     const answered = answer(request);
     if (request.operation.kind === 'list') keys.delete('b/7');
@@ -51,7 +51,7 @@ test('a key that somebody else deletes meanwhile is not counted', async () => {
   expect((await harness.call('DELETE', '/v1/kv?prefix=b%2F')).body).toMatchObject({ deleted: 300 });
 });
 
-test('every key there is goes only if that is said', async () => {
+test('deleting all keys needs both an empty prefix and all=true', async () => {
   for (const query of ['', '?prefix=', '?all=true', '?prefix=&all=false'])
     expect(await harness.call('DELETE', `/v1/kv${query}`)).toMatchObject({
       status: 400,
@@ -61,7 +61,7 @@ test('every key there is goes only if that is said', async () => {
   expect((await harness.call('DELETE', '/v1/kv?prefix=&all=true')).body).toMatchObject({ deleted: 303 });
 });
 
-test('one that cannot go on says how far it came', async () => {
+test('a prefix deletion that times out reports how many keys it deleted', async () => {
   answersLeft = 150;
   const { status, body } = await harness.call('DELETE', '/v1/kv?prefix=b%2F&timeout=5000');
   expect([status, body]).toMatchObject([

@@ -11,11 +11,11 @@ beforeEach(() => {
 });
 afterEach(() => harness.api.terminate());
 
-describe('every answer names its region', () => {
+describe('every response names its region', () => {
   const region = { region: 'north' };
   test.each([
     ['a read', { url: '/v1/kv/k' }, found, region],
-    ['a value that is known', { url: '/v1/kv/k', headers: { 'if-none-match': '"5.1"' } }, found, null],
+    ['a 304 response', { url: '/v1/kv/k', headers: { 'if-none-match': '"5.1"' } }, found, null],
     ['bytes', { url: '/v1/kv/k', headers: { accept: 'application/octet-stream' } }, found, null],
     ['a write', { method: 'PUT', url: '/v1/kv/k', payload: 'v' }, { ...found, outcome: 'applied' }, region],
     ['a list', { url: '/v1/kv' }, { kind: 'list', entries: [], next: null, timeout: false }, region],
@@ -25,12 +25,12 @@ describe('every answer names its region', () => {
       { kind: 'receipt', state: 'unknown', version: null, timeout: false },
       region,
     ],
-    ['an outcome', { url: '/v1/tickets/t' }, { ...found, outcome: 'applied' }, region],
+    ['a resolved ticket', { url: '/v1/tickets/t' }, { ...found, outcome: 'applied' }, region],
     ['regions', { url: '/v1/regions' }, { kind: 'regions', regions: [] }, null],
     ['an error', { url: '/v1/kv/k' }, { kind: 'error', code: 'TICKET_UNKNOWN', detail: 't' }, region],
     ['a timeout', { url: '/v1/kv/k?timeout=1' }, { ...found, valid: false, timeout: true }, region],
-    ['a wrong address', { url: '/nowhere' }, null, region],
-    ['what is no address', { url: '/v1/kv/%zz' }, null, region],
+    ['an unknown path', { url: '/nowhere' }, null, region],
+    ['a malformed path', { url: '/v1/kv/%zz' }, null, region],
   ] as [string, InjectOptions, Answer | null, object | null][])('%s', async (_, call, answer, inBody) => {
     if (answer !== null) harness.reply = () => answer;
     const response = await harness.api.app.inject(call);
@@ -41,7 +41,7 @@ describe('every answer names its region', () => {
   test.each([
     ['receipts', 'south:0:000000000001-7', 'RECEIPT_UNKNOWN'],
     ['tickets', `south:0:${'0'.repeat(32)}:7`, 'TICKET_UNKNOWN'],
-  ])('of %s that are of another one it says which', async (path, name, code) => {
+  ])('a request for %s of another region gets 404 with the name of that region', async (path, name, code) => {
     const { status, body } = await harness.call('GET', `/v1/${path}/${encodeURIComponent(name)}`);
     expect([status, body]).toMatchObject([
       404,
@@ -55,7 +55,7 @@ describe('every answer names its region', () => {
     expect(harness.requests.length).toBe(1);
   });
 
-  test('a watch that comes from another region is sent the state, one of this region goes on', async () => {
+  test('a watch with a cursor of another region gets the full state, and one with a local cursor resumes', async () => {
     const url = `${await harness.api.app.listen({ host: '127.0.0.1', port: 0 })}/v1/watch?key=k`;
     harness.reply = () => ({ kind: 'watch', events: [], cursor: 'c' });
     for (const cursor of ['south:1', 'north:1', 'c']) {
@@ -69,7 +69,7 @@ describe('every answer names its region', () => {
     ]);
   });
 
-  test('a watch, and one that is refused', async () => {
+  test('a watch has the region header, whether it is accepted or refused', async () => {
     const url = `${await harness.api.app.listen({ host: '127.0.0.1', port: 0 })}/v1/watch?key=k`;
     harness.reply = () => ({ kind: 'watch', events: [], cursor: 'c' });
     const watching = await fetch(url);

@@ -90,20 +90,20 @@ describe('reading a value', () => {
     ]);
   });
 
-  test('passes options on', async () => {
+  test('passes the query options to the replica', async () => {
     await harness.call('GET', '/v1/counter/k?consistent=false&r=2&blocking=false&timeout=70');
     expect(harness.requests).toEqual([
       { operation: { kind: 'read', key: 'k', type: 'counter', consistent: false, r: 2 }, timeoutMs: 70 },
     ]);
   });
 
-  test('a missing key is a valid answer without a view', async () => {
+  test('returns 200 without a view for a missing key', async () => {
     harness.reply = () => answered({ version: null });
     const { status, body } = await harness.call('GET', '/v1/set/k');
     expect([status, body]).toEqual([200, { valid: true, timeout: false, value: null, version: null, region: 'north' }]);
   });
 
-  test('a known version is not sent again, unless it may be behind', async () => {
+  test('returns 304 for the current version, unless the node may be behind', async () => {
     const headers = { 'if-none-match': '"5.1"' };
     expect((await harness.call('GET', '/v1/flag/k', { headers })).status).toBe(304);
     harness.reply = () => answered({ behind: true });
@@ -118,12 +118,12 @@ describe('reading a value', () => {
     expect([status, httpProblemSchema.parse(body).code, harness.codes]).toEqual([409, 'WRONG_TYPE', ['WRONG_TYPE']]);
   });
 
-  test('that ran out of time is a problem', async () => {
+  test('returns 504 after a timeout', async () => {
     harness.reply = () => answered({ valid: false, timeout: true });
     expect((await harness.call('GET', '/v1/counter/k?timeout=5')).status).toBe(504);
   });
 
-  test('in a list and in a watched change stands in its view', async () => {
+  test('returns its view in listings and watch events too', async () => {
     harness.reply = () => ({
       kind: 'list',
       entries: [
@@ -183,7 +183,7 @@ describe('changing a value', () => {
       { compact: '/wA=', operations: 9, context: 'c2' },
       { type: 'document', action: 'compact', bytes: Buffer.from(odd), operations: 9, context: 'c2' },
     ],
-  ])('%s /v1/%s with %j', async (method, path, body, change) => {
+  ])('%s /v1/%s with %j becomes the matching update', async (method, path, body, change) => {
     harness.reply = () => answered({ outcome: 'applied' });
     const response = await harness.call(method, `/v1/${path}/a/b?blocking=false`, { body });
     expect(response).toMatchObject({ status: 200, body: { valid: true, outcome: 'applied', version: '5.1' } });
@@ -197,7 +197,7 @@ describe('changing a value', () => {
     expect(harness.requests[0]?.operation).toEqual({ kind: 'update', key: 'a/b', change, consistent: true });
   });
 
-  test('answers with the value as it stands after it', async () => {
+  test('returns the new value', async () => {
     harness.reply = () => answered({ outcome: 'applied', view: { type: 'counter', total: '8' } });
     const { body } = await harness.call('POST', '/v1/counter/k', { body: { add: 1 } });
     expect(httpKeyResponseSchema.parse(body)).toMatchObject({
@@ -206,7 +206,7 @@ describe('changing a value', () => {
     });
   });
 
-  test('without a quorum is accepted, with the address of its receipt', async () => {
+  test('without a quorum returns 202 and the URL of a receipt', async () => {
     harness.reply = () => answered({ outcome: 'applied', receipt: 'r/1' });
     const { status, headers } = await harness.call('POST', '/v1/set/k?consistent=false&w=2', { body: { add: 'x' } });
     expect([status, headers['location']]).toEqual([202, '/v1/receipts/r%2F1']);
@@ -242,20 +242,20 @@ describe('changing a value', () => {
     expect(harness.requests).toEqual([]);
   });
 
-  test('a body that is neither of two forms is told what it may be', async () => {
+  test('with an unrecognized body is refused with the valid forms', async () => {
     const { body } = await harness.call('POST', '/v1/counter/k', { body: { plus: 1 } });
     expect(httpProblemSchema.parse(body).detail).toBe('must be {"add": integer} or {"reset": true}');
   });
 
-  test.each(['if-match', 'if-none-match'])('%s is refused, not passed over', async (name) => {
+  test.each(['if-match', 'if-none-match'])('with %s is refused, instead of ignoring the header', async (name) => {
     const response = await harness.call('PUT', '/v1/flag/k', { body: { enabled: true }, headers: { [name]: '"5.1"' } });
     expect(response).toMatchObject({ status: 400, body: { code: 'BAD_REQUEST' } });
     expect(harness.requests).toEqual([]);
   });
 });
 
-describe('what regions tell', () => {
-  test('the conflicts of a prefix show loser and winner as values of their type', async () => {
+describe('the endpoints for conflicts and regions', () => {
+  test('/v1/conflicts shows the losing and the winning value in the form of their type', async () => {
     const entry: ConflictEntry = {
       id: '0:7',
       key: 'a/b',
@@ -279,7 +279,7 @@ describe('what regions tell', () => {
     ]);
   });
 
-  test('the regions show how far apart they are', async () => {
+  test("/v1/regions shows each region's lag, and whether it is known", async () => {
     const region: RegionStatus = {
       region: regionId('region-2'),
       state: 'up',

@@ -81,10 +81,10 @@ function chosen(): typeof cases {
   });
 }
 
-describe('a region of three', { timeout: 60_000 }, () => {
+describe('a region of three nodes', { timeout: 60_000 }, () => {
   for (const { lost, order } of chosen())
     test(
-      `that lost the folders of ${lost.join(', ')}, started in the order ${order.join(', ')}, loses nothing that a disk has`,
+      `that lost the data directories of ${lost.join(', ')} and starts in the order ${order.join(', ')} keeps all data that is left on a disk`,
       { tags: lost.length === 2 ? [] : 'slow' },
       async () => {
         const made = await regionThatLost(lost);
@@ -115,7 +115,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
     );
 
   test(
-    'that one node founded knows the founder, though its settings name nobody who could',
+    "detects that its founding node lost its data, although that node's settings name no peers",
     { tags: 'slow' },
     async () => {
       const made = await TestRegion.plan(names, { peers: [] });
@@ -142,7 +142,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
   );
 
   test(
-    'remembers over a restart that a folder was lost, when nobody is there who could say it again',
+    'remembers a lost data directory across a restart, when no peer can report the loss again',
     { tags: 'slow' },
     async () => {
       const made = await regionThatLost(['b', 'c']);
@@ -156,13 +156,13 @@ describe('a region of three', { timeout: 60_000 }, () => {
     },
   );
 
-  test('refuses to take a folder without data for a backup', async () => {
+  test('refuses --restored for an empty data directory', async () => {
     const made = await regionThatLost(['a']);
     await expect(made.startNode('a', { bootstrap: names }, 'restored')).rejects.toThrow('use --restored only');
   });
 
   test(
-    'goes on with what the only survivor has, on the word of the operator, and takes the others in anew',
+    'continues with the data of one node after --sole-survivor, and adds the other nodes again',
     { tags: 'slow' },
     async () => {
       const made = await regionThatLost(['a', 'c']);
@@ -189,7 +189,7 @@ describe('a region of three', { timeout: 60_000 }, () => {
   );
 
   test(
-    'is not made while a voter is away, and is made without it on the word of the operator',
+    'does not bootstrap while a voter is unreachable, unless the operator passes --new-region',
     { tags: 'slow' },
     async () => {
       const made = await TestRegion.plan(names);

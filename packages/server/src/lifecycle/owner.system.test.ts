@@ -24,8 +24,8 @@ async function stoppedNode(options: Readonly<Record<string, unknown>> = {}): Pro
   return made;
 }
 
-describe('a data folder', () => {
-  test('with several partitions is refused with a front end, and the error names a way out', async () => {
+describe('a data directory', () => {
+  test('with several partitions is refused with a front end, and the error gives a remedy', async () => {
     const made = await stoppedNode();
     await expect(made.startNode('a', { bootstrap: ['a'], partitions: 1, etcdPort: 0 })).rejects.toThrow(
       'restore a backup into a new region',
@@ -42,7 +42,7 @@ describe('a data folder', () => {
         ['node', 'b', 'contains the data of node a, not b: start with --node a'],
       ],
     ),
-  )('is refused under another value of %s, and opens under its own as before', async (field, value, message) => {
+  )('is refused with a different setting %s, and still opens with the original one', async (field, value, message) => {
     const made = await stoppedNode();
     const bootstrap = [field === 'node' ? value : 'a'];
     await expect(made.startNode('a', { bootstrap, [field]: value })).rejects.toMatchObject({
@@ -54,7 +54,7 @@ describe('a data folder', () => {
     expect(await made.get('a', 'k')).toBe('v');
   });
 
-  test('of an older build is read though the disk is full at the first start', async () => {
+  test('of an earlier version is readable although the disk is full at the first start', async () => {
     const made = await TestRegion.start(['a'], { partitions: 2 });
     region = made;
     await made.untilLeader();

@@ -24,9 +24,9 @@ async function expectToBeNoFounder(made: TestRegion, name: string): Promise<void
   expect(await made.set(name, 'new', 'x', 'consistent=false')).toMatchObject({ status: 503 });
 }
 
-describe('a node with an empty folder that is no member of a region that exists', { timeout: 40_000 }, () => {
+describe('a node with an empty data directory that is not a member of the existing region', { timeout: 40_000 }, () => {
   test(
-    'founds nothing with it, though its settings say so: as where a StatefulSet grows',
+    'does not bootstrap a region although its settings list it as a founder, as when a StatefulSet grows',
     { tags: 'slow' },
     async () => {
       const made = await TestRegion.start(names);
@@ -39,7 +39,7 @@ describe('a node with an empty folder that is no member of a region that exists'
     },
   );
 
-  test('founds nothing with it where it was removed before', async () => {
+  test('does not bootstrap a region after it was removed', async () => {
     const made = await TestRegion.start(names);
     region = made;
     await made.untilLeader();
@@ -51,22 +51,26 @@ describe('a node with an empty folder that is no member of a region that exists'
     await expectToBeNoFounder(made, 'c');
   });
 
-  test('elects nobody with another one of them, beside the only survivor of the region', { tags: 'slow' }, async () => {
-    const made = await TestRegion.start(names);
-    region = made;
-    await made.untilLeader();
-    await made.set('a', 'k', 'v');
-    for (const name of names) await made.kill(name);
-    for (const name of ['b', 'c']) removeTestDirectory(made.node(name).dataFolder);
-    await made.startNode('a', { bootstrap: names }, 'soleSurvivor');
-    await made.untilReady('a');
-    await until(
-      'it is the only member',
-      () => made.logLines.some((line) => line.includes('now the only member')),
-      10_000,
-    );
-    for (const name of ['b', 'c']) await made.startNode(name, { bootstrap: names });
-    for (const name of ['b', 'c']) await expectToBeNoFounder(made, name);
-    expect(await made.get('a', 'k')).toBe('v');
-  });
+  test(
+    "does not form a quorum with another empty node while the region's sole survivor runs",
+    { tags: 'slow' },
+    async () => {
+      const made = await TestRegion.start(names);
+      region = made;
+      await made.untilLeader();
+      await made.set('a', 'k', 'v');
+      for (const name of names) await made.kill(name);
+      for (const name of ['b', 'c']) removeTestDirectory(made.node(name).dataFolder);
+      await made.startNode('a', { bootstrap: names }, 'soleSurvivor');
+      await made.untilReady('a');
+      await until(
+        'it is the only member',
+        () => made.logLines.some((line) => line.includes('now the only member')),
+        10_000,
+      );
+      for (const name of ['b', 'c']) await made.startNode(name, { bootstrap: names });
+      for (const name of ['b', 'c']) await expectToBeNoFounder(made, name);
+      expect(await made.get('a', 'k')).toBe('v');
+    },
+  );
 });

@@ -67,7 +67,7 @@ function fakeLink(): { links: LinkedRegions; told: unknown[]; heard: unknown[]; 
   return { links, told, heard, events: () => given! };
 }
 
-test('the link learns of all other regions, the evicted too: what comes back must be told that it was', () => {
+test('the link receives all other regions, including evicted ones, which must learn of their eviction when they return', () => {
   const { links, told } = fakeLink();
   links.setRegions([entry(r1, { self: true }), entry(r2), entry(r3, { evicted: true })]);
   const evicted = contactsOf(entry(r3, { evicted: true }));
@@ -78,7 +78,7 @@ test('the link learns of all other regions, the evicted too: what comes back mus
   ]);
 });
 
-test('contacts are what the nodes of a region tell, then what was configured, each once', () => {
+test("a region's contact URLs are those of its nodes, then the configured ones, without duplicates", () => {
   const nodes = ['ws://n1:1', 'ws://n2:1'].map((peerUrl, i) => ({
     node: nodeId(`n${i}`),
     peerUrl,
@@ -89,7 +89,7 @@ test('contacts are what the nodes of a region tell, then what was configured, ea
   expect(contactsOf(entry(r2, { nodes, urls })).urls).toEqual(['ws://n1:1', 'ws://n2:1', 'ws://configured:1']);
 });
 
-test('frames, batches and subscriptions go to the link, and what it tells is passed on and remembered', () => {
+test('frames, batches and subscriptions reach the link, and its events are forwarded and tracked', () => {
   const { links, told, heard, events } = fakeLink();
   const [partition, origin] = [partitionId(0), replicaId(7)];
   const frame = Uint8Array.of(1);
@@ -121,7 +121,7 @@ test('frames, batches and subscriptions go to the link, and what it tells is pas
   ]);
 });
 
-test('cuts are passed on and listed until they heal', () => {
+test('injected cuts reach the link, and are listed until they are healed', () => {
   const { links, told } = fakeLink();
   links.cut(r2);
   links.cut(r3);
@@ -134,7 +134,7 @@ test('cuts are passed on and listed until they heal', () => {
   ]);
 });
 
-test('configured regions reach the replica, and the kind of link says whether it has a log', async () => {
+test('the replica receives the configured regions, and whether the link has a log', async () => {
   const server = await startTestServer({ regions: 'region-2=ws://127.0.0.1:1' });
   servers.push(server);
   expect(server.replicaOptions).toMatchObject({
@@ -143,7 +143,7 @@ test('configured regions reach the replica, and the kind of link says whether it
   });
 });
 
-test('the peer listener takes links under their own path, and says what it is to a browser', async () => {
+test('the peer port handles region links at /link, and explains itself to a plain HTTP request', async () => {
   const server = await startTestServer();
   servers.push(server);
   const reason = await new Promise((resolve) => {
@@ -190,7 +190,7 @@ async function eventually(what: string, fact: () => Promise<boolean>): Promise<v
 const untilEqual = (region: TestRegion, name: string, key: string, value: string): Promise<void> =>
   eventually(`${key} is ${value} at ${name}`, async () => (await region.get(name, key)) === value);
 
-test('regions of different size exchange what is written, not while they are cut, and again when healed', async () => {
+test('regions of different sizes replicate writes, stop during a network cut, and catch up after it', async () => {
   const [first, second] = await startTwo();
   for (const [region, names] of [
     [first, ['a1', 'a2', 'a3']],
@@ -218,7 +218,7 @@ test('regions of different size exchange what is written, not while they are cut
 }, 30_000);
 
 test(
-  'goes by another node, where the one that it went by is cut off from its own region alone',
+  'a link moves to another node when its remote node is partitioned from its own region',
   { tags: 'slow', timeout: 30_000 },
   async () => {
     const [first, second] = await startTwo();

@@ -8,7 +8,7 @@ beforeEach(() => {
   load = new LoadMeter(() => activeMs, 0);
 });
 
-test('a node is as busy as its event loop was in the last 15 s', () => {
+test("a node's load is the utilization of its event loop over the last 15 s", () => {
   expect(load.utilization).toBe(0);
   for (const [atMs, busyMs] of [
     [5_000, 5_000],
@@ -22,7 +22,7 @@ test('a node is as busy as its event loop was in the last 15 s', () => {
   expect(load.utilization).toBeCloseTo(0.5 / 3);
 });
 
-test('a node is busy while writes stand in line for its disk, and not while the disk writes one batch after the other', () => {
+test('time counts as load while batches queue for the disk, but not while only one batch is in progress', () => {
   load.setBatches(1, 0);
   load.setBatches(2, 1_000);
   load.setBatches(1, 4_000);

@@ -64,7 +64,7 @@ test('all events of a turn share one flush and one reading of the clocks', async
   expect(carriedOut).toEqual(['send b 2', 'answer 1 2']);
 });
 
-test('the batch goes to the disk before anything is sent, and durable is reported in a later turn', async () => {
+test('a batch is submitted to the disk before any message is sent, and is reported as durable in a later turn', async () => {
   const { replica, loop, carriedOut, submitted } = setUp();
   const id = replica.write([{ key: 'k', value: null }]);
   replica.sendTo(b, message);
@@ -82,7 +82,7 @@ test('the batch goes to the disk before anything is sent, and durable is reporte
   expect(carriedOut.at(-1)).toBe('answer 1');
 });
 
-test('what a turn had no time for goes on in the next ones, after what came meanwhile, until nothing is left', async () => {
+test('work that does not fit in a turn continues in the next turns, after newly arrived events', async () => {
   const { replica, loop } = setUp();
   replica.flushesBehind = 3;
   loop.request(1, status);
@@ -94,7 +94,7 @@ test('what a turn had no time for goes on in the next ones, after what came mean
   expect(seen).toEqual([1, 2, 3, 4, 4, 4]);
 });
 
-test('an idle tick makes one tick and one flush and schedules nothing', async () => {
+test('an idle tick causes one flush and schedules no further turn', async () => {
   const { replica, loop } = setUp({ tickMs: 2 });
   loop.start();
   await until('five ticks', () => replica.ticks >= 5);
@@ -104,7 +104,7 @@ test('an idle tick makes one tick and one flush and schedules nothing', async ()
   expect(replica.events).toEqual([]);
 });
 
-test('a resting node responds to a peer immediately, unless it has just written', async () => {
+test('an idle node responds to a peer immediately, unless it has just written', async () => {
   const { replica, loop } = setUp({ tickMs: 2 });
   replica.rest = 1_000_000;
   loop.start();
@@ -135,7 +135,7 @@ test.each([
   ['a failed sync', new StorageFailedError('EIO'), 'storageFailed', 74],
   ['a corrupt record', new StorageCorruptError('checksum', 'log/3'), 'storageCorrupt', 65],
   ['a broken invariant', new InvariantError('term went back'), 'invariant', 70],
-] as const)('%s stops the node: nothing is answered any more', async (_, failure, kind, exitCode) => {
+] as const)('%s stops the node, which sends no further response', async (_, failure, kind, exitCode) => {
   const { replica, loop, submitted, carriedOut, fatals } = setUp();
   replica.write([{ key: 'k', value: null }]);
   loop.request(1, status);
@@ -154,7 +154,7 @@ test.each([
   expect(replica.of('peerUp')).toEqual([]);
 });
 
-test('what the replica throws stops the loop, and what the same turn came to is not carried out', async () => {
+test('an exception from the replica stops the loop, and discards the effects of that turn', async () => {
   const { replica, loop, carriedOut, fatals } = setUp();
   replica.answer(1, { kind: 'done' });
   loop.request(1, status);
@@ -165,14 +165,14 @@ test('what the replica throws stops the loop, and what the same turn came to is 
   expect(carriedOut).toEqual([]);
 });
 
-test('a full disk is passed on', () => {
+test('the replica is notified when the disk becomes full, and when it has space again', () => {
   const { replica, loop } = setUp();
   loop.setStorageFull(true);
   loop.setStorageFull(false);
   expect(replica.of('storageFull').map(({ full }) => full)).toEqual([true, false]);
 });
 
-test('what the link tells reaches the replica, in one turn with everything else', async () => {
+test("the link's events reach the replica together in one turn", async () => {
   const { replica, loop } = setUp();
   const region = regionId('region-2');
   const [partition, origin] = [partitionId(0), replicaId(7)];

@@ -25,13 +25,13 @@ function setUp() {
   return { owner, ticker, event };
 }
 
-test('a node at work ticks one by one', () => {
+test('a busy node wakes up for every tick', () => {
   const { owner, ticker } = setUp();
   vi.advanceTimersByTime(500);
   expect([owner.wakeUps, owner.ticks, ticker.isIdle]).toEqual([50, 50, false]);
 });
 
-test('a node that has been calm for a while wakes up only when a tick may come to something, and counts all of them', () => {
+test('an idle node wakes up only for ticks that may have work, and counts the skipped ticks', () => {
   const { owner, ticker } = setUp();
   owner.rest = 5;
   vi.advanceTimersByTime(30);
@@ -40,7 +40,7 @@ test('a node that has been calm for a while wakes up only when a tick may come t
   expect([owner.wakeUps, owner.ticks]).toEqual([3 + 20, 3 + 100]);
 });
 
-test('one busy moment puts the rest off', () => {
+test('one busy tick postpones the idle mode', () => {
   const { owner, ticker } = setUp();
   owner.rest = 5;
   vi.advanceTimersByTime(20);
@@ -51,7 +51,7 @@ test('one busy moment puts the rest off', () => {
   expect(ticker.isIdle).toBe(false);
 });
 
-test('what happens during the rest finds the ticks counted that went by, and the rest begins anew', () => {
+test('an event in idle mode first counts the elapsed ticks, and then restarts the sleep', () => {
   const { owner, event } = setUp();
   owner.rest = 10;
   vi.advanceTimersByTime(30);
@@ -67,7 +67,7 @@ test('what happens during the rest finds the ticks counted that went by, and the
   expect(owner.log).toEqual([5, 10]);
 });
 
-test('work that comes during the rest brings the ticks back at once', () => {
+test('work that arrives in idle mode restores regular ticks immediately', () => {
   const { owner, ticker, event } = setUp();
   owner.rest = 10;
   vi.advanceTimersByTime(120);
@@ -79,7 +79,7 @@ test('work that comes during the rest brings the ticks back at once', () => {
   expect(owner.ticks - before).toBe(10);
 });
 
-test('after a pause of the process no more ticks are made up for than were planned at once', () => {
+test('after a pause of the process, the ticker makes up at most the ticks of one planned sleep', () => {
   const { owner, event } = setUp();
   owner.rest = 5;
   vi.advanceTimersByTime(100);
@@ -92,7 +92,7 @@ test('after a pause of the process no more ticks are made up for than were plann
   stopped.mockRestore();
 });
 
-test('nothing comes after the stop', () => {
+test('a stopped ticker delivers no ticks', () => {
   const { owner, ticker, event } = setUp();
   owner.rest = 5;
   vi.advanceTimersByTime(200);
@@ -103,7 +103,7 @@ test('nothing comes after the stop', () => {
   expect(owner.ticks).toBe(before);
 });
 
-test('events that postpone a long rest replace its timer only now and then, and it never fires', () => {
+test('events that postpone a long sleep rarely replace its timer, and cause no wake-up', () => {
   const { owner, event } = setUp();
   owner.rest = 30;
   vi.advanceTimersByTime(30);

@@ -31,12 +31,12 @@ describe('a restarted node', () => {
     ['waits for a member that a peer reaches', { a: 'serving 2' }, ['c']],
     ['does not wait for a member that is down', { a: 'serving 1' }, []],
     ['waits for every member until a peer has reported', { a: '' }, ['c']],
-    ['waits for nothing when it reaches all', { a: '', c: 'serving 2' }, []],
+    ['does not wait when it reaches every member', { a: '', c: 'serving 2' }, []],
   ])('%s', (_, peers, missing) => {
     expect(missingLinks(viewOf(peers))).toEqual(missing);
   });
 
-  test('waits for its promotion only where voters are lacking', () => {
+  test('waits for its promotion only in partitions that have too few voters', () => {
     const view = viewOf({}, { members: 'abcd', groups: ['acd+b', 'acd+b', 'ac+b'], replication: 3 });
     expect(awaitedPromotions(view)).toEqual([0, 2]);
   });
@@ -49,8 +49,8 @@ describe('a stopping node', () => {
     ['stays while a voter is down', { a: 'serving 1' }, {}, [0]],
     ['stays while a voter catches up', { a: 'serving 2', c: 'starting 2' }, {}, [0]],
     ['stays while a rebuilt member is a learner', { a: 'serving 2', c: 'serving 2' }, { groups: ['ab+c'] }, [0]],
-    ['lets a higher name stop first', { a: 'serving 2', c: 'stopping 2' }, {}, [0]],
-    ['stops before a lower name', { a: 'stopping 2', c: 'serving 2' }, {}, []],
+    ['lets a node with a higher name stop first', { a: 'serving 2', c: 'stopping 2' }, {}, [0]],
+    ['stops before a node with a lower name', { a: 'stopping 2', c: 'serving 2' }, {}, []],
     ['leaves when all running nodes stop', { c: 'stopping 1' }, {}, []],
     ['leaves when the quorum is already lost', { a: 'serving 1' }, { members: 'abcde' }, []],
     ['leaves a region of two, which can never spare it', { a: 'serving 1' }, { members: 'ab' }, []],

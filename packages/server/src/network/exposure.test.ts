@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ConfigError, loadConfig } from '../config/config.ts';
 import { exposureWarning } from './exposure.ts';
 
-test('a node that others reach is said to be open, with what they can do', () => {
+test('a node on a non-loopback address warns if access control or TLS is off', () => {
   for (const host of ['127.0.0.1', 'localhost', '::1', '127.1.2.3'])
     expect(exposureWarning({ host, tlsCert: null }, { hasRules: false })).toBeNull();
   const said = exposureWarning({ host: '0.0.0.0', tlsCert: null }, { hasRules: false });
@@ -12,7 +12,7 @@ test('a node that others reach is said to be open, with what they can do', () =>
   expect(exposureWarning({ host: '127.0.0.1.example.com', tlsCert: null }, { hasRules: true })).not.toBeNull();
 });
 
-test('with secure it does not start so', () => {
+test('the setting secure refuses a non-loopback address without TLS', () => {
   const file = { node: 'a', region: 'north', dataFolder: '/nowhere', bootstrap: ['a'], secure: true };
   expect(loadConfig({ file }).secure).toBe(true);
   expect(() => loadConfig({ file: { ...file, host: '10.0.0.1' } })).toThrow(ConfigError);

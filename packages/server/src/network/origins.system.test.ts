@@ -12,32 +12,41 @@ const browser = { 'user-agent': 'Mozilla/5.0', 'accept-language': 'en', 'accept-
 const renamed = { ...browser, host: 'evil.example:7110' };
 const ours = 'https://app.example.com';
 
-describe('who sends a request', () => {
+describe('the origin check', () => {
   const none = new Origins([]);
 
   test.each([
     ['curl', { 'user-agent': 'curl/8' }],
-    ['fetch of Node', { 'accept-language': '*', 'sec-fetch-mode': 'cors', 'user-agent': 'node' }],
-    ['a program that calls the node by a name of its own', { host: 'kv.example.com:7110', 'user-agent': 'curl/8' }],
-    ['fetch of Node, by such a name', { host: 'kv.test:7110', 'accept-language': '*', 'sec-fetch-mode': 'cors' }],
-    ['a page of the same address', { ...browser, origin: 'http://127.0.0.1:7110', 'sec-fetch-site': 'same-origin' }],
+    ['fetch in Node.js', { 'accept-language': '*', 'sec-fetch-mode': 'cors', 'user-agent': 'node' }],
+    ['a non-browser client that uses a custom host name', { host: 'kv.example.com:7110', 'user-agent': 'curl/8' }],
     [
-      'a page behind a proxy that names itself',
+      'fetch in Node.js with a custom host name',
+      { host: 'kv.test:7110', 'accept-language': '*', 'sec-fetch-mode': 'cors' },
+    ],
+    ['a same-origin page', { ...browser, origin: 'http://127.0.0.1:7110', 'sec-fetch-site': 'same-origin' }],
+    [
+      'a same-origin page behind a proxy that rewrites Host',
       { ...browser, host: 'node', origin: ours, 'sec-fetch-site': 'same-origin' },
     ],
-    ['a page behind a proxy that passes the host on', { ...browser, host: 'app.example.com', origin: ours }],
+    ['a page behind a proxy that preserves Host', { ...browser, host: 'app.example.com', origin: ours }],
     [
-      'a page behind a proxy that passes the host on without its port',
+      'a page behind a proxy that preserves Host without its port',
       { ...browser, host: 'app.example.com', origin: `${ours}:8443` },
     ],
-    ['a page behind a proxy that says the host', { ...browser, origin: ours, 'x-forwarded-host': 'app.example.com' }],
-    ['somebody who follows a link', { ...browser, 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' }],
-  ])('%s goes on', (_, headers) => {
+    [
+      'a page behind a proxy that sets X-Forwarded-Host',
+      { ...browser, origin: ours, 'x-forwarded-host': 'app.example.com' },
+    ],
+    [
+      'a navigation from a link on another site',
+      { ...browser, 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'navigate' },
+    ],
+  ])('accepts %s', (_, headers) => {
     expect(none.classify(asked(headers))).not.toBe('foreign');
   });
 
   test.each(['http://localhost:5173', 'http://app.localhost', 'http://127.0.0.1:8080', 'http://[::1]:3000'])(
-    'a page of this machine may ask: %s',
+    'accepts a page on a loopback address: %s',
     (origin) => {
       expect(none.classify(asked({ ...browser, origin, 'sec-fetch-site': 'cross-site' }))).toBe('listed');
     },
@@ -45,19 +54,19 @@ describe('who sends a request', () => {
 
   test.each([
     ['a page of another site', { origin: 'https://evil.example', 'sec-fetch-site': 'cross-site' }],
-    ['its WebSocket, of which browsers say less', { origin: 'https://evil.example' }],
-    ['a page in a box', { origin: 'null' }],
-    ['a name that looks like this machine', { origin: 'http://localhost.evil.example' }],
-    ['an image of another site', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }],
-    ['a page whose name points here since it was loaded', renamed],
-    ['its WebSocket', { ...renamed, origin: 'http://evil.example:7110' }],
-  ])('%s is foreign', (_, headers) => {
+    ['a cross-site WebSocket without Sec-Fetch headers', { origin: 'https://evil.example' }],
+    ['a sandboxed page', { origin: 'null' }],
+    ['a host name that only starts with localhost', { origin: 'http://localhost.evil.example' }],
+    ['an image request from another site', { 'sec-fetch-site': 'cross-site', 'sec-fetch-mode': 'no-cors' }],
+    ['a page after DNS rebinding', renamed],
+    ['a WebSocket after DNS rebinding', { ...renamed, origin: 'http://evil.example:7110' }],
+  ])('classifies %s as foreign', (_, headers) => {
     expect(none.classify(asked({ ...browser, ...headers }))).toBe('foreign');
     expect(new Origins([ours]).classify(asked({ ...browser, ...headers }))).toBe('foreign');
     expect(new Origins(['*']).classify(asked({ ...browser, ...headers }))).not.toBe('foreign');
   });
 
-  test('a page that is listed may ask, and no other one of its site', () => {
+  test('accepts a listed origin, but no other origin of the same site', () => {
     const listed = new Origins([ours]);
     expect(listed.classify(asked({ origin: ours, 'sec-fetch-site': 'cross-site' }))).toBe('listed');
     expect(listed.classify(asked({ origin: 'https://example.com' }))).toBe('foreign');
@@ -66,7 +75,7 @@ describe('who sends a request', () => {
   });
 });
 
-test('the operator is told of each page that is turned away, once', () => {
+test('each rejected origin is logged once, up to a limit', () => {
   const told: string[] = [];
   const origins = new Origins([], { onForeign: (why) => told.push(why) });
   for (const origin of ['https://a.example', 'https://a.example', 'https://b.example'])
@@ -90,7 +99,7 @@ test.each([
   ['https://app.example.com/path', null],
   ['null', null],
   ['', null],
-])('%j is listed as %j', (text, origin) => {
+])('the allowedOrigins entry %j is read as %j', (text, origin) => {
   expect(readOrigin(text)).toBe(origin);
 });
 
@@ -106,7 +115,7 @@ describe('every port of a node', () => {
     return status;
   }
 
-  test('turns foreign pages away, and takes programs and pages that are listed', async () => {
+  test('rejects foreign origins, and serves non-browser clients and listed origins', async () => {
     const server = await startTestServer({ allowedOrigins: [ours] });
     const evil = 'https://evil.example';
     expect(await connecting(server.clientUrl, undefined)).toBe(101);

@@ -38,7 +38,7 @@ describe('a node', () => {
     expect(existsSync(join(folder, 'data'))).toBe(false);
   });
 
-  test('announces encrypted addresses, and tells until when its certificate lasts', async () => {
+  test('advertises TLS addresses, and logs the expiry of its certificate', async () => {
     const said: string[] = [];
     const server = await startServer(
       configOf('a'),
@@ -55,7 +55,7 @@ describe('a node', () => {
   });
 });
 
-test('half of the settings, and plain addresses of peers, are refused by name', () => {
+test('incomplete TLS settings and peer addresses without TLS are refused, and the error names the setting', () => {
   const peers = { peers: [{ node: 'b', peerUrl: 'ws://b:7111' }], regions: [{ region: 'south', urls: ['ws://c:1'] }] };
   const problems = (change: object): readonly string[] => {
     try {

@@ -30,7 +30,7 @@ async function untilAnnounced(region: TestRegion): Promise<void> {
   client.socket.terminate();
 }
 
-test('what one node wrote, every node reads, and clients are told who leads', async () => {
+test('every node reads a write made at one node, and clients learn the leaders', async () => {
   const region = await start({ partitions: 2 });
   expect(await region.set('a', 'k', 'v1')).toMatchObject({ status: 200, body: { outcome: 'applied' } });
   for (const name of names) expect(await region.get(name, 'k')).toBe('v1');
@@ -45,7 +45,7 @@ test('what one node wrote, every node reads, and clients are told who leads', as
 });
 
 test(
-  'a state far beyond what may wait unread is watched whole, by WebSocket and by HTTP',
+  'a watch delivers a state far above the limit of unread bytes, over WebSocket and HTTP',
   { tags: 'slow', timeout: 30_000 },
   async () => {
     const region = await start({
@@ -81,7 +81,7 @@ test(
 );
 
 test(
-  'a node serves with the access rules that it knew last where others hold them, and are away',
+  "a restarted node becomes ready with its cached access rules while another partition's only replica is down",
   { tags: 'slow', timeout: 60_000 },
   async () => {
     const all = ['a', 'b', 'c', 'd'];
@@ -101,7 +101,7 @@ test(
   },
 );
 
-test('a region with fewer nodes than copies says what is missing', async () => {
+test('a region with fewer nodes than its replication factor warns how many nodes to add', async () => {
   region = await TestRegion.start(['a', 'b'], { partitions: 2, replication: 3 });
   const warnings = async () => (await region?.adminStatus('a'))?.['warnings'];
   await vi.waitFor(
@@ -112,7 +112,7 @@ test('a region with fewer nodes than copies says what is missing', async () => {
   );
 });
 
-test('a leader that dies is replaced, and the survivors go on', { tags: 'slow' }, async () => {
+test('a crashed leader is replaced, and the other nodes keep serving', { tags: 'slow' }, async () => {
   const region = await start();
   await region.set('a', 'k', 'before');
   const leader = await region.untilLeader();
@@ -126,7 +126,7 @@ test('a leader that dies is replaced, and the survivors go on', { tags: 'slow' }
   expect(await region.get(leader, 'k')).toBe('after');
 });
 
-test('a leader that is cut off is replaced, takes quorum-less writes, and joins again when healed', async () => {
+test('a partitioned leader is replaced, accepts quorum-less writes, and rejoins when the network heals', async () => {
   const region = await start();
   const leader = await region.untilLeader();
   const others = names.filter((name) => name !== leader);
@@ -152,7 +152,7 @@ test('a leader that is cut off is replaced, takes quorum-less writes, and joins 
 });
 
 test(
-  'a node that lost its folder is refused under its name until the members take it in anew',
+  'a node that lost its data directory is refused until it is added as a member again',
   { tags: 'slow', timeout: 20_000 },
   async () => {
     const region = await start();
@@ -216,7 +216,7 @@ test('a fourth node joins, and a member leaves', async () => {
   });
 }, 20_000);
 
-test('a planned stop of the leader hands over before any node notices its absence', async () => {
+test('a graceful stop of the leader transfers leadership before an election timeout', async () => {
   const region = await start();
   await region.set('a', 'k', 'v');
   const leader = await region.untilLeader();

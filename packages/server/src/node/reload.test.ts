@@ -23,7 +23,7 @@ beforeEach(() => {
   };
 });
 
-test('a limit changes where it is read, and a port stays', () => {
+test('a reload changes a limit in place, and keeps a port that needs a restart', () => {
   const { config } = parts;
   const held = config.clientLimits;
   const next = load({
@@ -42,7 +42,7 @@ test('a limit changes where it is read, and a port stays', () => {
 describe('a reload', () => {
   const page9 = { headers: { origin: 'https://app.example', host: '10.0.0.1:7110' }, socket: {} };
 
-  test('is in force at once for who is connected, and says what it did', async () => {
+  test('applies immediately to connected callers, and logs the changed settings', async () => {
     const old = parts.access.table.callerOf('the-first-of-the-tokens');
     expect([old.problem(), parts.origins.classify(page9)]).toEqual([null, 'foreign']);
     const change = {
@@ -66,7 +66,7 @@ describe('a reload', () => {
     expect(lines).toHaveLength(3);
   });
 
-  test('of what cannot be used changes nothing, and says why', async () => {
+  test('with invalid settings changes nothing, and logs the reason', async () => {
     const before = structuredClone(parts.config);
     await reload(parts, async () => load({ logLevel: 'loud', allowedOrigins: ['*'] }));
     expect(parts.config).toEqual(before);
@@ -75,7 +75,7 @@ describe('a reload', () => {
     expect(lines[1]).toContain('a.json: there is no such file');
   });
 
-  test('that opens the node to others says so', async () => {
+  test('that turns off access control on a non-loopback address logs a warning', async () => {
     const open = { host: '10.0.0.1' };
     Reflect.set(parts.config, 'host', open.host);
     await reload(parts, async () => load({ ...open, bootstrapToken: null }));

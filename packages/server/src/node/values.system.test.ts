@@ -52,7 +52,7 @@ const view = async (node: string, path: string) => (await call(node, path)).body
 const post = (node: string, path: string, body: object) => call(node, path, { method: 'POST', body });
 const put = (node: string, path: string, body: object) => call(node, path, { method: 'PUT', body });
 
-test('a counter counts what was added anywhere', async () => {
+test('a counter sums the additions made at all nodes', async () => {
   await post('a', 'counter/n', { add: 5 });
   expect((await post('b', 'counter/n', { add: -2 })).body).toMatchObject({
     outcome: 'applied',
@@ -62,7 +62,7 @@ test('a counter counts what was added anywhere', async () => {
   expect((await post('c', 'counter/n', { reset: true })).body.view).toEqual({ type: 'counter', total: '0' });
 });
 
-test('a bounded counter gives what is there, and answers 409 with what is left', async () => {
+test('a bounded counter refuses to go below zero, with 409 and the remaining amount', async () => {
   expect((await post('a', 'bounded/stock', { add: 5 })).body).toMatchObject({ outcome: 'applied' });
   expect((await post('b', 'bounded/stock', { take: 4 })).body.view).toMatchObject({
     type: 'boundedCounter',
@@ -73,20 +73,20 @@ test('a bounded counter gives what is there, and answers 409 with what is left',
   expect((await post('c', 'bounded/stock?consistent=false', { take: 1 })).code).toBe('BAD_REQUEST');
 });
 
-test('a set has what was added and not removed', async () => {
+test('a set contains the elements that were added and not removed', async () => {
   for (const add of ['x', 'y', 'z']) await post('a', 'set/s', { add });
   expect((await post('b', 'set/s', { remove: 'y' })).body).not.toHaveProperty('view');
   expect(await view('c', 'set/s')).toEqual({ type: 'set', elements: ['x', 'z'] });
 });
 
-test('a flag is what it was set to', async () => {
+test('a flag has the value that was last set', async () => {
   for (const enabled of [true, false]) {
     await put('a', 'flag/f', { enabled });
     expect(await view('b', 'flag/f')).toEqual({ type: 'flag', enabled });
   }
 });
 
-test('a multi-value register keeps blind writes side by side until one names what it saw', async () => {
+test('a multi-value register keeps all writes without a context until a write with their context replaces them', async () => {
   await put('a', 'multi/m', { value: 'x', context: null });
   await put('b', 'multi/m', { value: 'y', context: null });
   const both = await view('c', 'multi/m');
@@ -96,7 +96,7 @@ test('a multi-value register keeps blind writes side by side until one names wha
   expect(await view('b', 'multi/m')).toMatchObject({ values: ['z'] });
 });
 
-test('a document keeps its chunks until one takes their place', async () => {
+test('a document keeps its chunks until a compaction replaces them', async () => {
   const chunk = (text: string) => Buffer.from(text).toString('base64');
   expect((await post('a', 'doc/d', { change: chunk('one'), operations: 2 })).body).not.toHaveProperty('view');
   await post('b', 'doc/d', { change: chunk('two'), operations: 3 });
@@ -121,7 +121,7 @@ test('a key has one type until it is deleted', async () => {
   expect((await post('b', 'set/one', { add: 'x' })).status).toBe(200);
 });
 
-test('every type is listed by its view', async () => {
+test('a listing shows the view of every value type', async () => {
   await post('a', 'counter/list/counter', { add: 1 });
   await post('a', 'set/list/set', { add: 'x' });
   await put('a', 'flag/list/flag', { enabled: true });
@@ -154,7 +154,7 @@ test('a quorum-less addition has a receipt and counts once when it is promoted',
   expect(await view('b', 'counter/q')).toEqual({ type: 'counter', total: '7' });
 });
 
-test('a session that goes to a node that is cut off is told that it is behind, and no longer when it is healed', async () => {
+test('a session gets the behind flag from a partitioned node, and no longer once the network heals', async () => {
   const leader = await region.untilLeader();
   const [one = '', other = ''] = ['a', 'b', 'c'].filter((name) => name !== leader);
   const first = await post(one, 'counter/session', { add: 1 });
@@ -176,7 +176,7 @@ test('a session that goes to a node that is cut off is told that it is behind, a
   expect([body.behind, body.view]).toEqual([undefined, { type: 'counter', total: '2' }]);
 });
 
-test('a session that has seen what never comes here is answered after a moment, and told so', async () => {
+test('a session with a position that this region never receives gets the behind flag after a short wait', async () => {
   await post('a', 'counter/old', { add: 1 });
   // The token names entry 5 of a region log that this region does not know.
   const session = '0:3e7-5:';

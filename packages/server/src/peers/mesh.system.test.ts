@@ -43,13 +43,13 @@ async function sayHello(to: TestNode, hello: PeerHello): Promise<string | null> 
 }
 
 describe('one active connection per peer', () => {
-  test('one dials, both are up', async () => {
+  test('both nodes report the connection after one of them dials', async () => {
     const [a, b] = [await start('a'), await start('b')];
     await connect(b, a);
     expect([a.events, b.events]).toEqual([['up b'], ['up a']]);
   });
 
-  test('when both dial at once, both keep the connection that the lower name dialled', async () => {
+  test('when both nodes dial concurrently, both keep the connection of the node with the lower name', async () => {
     const [a, b] = [await start('a'), await start('b')];
     introduce(a, b);
     introduce(b, a);
@@ -61,7 +61,7 @@ describe('one active connection per peer', () => {
     expect([...a.events, ...b.events].filter((event) => event.endsWith('reset'))).toEqual([]);
   });
 
-  test('a node that ends is reported at once as reset, and dialled until it is back', async () => {
+  test('a crashed peer is reported immediately as reset, and redialed until it returns', async () => {
     const a = await start('a');
     const b = await start('b');
     await connect(a, b);
@@ -74,7 +74,7 @@ describe('one active connection per peer', () => {
     expect(a.events).toEqual(['up b', 'down b reset', 'up b']);
   });
 
-  test('the higher name cannot replace a living connection, a newer process can', async () => {
+  test('a duplicate from the node with the higher name cannot replace a live connection, but a new process can', async () => {
     const [a, b] = [await start('a'), await start('b')];
     await connect(a, b);
     expect(await sayHello(a, b.mesh.hello)).toMatch(/^DUPLICATE: /);
@@ -84,7 +84,7 @@ describe('one active connection per peer', () => {
     expect(a.events).toEqual(['up b', 'down b reset', 'up b']);
   });
 
-  test('a restarted peer takes the place of its dead connection before that is noticed', async () => {
+  test('a restarted peer replaces its dead connection before the failure is detected', async () => {
     const a = await start('a');
     await connect(await start('b'), a);
     const again = await start('b', { hello: { process: 'ffffffffffffffff' } });
@@ -102,14 +102,14 @@ test('an invalid address is logged with its reason, and does not affect other pe
   expect(lines.filter((line) => line.includes('Invalid URL: 127.0.0.1:1'))).toHaveLength(1);
 });
 
-describe('features', () => {
-  test('each side learns what the other one understands, whoever dialled', async () => {
+describe('feature negotiation', () => {
+  test("each side learns the other's features, regardless of which side dialed", async () => {
     const [a, b] = [await start('a', { features: ['x', 'y'] }), await start('b', { features: ['z'] })];
     await connect(a, b);
     expect([a.events, b.events]).toEqual([['up b z'], ['up a x y']]);
   });
 
-  test('a field of the hello that a later release has added is skipped', async () => {
+  test('an unknown field in the hello of a later release is ignored', async () => {
     const [a, b] = [await start('a'), await start('b', { hello: { later: 1 } as object })];
     await connect(a, b);
     expect([a.events, b.events]).toEqual([['up b'], ['up a']]);
@@ -143,7 +143,7 @@ describe('the handshake refuses', () => {
     socket.terminate();
   });
 
-  test('a node of its own name', async () => {
+  test('a node with the same name', async () => {
     const a = await start('a');
     const namesake = await start('b', { hello: { node: nodeId('a') } });
     introduce(namesake, { node: nodeId('c'), url: a.url });
@@ -151,7 +151,7 @@ describe('the handshake refuses', () => {
     expect(a.events).toEqual([]);
   });
 
-  test('a node that is not the one that was dialled', async () => {
+  test('a node other than the one that was dialed', async () => {
     const a = await start('a');
     const c = await start('c');
     introduce(a, { node: nodeId('b'), url: c.url });
@@ -185,7 +185,7 @@ describe('the handshake refuses', () => {
 describe('incarnations', () => {
   const wiped = { hello: { replica: replicaId(777), process: 'ffffffffffffffff' } };
 
-  test('a peer with another data folder is refused, also after a restart of this node', async () => {
+  test('a peer with a different data directory is refused, also after a restart of this node', async () => {
     const memory = new MemoryStorage();
     const a = await start('a', { storage: instantStorage(memory) });
     const b = await start('b');
@@ -203,7 +203,7 @@ describe('incarnations', () => {
     expect(restarted.events).toEqual([]);
   });
 
-  test('the directory admits the new incarnation and ends the connection of the old one', async () => {
+  test('a member list with a new incarnation admits it, and closes the connection of the old one', async () => {
     const a = await start('a');
     const b = await start('b');
     await connect(b, a);
@@ -215,7 +215,7 @@ describe('incarnations', () => {
     expect(b.events[1]).toBe('down a');
   });
 
-  test('a link is up only once the first meeting is on disk', async () => {
+  test("a connection is up only once the peer's incarnation is stored on disk", async () => {
     const memory = new MemoryStorage();
     const slow = { ...instantStorage(memory), submit: () => new Promise<void>(() => {}) };
     const a = await start('a', { storage: slow });
@@ -227,7 +227,7 @@ describe('incarnations', () => {
 });
 
 describe('faults', () => {
-  test('an idle link is pinged and lives', async () => {
+  test('pings keep an idle connection open', async () => {
     const limits = { pingMs: 20, deadMs: 400 };
     const [a, b] = [await start('a', { limits }), await start('b', { limits })];
     await connect(a, b);
@@ -235,7 +235,7 @@ describe('faults', () => {
     expect(a.events).toEqual(['up b']);
   });
 
-  test('a link that fell silent is down without being called a reset', async () => {
+  test('a silent connection is reported as down, but not as reset', async () => {
     const limits = { pingMs: 100, deadMs: 400 };
     const [a, b] = [await start('a', { limits }), await start('b', { limits: { deadMs: 60_000 } })];
     await connect(a, b);
@@ -244,7 +244,7 @@ describe('faults', () => {
     expect(a.events[1]).toBe('down b');
   });
 
-  test('a cut lets nothing pass either way and comes back when healed', async () => {
+  test('an injected cut blocks both directions, and the connection returns when it is healed', async () => {
     const limits = { pingMs: 50, deadMs: 300, handshakeMs: 200 };
     const [a, b] = [await start('a', { limits }), await start('b', { limits })];
     introduce(b, a);
@@ -261,7 +261,7 @@ describe('faults', () => {
     await until('healed', () => linked(a, b) && linked(b, a));
   });
 
-  test('messages arrive in order, those sent right behind the handshake too', async () => {
+  test('messages arrive in order, including those sent immediately after the handshake', async () => {
     const a = await start('a');
     const b = await start('b');
     a.onUp = () => a.mesh.send(b.node, [{ kind: 'peerState', storageFull: true }]);
@@ -279,7 +279,7 @@ describe('faults', () => {
     ]);
   });
 
-  test('what a peer does not take is dropped, not queued', async () => {
+  test('messages beyond the limit of unsent bytes, or for an unknown peer, are dropped and counted', async () => {
     const [a, b] = [await start('a', { limits: { unsentBytesMax: 1 } }), await start('b')];
     await connect(a, b);
     // Send more than the kernel's buffers hold, all in one turn.
@@ -297,7 +297,7 @@ describe('faults', () => {
     expect(a.mesh.metrics()['peer_messages_dropped_total']).toBe(dropped + 1);
   });
 
-  test('a frame between nodes that cannot be read ends the connection', async () => {
+  test('a malformed peer frame closes the connection with a reason', async () => {
     const a = await start('a');
     const b = await start('b');
     const socket = dial(a);
@@ -311,7 +311,7 @@ describe('faults', () => {
     expect(a.received).toEqual([]);
   });
 
-  test('who refuses the answer to its own hello is never up on the other side', async () => {
+  test("a dialing node that rejects its peer's hello is never reported as up by that peer", async () => {
     const memory = new MemoryStorage();
     const a = await start('a', { storage: instantStorage(memory) });
     await connect(await start('b'), a);

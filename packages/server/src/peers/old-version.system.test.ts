@@ -34,7 +34,7 @@ async function listenAsOldNode(hello: PeerHello): Promise<{ url: string; reasons
   return { url: `ws://127.0.0.1:${(server.address() as AddressInfo).port}`, reasons };
 }
 
-test('a 0.1 node that dials in is told the whole reason each time, and is logged once', async () => {
+test('a 0.1 node that dials in receives the full reason for its rejection each time, and is logged once', async () => {
   const { node, lines, oldHello } = await start();
   for (let attempt = 0; attempt < 3; attempt++) {
     const socket = new WebSocket(node.url);
@@ -47,7 +47,7 @@ test('a 0.1 node that dials in is told the whole reason each time, and is logged
   expect([node.events, lines]).toEqual([[], [expect.stringContaining(detail)]]);
 });
 
-test('a 0.1 node that is dialled is told the whole reason each time, and is logged once', async () => {
+test('a 0.1 node that is dialed receives the full reason for its rejection each time, and is logged once', async () => {
   const { node, lines, oldHello } = await start();
   const { url, reasons } = await listenAsOldNode(oldHello);
   introduce(node, { node: oldHello.node, url });

@@ -51,14 +51,14 @@ const large: PeerMessage = {
   commands: [new Uint8Array(1_250_000)],
 };
 
-test('a message between nodes that is under way for long does not end their connection', async () => {
+test('a peer message that takes long to transmit does not close the connection', async () => {
   const [a, b] = await overSlowLine();
   a.mesh.send(b.node, [large]);
   await until('the message', () => b.received.length === 1);
   expect([a.events, b.events]).toEqual([['up b'], ['up a']]);
 });
 
-test('a line between nodes that is cut in the middle of a message is noticed as soon as any', async () => {
+test('a network failure in the middle of a message is detected within the usual timeout', async () => {
   const [a, b, line] = await overSlowLine();
   a.mesh.send(b.node, [large]);
   await until('half of it is through', () => line.passed.there > 500_000);
@@ -68,7 +68,7 @@ test('a line between nodes that is cut in the middle of a message is noticed as 
   expectTimeBelow(performance.now() - cutMs, 2 * limits.deadMs + 500);
 });
 
-test('bytes that come behind an injected cut are no life', async () => {
+test('bytes that arrive during an injected cut do not keep the connection alive', async () => {
   const [a, b] = await overSlowLine();
   a.mesh.cut(b.node);
   b.mesh.send(a.node, [large]);
@@ -76,7 +76,7 @@ test('bytes that come behind an injected cut are no life', async () => {
   expect(a.received).toEqual([]);
 });
 
-test('a heartbeat comes through where so much waits that nothing else is taken', async () => {
+test('a heartbeat is sent even when the send queue is so full that other messages are dropped', async () => {
   const [a, b] = await overSlowLine(5, 1_000_000);
   const [from, to] = [a.node, b.node];
   const beat = { kind: 'heartbeat', from, to, term: 1, commit: 0, round: 1 } as unknown as RaftMessage;

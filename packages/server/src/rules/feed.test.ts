@@ -39,7 +39,7 @@ function start(disk: Map<string, Uint8Array>, Cache: typeof RulesCache | typeof 
 
 const [role, a, b] = [roleKey('app'), `${schemaPrefix}a`, `${schemaPrefix}b`] as const;
 
-it('a node enforces its kept rules and schemas until the state arrives, and then forgets those that are gone', () => {
+it('a node enforces its cached rules and schemas until the state arrives, and then drops the deleted ones', () => {
   const disk = new Map<string, Uint8Array>();
   start(disk).receive({ [role]: 'role', [a]: 'a', [b]: 'b' }, 'last');
   const node = start(disk);

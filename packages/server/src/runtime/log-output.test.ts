@@ -21,7 +21,7 @@ function setUp(code: string, room: number) {
   return { device, output };
 }
 
-test('a full disk costs whole lines only, and the log reports how many once there is space', () => {
+test('a full disk drops only whole log lines, and the log reports their number once there is space', () => {
   const { device, output } = setUp('ENOSPC', 6);
   for (const line of ['one\n', 'two\n', 'three\n', 'four\n']) output.write(line);
   expect(output.dropped).toBe(2);

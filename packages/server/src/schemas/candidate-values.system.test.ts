@@ -47,7 +47,7 @@ beforeAll(async () => {
 });
 afterAll(() => region.stop());
 
-describe('a start whose candidate violates a schema', () => {
+describe('the start of a rollout whose candidate violates a schema', () => {
   const base64 = Buffer.from(invalid).toString('base64');
 
   it.each<[string, Operation]>([
@@ -94,7 +94,7 @@ describe('a start whose candidate violates a schema', () => {
   });
 });
 
-it('a valid start needs no "operate", and reveals no schema outside its prefix', async () => {
+it('the start of a rollout with a valid candidate needs no "operate", and reveals no schema outside its prefix', async () => {
   const start = startOf([{ value: '{"port":1}' }, { value: null }, { key: 'bank/app.json', value: invalid }]);
   expect(await audited(writer, [set(start)])).toEqual([]);
   expect(await writer.value(keys.start('r1'))).toBe(start);

@@ -43,7 +43,7 @@ it('among 2,000 records, a change and a match use only the patterns of their own
   expect([add.mock.calls.length, match.mock.calls.length]).toEqual([1, 2]);
 });
 
-it('a usable text is compiled once for all callers, and a refused one each time', async () => {
+it('a valid schema is compiled once for all callers, and an invalid one on each attempt', async () => {
   const texts: string[] = [];
   const compile: Validator['compile'] = async (text) => {
     texts.push(text);

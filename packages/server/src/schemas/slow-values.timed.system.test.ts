@@ -25,7 +25,7 @@ it.each(
       ['a file of nested aliases', 'a.yaml', ['- &a0 x', ...aliases].join('\n'), 'aliases that expand'],
     ],
   ),
-)('%s is refused without an election, while the writes of another client go on', async (_, name, value, reason) => {
+)('%s is refused without an election, while another client keeps writing', async (_, name, value, reason) => {
   const terms = () => secure.region.running().map(({ server }) => server.status().partitions[0]?.term);
   const before = terms();
   const [sender, other] = [await secure.connect(bootstrapToken), await secure.connect(bootstrapToken)];

@@ -85,7 +85,7 @@ test("a connected caller keeps its rights when the issuer's other settings chang
   expect(caller.problem()).toBeNull();
 });
 
-test('a refused caller is accepted once its time has come', async () => {
+test('a JWT that was not valid yet is accepted once its nbf time is reached', async () => {
   const caller = await callerOf(sign({ nbf: Date.now() / 1_000 + 120 }));
   expect(caller.problem()).toContain('not valid yet');
   await vi.advanceTimersByTimeAsync(61_000);

@@ -129,7 +129,7 @@ test('a rotated key works at once, and a thousand unknown key IDs cause a few fe
   expect(provider.fetches - before).toBeLessThanOrEqual(5);
 });
 
-describe('the identity, not the token,', () => {
+describe("a JWT's identity, rather than the token itself,", () => {
   test('owns a lease', async () => {
     const grant = { ID: '77', TTL: 600 };
     expect(await etcd.call('LeaseGrant', grant, { token: await provider.sign() })).toMatchObject({ code: 0 });

@@ -20,7 +20,7 @@ afterEach(async () => {
   for (const end of ends.splice(1)) end();
 });
 
-describe('files of the page', () => {
+describe("the console's static files", () => {
   const page = join(folder, 'page');
   mkdirSync(join(page, 'assets'), { recursive: true });
   writeFileSync(join(folder, 'secret.js.gz'), gzipSync('secret'));
@@ -28,7 +28,7 @@ describe('files of the page', () => {
   writeFileSync(join(page, 'assets', 'a-1.js.gz'), gzipSync('a()'));
   const files = new ConsoleFiles([pathToFileURL(`${join(folder, 'nowhere')}/`), pathToFileURL(`${page}/`)]);
 
-  test('are sent with their type, unpacked for who cannot do that', async () => {
+  test('are served with their content type, and decompressed for a client that does not accept gzip', async () => {
     expect(await files.read('assets/a-1.js', { compressed: false })).toMatchObject({
       bytes: Buffer.from('a()'),
       type: 'text/javascript; charset=utf-8',
@@ -44,9 +44,9 @@ describe('files of the page', () => {
     'assets/',
     '',
     'nothing.js',
-  ])('nothing else is: %j', async (name) => expect(await files.read(name, { compressed: false })).toBeNull());
+  ])('do not include the path %j', async (name) => expect(await files.read(name, { compressed: false })).toBeNull());
 
-  test('a page that was not built is said to be so', async () => {
+  test('are reported as missing if the console was not built', async () => {
     expect(await new ConsoleFiles([]).read('index.html', { compressed: true })).toBeNull();
   });
 });
@@ -68,14 +68,14 @@ describe('on the admin port', () => {
     expect(await get('/admin/events?after=x')).toMatchObject({ code: 'BAD_REQUEST' });
   });
 
-  test('clients are served, too, so that one address is enough', async () => {
+  test('WebSocket clients are served too, so the console needs only one address', async () => {
     server = await startTestServer();
     const client = await TestClient.greeted(server.adminUrl.replace('http', 'ws'));
     client.request(1, { kind: 'status' });
     expect(client.closed).toBeNull();
   });
 
-  test('processes take orders only where faults are injected and a supervisor tells of itself', async () => {
+  test("commands for the dev cluster's processes need fault injection and a known supervisor", async () => {
     const orders: string[] = [];
     const supervisor = createServer((request, response) => {
       request.on('data', (data: Buffer) => orders.push(`${request.headers.authorization} ${data.toString()}`));

@@ -4,7 +4,7 @@ import type { MetricSources } from '../metrics.ts';
 import { MetricsHistory } from './history.ts';
 import { Percentiles } from './percentiles.ts';
 
-test('the time that calls took is told by kind, since the last time', () => {
+test('latency percentiles are reported for reads and writes, and cover the time since the previous sample', () => {
   const latencies = new Latencies();
   const percentiles = new Percentiles(() => latencies.entries());
   for (let i = 0; i < 98; i++) latencies.observe('get', 1.5);
@@ -21,7 +21,7 @@ test('the time that calls took is told by kind, since the last time', () => {
   expect(percentiles.take()).toEqual({});
 });
 
-test('a quarter of an hour is kept, and what is new is told alone', async () => {
+test('the metrics history keeps 15 minutes, and returns only the samples after a given time', async () => {
   const partitions = [{ partition: 0, head: 9, applied: 5, lagMs: 1_500, unacknowledged: 0 }];
   const sources = {
     numbers: () => ({ receipts_settled_total: 3, pending_writes: 2, elections_won_total: 4 }),

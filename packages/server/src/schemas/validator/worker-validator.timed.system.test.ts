@@ -57,7 +57,7 @@ test("a caller's slow values do not hold up another caller, and stopping ends th
   expect(new Set(await Promise.all(slow))).toEqual(new Set(['STOPPING']));
 });
 
-test('a value ends at the memory limit, and the next one gets a new worker', async () => {
+test('a validation that exceeds the memory limit is stopped, and the next one gets a new worker', async () => {
   start({ validationMemoryBytesMax: 32 * 2 ** 20, validationParseMsMax: 600_000 });
   const large = candidate('a.yaml', null, `[${'[],'.repeat(170_000)}]`);
   expect(await validate([large, candidate('a', null, '1'.padEnd(40_000))])).toEqual([
