@@ -11,7 +11,7 @@ import {
 import type { AppendMessage, Message } from './messages.ts';
 import type { Entry, LogIndex } from './types.ts';
 
-/** The position in this list is the code on the wire: append only. */
+/** A kind's position in this list is its code on the wire, so new kinds must be added at the end. */
 const kinds: readonly Message['kind'][] = [
   'preVote',
   'preVoteResponse',
@@ -28,7 +28,7 @@ const kinds: readonly Message['kind'][] = [
   'commit',
 ];
 
-/** Code, addresses, term, then the fields of the kind. */
+/** Writes the kind's code, the sender, the recipient and the term, followed by the fields of that kind. */
 export function encodeMessage(writer: ByteWriter, message: Message): void {
   writer.u8(kinds.indexOf(message.kind)).text(message.from).text(message.to).varint(message.term);
   switch (message.kind) {
@@ -137,7 +137,7 @@ export function decodeMessage(reader: ByteReader): Message {
   }
 }
 
-/** Indexes of entries follow from `prevIndex` and are not sent. */
+/** Entry indexes are not encoded, because the decoder derives them from `prevIndex`. */
 function encodeAppend(writer: ByteWriter, message: AppendMessage): void {
   writer.varint(message.prevIndex).varint(message.prevTerm).varint(message.commit).varint(message.entries.length);
   for (let i = 0; i < message.entries.length; i++) {

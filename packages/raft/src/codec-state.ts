@@ -3,8 +3,8 @@ import { configStateFault } from './config-change.ts';
 import type { ConfigState, Entry, EntryKind, HardState, LogIndex, SnapshotMeta, Term } from './types.ts';
 
 /*
- * Compact encodings of what is stored and sent. Decoding checks everything that an invariant relies on and throws
- * DecodeError; `data` of a decoded entry is a view of the input.
+ * Binary encodings of the Raft state that is stored and sent. The decoders validate everything that an invariant relies
+ * on, and throw DecodeError. The `data` of a decoded entry is a view of the input, not a copy.
  */
 
 const entryKinds: readonly EntryKind[] = ['normal', 'config', 'noop'];
@@ -20,7 +20,7 @@ export function decodeEntry(reader: ByteReader): Entry {
   return decodeEntryBody(reader, index);
 }
 
-/** An entry whose index is known from its neighbours. */
+/** Encodes an entry without its index, for callers that can derive the index from the entry's position. */
 export function encodeEntryBody(writer: ByteWriter, entry: Entry): void {
   writer.varint(entry.term).u8(entryKinds.indexOf(entry.kind)).bytes(entry.data);
 }

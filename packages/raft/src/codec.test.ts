@@ -41,7 +41,7 @@ const meta: fc.Arbitrary<SnapshotMeta> = fc.record({ index, term, config });
 const known = { commit: index, commitTerm: term };
 const envelope = { from: id, to: id, term };
 
-/** Entries that follow each other, with terms that do not go back and stay below the message's. */
+/** Generates appends with consecutive entries whose terms never decrease and never exceed the message's term. */
 const append: fc.Arbitrary<Message> = fc
   .record({
     from: id,
@@ -131,7 +131,7 @@ describe('codec', () => {
     );
   });
 
-  it('decode is the inverse of encode for everything that is stored', () => {
+  it('decode is the inverse of encode for entries, hard state, configurations and snapshot metadata', () => {
     fc.assert(
       fc.property(entry, hardState, config, meta, (anEntry, aHardState, aConfig, aMeta) => {
         expect(
@@ -175,7 +175,7 @@ describe('codec', () => {
     );
   });
 
-  it('answers garbage with DecodeError or a message, never with another error', () => {
+  it('decoding random bytes returns a message or throws DecodeError, never another error', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(11), (garbage, code) => {
         expect(outcomeOf(Uint8Array.from([code, 1, 97, 1, 98, ...garbage]))).not.toBe('another error');
@@ -184,7 +184,7 @@ describe('codec', () => {
     );
   });
 
-  it('hands out the data of an entry as a view of the input', () => {
+  it('returns the data of a decoded entry as a view of the input', () => {
     const bytes = written((writer) =>
       encodeEntry(writer, { index: 1 as LogIndex, term: 1 as Term, kind: 'normal', data: new Uint8Array(9) }),
     );
@@ -221,7 +221,7 @@ describe('codec', () => {
     }
   });
 
-  it('refuses an append whose terms go back or exceed its own', () => {
+  it('rejects an append whose entry terms decrease or exceed the term of the message', () => {
     const base = {
       kind: 'append' as const,
       from: nodeId('a'),

@@ -1,7 +1,7 @@
 import { assert, compareText, type NodeId } from '@skerry/base';
 import type { ConfigChange, ConfigState } from './types.ts';
 
-/** True while two sets of voters decide together (section 6). */
+/** True during joint consensus, when decisions need majorities of both the old and the new voters (section 6). */
 export function isJoint(config: ConfigState): boolean {
   return config.votersOutgoing.length > 0;
 }
@@ -10,12 +10,12 @@ export function isVoter(config: ConfigState, id: NodeId): boolean {
   return config.voters.includes(id) || config.votersOutgoing.includes(id);
 }
 
-/** Everybody that receives the log, sorted. */
+/** Returns all nodes that receive the log (voters and learners), sorted. */
 export function membersOf(config: ConfigState): NodeId[] {
   return sorted(new Set([...config.voters, ...config.votersOutgoing, ...config.learners]));
 }
 
-/** A configuration of `voters` and `learners` that is not joint. */
+/** Builds a non-joint configuration from `voters` and `learners`. */
 export function simpleConfig(voters: readonly NodeId[], learners: readonly NodeId[] = []): ConfigState {
   const config = { voters: sorted(voters), votersOutgoing: [], learners: sorted(learners), learnersNext: [] };
   checkConfigState(config);
@@ -23,9 +23,10 @@ export function simpleConfig(voters: readonly NodeId[], learners: readonly NodeI
 }
 
 /**
- * The configuration that `change` leads to from one that is not joint. As soon as the voters differ it is joint:
- * one rule for one voter and for many, and the only one for which no order of crashes splits the majority
- * (thesis 4.3). Null if it would leave no voter, or changes nothing.
+ * Applies `change` to a non-joint configuration. Returns null if the change has no effect or would leave no voter.
+ *
+ * Any change of voters, even of a single one, produces a joint configuration. One rule then covers all cases, and no
+ * sequence of crashes can produce two disjoint majorities (thesis 4.3).
  */
 export function enterChange(config: ConfigState, change: ConfigChange): ConfigState | null {
   assert(!isJoint(config), 'a change begins while another is in progress');
@@ -53,13 +54,13 @@ export function enterChange(config: ConfigState, change: ConfigChange): ConfigSt
   return entered;
 }
 
-/** The new voters alone decide: C-new of section 6. */
+/** Returns the configuration that ends joint consensus, in which only the new voters count (C-new in section 6). */
 export function leaveJoint(config: ConfigState): ConfigState {
   assert(isJoint(config), 'leave without a change in progress');
   return simpleConfig(config.voters, [...config.learners, ...config.learnersNext]);
 }
 
-/** Why `config` breaks an invariant of {@link ConfigState}; null if it breaks none. */
+/** Describes the invariant of {@link ConfigState} that `config` violates, or returns null if it is valid. */
 export function configStateFault(config: ConfigState): string | null {
   const { voters, votersOutgoing, learners, learnersNext } = config;
   if (voters.length === 0) return 'no voters';

@@ -18,15 +18,18 @@ import type {
   Term,
 } from './types.ts';
 
-/** So many terms without a leader can be chance. */
+/**
+ * This many consecutive terms without a leader may be ordinary split votes. After more, the timeouts start to double.
+ */
 const splitVotesMax = 2;
 const doublingsMax = 3;
-/** A power of two, so that sums of weights are exact. */
+/** Tick weights are multiples of 1 / `tickParts`. A power of two keeps their floating-point sums exact. */
 const tickParts = 256;
 
 /**
- * The state of one node in one group, shared by the modules of this package and hidden behind `Raft`. The modules
- * are the rules: `election`, `follower`, `replication`, `read-index`, `transfer`, `membership`, `output`.
+ * The state of one node in one Raft group. It is private to this package, and `Raft` is its public interface. The
+ * modules `election`, `follower`, `replication`, `read-index`, `transfer`, `membership` and `output` implement the
+ * protocol as functions on this state.
  */
 export class RaftCore {
   readonly id: NodeId;
@@ -34,62 +37,75 @@ export class RaftCore {
   readonly log: RaftLog;
 
   term: Term;
-  /** Who got this node's vote in `term`. Invariant: it only changes from null, or together with `term`. */
+  /** The candidate that this node voted for in `term` (votedFor). Once set, it changes only together with `term`. */
   vote: NodeId | null;
   role: Role = 'follower';
-  /** The leader of `term` as far as known; this node itself when it leads. */
+  /** The leader of `term`, which may be this node, or null if the leader is unknown. */
   leader: NodeId | null = null;
-  /** In force since its entry was handed out as committed. */
+  /** The active configuration. A configuration takes effect when its entry is emitted in `Output.committed`. */
   config: ConfigState;
 
-  /** Ticks since this node started, each counted as {@link tickWeight}; only differences mean anything. */
+  /**
+   * The logical clock. Each tick advances it by {@link tickWeight}. Only differences between readings are meaningful.
+   */
   ticks = 0;
-  /** The round trip to a majority, as the owner measured it. */
+  /** The round-trip time to a majority, as reported through `Raft.setRoundTrip`. */
   roundTripTicks = 0;
-  /** The last term in which this node knew a leader, or in which it started. */
+  /** The last term in which this node knew a leader. Initially, the term that it restored at startup. */
   termLastLed: Term;
-  /** Ticks since the election timer was set: by contact with a leader, a vote given or a campaign. */
+  /** Ticks since the election timer was reset by a message from the leader, a granted vote or a new campaign. */
   electionElapsed = 0;
   /** Chosen at random each time the election timer is reset (section 5.2). */
   electionTimeoutTicks: number;
   heartbeatElapsed = 0;
-  /** The transport saw the leader's connection break and nothing came from a leader since. */
+  /** True if the transport reported a broken connection to the leader, and no leader has been heard from since. */
   leaderSuspected = false;
-  /** Campaigns since this node last knew a leader or gave a vote. */
+  /** The number of campaigns that this node has started since it last knew a leader or granted a vote. */
   campaigns = 0;
-  /** The responses to the current campaign. They include this node's own vote once that counts. */
+  /** The responses to the current campaign. A candidate's vote for itself is added only once that vote is durable. */
   readonly votes: Map<NodeId, boolean> = new Map();
 
-  /** Leader: every other member; else empty. */
+  /** The replication progress of every other member. Empty unless this node is the leader. */
   readonly peers: Map<NodeId, Progress> = new Map();
-  /** Leader: something may be due to a follower; looked at in `takeOutput`, so that one turn is one message. */
+  /**
+   * Leader only: a follower may need entries or a new commit index. Sending is deferred to `takeOutput`, so that a
+   * batch of proposals shares one append.
+   */
   replicationDue = false;
-  /** Leader: its first entry of this term. Once that is committed, `commit` is what this group has committed. */
+  /**
+   * Leader only: the index of the no-op entry that began its term. Once that entry is committed, the leader's commit
+   * index covers everything that the group has committed.
+   */
   noopIndex: LogIndex = 0 as LogIndex;
-  /** Leader: no configuration change may be proposed before this entry is handed out as committed. */
+  /** Leader only: no configuration change may be proposed until the entry at this index is emitted as committed. */
   configIndexLast: LogIndex = 0 as LogIndex;
-  /** Leader: data proposed in this term and not handed out as committed yet. */
+  /** Leader only: the size of the entries that were proposed in this term and not yet emitted as committed. */
   uncommittedBytes = 0;
-  /** Leader: whom leadership is being handed to. */
+  /** Leader only: the target of the leadership transfer in progress, if any. */
   transferee: NodeId | null = null;
   transferElapsed = 0;
-  /** The leader told this node to campaign, and it waits for a committed configuration to come into force. */
+  /** This node received TimeoutNow, but must apply a committed configuration change before it can campaign. */
   campaignDue = false;
-  /** The newest ReadIndex round of this node; rounds are unique within a term as only one process leads it. */
+  /** The number of the latest ReadIndex round. Numbers are unique within a term, because a term has only one leader. */
   round = 0;
   readonly reads: ReadQueues;
 
-  /** The owner's word on its disk. */
+  /** Whether the disk works, as reported through `Raft.setStorageHealthy`. */
   storageHealthy = true;
-  /** The owner said that persists wait for space: no sign of a broken disk. */
+  /**
+   * The caller reported that disk writes are waiting for free space, so their delay does not indicate a failed disk.
+   */
   storageFull = false;
-  /** When a persist last became durable. */
+  /** The value of `ticks` when a disk write last completed. */
   persistedAtTick = 0;
   stepDownReason: string | null = null;
 
-  /** Term or vote differ from what was last handed out to persist, or a configuration is in force beyond its commit index. */
+  /**
+   * The hard state must be persisted, because the term or vote changed, or because a configuration took effect whose
+   * index is above the persisted commit index.
+   */
   hardStateDue = false;
-  /** The commit index that was last handed out to persist. */
+  /** The commit index in the most recently emitted `Persist`. */
   commitPersisted: LogIndex;
   configDue = false;
   softReported: SoftState;
@@ -97,7 +113,7 @@ export class RaftCore {
   messagesAfterPersist: Message[] = [];
   readStates: ReadState[] = [];
 
-  /** How far each member's log is durable and known to match; for counting. */
+  /** Returns a member's match index for the quorum calculation. For this node, that is its last durable index. */
   readonly matchOf = (id: NodeId): number => (id === this.id ? this.log.durable : (this.peers.get(id)?.match ?? 0));
   readonly roundOf = (id: NodeId): number => (id === this.id ? this.round : (this.peers.get(id)?.roundAcked ?? 0));
   readonly contactOf = (id: NodeId): number =>
@@ -127,19 +143,20 @@ export class RaftCore {
   }
 
   /**
-   * What one tick counts toward every timer but the heartbeat's. Below 1, the timeouts grow together: until the shortest one covers
-   * two round trips, and further while elections keep failing, as they do if votes wait for slow disks.
+   * How far one tick advances every timer except the heartbeat timer. A weight below 1 stretches all those timeouts by
+   * the same factor. They stretch until the minimum election timeout covers two round trips, and further while
+   * elections keep failing, as they do when votes wait for slow disks.
    */
   get tickWeight(): number {
     const { heartbeatTicks, electionTicksMin, preVote } = this.settings;
     const forLinks = (heartbeatTicks + 2 * this.roundTripTicks) / electionTicksMin;
-    // Without pre-votes, the term also rises in a node that is merely cut off.
+    // Without PreVote, a partitioned node also keeps raising its term, so terms do not measure failed elections.
     const failedTerms = preVote ? this.term - this.termLastLed : 0;
     const doublings = Math.min(Math.max(0, failedTerms - splitVotesMax), doublingsMax);
     return Math.max(1, Math.floor(tickParts / (Math.max(1, forLinks) * (1 << doublings)))) / tickParts;
   }
 
-  /** Leader: a majority was heard from within the last `electionTicksMin`. */
+  /** True if this node is the leader and has heard from a majority within the last `electionTicksMin`. */
   get quorumActive(): boolean {
     return (
       this.role === 'leader' &&
@@ -148,8 +165,8 @@ export class RaftCore {
   }
 
   /**
-   * In contact with a live leader, so a candidate would only disturb (thesis 4.2.3): this is what keeps removed and
-   * partially connected nodes from unseating a leader that works.
+   * True if this node is in contact with a live leader, in which case it rejects candidates (thesis 4.2.3). This
+   * prevents removed and partially connected nodes from deposing a working leader.
    */
   get inLease(): boolean {
     if (!this.settings.checkQuorum || this.leader === null) return false;
@@ -158,8 +175,8 @@ export class RaftCore {
   }
 
   /**
-   * Persists are outstanding and none became durable for two election timeouts, and not for want of space. Progress
-   * counts, not the age of the oldest: a slow disk under load is behind, but works.
+   * True if disk writes are outstanding and none has completed for two election timeouts, unless the disk is full. The
+   * test is for progress, not for the age of the oldest write, because a slow disk under load lags but still works.
    */
   get persistHangs(): boolean {
     if (this.storageFull) return false;
@@ -167,7 +184,7 @@ export class RaftCore {
     return oldest !== null && this.ticks - Math.max(oldest, this.persistedAtTick) > 2 * this.settings.electionTicksMax;
   }
 
-  /** May campaign: a voter whose disk works. */
+  /** True if this node may campaign: it is a voter, its disk works, and it is not installing a snapshot. */
   get promotable(): boolean {
     return isVoter(this.config, this.id) && this.storageHealthy && !this.persistHangs && !this.log.snapshotInstalling;
   }
@@ -176,7 +193,7 @@ export class RaftCore {
     this.messages.push(message);
   }
 
-  /** The message vouches for term, vote or log, so it leaves only when what it vouches for is durable. */
+  /** Queues a message that depends on the term, vote or log, and so may be sent only after that state is durable. */
   sendAfterPersist(message: Message): void {
     this.messagesAfterPersist.push(message);
   }

@@ -1,7 +1,7 @@
 import type { Message } from './messages.ts';
 import type { ConfigState, Entry, Status } from './types.ts';
 
-/** `voters(outgoing)/learners(next)`, the bracketed and later parts only where there are any. */
+/** Formats a configuration as `(voters) from (outgoing) learners (learners) next (next)`, omitting empty parts. */
 export function describeConfig(config: ConfigState): string {
   const joint = config.votersOutgoing.length > 0 ? ` from (${config.votersOutgoing.join(' ')})` : '';
   const learners = config.learners.length > 0 ? ` learners (${config.learners.join(' ')})` : '';
@@ -9,7 +9,7 @@ export function describeConfig(config: ConfigState): string {
   return `(${config.voters.join(' ')})${joint}${learners}${next}`;
 }
 
-/** `index/term kind bytes`, with the data in full if it is short printable ASCII. */
+/** Formats an entry as `index/term` followed by its kind, its data (if short printable ASCII) or its size. */
 export function describeEntry(entry: Entry): string {
   if (entry.kind !== 'normal') return `${entry.index}/${entry.term} ${entry.kind}`;
   const short = entry.data.length <= 16 && entry.data.every((byte) => byte > 0x20 && byte < 0x7f);
@@ -17,7 +17,7 @@ export function describeEntry(entry: Entry): string {
   return `${entry.index}/${entry.term} ${data}`;
 }
 
-/** One line. */
+/** Formats a message as a single line. */
 export function describeMessage(message: Message): string {
   const head = `${message.from}->${message.to} ${message.kind} t${message.term}`;
   switch (message.kind) {
@@ -51,7 +51,7 @@ export function describeMessage(message: Message): string {
   }
 }
 
-/** A line for the node, and on a leader one for each peer, in order of id. */
+/** Formats one line for the node and, on a leader, one line for each peer, sorted by ID. */
 export function describeStatus(status: Status): string {
   const lines = [
     `${status.id} ${status.role} term ${status.term} vote ${status.vote ?? '-'} leader ${status.leader ?? '-'} ` +

@@ -14,11 +14,14 @@ import { failReads } from './read-index.ts';
 import { appendAsLeader } from './replication.ts';
 import { logIndex, type LogIndex, type Term } from './types.ts';
 
-/** Retries of a pre-vote that do not wait for a whole election timeout: after a refusal, or when the leader's connection broke. */
+/**
+ * How many times a pre-vote is retried without waiting for a full election timeout. These fast retries follow a
+ * rejection or a broken connection to the leader.
+ */
 const quickPreVotesMax = 4;
-/** Pre-votes asked for within this many ticks of each other are at the same time. */
+/** Two pre-votes that start within this many ticks of each other count as simultaneous. */
 const sameTimeTicks = 2;
-/** A broken connection starts a pre-vote within this many ticks, at random, so that not all ask at once. */
+/** The maximum random delay before a pre-vote when the leader's connection breaks. It staggers the followers. */
 const leaderLostTicksMax = 2;
 
 export function becomeFollower(core: RaftCore, term: Term, leader: NodeId | null): void {
@@ -37,7 +40,8 @@ export function becomeFollower(core: RaftCore, term: Term, leader: NodeId | null
   core.replicationDue = false;
   core.votes.clear();
   core.transferee = null;
-  // A higher term alone is no reason to wait longer: a candidate that cannot win must not keep others from trying.
+  // A higher term does not by itself reset the timer. Otherwise a candidate that cannot win could keep the other nodes
+  // from campaigning.
   if (!timerStays) core.resetElectionTimer();
   if (leader !== null) {
     core.leaderSuspected = false;
@@ -46,7 +50,7 @@ export function becomeFollower(core: RaftCore, term: Term, leader: NodeId | null
   }
 }
 
-/** A message of the leader of this term arrived. */
+/** Records contact with the leader of the current term, and becomes its follower if necessary. */
 export function followLeader(core: RaftCore, leader: NodeId): void {
   if (core.role === 'follower' && core.leader === leader) {
     core.electionElapsed = 0;
@@ -62,10 +66,10 @@ export function followLeader(core: RaftCore, leader: NodeId): void {
   becomeFollower(core, core.term, leader);
 }
 
-/** The election timer ran out, or the leader asked for it (`transfer`). */
+/** Starts an election, because the election timer expired or, if `transfer` is set, the leader sent TimeoutNow. */
 export function campaign(core: RaftCore, transfer: boolean): void {
   if (core.role === 'leader') return;
-  // Who votes, and whether this node does, may have changed: first the entry comes into force.
+  // A committed configuration change may alter the voters, or remove this node, so it must take effect first.
   if (core.log.configUndelivered()) {
     core.campaignDue = transfer;
     return;
@@ -97,7 +101,10 @@ function becomePreCandidate(core: RaftCore): void {
   countVotes(core);
 }
 
-/** The others may not have noticed yet that the leader is gone. Asking again soon costs them nothing. */
+/**
+ * Shortens the election timeout, because the other voters may not have noticed yet that the leader is down. Retrying a
+ * pre-vote early does not disrupt them.
+ */
 function askAgainSoon(core: RaftCore): void {
   if (core.campaigns > quickPreVotesMax) return;
   const wait = randomInt(core.settings.random, 2, 2 + 2 * core.campaigns);
@@ -111,9 +118,9 @@ function becomeCandidate(core: RaftCore, transfer: boolean): void {
   core.vote = core.id;
   core.hardStateDue = true;
   core.resetElectionTimer();
-  // The own vote counts once it is durable, see `ownVoteDurable`. The requests wait for that as well, and for the
-  // log they describe: a candidate that crashed could otherwise ask again in this term with a shorter log, and
-  // count the votes that its first life's log had won.
+  // The candidate's own vote counts once it is durable (see `ownVoteDurable`). The vote requests also wait until that
+  // vote and the log are durable. Otherwise a candidate could crash, campaign again in the same term with a shorter
+  // log, and count votes that were granted to its longer log.
   for (const to of otherVoters(core)) {
     core.sendAfterPersist({
       kind: 'vote',
@@ -142,11 +149,11 @@ function becomeLeader(core: RaftCore): void {
     if (id !== core.id) core.peers.set(id, newProgress(core, id));
   }
   core.noopIndex = appendAsLeader(core, 'noop', emptyBytes).index;
-  // An earlier leader's change may be among the entries that are not applied yet.
+  // The entries that are not yet applied may include a configuration change from an earlier leader.
   core.configIndexLast = core.noopIndex;
 }
 
-/** Progress of a member that nothing is known about yet (section 5.3: next starts after the leader's last). */
+/** Creates the initial progress of a member. As in section 5.3, `next` starts just after the leader's last entry. */
 export function newProgress(core: RaftCore, id: NodeId): Progress {
   const { inflightAppendsMax, inflightBytesMax } = core.settings;
   return new Progress(id, {
@@ -157,7 +164,7 @@ export function newProgress(core: RaftCore, id: NodeId): Progress {
   });
 }
 
-/** The term and vote of a persist became durable. */
+/** Counts a candidate's vote for itself, once the given term and vote have become durable. */
 export function ownVoteDurable(core: RaftCore, term: Term, vote: NodeId | null): void {
   if (core.role !== 'candidate' || term !== core.term || vote !== core.id || core.votes.has(core.id)) return;
   core.votes.set(core.id, true);
@@ -177,9 +184,9 @@ export function handlePreVote(core: RaftCore, message: PreVoteMessage): void {
 }
 
 /**
- * Two that ask at the same time would both be told yes, and then split the vote. So on its first attempt one that
- * asks itself says no to a candidate that ranks lower by log and name; later it says yes, as the higher one may have
- * no majority in reach.
+ * Breaks the tie between simultaneous pre-candidates, which would otherwise both win the pre-vote and then split the
+ * vote. On its first attempt, a pre-candidate rejects a rival that has an equally up-to-date log and a lower ID. On
+ * later attempts it grants the pre-vote, because it may be unable to reach a majority itself.
  */
 function outranks(core: RaftCore, message: PreVoteMessage): boolean {
   if (core.role !== 'preCandidate' || core.campaigns > 1 || core.electionElapsed > sameTimeTicks) return false;
@@ -191,16 +198,16 @@ export function handlePreVoteResponse(core: RaftCore, message: PreVoteResponseMe
   if (core.role !== 'preCandidate') return;
   if (message.granted && message.term !== core.term + 1) return;
   recordVote(core, message.from, message.granted);
-  // Nodes count their ticks as they get to run, so the lease of one may still hold when the timer of another is over.
+  // Nodes do not tick in lockstep, so the voter's leader lease may expire slightly after this node's election timer.
   if (!message.granted && core.role === 'preCandidate') askAgainSoon(core);
 }
 
-/** RequestVote of this node's term (sections 5.2 and 5.4.1). */
+/** Handles a RequestVote for the current term (sections 5.2 and 5.4.1). */
 export function handleVote(core: RaftCore, message: VoteMessage): void {
   const free = core.vote === message.from || (core.vote === null && core.leader === null);
   const granted = free && core.log.isUpToDate(message.lastIndex, message.lastTerm);
   if (granted) {
-    // A campaign of its own would only take the votes that the candidate needs.
+    // Abandon this node's own campaign, which could only take votes from the candidate that it just voted for.
     if (core.role === 'preCandidate') becomeFollower(core, core.term, null);
     if (core.vote === null) {
       core.vote = message.from;
@@ -223,7 +230,10 @@ export function handleVoteResponse(core: RaftCore, message: VoteResponseMessage)
   if (core.role === 'candidate') recordVote(core, message.from, message.granted);
 }
 
-/** The connection to the leader broke. It may have crashed, or it may be only this connection: ask soon. */
+/**
+ * Handles a broken connection to the leader. The leader may have crashed, so a pre-vote is scheduled soon. If only this
+ * connection failed, the other voters reject that pre-vote.
+ */
 export function suspectLeader(core: RaftCore): void {
   if (core.role !== 'follower' || core.leader === null) return;
   core.leaderSuspected = true;
@@ -231,7 +241,7 @@ export function suspectLeader(core: RaftCore): void {
   core.electionElapsed = Math.max(core.electionElapsed, core.electionTimeoutTicks - wait);
 }
 
-/** What this node says of its commit index wherever it speaks of elections. */
+/** Returns the commit index and its term, which every vote and pre-vote message carries. */
 export function commitKnown(core: RaftCore): { commit: LogIndex; commitTerm: Term } {
   return { commit: core.log.commit, commitTerm: core.log.termAt(core.log.commit) };
 }

@@ -1,9 +1,9 @@
 import type { Entry } from './types.ts';
 
-/** What an entry costs besides its data: about its share of a message and of the heap. */
+/** The approximate overhead of an entry, in a message and on the heap, in addition to its data. */
 const entryOverheadBytes = 16;
 
-/** The size that every limit in bytes counts. */
+/** Returns the size of an entry as counted by all byte limits. */
 export function entryBytes(entry: Entry): number {
   return entry.data.length + entryOverheadBytes;
 }

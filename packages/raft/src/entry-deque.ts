@@ -2,13 +2,13 @@ import { assert } from '@skerry/base';
 import { entryBytes } from './entry-bytes.ts';
 import { logIndex, type Entry, type LogIndex } from './types.ts';
 
-/** Entries of consecutive indexes, in a ring, so that both ends grow and shrink without moving the rest. */
+/** A ring buffer of entries with consecutive indexes. Adding or removing at either end does not move the others. */
 export class EntryDeque {
   #ring: (Entry | undefined)[] = Array.from({ length: 64 });
-  /** Where in the ring the entry `#first` is. */
+  /** The position in `#ring` of the entry with index `#first`. */
   #head = 0;
   #count = 0;
-  /** Index of the first entry; with no entries, of the next one pushed. */
+  /** The index of the first entry or, if the deque is empty, of the next entry to be pushed. */
   #first: LogIndex;
   #bytes = 0;
 
@@ -62,7 +62,7 @@ export class EntryDeque {
     this.#bytes -= entryBytes(entry);
   }
 
-  /** Drops everything from `index` on. An `index` before the first entry moves the deque there. */
+  /** Removes the entries from `index` on. If `index` precedes the first entry, the empty deque restarts at `index`. */
   truncateFrom(index: LogIndex): void {
     if (index <= this.#first) {
       this.reset(index);
@@ -76,7 +76,7 @@ export class EntryDeque {
     }
   }
 
-  /** Drops everything; the next entry pushed is `first`. */
+  /** Removes all entries. The next entry pushed must have the index `first`. */
   reset(first: LogIndex): void {
     this.#ring = Array.from({ length: 64 });
     this.#head = 0;

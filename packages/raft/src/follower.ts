@@ -4,12 +4,13 @@ import type { AppendMessage, HeartbeatMessage, SnapshotMessage } from './message
 import type { NodeId } from '@skerry/base';
 import { logIndex, type LogIndex } from './types.ts';
 
-/** AppendEntries (section 5.3) from the leader of this term. */
+/** Handles AppendEntries (section 5.3) from the leader of the current term. */
 export function handleAppend(core: RaftCore, message: AppendMessage): void {
   followLeader(core, message.from);
   const { log } = core;
   if (message.prevIndex < log.commit) {
-    // Old news; what is committed matches every leader (section 5.4), and its terms may be compacted.
+    // The append is stale. Committed entries match every leader's log (section 5.4), so no term check is needed, and
+    // their terms may have been compacted anyway.
     acknowledge(core, message.from, log.commit);
     return;
   }
@@ -19,12 +20,15 @@ export function handleAppend(core: RaftCore, message: AppendMessage): void {
   }
   log.appendFromLeader(message.entries);
   const lastNew = logIndex(message.prevIndex + message.entries.length);
-  // Entries after `lastNew` may be another leader's, so the leader's commit index says nothing of them.
+  // Entries after `lastNew` may come from another leader, so this leader's commit index does not cover them.
   log.commitTo(Math.min(message.commit, lastNew) as LogIndex);
   acknowledge(core, message.from, lastNew);
 }
 
-/** The hint is the last entry up to `prevIndex` that can match, as its term is not above the leader's there. */
+/**
+ * Rejects an append. The hint is the last entry up to `prevIndex` that could match the leader's log, which is the last
+ * one whose term is at most `prevTerm`.
+ */
 function reject(core: RaftCore, message: AppendMessage): void {
   const { log } = core;
   const end = Math.min(message.prevIndex, log.lastIndex) as LogIndex;
@@ -47,13 +51,13 @@ export function handleHeartbeat(core: RaftCore, message: HeartbeatMessage): void
   core.send({ kind: 'heartbeatResponse', from: core.id, to: message.from, term: core.term, round: message.round });
 }
 
-/** InstallSnapshot (section 7); all of its data is staged with the owner. */
+/** Handles InstallSnapshot (section 7). The caller has already received and staged all of the snapshot's data. */
 export function handleSnapshot(core: RaftCore, message: SnapshotMessage): void {
   followLeader(core, message.from);
   const { log } = core;
   const { meta } = message;
-  // Appends may have overtaken the snapshot (etcd #18055). A log that has its last entry is kept: what follows
-  // there may already be acknowledged.
+  // Appends may have overtaken the snapshot (etcd #18055). If the log already contains the snapshot's last entry, keep
+  // the log, because later entries may have been acknowledged.
   if (meta.index > log.commit && log.term(meta.index) === meta.term) log.commitTo(meta.index);
   if (meta.index > log.commit) {
     log.resetTo(meta);
@@ -63,7 +67,7 @@ export function handleSnapshot(core: RaftCore, message: SnapshotMessage): void {
   acknowledge(core, message.from, log.commit);
 }
 
-/** Says that the log matches up to `index`, which must be durable first. */
+/** Tells the leader that the log matches up to `index`. The response is sent once those entries are durable. */
 function acknowledge(core: RaftCore, to: NodeId, index: LogIndex): void {
   core.sendAfterPersist({
     kind: 'appendResponse',

@@ -1,11 +1,11 @@
 /**
- * The appends sent to a follower and not yet acknowledged, oldest first: for each the index of its last entry and
- * its bytes. Both limits bound what a slow follower can pile up (thesis 10.2.1).
+ * The sliding window of unacknowledged appends to one follower, oldest first. It records the last index and the size of
+ * each append. The count and byte limits bound the backlog of a slow follower (thesis 10.2.1).
  */
 export class Inflights {
   readonly #countMax: number;
   readonly #bytesMax: number;
-  /** Rings of one size, which doubles up to `countMax`; a group of idle followers stays small. */
+  /** Two parallel ring buffers. They double in size on demand, so idle followers use little memory. */
   #lastIndexes: number[] = [];
   #sizes: number[] = [];
   #head = 0;
@@ -38,7 +38,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Everything up to `index` was acknowledged. */
+  /** Frees the appends whose entries the follower has acknowledged, up to and including `index`. */
   freeTo(index: number): void {
     while (this.#count > 0 && (this.#lastIndexes[this.#head] as number) <= index) {
       this.#bytes -= this.#sizes[this.#head] as number;

@@ -5,10 +5,10 @@ import { runInteraction } from './testing/interaction.ts';
 
 const folder = new URL('testdata/', import.meta.url);
 
-// UPDATE=1 rewrites the expected output; read the difference.
+// Run with UPDATE=1 to rewrite the expected output, then review the diff.
 describe('interactions in testdata/', () => {
   for (const name of readdirSync(folder).sort()) {
-    it(`${name} goes as written`, () => {
+    it(`${name} produces its recorded output`, () => {
       const file = new URL(name, folder);
       const expected = readFileSync(file, 'utf8');
       const actual = runInteraction(expected);

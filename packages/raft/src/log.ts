@@ -11,20 +11,25 @@ export interface RaftLogOptions {
 }
 
 /**
- * This node's view of the log: the durable entries (read through the owner's `LogReader`), the entries that were handed
- * out to persist, and those that have yet to be. Invariants:
+ * This node's view of the Raft log. It combines the durable entries (read through the caller's `LogReader`), the
+ * entries that are being persisted, and the entries that have not been emitted for persisting yet.
+ *
+ * `handed` is the last index emitted in a `Persist`, and `delivered` is the last index emitted as committed.
+ * Invariants:
  * 1. base <= applied <= delivered <= commit <= lastIndex
  * 2. durable <= handed <= lastIndex
  * 3. Every entry beyond `durable` is in the cache, and the reader is used only for entries before the cache.
  */
 export class RaftLog {
-  /** Outstanding persists; here, because replacing entries changes what their acknowledgements mean. */
+  /**
+   * The outstanding disk writes. The log owns them because a truncation reduces what their completion makes durable.
+   */
   readonly persists: PersistQueue = new PersistQueue();
   readonly #reader: LogReader;
   readonly #cachedBytesMax: number;
-  /** The log's tail: everything not durable, and recent entries before that. */
+  /** The tail of the log: all entries that are not yet durable, preceded by recent durable ones. */
   readonly #cache: EntryDeque;
-  /** The position before the first entry available, and its term. */
+  /** The index just before the first available entry. `#baseTerm` is the term at that index. */
   #base: LogIndex;
   #baseTerm: Term;
   #handed: LogIndex;
@@ -32,12 +37,12 @@ export class RaftLog {
   #commit: LogIndex;
   #delivered: LogIndex;
   #applied: LogIndex;
-  /** Data handed out as committed and not yet reported as applied: (last index, bytes) per output. */
+  /** The batches that were emitted as committed but not yet reported as applied, as a map from last index to bytes. */
   readonly #applying = new Map<LogIndex, number>();
   #applyingBytes = 0;
-  /** Received and not yet handed out to persist. */
+  /** A snapshot that was received from the leader and has not been emitted in a `Persist` yet. */
   #snapshotNext: SnapshotMeta | null = null;
-  /** A received snapshot is not durable yet; committed entries after it wait. */
+  /** True while a received snapshot is not yet durable. Committed entries that follow it are held back until then. */
   #snapshotInstalling = false;
 
   constructor(reader: LogReader, options: RaftLogOptions) {
@@ -78,7 +83,7 @@ export class RaftLog {
     return this.#commit;
   }
 
-  /** Entries up to here were handed out as committed. */
+  /** The last index that was emitted in `Output.committed`. */
   get delivered(): LogIndex {
     return this.#delivered;
   }
@@ -95,12 +100,12 @@ export class RaftLog {
     return this.#snapshotInstalling;
   }
 
-  /** Something is waiting to be handed out to persist. */
+  /** True if entries or a snapshot have yet to be emitted in a `Persist`. */
   get persistDue(): boolean {
     return this.#handed < this.lastIndex || this.#snapshotNext !== null;
   }
 
-  /** Undefined: compacted, or beyond the end. */
+  /** Returns the term at `index`, or undefined if that entry was compacted or is beyond the end of the log. */
   term(index: LogIndex): Term | undefined {
     if (index >= this.#cache.first && index < this.#cache.end) return this.#cache.at(index).term;
     if (index === this.#base) return this.#baseTerm;
@@ -122,9 +127,9 @@ export class RaftLog {
   }
 
   /**
-   * The last index of `from` to `index` whose term is at most `term`; null if there is none. Terms never decrease
-   * along a log, so a binary search finds it. Both sides of a rejected append use it (section 5.3, last part) to
-   * skip a whole term at a time.
+   * Returns the last index between `from` and `index` whose term is at most `term`, or null if there is none. Terms
+   * never decrease along a log, so a binary search finds it. After a rejected append, both the leader and the follower
+   * use it to skip a whole term at a time (end of section 5.3).
    */
   lastIndexAtTerm(term: Term, from: LogIndex, index: LogIndex): LogIndex | null {
     let low = from - 1;
@@ -137,14 +142,14 @@ export class RaftLog {
     return low < from ? null : (low as LogIndex);
   }
 
-  /** A proposal of this node as leader. */
+  /** Appends an entry that this node proposed as leader. */
   append(entry: Entry): void {
     this.#cache.push(entry);
   }
 
   /**
-   * Entries of a leader, following a position where both logs match. What is there already stays; the first
-   * conflict replaces everything from there on (section 5.3).
+   * Appends entries from the leader, which must follow a position where both logs match. Entries that are already
+   * present are kept. The first conflicting entry and all that follow it are replaced (section 5.3).
    */
   appendFromLeader(entries: readonly Entry[]): void {
     let i = 0;
@@ -159,7 +164,7 @@ export class RaftLog {
     for (; i < entries.length; i++) this.#cache.push(entries[i] as Entry);
   }
 
-  /** Entries of `from` to `toExclusive`, at least one, cut off at `bytesMax`. */
+  /** Returns the entries from `from` up to `toExclusive`, limited to `bytesMax`. It always returns at least one. */
   entries(from: LogIndex, toExclusive: LogIndex, bytesMax: number): Entry[] {
     assert(from > this.#base && from < toExclusive && toExclusive <= this.#cache.end, 'entries are not available', {
       from,
@@ -195,7 +200,7 @@ export class RaftLog {
     return found;
   }
 
-  /** Never goes back. */
+  /** Advances the commit index, which never decreases. Returns true if it changed. */
   commitTo(index: LogIndex): boolean {
     if (index <= this.#commit) return false;
     assert(index <= this.lastIndex, 'committed beyond the log: was it truncated or lost?', {
@@ -206,7 +211,7 @@ export class RaftLog {
     return true;
   }
 
-  /** True if committed entries can be handed out now. */
+  /** True if committed entries can be emitted now. */
   deliverable(bytesMax: number): boolean {
     return (
       this.#delivered < this.#commit &&
@@ -215,7 +220,7 @@ export class RaftLog {
     );
   }
 
-  /** Hands out the next committed entries; a config entry ends the batch. */
+  /** Returns the next batch of committed entries and marks it as delivered. A configuration entry ends the batch. */
   deliver(bytesMax: number): Entry[] {
     if (!this.deliverable(bytesMax)) return [];
     const batch = this.entries(logIndex(this.#delivered + 1), logIndex(this.#commit + 1), bytesMax);
@@ -229,7 +234,7 @@ export class RaftLog {
     return batch;
   }
 
-  /** True if a configuration change is committed and not in force yet. */
+  /** True if a configuration change is committed but has not taken effect yet. */
   configUndelivered(): boolean {
     let from = logIndex(this.#delivered + 1);
     while (from <= this.#commit) {
@@ -251,7 +256,7 @@ export class RaftLog {
     }
   }
 
-  /** The owner removed entries up to `index`. */
+  /** Records that the caller has compacted the stored log up to `index`. */
   compactTo(index: LogIndex): void {
     assert(index <= this.#applied, 'compacted beyond applied', { index, applied: this.#applied });
     if (index <= this.#base) return;
@@ -260,7 +265,7 @@ export class RaftLog {
     while (this.#cache.count > 0 && this.#cache.first <= index) this.#cache.shift();
   }
 
-  /** The log becomes the snapshot and nothing after it. */
+  /** Discards the whole log and restarts it from `snapshot`. */
   resetTo(snapshot: SnapshotMeta): void {
     assert(snapshot.index > this.#commit, 'snapshot is behind commit', { index: snapshot.index, commit: this.#commit });
     this.persists.replacedFrom(logIndex(1));
@@ -277,7 +282,7 @@ export class RaftLog {
     this.#snapshotInstalling = true;
   }
 
-  /** What to persist now; it counts as handed out. */
+  /** Returns the entries and the snapshot to persist next, and marks them as emitted. */
   handOut(): { entries: Entry[]; snapshot: SnapshotMeta | null } {
     const snapshot = this.#snapshotNext;
     this.#snapshotNext = null;
@@ -287,7 +292,7 @@ export class RaftLog {
     return { entries, snapshot };
   }
 
-  /** A persist became durable that reaches to `index`; `snapshot` if it installed the newest snapshot. */
+  /** Records that the log is durable up to `index`. `snapshot` is true if the completed write installed a snapshot. */
   durableTo(index: LogIndex, snapshot: boolean): void {
     if (snapshot && index > 0) {
       this.#snapshotInstalling = false;
@@ -298,7 +303,7 @@ export class RaftLog {
       this.#cache.shift();
   }
 
-  /** The owner's newest snapshot, if the log continues from it. */
+  /** Returns the caller's latest snapshot, or null if there is none or the log has been compacted beyond it. */
   snapshot(): SnapshotMeta | null {
     const meta = this.#reader.snapshot();
     return meta === null || meta.index < this.#base ? null : meta;

@@ -9,8 +9,8 @@ import { standDown } from './transfer.ts';
 import type { ConfigChange, ConfigState, Entry, ProposeRefusal } from './types.ts';
 
 /*
- * A configuration takes effect when its entry is handed out as committed, whereas the paper (section 6) uses it as soon
- * as it is appended. This is safe for three reasons:
+ * A configuration takes effect when its entry is emitted as committed, whereas the paper (section 6) uses it as soon as
+ * it is appended. This is safe for three reasons:
  * - The leader has at most one configuration entry that is not in effect, and proposes none before it has committed an
  *   entry in its own term (Ongaro 2015).
  * - A node that has the entry that leaves a joint configuration also knows that the entry that entered it is committed.
@@ -22,22 +22,25 @@ import type { ConfigChange, ConfigState, Entry, ProposeRefusal } from './types.t
  * request votes from the outgoing voters again, and a majority of them may have been lost since.
  */
 
-/** Why the leader cannot propose a configuration change now; null if it can. */
+/** Returns the reason why the leader cannot propose a configuration change now, or null if it can. */
 export function configRefusal(core: RaftCore): ProposeRefusal | null {
   if (core.log.commit < core.noopIndex) return 'noCommitInTerm';
   return isJoint(core.config) || core.log.delivered < core.configIndexLast ? 'configInProgress' : null;
 }
 
-/** Proposes what `change` leads to; null if it leads nowhere. The leader checked `configRefusal` before. */
+/**
+ * Appends the configuration that results from `change`. Returns null if the change has no effect or would leave no
+ * voter. The caller must check `configRefusal` first.
+ */
 export function proposeChange(core: RaftCore, change: ConfigChange): Entry | null {
   const config = enterChange(core.config, change);
   return config === null ? null : appendConfig(core, config);
 }
 
-/** A configuration entry was handed out as committed: from here on it decides. */
+/** Switches to the configuration in `entry`, which has just been emitted as committed. */
 export function applyConfigEntry(core: RaftCore, entry: Entry): void {
   const config = decodeConfigState(new ByteReader(entry.data));
-  // Those who leave are told that this is committed while they are still told anything.
+  // Send the new commit index now, while the members that are being removed still receive messages.
   if (core.role === 'leader') replicate(core);
   core.config = config;
   core.configDue = true;
@@ -48,18 +51,18 @@ export function applyConfigEntry(core: RaftCore, entry: Entry): void {
   for (const id of members) if (id !== core.id && !core.peers.has(id)) core.peers.set(id, newProgress(core, id));
   if (core.transferee !== null && !config.voters.includes(core.transferee)) core.transferee = null;
   core.replicationDue = true;
-  // A smaller quorum may have been reached already.
+  // The new quorum may be smaller, so pending entries and reads may already have reached it.
   maybeCommit(core);
   confirmRounds(core);
 }
 
-/** Ends a change as soon as it is in force, also one that an earlier leader began. */
+/** Proposes leaving a joint configuration as soon as it is in effect, even if an earlier leader began the change. */
 export function leaveJointWhenDue(core: RaftCore): void {
   if (core.role !== 'leader' || !isJoint(core.config) || core.log.delivered < core.configIndexLast) return;
   appendConfig(core, leaveJoint(core.config));
 }
 
-/** A leader that is no voter any more leads until that is committed and sent on (section 6), and not longer. */
+/** Steps down a leader that is no longer a voter. It has led until its removal was committed and sent (section 6). */
 export function standDownIfRemoved(core: RaftCore): void {
   if (core.role === 'leader' && !isVoter(core.config, core.id)) standDown(core, 'no longer a voter');
 }

@@ -4,7 +4,7 @@ import type { Entry, LogIndex, SnapshotMeta, Term } from './types.ts';
 interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The sender's term. In `preVote`, and in a grant of it, the term that the candidate would campaign in. */
+  /** The sender's term. A `preVote`, and a response that grants it, carry the term of the intended election instead. */
   readonly term: Term;
 }
 
@@ -18,7 +18,10 @@ export interface CommitKnown {
   readonly commitTerm: Term;
 }
 
-/** "Would you vote for me?" (thesis 9.6). Changes neither term nor vote of the receiver. */
+/**
+ * Asks whether the receiver would vote for the sender (thesis 9.6). It changes neither the receiver's term nor its
+ * vote.
+ */
 export interface PreVoteMessage extends Envelope, CommitKnown {
   readonly kind: 'preVote';
   readonly lastIndex: LogIndex;
@@ -35,7 +38,7 @@ export interface VoteMessage extends Envelope, CommitKnown {
   readonly kind: 'vote';
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** The leader asked for this election (thesis 3.10), so contact with it is no reason to refuse. */
+  /** The election is part of a leadership transfer (thesis 3.10), so voters ignore their leader lease. */
   readonly transfer: boolean;
 }
 
@@ -44,7 +47,7 @@ export interface VoteResponseMessage extends Envelope, CommitKnown {
   readonly granted: boolean;
 }
 
-/** AppendEntries (section 5.3). `entries` are dense and follow `prevIndex`. */
+/** AppendEntries (section 5.3). `entries` have consecutive indexes, starting at `prevIndex + 1`. */
 export interface AppendMessage extends Envelope {
   readonly kind: 'append';
   readonly prevIndex: LogIndex;
@@ -65,18 +68,20 @@ export interface CommitMessage extends Envelope, CommitKnown {
 export interface AppendResponseMessage extends Envelope {
   readonly kind: 'appendResponse';
   readonly rejected: boolean;
-  /** Accepted: the log matches the leader's up to here, durably. Rejected: the `prevIndex` that did not match. */
+  /**
+   * If accepted, the last index at which the log durably matches the leader's. If rejected, the append's `prevIndex`.
+   */
   readonly index: LogIndex;
-  /** Rejected: the last position of this log that may match, given the term of `prevIndex`; else 0. */
+  /** If rejected, the last index at which the follower's log could match the leader's. Otherwise 0. */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }
 
 export interface HeartbeatMessage extends Envelope {
   readonly kind: 'heartbeat';
-  /** Never beyond what the receiver has acknowledged. */
+  /** The leader's commit index, capped at the receiver's match index. */
   readonly commit: LogIndex;
-  /** Number of the newest round of the ReadIndex protocol (thesis 6.4); it counts up within a term. */
+  /** The number of the latest ReadIndex round (thesis 6.4). It increases within a term. */
   readonly round: number;
 }
 
@@ -85,7 +90,10 @@ export interface HeartbeatResponseMessage extends Envelope {
   readonly round: number;
 }
 
-/** InstallSnapshot (section 7). The owner streams the data and steps this message in once all of it is staged. */
+/**
+ * InstallSnapshot (section 7). The caller streams the data separately, and passes this message to `step` once all of
+ * the data is staged.
+ */
 export interface SnapshotMessage extends Envelope {
   readonly kind: 'snapshot';
   readonly meta: SnapshotMeta;
@@ -94,18 +102,18 @@ export interface SnapshotMessage extends Envelope {
 /** A follower asks for a read index (thesis 6.4). */
 export interface ReadIndexMessage extends Envelope {
   readonly kind: 'readIndex';
-  /** Names this request among all that this node ever sent, over restarts too. */
+  /** The request ID. It is unique among all requests of the sender, even across restarts. */
   readonly request: number;
 }
 
 export interface ReadIndexResponseMessage extends Envelope {
   readonly kind: 'readIndexResponse';
   readonly request: number;
-  /** null: failed, ask again. */
+  /** The read index, or null if the request failed and should be retried. */
   readonly index: LogIndex | null;
 }
 
-/** The receiver shall campaign at once (thesis 3.10). */
+/** Tells the receiver to start an election immediately, as part of a leadership transfer (thesis 3.10). */
 export interface TimeoutNowMessage extends Envelope {
   readonly kind: 'timeoutNow';
 }

@@ -6,7 +6,7 @@ export type RaftSettings = Required<RaftOptions>;
 
 const applyBytesMaxDefault = 4 * 1024 * 1024;
 
-/** Fills in defaults and checks what the limits must be to each other. */
+/** Fills in the defaults and asserts that the limits are consistent with each other. */
 export function settingsOf(options: RaftOptions): RaftSettings {
   const settings = { applyBytesMax: applyBytesMaxDefault, preVote: true, checkQuorum: true, ...options };
   const { heartbeatTicks, electionTicksMin, electionTicksMax, appendBytesMax, inflightBytesMax } = settings;

@@ -6,14 +6,14 @@ import { MemoryStorage } from './testing/memory-storage.ts';
 import { TestNode, testOptions, testTicks } from './testing/test-node.ts';
 
 /** Regression tests for Raft bugs that were reported in other systems. */
-describe('bugs of others', () => {
+describe('bugs reported in other Raft implementations', () => {
   it('LogCabin #44, figure 8: an entry of an old term on a majority can still be replaced, so it is not committed', () => {
     const group = new Group({
       voters: ['s1', 's2', 's3', 's4', 's5'],
       logs: { s1: [1, 2], s2: [1, 2], s3: [1], s4: [1], s5: [1, 3] },
       raft: { appendBytesMax: 1 },
     });
-    // s1 leads in term 4 and brings 2/2 to s3, but its own first entry to nobody.
+    // s1 leads in term 4 and replicates entry 2/2 to s3, but its own no-op entry reaches no follower.
     group.drop = (message) =>
       message.to === 's5' ||
       message.to === 's4' ||
@@ -46,7 +46,7 @@ describe('bugs of others', () => {
     expect(logOf(group.node('s3'))).toMatch(/^1\/1 2\/3 /);
   });
 
-  it('PySyncObj #166: commit, match and term never go back, whatever arrives late', () => {
+  it('PySyncObj #166: delayed messages never decrease the commit index, a match index or the term', () => {
     const group = new Group();
     group.elect('a');
     for (let i = 0; i < 5; i++) {
@@ -68,7 +68,7 @@ describe('bugs of others', () => {
     }
   });
 
-  it('PySyncObj #202: term and vote are one record, durable before the vote leaves', () => {
+  it('PySyncObj #202: term and vote are persisted together before the vote is sent', () => {
     const node = new Group().node('a');
     const request: Message = {
       kind: 'vote',
@@ -87,7 +87,7 @@ describe('bugs of others', () => {
     expect(node.outbox).toEqual([]);
     node.sync();
     expect(node.outbox).toMatchObject([{ kind: 'voteResponse', granted: true }]);
-    // After a crash it remembers, and votes for nobody else.
+    // After a crash, the node remembers its vote and rejects other candidates.
     node.restart();
     node.raft.step({ ...request, from: nodeId('c') });
     node.run();
@@ -106,7 +106,7 @@ describe('bugs of others', () => {
     expect(leader.raft.proposeConfig(change).ok).toBe(true);
   });
 
-  it('a node that rejoins after a long absence does not disrupt', () => {
+  it('a node that rejoins after a long absence does not disrupt the leader', () => {
     const group = new Group();
     group.elect('a');
     group.node('c').crash();
@@ -122,7 +122,7 @@ describe('bugs of others', () => {
   });
 
   it('Cloudflare 2020: partially connected nodes settle on a leader, and keep it', () => {
-    // a and c do not reach each other; b reaches both.
+    // Nodes a and c cannot reach each other, but b reaches both.
     const group = new Group();
     group.elect('a');
     group.drop = (message) =>
@@ -144,7 +144,7 @@ describe('bugs of others', () => {
     expect(group.node('a').raft.status().commit).toBe(2);
   });
 
-  it('Cloudflare 2020, other half: a leader that everybody hears but that hears nobody gives way', () => {
+  it('Cloudflare 2020: a leader that can send but not receive messages is replaced', () => {
     const group = new Group();
     group.elect('a');
     group.drop = (message) => message.to === 'a';
@@ -153,7 +153,7 @@ describe('bugs of others', () => {
     expect(['b', 'c']).toContain(group.leader()?.id);
   });
 
-  it('hashicorp/raft #503: a leader whose disk hangs stops leading by itself, and hands over', () => {
+  it('hashicorp/raft #503: a leader whose disk hangs steps down by itself, and another node takes over', () => {
     const group = new Group();
     const old = group.elect('a');
     group.propose('a', 'x');
@@ -184,7 +184,7 @@ describe('bugs of others', () => {
     expect(leader?.raft.propose(utf8Encode('y')).ok).toBe(true);
   });
 
-  it('hashicorp/raft #503: told of a hung disk, a leader hands over at once and does not campaign until it is well', () => {
+  it('hashicorp/raft #503: after stepDown, a leader transfers leadership and does not campaign until its disk is healthy', () => {
     const group = new Group();
     const old = group.elect('a');
     old.raft.stepDown('sync takes too long');
@@ -200,7 +200,7 @@ describe('bugs of others', () => {
     expect(old.raft.status().role).toBe('preCandidate');
   });
 
-  it('etcd #18055: a snapshot that races appends neither undoes them nor vouches for what is not durable', () => {
+  it('etcd #18055: a snapshot that races with appends neither discards them nor is acknowledged before it is durable', () => {
     const group = new Group();
     const node = group.node('b');
     const config = node.config;
@@ -221,14 +221,14 @@ describe('bugs of others', () => {
       term: term(1),
       meta: { index: logIndex(index), term: term(1), config },
     });
-    // Appends overtook it: the log stays, only the commit index moves.
+    // Appends overtook the snapshot, so the log is kept and only the commit index advances.
     node.raft.step(append(0, 1));
     node.raft.step(append(1, 2));
     node.raft.step(append(2, 3));
     node.raft.step(snapshot(2));
     node.run();
     expect(node.raft.status()).toMatchObject({ lastIndex: 3, commit: 2 });
-    // It jumps ahead while a persist of older entries is outstanding: that one's completion says nothing of the new log.
+    // A later snapshot arrives while older entries are being written. That write does not make the new log durable.
     node.raft.step(snapshot(9));
     node.raft.step(append(9, 10));
     node.run();
@@ -240,7 +240,7 @@ describe('bugs of others', () => {
     expect(node.raft.status()).toMatchObject({ durableIndex: 10, applied: 9, commit: 9 });
   });
 
-  it('etcd #14370: a group of one commits nothing before its own sync', () => {
+  it('etcd #14370: a single-node group commits an entry only after it is durable', () => {
     const group = new Group({ voters: ['a'] });
     const node = group.elect('a');
     group.propose('a', 'x');
@@ -252,7 +252,7 @@ describe('bugs of others', () => {
     expect(node.applied).toBe(2);
   });
 
-  it('etcd #20418: a read is not answered by what an earlier life of the node asked', () => {
+  it('etcd #20418: a ReadIndex response from before a restart does not complete a new read', () => {
     const group = new Group();
     group.elect('a');
     const follower = group.node('b');
@@ -266,7 +266,7 @@ describe('bugs of others', () => {
     group.settle();
     expect(held).toHaveLength(1);
     group.heal();
-    // b restarts, its owner counts contexts from 1 again, and more is committed.
+    // Node b restarts and numbers its read contexts from 1 again. Meanwhile the leader commits another entry.
     follower.restart();
     group.tick(3);
     group.propose('a', 'x');
@@ -279,7 +279,7 @@ describe('bugs of others', () => {
     expect(follower.readStates).toEqual([]);
   });
 
-  it('etcd #20418: a leader that slept does not answer a read by the heartbeats of before', () => {
+  it('etcd #20418: a leader that was paused does not confirm a new read with old heartbeat responses', () => {
     const group = new Group();
     const old = group.elect('a');
     // Node a starts a ReadIndex round before it is paused. The responses are still in transit.
@@ -301,14 +301,14 @@ describe('bugs of others', () => {
     expect(old.readStates).toEqual([{ context: 1, index: 1 }]);
   });
 
-  it('etcd #13766: what is applied and what is told as applied restart from one record, and nothing is applied twice', () => {
+  it('etcd #13766: after a restart, applying resumes from the durable applied index, and no entry is applied twice', () => {
     const group = new Group();
     group.elect('a');
     group.propose('a', 'x');
     group.propose('a', 'y');
     group.settle();
     const node = group.node('c');
-    // The state of entry 2 became durable, that of entry 3 did not.
+    // The result of applying entry 2 became durable, but the result of entry 3 did not.
     node.storage.applied = logIndex(2);
     node.restart();
     node.raft.step({ kind: 'heartbeat', from: nodeId('a'), to: node.id, term: term(1), commit: logIndex(3), round: 0 });
@@ -336,7 +336,7 @@ describe('bugs of others', () => {
     expect(logOf(node)).toBe('1/1 2/2');
   });
 
-  it('an acknowledgement of a persist does not vouch for entries that replaced its own', () => {
+  it('a completed disk write does not mark entries as durable that replaced the ones it wrote', () => {
     const node = new Group().node('a');
     const append = (from: string, atTerm: number, text: string): Message => ({
       kind: 'append',
@@ -352,7 +352,7 @@ describe('bugs of others', () => {
     node.run();
     node.raft.step(append('c', 2, 'new'));
     node.run();
-    // A third leader brings the first entry back: same index and term as in the persist that completes now.
+    // A third leader restores the first entry, with the same index and term as in the write that completes next.
     node.raft.step(append('b', 3, 'old'));
     node.run();
     expect(node.persistsOutstanding).toBe(3);
@@ -364,7 +364,7 @@ describe('bugs of others', () => {
     expect(node.raft.status().durableIndex).toBe(1);
   });
 
-  it('votes won by the log of an earlier life do not count for a shorter one', () => {
+  it('a candidate requests votes only after its log and term are durable', () => {
     const storage = new MemoryStorage(['a', 'b', 'c'].map(nodeId));
     const node = new TestNode(testOptions(nodeId('a'), new SeededRandom(3), { preVote: false }), storage);
     node.raft.step({
@@ -379,7 +379,7 @@ describe('bugs of others', () => {
     });
     node.raft.campaign();
     node.run();
-    // Its entry and its new term are not durable, so nobody has been asked for a vote.
+    // The entry and the new term are not durable yet, so no vote request has been sent.
     expect(node.outbox).toEqual([]);
     node.sync();
     expect(node.outbox.filter((message) => message.kind === 'vote')).toMatchObject([
@@ -388,7 +388,7 @@ describe('bugs of others', () => {
     ]);
   });
 
-  it('a log that is shorter than what it was told is committed is refused with the numbers', () => {
+  it('restoring a log that is shorter than its commit index throws an error with both indexes', () => {
     const storage = new MemoryStorage(['a'].map(nodeId));
     storage.hardState = { term: term(3), vote: null, commit: logIndex(5) };
     expect(() => new Raft(testOptions(nodeId('a'), new SeededRandom(1)), storage, storage.restored())).toThrow(

@@ -7,35 +7,44 @@ import { flushReads, readsDue } from './read-index.ts';
 import { replicate } from './replication.ts';
 import type { ConfigState, Entry, HardState, ReadState, SnapshotMeta, SoftState } from './types.ts';
 
-/** What to make durable, as one unit, in the order handed out. */
+/** One disk write. The caller must make it durable atomically, and in the order in which the writes were emitted. */
 export interface Persist {
-  /** Counts up by one. */
+  /** Increases by one with each write. */
   readonly id: number;
-  /** null: unchanged. */
+  /** The new hard state, or null if it is unchanged. */
   readonly hardState: HardState | null;
-  /** If the first one's index is within the stored log, everything stored from there on is replaced. */
+  /** The entries to append. If the first index already exists in the stored log, truncate the log from there first. */
   readonly entries: readonly Entry[];
-  /** Installed: the stored log becomes empty at this snapshot, before `entries`, and the staged data the state. */
+  /**
+   * A snapshot to install before appending `entries`. The stored log is discarded and restarts at the snapshot, and the
+   * staged snapshot data replaces the state machine.
+   */
   readonly snapshot: SnapshotMeta | null;
 }
 
-/** What the owner has to do; the order is in the contract at `Raft`. */
+/** The work that the caller must do, like `Ready` in etcd. The comment on `Raft` specifies the order. */
 export interface Output {
   readonly persist: Persist | null;
-  /** To be sent at once. */
+  /** Messages that may be sent immediately. */
   readonly messages: readonly Message[];
-  /** To be sent when every persist handed out so far is durable, this output's included. */
+  /**
+   * Messages that may be sent only after every `Persist` emitted so far is durable, including the one in this output.
+   */
   readonly messagesAfterPersist: readonly Message[];
-  /** To be applied in order; perhaps not durable on this node yet, but on a majority. Never anything twice. */
+  /**
+   * Entries to apply, in order. They are durable on a majority, though perhaps not on this node. None is emitted twice.
+   */
   readonly committed: readonly Entry[];
   readonly readStates: readonly ReadState[];
-  /** null: unchanged. */
+  /** The new soft state, or null if it is unchanged. */
   readonly soft: SoftState | null;
-  /** The configuration in force after the last of `committed`, or of the installed snapshot. null: unchanged. */
+  /**
+   * The configuration in effect after the last entry of `committed` or the installed snapshot, or null if unchanged.
+   */
   readonly config: ConfigState | null;
 }
 
-/** Collects what is due, or null. Everything of one turn is batched here: appends, rounds, persists. */
+/** Returns the pending work, or null if there is none. Appends, ReadIndex rounds and disk writes are batched here. */
 export function takeOutput(core: RaftCore): Output | null {
   if (!outputDue(core)) return null;
   const committed = deliver(core);
@@ -51,7 +60,7 @@ export function takeOutput(core: RaftCore): Output | null {
   core.configDue = false;
   const soft = takeSoft(core);
   if (core.log.persists.empty) {
-    // Everything they vouch for is durable already.
+    // No write is outstanding, so the state that `messagesAfterPersist` depend on is already durable.
     return {
       persist,
       messages: [...messages, ...messagesAfterPersist],
@@ -97,7 +106,7 @@ function takePersist(core: RaftCore): Persist | null {
   if (!core.hardStateDue && !log.persistDue) return null;
   const withLog = log.persistDue;
   const { entries, snapshot } = log.handOut();
-  // The commit index goes with entries: `membership` says why one must not be durable without the other.
+  // The commit index is persisted together with entries. `membership.ts` explains why safety depends on that.
   const withHardState = core.hardStateDue || log.commit !== core.commitPersisted;
   const id = log.persists.idNext;
   log.persists.push({

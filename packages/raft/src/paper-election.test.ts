@@ -50,7 +50,7 @@ describe('terms (§5.1)', () => {
     },
   );
 
-  it('a message of an older term changes nothing, and its sender learns the term', () => {
+  it('a message from an older term changes nothing, and the response carries the current term', () => {
     const group = new Group();
     group.elect('a');
     const before = group.node('b').raft.status();
@@ -83,7 +83,7 @@ describe('leader election (§5.2)', () => {
     expect(heartbeats).toEqual(['b', 'c', 'b', 'c', 'b', 'c']);
   });
 
-  it('a follower that hears from nobody for an election timeout campaigns, and one that does, does not', () => {
+  it('a follower campaigns only after an election timeout without contact from the leader', () => {
     const group = new Group();
     group.elect('a');
     group.tick(100);
@@ -94,7 +94,7 @@ describe('leader election (§5.2)', () => {
     expect(group.leader()).not.toBeNull();
   });
 
-  it('a candidate raises its term, votes for itself and asks all others', () => {
+  it('a candidate increments its term, votes for itself and requests votes from all other voters', () => {
     const group = new Group({ raft: { preVote: false } });
     const node = group.node('a');
     node.raft.campaign();
@@ -111,7 +111,7 @@ describe('leader election (§5.2)', () => {
     [3, 0, 'candidate'],
     [5, 2, 'leader'],
     [5, 1, 'candidate'],
-  ] as const)('with %i voters, %i votes of others make it a %s', (size, grants, role) => {
+  ] as const)('in a group of %i voters, a candidate with %i votes from other nodes is a %s', (size, grants, role) => {
     const voters = ['a', 'b', 'c', 'd', 'e'].slice(0, size);
     const group = new Group({ voters, raft: { preVote: false } });
     const node = group.node('a');
@@ -152,7 +152,7 @@ describe('leader election (§5.2)', () => {
     expect(node.raft.status().role).toBe('candidate');
   });
 
-  it('a node votes for one candidate in a term, first come first served, and again for the same one', () => {
+  it('a node grants its vote only to the first candidate of a term, and grants it again if that candidate retries', () => {
     const node = new Group().node('a');
     expect(answerTo(node, voteOf('b', 'a'))).toMatchObject([{ kind: 'voteResponse', granted: true }]);
     expect(answerTo(node, voteOf('c', 'a'))).toMatchObject([{ kind: 'voteResponse', granted: false }]);
@@ -167,7 +167,7 @@ describe('leader election (§5.2)', () => {
     expect(node.raft.status()).toMatchObject({ role: 'follower', term: 1, leader: 'b', vote: 'a' });
   });
 
-  it('election timeouts are drawn from the whole range, anew for each election', () => {
+  it('the election timeout is randomized over the whole range for each election', () => {
     const group = new Group({ voters: ['a', 'b'], raft: { preVote: false } });
     group.isolate('a');
     const node = group.node('a');
@@ -195,19 +195,22 @@ describe('election restriction (§5.4.1)', () => {
     [[1, 1, 1], [2], true],
     [[2], [1, 1, 1], false],
     [[1, 2], [1, 1, 2], true],
-  ] as const)('a voter with terms %j grants to a log with terms %j: %s', (own, candidate, granted) => {
-    const node = new Group({ logs: { a: own } }).node('a');
-    const request = voteOf('b', 'a', {
-      term: term(5),
-      lastIndex: logIndex(candidate.length),
-      lastTerm: term(candidate.at(-1) ?? 0),
-    });
-    expect(answerTo(node, request)).toMatchObject([{ kind: 'voteResponse', granted }]);
-  });
+  ] as const)(
+    'a voter whose log has terms %j grants its vote to a candidate with terms %j: %s',
+    (own, candidate, granted) => {
+      const node = new Group({ logs: { a: own } }).node('a');
+      const request = voteOf('b', 'a', {
+        term: term(5),
+        lastIndex: logIndex(candidate.length),
+        lastTerm: term(candidate.at(-1) ?? 0),
+      });
+      expect(answerTo(node, request)).toMatchObject([{ kind: 'voteResponse', granted }]);
+    },
+  );
 });
 
 describe('pre-vote (thesis 9.6)', () => {
-  it('a node that is cut off does not raise its term, however long', () => {
+  it('a partitioned node does not raise its term, however long the partition lasts', () => {
     const group = new Group();
     group.elect('a');
     group.isolate('c');
@@ -218,7 +221,7 @@ describe('pre-vote (thesis 9.6)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'a', term: 1 });
   });
 
-  it('asking changes neither term nor vote of anybody', () => {
+  it("a pre-vote changes no node's term or vote", () => {
     const group = new Group();
     const node = group.node('a');
     group.drop = (message) => message.kind === 'preVoteResponse';
@@ -228,14 +231,14 @@ describe('pre-vote (thesis 9.6)', () => {
     expect(node.raft.status().role).toBe('preCandidate');
   });
 
-  it('is refused by whoever has a longer log', () => {
+  it('a voter with a longer log rejects the pre-vote', () => {
     const group = new Group({ logs: { b: [1, 1], c: [1, 1], a: [1] } });
     group.elect('a');
     expect(group.node('a').raft.status()).toMatchObject({ role: 'follower', term: 1 });
     expect(logOf(group.node('a'))).toBe('1/1');
   });
 
-  it('of two that ask at once, one is elected in the same term', () => {
+  it('when two nodes start a pre-vote simultaneously, one is elected without a split vote', () => {
     const group = new Group({ voters: ['a', 'b', 'c'] });
     group.node('c').crash();
     group.node('a').raft.campaign();
@@ -244,7 +247,7 @@ describe('pre-vote (thesis 9.6)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'b', term: 1 });
   });
 
-  it('that was refused is asked for again soon: the clock of who refused may only have been slower', () => {
+  it('a rejected pre-vote is retried early, in case the voter has a slower clock', () => {
     const ticksUntilLeader = (seed: number): number => {
       const group = new Group({ seed });
       group.elect('a');
@@ -261,7 +264,7 @@ describe('pre-vote (thesis 9.6)', () => {
     expect(worst).toBeLessThanOrEqual(testTicks.electionTicksMax + testTicks.electionTicksMin / 2);
   });
 
-  it('is granted to a lower one by who asked long before it and was not heard', () => {
+  it('a pre-candidate whose own requests were lost later grants a pre-vote to a node with a lower ID', () => {
     const group = new Group();
     group.node('c').crash();
     group.drop = (message) => message.from === 'b';
@@ -273,8 +276,8 @@ describe('pre-vote (thesis 9.6)', () => {
   });
 });
 
-describe('the owner loops until there is no output', () => {
-  it('a leader that is deposed in the turn in which it had something to send has nothing to do for ever', () => {
+describe('takeOutput', () => {
+  it('returns null eventually after a leader with unsent entries is deposed', () => {
     const group = new Group();
     const leader = group.elect('a');
     leader.raft.propose(utf8Encode('x'));
@@ -316,14 +319,14 @@ describe('check-quorum and leases (thesis 4.2.3, 6.2)', () => {
     expect(group.node('b').raft.status()).toEqual(before);
   });
 
-  it('a leader in contact with a majority ignores one too', () => {
+  it('a leader in contact with a majority ignores a vote request of a higher term', () => {
     const group = new Group();
     group.elect('a');
     answerTo(group.node('a'), voteOf('c', 'a', { term: term(7), lastIndex: logIndex(9), lastTerm: term(6) }));
     expect(group.node('a').raft.status()).toMatchObject({ role: 'leader', term: 1 });
   });
 
-  it('a node that has lost its connection to a live leader does not unseat it, and one whose voters lost it too is elected at once', () => {
+  it('leaderLost on one follower does not depose a live leader, but on a majority it causes an immediate election', () => {
     const group = new Group();
     group.elect('a');
     group.drop = (message) => message.to === 'c' && message.from === 'a';
@@ -341,7 +344,7 @@ describe('check-quorum and leases (thesis 4.2.3, 6.2)', () => {
 });
 
 describe('leadership transfer (thesis 3.10)', () => {
-  it('brings the target up to date first, takes no proposals meanwhile, and is quick', () => {
+  it('the leader rejects proposals, brings the target up to date, and transfers without waiting for a tick', () => {
     const group = new Group();
     const leader = group.elect('a');
     group.propose('a', 'x');
@@ -351,7 +354,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'c', term: 2, commit: 3 });
   });
 
-  it('brings a target up to date that lags behind', () => {
+  it('the leader catches up a lagging target before the transfer', () => {
     const group = new Group();
     const leader = group.elect('a');
     group.isolate('c');
@@ -363,12 +366,15 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'c', commit: 32 });
   });
 
-  it.each(['a', 'd', 'z'])('is refused for %s: the leader itself, a learner, a stranger', (to) => {
-    const group = new Group({ learners: ['d'] });
-    expect(group.elect('a').raft.transferLeadership(nodeId(to))).toBe(false);
-  });
+  it.each(['a', 'd', 'z'])(
+    'a transfer to %s is rejected (a is the leader, d is a learner, z is not a member)',
+    (to) => {
+      const group = new Group({ learners: ['d'] });
+      expect(group.elect('a').raft.transferLeadership(nodeId(to))).toBe(false);
+    },
+  );
 
-  it('reaches voters in spite of their lease', () => {
+  it('voters elect the target even though their leader lease has not expired', () => {
     const group = new Group({ voters: ['a', 'b', 'c', 'd', 'e'] });
     group.elect('a').raft.transferLeadership(nodeId('e'));
     group.settle();

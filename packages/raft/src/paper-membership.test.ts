@@ -25,11 +25,11 @@ describe('configurations (§6)', () => {
     ['+a', null],
     ['-z', null],
     ['+d -d', null],
-  ])('%s leads to %j', (text, expected) => {
+  ])('the change %s produces the configuration %j', (text, expected) => {
     expect(enterChange(abc, changes(text))).toEqual(expected);
   });
 
-  it('a demoted voter becomes a learner at the end, not before', () => {
+  it('a demoted voter becomes a learner when the joint configuration ends', () => {
     const entered = enterChange(abc, changes('~c'));
     expect(entered === null ? null : leaveJoint(entered)).toEqual({
       voters: ['a', 'b'],
@@ -44,7 +44,7 @@ describe('joint consensus (§6)', () => {
   it('a joint configuration needs a majority of the old voters', () => {
     const group = new Group({ spares: ['d', 'e', 'f', 'g'] });
     const leader = group.elect('a');
-    // b and c never see what follows; a, d, e, f, g are a majority of the new voters alone.
+    // Nodes b and c receive no more entries. Nodes a, d, e, f and g are a majority of the new voters only.
     group.drop = (message) => message.kind === 'append' && (message.to === 'b' || message.to === 'c');
     leader.raft.proposeConfig(changes('+d +e +f +g'));
     group.tick(5);
@@ -57,11 +57,11 @@ describe('joint consensus (§6)', () => {
     });
   });
 
-  it('while a joint configuration is in force, a majority of the new voters alone commits nothing', () => {
+  it('in a joint configuration, a majority of only the new voters cannot commit', () => {
     const group = new Group({ spares: ['d', 'e', 'f', 'g'] });
     const leader = group.elect('a');
     leader.raft.proposeConfig(changes('+d +e +f +g'));
-    // b and c acknowledge what enters the joint configuration, and get nothing after that.
+    // Nodes b and c acknowledge the entry that enters the joint configuration, and receive no later entries.
     group.drop = (message) =>
       (message.to === 'b' || message.to === 'c') &&
       message.kind === 'append' &&
@@ -108,7 +108,7 @@ describe('joint consensus (§6)', () => {
     expect(group.leader()?.raft.status().config).toMatchObject({ voters: ['a', 'c', 'd', 'e'], votersOutgoing: [] });
   });
 
-  it('a leader that removes itself leads until that is committed, and hands over', () => {
+  it('a leader that removes itself leads until the removal is committed, then transfers leadership', () => {
     const group = new Group();
     group.elect('a').raft.proposeConfig(changes('-a'));
     group.settle();
@@ -116,7 +116,7 @@ describe('joint consensus (§6)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'b', config: { voters: ['b', 'c'] } });
   });
 
-  it('a removed node does not disrupt (thesis 4.2.3)', () => {
+  it('a removed node does not disrupt the leader (thesis 4.2.3)', () => {
     const group = new Group();
     const leader = group.elect('a');
     // c does not learn of its removal and keeps campaigning.
@@ -129,7 +129,7 @@ describe('joint consensus (§6)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'a', term: 1 });
   });
 
-  it('a removed leader that alone knows of its removal tells those who wait for its vote', () => {
+  it('if only the removed leader knows that its removal is committed, the remaining voter learns it during the election', () => {
     const group = new Group({ voters: ['a', 'b'] });
     const leader = group.elect('a');
     leader.raft.proposeConfig(changes('-a'));
@@ -145,7 +145,7 @@ describe('joint consensus (§6)', () => {
     expect(group.leader()?.raft.status()).toMatchObject({ id: 'b', config: { voters: ['b'] } });
   });
 
-  it('three voters become five and three again, replacing a node that is gone', () => {
+  it('a group grows from three voters to five, then shrinks to three by removing a crashed and a live node', () => {
     const group = new Group({ spares: ['d', 'e'] });
     const leader = group.elect('a');
     leader.raft.proposeConfig(changes('+d +e'));
@@ -167,7 +167,7 @@ describe('joint consensus (§6)', () => {
   });
 
   /** Found by the simulator, seed 361943290. */
-  it('a joint configuration that was left stays left when those who saw it start again, and an outgoing voter is lost', () => {
+  it('restarted nodes do not return to a finished joint configuration, so they elect a leader without an outgoing voter', () => {
     const group = new Group({ voters: ['a', 'b'], learners: ['c'] });
     group.elect('a').raft.proposeConfig(changes('+c'));
     // Nothing is proposed after it, so no entry carries the commit index to the disks.
@@ -181,12 +181,12 @@ describe('joint consensus (§6)', () => {
     expect(group.leader()?.raft.status().config).toMatchObject({ voters: ['a', 'b', 'c'], votersOutgoing: [] });
   });
 
-  it('a configuration that is on disk is not written again by the restart that takes it from the log', () => {
+  it('replaying a configuration entry after a restart causes no disk write', () => {
     const group = new Group({ spares: ['d'] });
     group.elect('a').raft.proposeConfig(changes('+d'));
     group.settle();
     const node = group.node('b');
-    // The owner stores applied state in its own time: here, not yet.
+    // The caller persists the applied state lazily. Simulate a restart before it has done so.
     node.storage.applied = logIndex(0);
     node.storage.config = simpleConfig(['a', 'b', 'c'].map(nodeId));
     node.restart();

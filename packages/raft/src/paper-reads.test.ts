@@ -5,7 +5,7 @@ import { Group } from './testing/group.ts';
 import { testTicks } from './testing/test-node.ts';
 
 describe('read index (thesis 6.4)', () => {
-  it('all reads of a turn share one round', () => {
+  it('all reads before the next output share one heartbeat round', () => {
     const group = new Group();
     const leader = group.elect('a');
     for (let context = 0; context < 50; context++) leader.raft.readIndex(context);
@@ -15,7 +15,7 @@ describe('read index (thesis 6.4)', () => {
     expect(leader.readStates).toEqual(Array.from({ length: 50 }, (_, context) => ({ context, index: 1 })));
   });
 
-  it('all reads of a turn on a follower are one request', () => {
+  it('a follower forwards all reads before the next output in one request', () => {
     const group = new Group();
     group.elect('a');
     const follower = group.node('b');
@@ -26,7 +26,7 @@ describe('read index (thesis 6.4)', () => {
     expect(follower.readStates).toHaveLength(50);
   });
 
-  it('a leader answers no read before it has committed in its term', () => {
+  it('a leader completes no read before it has committed an entry in its term', () => {
     const group = new Group();
     group.drop = (message) => message.kind === 'append';
     const leader = group.elect('a');
@@ -38,7 +38,7 @@ describe('read index (thesis 6.4)', () => {
     expect(leader.readStates).toEqual([{ context: 1, index: 1 }]);
   });
 
-  it('a leader that was deposed without noticing answers nothing, and fails the reads when it learns', () => {
+  it('a deposed leader completes no read, and fails its reads when it learns of the new term', () => {
     const group = new Group();
     const old = group.elect('a');
     group.isolate('a');
@@ -53,7 +53,7 @@ describe('read index (thesis 6.4)', () => {
     expect(old.readStates).toEqual([{ context: 1, index: null }]);
   });
 
-  it('a round whose heartbeats are lost is asked again with the next heartbeat', () => {
+  it('a round whose heartbeats are lost is retried with the next heartbeat', () => {
     const group = new Group();
     const leader = group.elect('a');
     group.isolate('a');
@@ -64,7 +64,7 @@ describe('read index (thesis 6.4)', () => {
     expect(leader.readStates).toEqual([{ context: 1, index: 1 }]);
   });
 
-  it('a group of one answers at once', () => {
+  it('a single-node group completes a read immediately', () => {
     const group = new Group({ voters: ['a'] });
     const node = group.elect('a');
     node.raft.readIndex(1);
@@ -72,7 +72,7 @@ describe('read index (thesis 6.4)', () => {
     expect(node.readStates).toEqual([{ context: 1, index: 1 }]);
   });
 
-  it('fails at once without a leader', () => {
+  it('a read fails immediately if no leader is known', () => {
     const node = new Group().node('a');
     node.raft.readIndex(1);
     node.run();
@@ -109,7 +109,7 @@ describe('read index (thesis 6.4)', () => {
     expect(follower.readStates).toEqual([{ context: 1, index: 1 }]);
   });
 
-  it('a learner can ask as well', () => {
+  it('a learner can request a read index', () => {
     const group = new Group({ learners: ['l'] });
     group.elect('a');
     group.node('l').raft.readIndex(4);
@@ -117,7 +117,7 @@ describe('read index (thesis 6.4)', () => {
     expect(group.node('l').readStates).toEqual([{ context: 4, index: 1 }]);
   });
 
-  it('an answer of an older round does not confirm a newer one', () => {
+  it('a heartbeat response from an older round does not confirm a newer round', () => {
     const group = new Group();
     const leader = group.elect('a');
     leader.raft.readIndex(1);

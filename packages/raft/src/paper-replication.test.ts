@@ -64,13 +64,13 @@ describe('log replication (§5.3)', () => {
     expect(group.node('a').raft.status()).toMatchObject({ commit: 1, lastIndex: 2 });
   });
 
-  it('committing an entry commits those of earlier leaders before it', () => {
+  it('committing an entry also commits the preceding entries from earlier terms', () => {
     const group = new Group({ logs: { a: [1, 2], b: [1, 2], c: [1, 2] } });
     group.elect('a');
     expect(group.node('a').appliedEntries.map((entry) => entry.term)).toEqual([1, 2, 3]);
   });
 
-  it('many proposals of one turn are one append for each follower', () => {
+  it('proposals before the next output are batched into one append per follower', () => {
     const group = new Group();
     const leader = group.elect('a');
     for (let i = 0; i < 20; i++) group.propose('a', `${i}`);
@@ -83,10 +83,10 @@ describe('log replication (§5.3)', () => {
     ['an append after an unknown position is rejected', [1], 2, 1, [], 'rejected', [1]],
     ['an append after a position of another term is rejected', [1, 2], 2, 3, [], 'rejected', [1, 2]],
     ['entries are appended after a matching position', [1], 1, 1, [2, 2], 3, [1, 2, 2]],
-    ['a conflict and all that follows it is replaced', [1, 1, 1, 1], 1, 1, [1, 2], 3, [1, 1, 2]],
-    ['what is there already stays, even if the append ends before it', [1, 1, 1, 1], 1, 1, [1], 2, [1, 1, 1, 1]],
-    ['an append of entries from the start replaces all of a conflicting log', [1, 1], 0, 0, [2], 1, [2]],
-    ['an empty append cuts nothing off', [1, 1, 1], 1, 1, [], 1, [1, 1, 1]],
+    ['a conflicting entry and all later entries are replaced', [1, 1, 1, 1], 1, 1, [1, 2], 3, [1, 1, 2]],
+    ['matching entries beyond the end of an append are kept', [1, 1, 1, 1], 1, 1, [1], 2, [1, 1, 1, 1]],
+    ['an append from index 1 replaces a conflicting log entirely', [1, 1], 0, 0, [2], 1, [2]],
+    ['an empty append does not truncate the log', [1, 1, 1], 1, 1, [], 1, [1, 1, 1]],
   ] as const)('%s', (_, own, prevIndex, prevTerm, entryTerms, outcome, log) => {
     const node = follower(own);
     const entries: Entry[] = entryTerms.map((entryTerm, i) => entryOf(prevIndex + 1 + i, entryTerm));
@@ -97,7 +97,7 @@ describe('log replication (§5.3)', () => {
     expect(node.storage.log.map((entry) => entry.term)).toEqual(log);
   });
 
-  it('a follower commits what the leader has, but not beyond what it knows to match', () => {
+  it('a follower does not advance its commit index beyond the entries known to match the leader', () => {
     const node = follower([1, 1, 1]);
     answer(
       node,
@@ -107,10 +107,10 @@ describe('log replication (§5.3)', () => {
   });
 
   it.each([
-    { what: 'what it has, of the same term', commitTerm: 1, commit: 2, committed: 2 },
+    { what: 'an entry that it has with the same term', commitTerm: 1, commit: 2, committed: 2 },
     { what: 'nothing for an entry of another term', commitTerm: 9, commit: 2, committed: 0 },
     { what: 'nothing for an entry that it lacks', commitTerm: 1, commit: 4, committed: 0 },
-  ])('a follower that is told how far is committed commits $what, and answers nothing', (told) => {
+  ])('on a commit message, a follower commits $what, and sends no response', (told) => {
     const node = follower([1, 1, 1]);
     const message: Message = {
       kind: 'commit',
@@ -124,7 +124,7 @@ describe('log replication (§5.3)', () => {
     expect(node.raft.status()).toMatchObject({ commit: told.committed, leader: 'b', term: 9 });
   });
 
-  it('a follower learns from the next heartbeat what is committed where that was lost', () => {
+  it('if a commit message is lost, the follower learns the commit index from the next heartbeat', () => {
     const group = new Group();
     group.elect('a');
     group.drop = (message) => message.kind === 'commit';
@@ -135,7 +135,7 @@ describe('log replication (§5.3)', () => {
     expect(group.node('c').raft.status().commit).toBe(2);
   });
 
-  it('a leader of the past that tells how far is committed hears of the new term', () => {
+  it('a deposed leader that sends a commit message learns the new term and steps down', () => {
     const group = new Group();
     const old = group.elect('a');
     group.isolate('a');
@@ -185,7 +185,7 @@ describe('log replication (§5.3)', () => {
 });
 
 describe('committing entries of earlier terms (§5.4.2)', () => {
-  it('an entry of an earlier term is not committed by counting, but with one of the own term (figure 8)', () => {
+  it('an entry from an earlier term is not committed by counting replicas, only with an entry of the current term (figure 8)', () => {
     const group = new Group({
       voters: ['a', 'b', 'c', 'd', 'e'],
       logs: { a: [1, 2], b: [1, 2], c: [1], d: [1], e: [1] },
@@ -211,7 +211,7 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(leader.outbox.map((message) => message.kind)).toEqual(['append', 'append']);
   });
 
-  it('commits by its followers alone while its own disk is slow', () => {
+  it('a majority of followers commits an entry while the leader is still writing it to disk', () => {
     const group = new Group();
     const leader = group.elect('a');
     group.propose('a', 'x');
@@ -224,7 +224,7 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(leader.applied).toBe(2);
   });
 
-  it('appends are pipelined up to the window, and go on as it empties', () => {
+  it('appends are pipelined until the in-flight window is full, and resume as acknowledgements free it', () => {
     const group = new Group({ raft: { appendBytesMax: 20, inflightAppendsMax: 4 } });
     const leader = group.elect('a');
     for (let i = 0; i < 10; i++) group.propose('a', 'x'.repeat(20));
@@ -238,7 +238,7 @@ describe('flow control (thesis 10.2.1)', () => {
     ).toHaveLength(2);
   });
 
-  it('bounds the bytes in flight as well', () => {
+  it('the leader limits the bytes in flight to a follower', () => {
     const group = new Group({ raft: { appendBytesMax: 100, inflightBytesMax: 200 } });
     const leader = group.elect('a');
     for (let i = 0; i < 50; i++) group.propose('a', 'x'.repeat(50));
@@ -248,7 +248,7 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(peer?.inflightBytes).toBeLessThan(300);
   });
 
-  it('refuses proposals beyond the limit of what is not committed, and takes them again', () => {
+  it('the leader rejects proposals above uncommittedBytesMax, and accepts them again after a commit', () => {
     const group = new Group({ raft: { uncommittedBytesMax: 100 } });
     const leader = group.elect('a');
     expect(leader.raft.propose(new Uint8Array(500)).ok).toBe(true);
@@ -257,7 +257,7 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(leader.raft.propose(new Uint8Array(1)).ok).toBe(true);
   });
 
-  it('hands out no more committed data than is applied', () => {
+  it('applyBytesMax limits each batch of committed entries', () => {
     const group = new Group({ raft: { applyBytesMax: 100 } });
     const leader = group.elect('a');
     for (let i = 0; i < 10; i++) group.propose('a', 'x'.repeat(50));
@@ -266,27 +266,30 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(leader.applied).toBe(11);
   });
 
-  it.each([false, true])('sends a large append once, though heartbeats overtake it (lost: %s)', (isLost) => {
-    const group = new Group();
-    const leader = group.elect('a');
-    group.isolate('b');
-    group.propose('a', 'x'.repeat(1_000_000));
-    group.settle();
-    leader.raft.reportUnreachable(nodeId('b'));
-    leader.run();
-    const toB = leader.outbox.filter((message) => message.to === 'b');
-    for (let round = 1; round <= 20; round++) {
-      leader.outbox = [];
-      leader.raft.step({ kind: 'heartbeatResponse', from: nodeId('b'), to: leader.id, term: term(1), round });
+  it.each([false, true])(
+    'the leader sends a large append only once, even if heartbeats overtake it (append lost: %s)',
+    (isLost) => {
+      const group = new Group();
+      const leader = group.elect('a');
+      group.isolate('b');
+      group.propose('a', 'x'.repeat(1_000_000));
+      group.settle();
+      leader.raft.reportUnreachable(nodeId('b'));
       leader.run();
-      toB.push(...leader.outbox.filter((message) => message.to === 'b'));
-    }
-    expect(toB.filter((message) => message.kind === 'append' && message.entries.length > 0)).toHaveLength(1);
-    group.heal();
-    leader.outbox = isLost ? toB.slice(1) : toB;
-    group.settle();
-    expect(logOf(group.node('b'))).toBe('1/1 2/1');
-  });
+      const toB = leader.outbox.filter((message) => message.to === 'b');
+      for (let round = 1; round <= 20; round++) {
+        leader.outbox = [];
+        leader.raft.step({ kind: 'heartbeatResponse', from: nodeId('b'), to: leader.id, term: term(1), round });
+        leader.run();
+        toB.push(...leader.outbox.filter((message) => message.to === 'b'));
+      }
+      expect(toB.filter((message) => message.kind === 'append' && message.entries.length > 0)).toHaveLength(1);
+      group.heal();
+      leader.outbox = isLost ? toB.slice(1) : toB;
+      group.settle();
+      expect(logOf(group.node('b'))).toBe('1/1 2/1');
+    },
+  );
 
   it('reads old entries from the log reader when they are no longer cached', () => {
     const group = new Group({ raft: { entriesCachedBytesMax: 0 } });
@@ -301,7 +304,7 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(logOf(group.node('c'))).toBe(logOf(group.node('a')));
   });
 
-  it('tells followers the new commit index at once, with entries if there are any', () => {
+  it('the leader sends a new commit index immediately, in an append if it has entries to send', () => {
     const group = new Group();
     const leader = group.elect('a');
     group.propose('a', 'x');
@@ -316,7 +319,7 @@ describe('flow control (thesis 10.2.1)', () => {
     expect(leader.outbox).toHaveLength(2);
   });
 
-  it('tells those that are in step how far is committed without asking for an answer', () => {
+  it('the leader sends the commit index to up-to-date followers in a message that needs no response', () => {
     const group = new Group();
     group.elect('a');
     group.delivered.length = 0;

@@ -4,7 +4,7 @@ import { logIndex, simpleConfig, term } from './index.ts';
 import { Group, logOf } from './testing/group.ts';
 import { testTicks } from './testing/test-node.ts';
 
-/** A leader whose log starts after entry 6, and a follower c that has entry 1 only. */
+/** Returns a group whose leader has compacted its log up to entry 6, while follower c has only entry 1. */
 function behind(): Group {
   const group = new Group();
   group.elect('a');
@@ -26,11 +26,11 @@ describe('snapshots (§7)', () => {
     expect(group.delivered.some((message) => message.kind === 'snapshot')).toBe(true);
   });
 
-  it('nothing is sent to a follower while its snapshot is on its way', () => {
+  it('the leader sends no appends to a follower while a snapshot is in flight to it', () => {
     const group = behind();
     const leader = group.node('a');
     group.drop = (message) => message.kind === 'snapshot';
-    // Keeps the transfer open: the drop would report it as failed.
+    // Keep the transfer in progress. Otherwise the test network would report the dropped snapshot as failed.
     leader.raft.reportSnapshot = () => {};
     group.tick(4);
     expect(leader.raft.status().peers.find(({ id }) => id === 'c')?.state).toBe('snapshot');
@@ -62,7 +62,7 @@ describe('snapshots (§7)', () => {
     expect(group.node('c').raft.status().commit).toBe(7);
   });
 
-  it('a snapshot that is behind what is committed changes nothing', () => {
+  it('a follower ignores a snapshot that is older than its commit index', () => {
     const group = new Group();
     group.elect('a');
     group.propose('a', 'x');
@@ -81,7 +81,7 @@ describe('snapshots (§7)', () => {
     expect(node.raft.status()).toMatchObject({ commit: 2, config: { voters: ['a', 'b', 'c'] } });
   });
 
-  it('a snapshot brings its configuration and replaces a conflicting log', () => {
+  it('installing a snapshot adopts its configuration and replaces a conflicting log', () => {
     const group = new Group({ logs: { b: [1, 1, 1] } });
     const node = group.node('b');
     const config = simpleConfig(['a', 'b', 'd'].map(nodeId));
@@ -93,7 +93,7 @@ describe('snapshots (§7)', () => {
       meta: { index: logIndex(2), term: term(3), config },
     });
     node.run();
-    // Nothing after it is applied, and nothing acknowledged, before it is durable.
+    // The follower sends no acknowledgement before the snapshot is durable.
     expect(node.outbox).toEqual([]);
     node.sync();
     expect(node.outbox).toMatchObject([{ kind: 'appendResponse', rejected: false, index: 2 }]);
@@ -147,7 +147,7 @@ describe('snapshots (§7)', () => {
 });
 
 describe('restart', () => {
-  it('a node never applies again what it has durably applied', () => {
+  it('a restarted node does not reapply entries up to its durable applied index', () => {
     const group = new Group();
     group.elect('a');
     for (let i = 0; i < 5; i++) {

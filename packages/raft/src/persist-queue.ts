@@ -1,23 +1,23 @@
 import { assert, type NodeId } from '@skerry/base';
 import type { LogIndex, Term } from './types.ts';
 
-/** A persist that was handed out and is not acknowledged yet. */
+/** A disk write that was emitted and has not been reported as durable yet. */
 export interface PersistPending {
   readonly id: number;
   readonly term: Term;
   readonly vote: NodeId | null;
   /**
-   * Once this persist is durable, so is the log up to here. 0: it has no entries, or all of them were replaced
-   * since. Cutting it down when a newer leader replaces entries is what keeps a late acknowledgement from
-   * vouching for entries that it has never seen.
+   * The index up to which the log is durable once this write completes. It is 0 if the write has no entries, or if all
+   * of them have been replaced since. It is lowered when a newer leader replaces entries, so that a late completion
+   * cannot mark entries as durable that were not part of the write.
    */
   durableTo: LogIndex;
-  /** This persist installs a snapshot. */
+  /** True if this write installs a snapshot. */
   readonly snapshot: boolean;
   readonly handedAtTick: number;
 }
 
-/** Persists in the order handed out; they become durable in that order. */
+/** The outstanding disk writes in the order in which they were emitted. They become durable in that order. */
 export class PersistQueue {
   readonly #pending = new Map<number, PersistPending>();
   #idLast = 0;
@@ -26,12 +26,12 @@ export class PersistQueue {
     return this.#pending.size === 0;
   }
 
-  /** The id for the next persist, counting from 1. */
+  /** The ID of the next write. IDs start at 1. */
   get idNext(): number {
     return this.#idLast + 1;
   }
 
-  /** Since when the oldest persist has been outstanding; null: nothing is. */
+  /** The tick at which the oldest outstanding write was emitted, or null if none is outstanding. */
   get oldestTick(): number | null {
     if (this.empty) return null;
     for (const persist of this.#pending.values()) return persist.handedAtTick;
@@ -44,7 +44,7 @@ export class PersistQueue {
     this.#pending.set(persist.id, persist);
   }
 
-  /** Takes the oldest persist if its id is at most `id`. */
+  /** Removes and returns the oldest write if its ID is at most `id`. */
   takeUpTo(id: number): PersistPending | null {
     assert(id <= this.#idLast, 'acknowledged a persist that was never emitted', { id, idLast: this.#idLast });
     for (const persist of this.#pending.values()) {
@@ -55,7 +55,7 @@ export class PersistQueue {
     return null;
   }
 
-  /** Entries from `index` on were replaced after they were handed out. */
+  /** Records that the entries from `index` on were replaced, so the outstanding writes no longer make them durable. */
   replacedFrom(index: LogIndex): void {
     for (const persist of this.#pending.values()) {
       if (persist.durableTo >= index) persist.durableTo = (index - 1) as LogIndex;

@@ -12,9 +12,14 @@ export interface ProgressOptions {
 /** What a leader knows about one other member. Invariant: match < next. */
 export class Progress {
   readonly id: NodeId;
-  /** The member's log is known to be durable and equal to the leader's up to here. Never goes back (section 5.3). */
+  /**
+   * The last index at which the member's log is known to be durable and equal to the leader's (matchIndex in section
+   * 5.3). It never decreases.
+   */
   match: LogIndex = 0 as LogIndex;
-  /** The next entry to send. In `replicate` it runs ahead of `match` by what is in flight. */
+  /**
+   * The index of the next entry to send (nextIndex). In `replicate`, it is ahead of `match` by the entries in flight.
+   */
   next: LogIndex;
   state: ProgressState = 'probe';
   /** In `probe`: an append is in flight, and the leader sends no other until it or a heartbeat gets a response. */
@@ -24,13 +29,13 @@ export class Progress {
    * on a slow link, and resending the same entries after each heartbeat would saturate it.
    */
   probed = false;
-  /** An append is due even if it carries nothing new: to find where the logs match, or whether one was lost. */
+  /** An append must be sent even if it is empty, to find where the logs match or to detect a lost append. */
   probeDue = true;
-  /** The highest commit index that an append in flight tells the member. */
+  /** The highest commit index that the member can learn from the messages already sent to it. */
   commitSent: LogIndex = 0 as LogIndex;
-  /** `snapshot`: the index of the snapshot that is on its way. */
+  /** In `snapshot`: the index of the snapshot that is being sent. */
   snapshotIndex: LogIndex = 0 as LogIndex;
-  /** When the leader last heard from the member; at first, when it began to watch it. */
+  /** The tick at which the leader last heard from the member. Initially, the tick at which this object was created. */
   contactTick: number;
   /** The newest ReadIndex round that the member has acknowledged. */
   roundAcked = 0;
@@ -73,7 +78,7 @@ export class Progress {
     this.inflights.clear();
   }
 
-  /** Accepted up to `index`. False if that is no news. */
+  /** Records that the member accepted the log up to `index`. Returns false if `match` was already that high. */
   accepted(index: LogIndex): boolean {
     if (index <= this.match) return false;
     this.match = index;

@@ -10,13 +10,13 @@ const config: fc.Arbitrary<ConfigState> = fc
   .record({ voters: someIds, votersOutgoing: fc.subarray(ids) })
   .map((lists) => ({ ...lists, learners: [], learnersNext: [] }));
 
-/** By the definition: more than half of the set. */
+/** A naive reference implementation: true if `of` holds for more than half of the voters. */
 function isMajority(voters: readonly NodeId[], of: (id: NodeId) => boolean): boolean {
   return voters.length === 0 || voters.filter(of).length > voters.length / 2;
 }
 
 describe('quorum', () => {
-  it('reaches the largest value that majorities of both sets have reached (§5.3, §6)', () => {
+  it('quorumReached returns the largest value that majorities of both voter sets have reached (§5.3, §6)', () => {
     fc.assert(
       fc.property(config, fc.array(fc.nat(12), { minLength: 9, maxLength: 9 }), (voters, values) => {
         const reachedBy = (id: NodeId): number => values[ids.indexOf(id)] as number;
@@ -31,7 +31,7 @@ describe('quorum', () => {
     );
   });
 
-  it('wins with majorities of both sets, and is lost when that cannot happen any more (§5.2, §6)', () => {
+  it('a vote is won with majorities of both voter sets, and lost once that is impossible (§5.2, §6)', () => {
     fc.assert(
       fc.property(config, fc.array(fc.option(fc.boolean()), { minLength: 9, maxLength: 9 }), (voters, answers) => {
         const votes = new Map<NodeId, boolean>();

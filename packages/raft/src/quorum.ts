@@ -1,13 +1,13 @@
 import type { NodeId } from '@skerry/base';
 import type { ConfigState } from './types.ts';
 
-/** What a voter has reached: an index, a round, a tick. */
+/** Returns a voter's progress, such as its match index, its ReadIndex round or the tick of its last response. */
 export type ReachedBy = (voter: NodeId) => number;
 export type VoteResult = 'won' | 'lost' | 'pending';
 
 /**
- * The largest value that a quorum of `config` has reached (sections 5.3 and 5.4). In a joint configuration that
- * is the smaller one of both majorities (section 6). Infinity if `config` has no voter at all.
+ * Returns the largest value that a quorum of `config` has reached (sections 5.3 and 5.4). In a joint configuration,
+ * that is the smaller of the values of the two majorities (section 6). Returns Infinity if `config` has no voters.
  */
 export function quorumReached(config: ConfigState, reachedBy: ReachedBy): number {
   const incoming = majorityReached(config.voters, reachedBy);
@@ -25,8 +25,8 @@ export function voteResult(config: ConfigState, votes: ReadonlyMap<NodeId, boole
 
 function majorityReached(voters: readonly NodeId[], reachedBy: ReachedBy): number {
   if (voters.length === 0) return Infinity;
-  // Quadratic in a handful of voters instead of sorting a copy: it runs for every acknowledgement and tick, and
-  // must not allocate.
+  // This runs for every acknowledgement and tick, and must not allocate. There are few voters, so it uses a quadratic
+  // scan instead of sorting a copy.
   const majority = (voters.length >> 1) + 1;
   let largest = -Infinity;
   for (const candidate of voters) {

@@ -22,29 +22,31 @@ import type {
 } from './types.ts';
 
 /**
- * One node's part in one Raft group ("In Search of an Understandable Consensus Algorithm", Ongaro and Ousterhout
- * 2014; "the thesis" is Ongaro 2014), as a value that is stepped: events go in by the methods, effects come out
- * of `takeOutput`. No method does I/O, reads a clock or draws chance of its own.
+ * One node of one Raft group, as a deterministic state machine. Events go in through the methods, and effects come out
+ * of `takeOutput`. No method does I/O or reads a clock, and all randomness comes from `RaftOptions.random`.
  *
- * The owner's duties:
+ * In this package, "section" refers to "In Search of an Understandable Consensus Algorithm" (Ongaro and Ousterhout
+ * 2014), and "thesis" to Ongaro's dissertation (2014). "The caller" is the code that drives this class and provides
+ * storage and transport. It must follow these rules:
  *
- * 1. After any batch of events it calls `takeOutput` until that returns null, and does what each output says.
- * 2. `persist`: written as one unit, in the order handed out; several may be outstanding. Once one is durable and
- *    the LogReader shows it, `persisted(id)` says so, for all before it as well. A persist that fails stops the node.
- * 3. `messages` may be sent at once, also before `persist` is durable: a leader writes its own log in parallel
- *    with its followers (thesis 10.2.1). It counts its own copy only after `persisted`.
- * 4. `messagesAfterPersist` are votes and acknowledgements. They are sent only when every persist handed out so
- *    far, this output's included, is durable; never at all if the node stops before that.
- * 5. `committed` is applied in order and need not be durable here first. What is made durable of it must not
- *    overtake the log: the applied index on disk never exceeds the last log index on disk. `applied` reports it;
- *    beyond `applyBytesMax` without that, no more is handed out.
- * 6. A configuration comes into force when its entry is handed out, always as the last of `committed`; `config`
- *    is then stored together with that applied index, as `RaftRestored` wants both of one moment.
- * 7. `persist.snapshot`: the staged data becomes the state, applied up to `snapshot.index`, in that same unit.
- *    Nothing after it is handed out as committed before it is durable. A snapshot message that leads to no
- *    `persist.snapshot` was not needed.
- * 8. A `snapshot` message in `messages` stands for a stream of data that the owner sends; `reportSnapshot` must
- *    follow, whatever the outcome.
+ * 1. After each batch of events, call `takeOutput` until it returns null, and process every output.
+ * 2. Write each `persist` atomically, in the order emitted. Several writes may be outstanding. Once a write is durable
+ *    and visible through the LogReader, call `persisted(id)`, which also covers all earlier writes. If a write fails,
+ *    stop the node.
+ * 3. `messages` may be sent immediately, even before `persist` is durable. A leader thus writes its log in parallel
+ *    with its followers (thesis 10.2.1). It counts itself toward the quorum only after `persisted`.
+ * 4. `messagesAfterPersist` are votes and acknowledgements. Send them only after every write emitted so far is durable,
+ *    including the one in this output. If the node stops before that, never send them.
+ * 5. Apply `committed` in order. The entries need not be durable on this node first, but the applied index on disk must
+ *    never exceed the last log index on disk. Report progress with `applied`. No more entries are emitted while
+ *    `applyBytesMax` bytes are waiting to be reported.
+ * 6. A configuration takes effect when its entry is emitted, which is always as the last entry of `committed`. Store
+ *    `config` atomically with that applied index, because `RaftRestored` requires the two to be consistent.
+ * 7. If `persist.snapshot` is set, the same atomic write replaces the state machine with the staged data, applied up to
+ *    `snapshot.index`. No later entry is emitted as committed until that write is durable. If a snapshot message
+ *    produces no `persist.snapshot`, the snapshot was not needed.
+ * 8. For a `snapshot` message in `messages`, stream the snapshot's data to the recipient. Then call `reportSnapshot`,
+ *    whether or not the transfer succeeded.
  */
 export class Raft {
   readonly #core: RaftCore;
@@ -53,38 +55,47 @@ export class Raft {
     this.#core = new RaftCore(options, log, restored);
   }
 
-  /** One tick of the owner's clock. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#core);
   }
 
-  /** In how many ticks the first one can come to anything if nothing else happens before; 0: now is no time to rest. */
+  /**
+   * Returns how many ticks an idle caller may batch: unless another event occurs, only the last of them can have an
+   * effect. Returns 0 if the caller must tick at the normal rate.
+   */
   restTicks(): number {
     return restTicks(this.#core);
   }
 
-  /** A leader sends its next heartbeat after at most `ticks`. An owner of many groups uses this to send their heartbeats together. */
+  /**
+   * Makes a leader send its next heartbeat within `ticks`. A caller with many groups uses this to align their
+   * heartbeats.
+   */
   heartbeatWithin(ticks: number): void {
     const core = this.#core;
     core.heartbeatElapsed = Math.max(core.heartbeatElapsed, core.settings.heartbeatTicks - ticks);
   }
 
-  /** How long a round trip to a majority takes. Election timeouts grow with it; the configured ones are minimums. */
+  /** Reports the round-trip time to a majority. Election timeouts grow with it, so the configured ones are minimums. */
   setRoundTrip(ticks: number): void {
     this.#core.roundTripTicks = ticks;
   }
 
-  /** A message from a peer; one for another node is ignored. */
+  /** Processes a message from a peer. A message that is addressed to another node is ignored. */
   step(message: Message): void {
     step(this.#core, message);
   }
 
-  /** Appends `data` to the log, on the leader. It is committed when `committed` has it at this index and term. */
+  /**
+   * Appends `data` to the leader's log. The proposal has succeeded once `Output.committed` contains an entry with the
+   * returned index and term.
+   */
   propose(data: Uint8Array): ProposeResult {
     const core = this.#core;
     const refusal = this.#proposeRefusal();
     if (refusal !== null) return this.#refused(refusal);
-    // A single proposal that is larger than the limit is let through when nothing else waits.
+    // A proposal that exceeds the limit by itself is accepted if no other proposal is uncommitted.
     if (core.uncommittedBytes > 0 && core.uncommittedBytes + data.length > core.settings.uncommittedBytesMax)
       return this.#refused('tooMuchUncommitted');
     const { index, term } = appendAsLeader(core, 'normal', data);
@@ -92,8 +103,8 @@ export class Raft {
   }
 
   /**
-   * Changes the members, on the leader. If voters change, the group goes through a joint configuration (section
-   * 6), which the leader leaves by itself as soon as it is in force.
+   * Proposes a membership change on the leader. If the voters change, the group goes through a joint configuration
+   * (section 6), which the leader leaves automatically as soon as it is in effect.
    */
   proposeConfig(change: ConfigChange): ProposeResult {
     const refusal = this.#proposeRefusal() ?? configRefusal(this.#core);
@@ -111,64 +122,69 @@ export class Raft {
     this.#core.reads.contexts.push(context);
   }
 
-  /** Hands leadership to another voter (thesis 3.10). False if this node does not lead or `to` cannot. */
+  /**
+   * Starts a leadership transfer (thesis 3.10). Returns false if this node is not the leader, if `to` is not another
+   * voter, or if a transfer to a different node is in progress.
+   */
   transferLeadership(to: NodeId): boolean {
     return beginTransfer(this.#core, to);
   }
 
-  /** Starts an election at once, as if the election timer had run out. */
+  /** Starts an election immediately, as if the election timer had expired. */
   campaign(): void {
     campaign(this.#core, false);
   }
 
-  /** Takes leadership as if the leader had handed it over (thesis 3.10): others vote though they hear of that leader. */
+  /** Campaigns as if the leader had sent TimeoutNow (thesis 3.10), so voters ignore their leader lease. */
   takeOver(): void {
     campaign(this.#core, true);
   }
 
-  /** The connection to the current leader was reset: if it has crashed, wait no whole election timeout. */
+  /**
+   * Reports that the connection to the leader was reset, so that failover need not wait for a full election timeout.
+   */
   leaderLost(): void {
     suspectLeader(this.#core);
   }
 
-  /** The leader's disk hangs: it leads no more, and does not campaign until `setStorageHealthy(true)`. */
+  /** Reports that the disk hangs. The node stops leading, and does not campaign until `setStorageHealthy(true)`. */
   stepDown(reason: string): void {
     this.#core.storageHealthy = false;
     standDown(this.#core, reason);
   }
 
-  /** Whether this node's disk works. While it does not, the node neither leads nor campaigns. */
+  /** Reports whether this node's disk works. While it does not, the node neither leads nor campaigns. */
   setStorageHealthy(ok: boolean): void {
     if (ok) this.#core.storageHealthy = true;
     else this.stepDown('storage is unhealthy');
   }
 
   /**
-   * Reports whether the disk is full, so that persists wait for space. A leader keeps leading, so that reads are served
-   * even if all disks are full. The owner transfers leadership to a node with free space if there is one.
+   * Reports whether the disk is full, in which case writes wait for space. A leader keeps leading, so that reads are
+   * served even if all disks are full. The caller transfers leadership to a node with free space if there is one.
    */
   setStorageFull(full: boolean): void {
     this.#core.storageFull = full;
   }
 
-  /** Messages to `id` were lost. */
+  /** Reports that messages to `id` were lost. */
   reportUnreachable(id: NodeId): void {
     const peer = this.#core.peers.get(id);
     if (peer !== undefined) peerUnreachable(this.#core, peer);
   }
 
-  /** A snapshot for `id` was sent and staged there (`ok`), or was not. */
+  /** Reports whether the snapshot for `id` was sent and staged on that node (`ok`), or the transfer failed. */
   reportSnapshot(id: NodeId, ok: boolean): void {
     const peer = this.#core.peers.get(id);
     if (peer !== undefined) snapshotReported(this.#core, peer, ok);
   }
 
-  /** The owner removed entries up to `toIndex` from storage, never beyond what is applied. */
+  /** Reports that the stored log was compacted up to `toIndex`, which must not exceed the applied index. */
   compacted(toIndex: LogIndex): void {
     this.#core.log.compactTo(toIndex);
   }
 
-  /** The persist `id` and all before it are durable. */
+  /** Reports that the `Persist` with this `id`, and all earlier ones, are durable. */
   persisted(id: number): void {
     const core = this.#core;
     core.persistedAtTick = core.ticks;
@@ -179,12 +195,12 @@ export class Raft {
     if (core.role === 'leader') maybeCommit(core);
   }
 
-  /** Entries up to `index` are applied. */
+  /** Reports that the entries up to `index` have been applied. */
   applied(index: LogIndex): void {
     this.#core.log.appliedTo(index);
   }
 
-  /** What to do now; null: nothing. */
+  /** Returns the work that the caller must do next, or null if there is none. */
   takeOutput(): Output | null {
     return takeOutput(this.#core);
   }
@@ -193,12 +209,14 @@ export class Raft {
     return statusOf(this.#core);
   }
 
-  /** Leader: a majority was heard from within the last `electionTicksMin`, so a proposal is likely to commit. */
+  /**
+   * True if this node leads and has heard from a majority within `electionTicksMin`, so a proposal is likely to commit.
+   */
   quorumActive(): boolean {
     return this.#core.quorumActive;
   }
 
-  /** The status in stable columns. */
+  /** Formats the status as text, for tests and debugging. */
   describe(): string {
     return describeStatus(this.status());
   }

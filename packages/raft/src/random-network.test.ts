@@ -10,7 +10,7 @@ const seeds =
     ? Array.from({ length: Number(env['RAFT_SEEDS'] ?? quarterInCi(330)) }, (_, i) => i)
     : [Number(only)];
 
-it('keeps I1, I2, log matching, leader completeness and linearizable reads under any faults, and converges when they end', () => {
+it('random faults never violate election safety (I1), log matching (I2), leader completeness or linearizable reads, and the group converges afterwards', () => {
   const total: Record<string, number> = {};
   for (const seed of seeds) {
     const network = new RandomNetwork(seed);

@@ -13,7 +13,7 @@ import type { LogIndex } from './types.ts';
 
 const repeatAfterHeartbeats = 3;
 
-/** Starts one round, or one request to the leader, for everything asked since the last output. */
+/** Serves all queued reads with one heartbeat round on a leader, or with one request to the leader on other nodes. */
 export function flushReads(core: RaftCore): void {
   if (!core.reads.asked) return;
   if (core.role === 'leader') startRound(core);
@@ -26,7 +26,7 @@ export function readsDue(core: RaftCore): boolean {
 }
 
 function startRound(core: RaftCore): void {
-  // Section 8: before that, entries of earlier terms may be committed that this leader does not know to be.
+  // Until its no-op entry is committed, the leader may not know of all entries committed in earlier terms (section 8).
   if (core.log.commit < core.noopIndex) return;
   const { contexts, remote } = core.reads.takeAsked();
   core.round++;
@@ -53,7 +53,7 @@ function askLeader(core: RaftCore, leader: NodeId, request: number): void {
   core.send({ kind: 'readIndex', from: core.id, to: leader, term: core.term, request });
 }
 
-/** Every heartbeat asks for the newest round, so a lost one delays a read by one heartbeat interval at most. */
+/** Every heartbeat carries the latest ReadIndex round, so a lost heartbeat delays a read by at most one interval. */
 export function broadcastHeartbeat(core: RaftCore): void {
   core.heartbeatElapsed = 0;
   for (const peer of core.peers.values()) {
@@ -78,7 +78,10 @@ export function handleReadIndex(core: RaftCore, message: ReadIndexMessage): void
   core.reads.remote.push({ from: message.from, request: message.request });
 }
 
-/** A request left after the reads of all earlier ones were asked, so its response is theirs too. */
+/**
+ * Completes the reads of the matching request and of all earlier requests. The index is valid for those too, because
+ * their reads began before this request was sent.
+ */
 export function handleReadIndexResponse(core: RaftCore, message: ReadIndexResponseMessage): void {
   const { forwarded } = core.reads;
   if (!forwarded.has(message.request)) return;
@@ -89,7 +92,10 @@ export function handleReadIndexResponse(core: RaftCore, message: ReadIndexRespon
   }
 }
 
-/** A request or its response may be lost, or only slow. So the newest is sent again under its name, and any response counts. */
+/**
+ * Resends the latest forwarded request, in case it or its response was lost. The request keeps its ID, so a response to
+ * the original that is merely slow still counts.
+ */
 export function repeatForwarded(core: RaftCore): void {
   const { leader, reads, settings } = core;
   if (leader === null || core.ticks - reads.forwardedTick < repeatAfterHeartbeats * settings.heartbeatTicks) return;

@@ -15,19 +15,22 @@ export interface ReadRound {
   readonly remote: readonly RemoteRead[];
 }
 
-/** Random part times this, plus a counter below it, is a request's name; it stays a safe integer. */
+/** A request ID is a random number times this value, plus a counter below this value. The result is a safe integer. */
 const requestsPerDraw = 2 ** 20;
 
-/** Where reads wait. */
+/** The ReadIndex requests that are queued or in progress. */
 export class ReadQueues {
-  /** Asked since the last output, or since before the leader had committed in its term. */
+  /**
+   * Local reads that have not been assigned to a round or forwarded yet. A new leader keeps them here until it has
+   * committed an entry in its term.
+   */
   contexts: number[] = [];
   remote: RemoteRead[] = [];
-  /** Leader: rounds under way, oldest first. */
+  /** On a leader, the rounds in progress, oldest first. */
   readonly rounds: Map<number, ReadRound> = new Map();
-  /** Follower: the contexts of the requests under way, oldest first. */
+  /** On a follower, the read contexts of each forwarded request that has no response yet, oldest first. */
   readonly forwarded: Map<number, readonly number[]> = new Map();
-  /** Follower: when the last request was sent. */
+  /** On a follower, the tick at which the last request was sent. */
   forwardedTick = 0;
   readonly #random: Random;
   #requestBase = 0;
@@ -53,7 +56,7 @@ export class ReadQueues {
     return this.#requestBase + this.#requestCount++;
   }
 
-  /** Takes what was asked, leaving nothing. */
+  /** Removes and returns the queued local and remote reads. */
   takeAsked(): { contexts: number[]; remote: RemoteRead[] } {
     const { contexts, remote } = this;
     this.contexts = [];

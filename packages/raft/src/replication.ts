@@ -16,8 +16,8 @@ export function appendAsLeader(core: RaftCore, kind: EntryKind, data: Uint8Array
 }
 
 /**
- * Commits what a majority holds durably. Only an entry of this term is ever committed by counting; earlier ones
- * are committed with it (section 5.4.2, figure 8).
+ * Advances the commit index to the last entry that is durable on a majority. Only an entry of the current term is
+ * committed by counting replicas. Earlier entries are committed along with it (section 5.4.2, figure 8).
  */
 export function maybeCommit(core: RaftCore): void {
   const reached = quorumReached(core.config, core.matchOf);
@@ -26,7 +26,7 @@ export function maybeCommit(core: RaftCore): void {
   core.replicationDue = true;
 }
 
-/** Sends every follower what is due to it. */
+/** Sends each follower the entries, commit index or probe that it needs. */
 export function replicate(core: RaftCore): void {
   core.replicationDue = false;
   for (const peer of core.peers.values()) replicateTo(core, peer);
@@ -42,7 +42,7 @@ function replicateTo(core: RaftCore, peer: Progress): void {
   }
 }
 
-/** False if the log has no term any more for what is to be told. */
+/** Sends the commit index without entries. Returns false if the term at that index has been compacted. */
 function sendCommit(core: RaftCore, peer: Progress): boolean {
   const commit = Math.min(core.log.commit, peer.next - 1) as LogIndex;
   const commitTerm = core.log.term(commit);
@@ -89,7 +89,7 @@ function sendAppend(core: RaftCore, peer: Progress, withEntries: boolean): boole
 }
 
 function sendSnapshot(core: RaftCore, peer: Progress): void {
-  // A member that is not there would leave a snapshot in use for as long as it stays away.
+  // Do not send a snapshot to an unresponsive member, which would keep the snapshot open for as long as it is down.
   if (core.ticks - peer.contactTick > core.settings.electionTicksMin) return;
   const meta = core.log.snapshot();
   if (meta === null) return;
@@ -117,7 +117,8 @@ export function handleAppendResponse(core: RaftCore, peer: Progress, message: Ap
       peer.inflights.freeTo(message.index);
       break;
     case 'snapshot':
-      // Whether by this snapshot or otherwise, it has come to where the log can take over.
+      // The follower has caught up to the start of the leader's log, through this snapshot or otherwise, so appends can
+      // resume.
       if (peer.match >= core.log.firstIndex - 1) peer.becomeReplicate();
       break;
   }
@@ -125,33 +126,33 @@ export function handleAppendResponse(core: RaftCore, peer: Progress, message: Ap
 }
 
 /**
- * Where to probe after a rejection: the last entry up to the follower's hint whose term is not above the hint's.
- * Each round of this skips at least one term of either log (section 5.3, last part).
+ * Returns the index to probe after a rejection: the last entry up to the follower's hint whose term is at most the
+ * hint's term. Each such probe skips at least one term of one of the two logs (end of section 5.3).
  */
 function probeHint(core: RaftCore, message: AppendResponseMessage): LogIndex {
   const base = logIndex(core.log.firstIndex - 1);
   const hint = Math.min(message.hintIndex, core.log.lastIndex) as LogIndex;
   if (hint < base) return hint;
-  // Nothing that matches is left in this log: probing before its start makes it a snapshot.
+  // If no remaining entry can match, return an index before the start of the log, which triggers a snapshot.
   return core.log.lastIndexAtTerm(message.hintTerm, base, hint) ?? logIndex(Math.max(0, base - 1));
 }
 
 export function handleHeartbeatResponse(core: RaftCore, peer: Progress, message: HeartbeatResponseMessage): void {
   if (message.round > peer.roundAcked) peer.roundAcked = message.round;
   peer.paused = false;
-  // Not all is acknowledged: an append, even an empty one, finds out whether anything was lost.
+  // Some entries are unacknowledged. An append, even an empty one, reveals whether any were lost.
   if (peer.state === 'probe' || peer.match < core.log.lastIndex) {
     peer.probeDue = true;
     core.replicationDue = true;
   }
 }
 
-/** The transport lost messages to `peer`: find out where it is before sending on. */
+/** The transport lost messages to `peer`, so the leader probes its log before it sends more entries. */
 export function peerUnreachable(core: RaftCore, peer: Progress): void {
   if (peer.state === 'replicate') peer.becomeProbe(logIndex(peer.match + 1));
 }
 
-/** The owner finished (`ok`) or gave up sending the snapshot. */
+/** Handles the end of a snapshot transfer, which either succeeded (`ok`) or failed. */
 export function snapshotReported(core: RaftCore, peer: Progress, ok: boolean): void {
   if (peer.state !== 'snapshot') return;
   peer.becomeProbe(logIndex((ok ? peer.snapshotIndex : peer.match) + 1));

@@ -18,7 +18,7 @@ import { handleAppendResponse, handleHeartbeatResponse } from './replication.ts'
 import { continueTransfer } from './transfer.ts';
 import type { LogIndex } from './types.ts';
 
-/** A message from a peer. Any may be lost, repeated, late or out of order. */
+/** Processes a message from a peer. Messages may be lost, duplicated, delayed or reordered. */
 export function step(core: RaftCore, message: Message): void {
   if (message.to !== core.id) return;
   if ('commitTerm' in message) learnCommit(core, message);
@@ -30,17 +30,17 @@ export function step(core: RaftCore, message: Message): void {
   stepSameTerm(core, message);
 }
 
-/** Section 5.1: a higher term makes a follower of anybody. False if the message is to be ignored. */
+/** Becomes a follower on seeing a higher term (section 5.1). Returns false if the message must be ignored. */
 function stepHigherTerm(core: RaftCore, message: Message): boolean {
   switch (message.kind) {
     case 'preVote':
       return true;
     case 'preVoteResponse':
-      // A grant names the term of the campaign it is for, which nobody is in yet.
+      // A granted pre-vote carries the term of the intended election, which no node has entered yet.
       if (!message.granted) becomeFollower(core, message.term, null);
       return true;
     case 'vote':
-      // Thesis 4.2.3: neither the term nor the vote of a node in contact with a leader is moved by a candidate.
+      // A node in contact with a leader does not update its term or grant its vote (thesis 4.2.3).
       if (core.inLease && !message.transfer) return false;
       becomeFollower(core, message.term, null);
       return true;
@@ -56,7 +56,7 @@ function stepHigherTerm(core: RaftCore, message: Message): boolean {
   }
 }
 
-/** The sender is behind: tell it the term, so that a deposed leader or a candidate that is too late gives up. */
+/** Responds to a message from an older term with the current term, so that a stale leader or candidate steps down. */
 function answerOlderTerm(core: RaftCore, message: Message): void {
   const envelope = { from: core.id, to: message.from, term: core.term };
   switch (message.kind) {

@@ -5,7 +5,7 @@ import { quorumReached } from './quorum.ts';
 import { broadcastHeartbeat, repeatForwarded } from './read-index.ts';
 import { standDown, tickTransfer } from './transfer.ts';
 
-/** One tick of the owner's clock. */
+/** Advances the logical clock by one tick. */
 export function tick(core: RaftCore): void {
   core.ticks += core.tickWeight;
   if (core.reads.forwarded.size > 0) repeatForwarded(core);
@@ -17,7 +17,7 @@ function tickElection(core: RaftCore): void {
   core.electionElapsed += core.tickWeight;
   if (core.electionElapsed < core.electionTimeoutTicks) return;
   if (!core.promotable) {
-    // Others may have another leader, or none: nothing is to be handed to one that is silent.
+    // This node cannot campaign. It forgets the silent leader, so that no more requests are forwarded there.
     if (core.leader !== null) becomeFollower(core, core.term, null);
     return;
   }
@@ -28,7 +28,7 @@ function tickElection(core: RaftCore): void {
 function tickLeader(core: RaftCore): void {
   tickTransfer(core);
   if (core.persistHangs) {
-    // Its heartbeats would hold the others back for as long as the disk hangs (hashicorp/raft #503).
+    // Otherwise its heartbeats would prevent an election for as long as the disk hangs (hashicorp/raft #503).
     standDown(core, 'a persist hangs');
     return;
   }
@@ -36,7 +36,7 @@ function tickLeader(core: RaftCore): void {
     core.settings.checkQuorum &&
     core.ticks - quorumReached(core.config, core.contactOf) > core.settings.electionTicksMax
   ) {
-    // Thesis 6.2: so that its clients look for the leader that a majority may have.
+    // CheckQuorum (thesis 6.2): step down, so that clients look for a new leader on the majority side.
     core.stepDownReason = 'no contact to a majority';
     becomeFollower(core, core.term, null);
     return;
@@ -46,12 +46,14 @@ function tickLeader(core: RaftCore): void {
 }
 
 /**
- * In how many ticks, from now, the first one can come to anything if nothing else happens before. An owner that rests may
- * hand in that many at once, and must hand in those that are due before any other event. 0: it must not rest.
+ * Returns how many ticks an idle caller may batch: unless another event occurs, only the last of them can have an
+ * effect. The caller must deliver the elapsed ticks before any other event. Returns 0 if it must tick at the normal
+ * rate.
  */
 export function restTicks(core: RaftCore): number {
   const { heartbeatTicks } = core.settings;
-  // A node that hears nothing soon counts as finely as ever: when its timer runs out decides who is elected.
+  // After two heartbeat intervals without contact, the node stops batching ticks. An election may follow, and the exact
+  // moment at which each timer expires decides the winner.
   const silentTicksMax = 2 * heartbeatTicks;
   if (core.reads.asked || core.reads.forwarded.size > 0 || core.log.persists.oldestTick !== null) return 0;
   if (outputDue(core)) return 0;

@@ -3,7 +3,10 @@ import type { RaftCore } from './core.ts';
 import { becomeFollower } from './election.ts';
 import { replicate } from './replication.ts';
 
-/** Leadership transfer, thesis 3.10: bring `to` up to date, take no proposals meanwhile, then let it campaign. */
+/**
+ * Starts a leadership transfer (thesis 3.10). The leader stops accepting proposals, brings `to` up to date, and then
+ * sends it TimeoutNow.
+ */
 export function beginTransfer(core: RaftCore, to: NodeId): boolean {
   if (core.role !== 'leader' || to === core.id || !core.config.voters.includes(to)) return false;
   if (core.transferee !== null) return core.transferee === to;
@@ -22,14 +25,14 @@ export function continueTransfer(core: RaftCore): void {
   else if (peer.match === core.log.lastIndex) sendTimeoutNow(core, peer.id);
 }
 
-/** After an election timeout the transferee is given up and proposals are taken again. */
+/** Aborts a transfer that has lasted an election timeout, so that the leader accepts proposals again. */
 export function tickTransfer(core: RaftCore): void {
   if (core.transferee === null) return;
   core.transferElapsed += core.tickWeight;
   if (core.transferElapsed >= core.settings.electionTicksMin) core.transferee = null;
 }
 
-/** Leads no more, in the same term, and lets the member with the longest log campaign at once. */
+/** Steps down without changing the term, and sends TimeoutNow to the responsive voter with the highest match index. */
 export function standDown(core: RaftCore, reason: string): void {
   if (core.role !== 'leader') return;
   core.stepDownReason = reason;
@@ -53,7 +56,8 @@ function bestSuccessor(core: RaftCore): NodeId | null {
 }
 
 function sendTimeoutNow(core: RaftCore, to: NodeId): void {
-  // What is still due leaves first: the next leader's log and the others' commit index gain by it.
+  // Send pending entries and the commit index first, so that the next leader and the followers are as current as
+  // possible.
   replicate(core);
   core.send({ kind: 'timeoutNow', from: core.id, to, term: core.term });
 }

@@ -1,6 +1,6 @@
 import { assert, type Branded, type NodeId, type Random } from '@skerry/base';
 
-/** A term of the paper (section 5.1): a logical clock that grows by elections. 0 is before the first election. */
+/** A Raft term (section 5.1): a logical clock that each election increments. It is 0 before the first election. */
 export type Term = Branded<number, 'Term'>;
 /** Position of an entry in the log. The first entry is 1; 0 is the position before it. */
 export type LogIndex = Branded<number, 'LogIndex'>;
@@ -16,8 +16,8 @@ export function logIndex(value: number): LogIndex {
 }
 
 /**
- * `normal` carries a proposal. `config` carries an encoded {@link ConfigState}, the whole configuration that it
- * brings into force. `noop` is what a leader writes at the start of its term (thesis 6.4) and has no data.
+ * A `normal` entry carries a proposal. A `config` entry carries the complete new configuration, as an encoded
+ * {@link ConfigState}. A leader appends an empty `noop` entry at the start of its term (thesis 6.4).
  */
 export type EntryKind = 'normal' | 'config' | 'noop';
 
@@ -28,12 +28,14 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** The durable facts of a node besides its log. Term and vote are one record: a crash keeps both or neither. */
+/** The state that a node persists in addition to its log. The term and the vote must be written atomically. */
 export interface HardState {
   readonly term: Term;
   /** The candidate that got this node's vote in `term`. */
   readonly vote: NodeId | null;
-  /** A lower bound of what is committed; it is written along with entries, never on its own. */
+  /**
+   * A lower bound of the commit index. It is written along with other changes, and when a configuration takes effect.
+   */
   readonly commit: LogIndex;
 }
 
@@ -45,21 +47,23 @@ export interface HardState {
  */
 export interface ConfigState {
   readonly voters: readonly NodeId[];
-  /** The old voters during a change (paper, section 6: C-old); a decision then needs both majorities. Else empty. */
+  /**
+   * The old voters during joint consensus (C-old in section 6), when decisions need both majorities. Otherwise empty.
+   */
   readonly votersOutgoing: readonly NodeId[];
-  /** Receive the log and do not vote (thesis 4.2.1). */
+  /** Members that receive the log but do not vote (thesis 4.2.1). */
   readonly learners: readonly NodeId[];
   /** Voters of `votersOutgoing` that become learners when the change ends. */
   readonly learnersNext: readonly NodeId[];
 }
 
-/** One change to one member. A `remove` of a node that is no member, or an `add` of one that is, changes nothing. */
+/** A change to one member. Removing a non-member, or adding a member in the role that it already has, has no effect. */
 export interface MemberChange {
   readonly kind: 'addVoter' | 'addLearner' | 'remove';
   readonly id: NodeId;
 }
 
-/** Any number of changes, made in order and brought into force together. */
+/** A list of member changes. They are evaluated in order and take effect together. */
 export type ConfigChange = readonly MemberChange[];
 
 export interface SnapshotMeta {
@@ -70,53 +74,60 @@ export interface SnapshotMeta {
   readonly config: ConfigState;
 }
 
-/** Synchronous reads of what was handed out to persist and has become durable. Raft never asks beyond that. */
+/** Synchronous read access to the stored log. Raft reads only entries that were reported as durable. */
 export interface LogReader {
   /** The first entry available: snapshot index + 1. */
   firstIndex(): LogIndex;
-  /** The last entry available; the snapshot index, or 0, when there is none. */
+  /** The index of the last entry. If the log is empty, the snapshot index, or 0 if there is no snapshot. */
   lastIndex(): LogIndex;
   /** Returns an entry's term, also for `firstIndex() - 1`, or undefined if the index is compacted or beyond the end. */
   term(index: LogIndex): Term | undefined;
-  /** Entries of `from` to `toExclusive`, cut off at `bytesMax` of data; at least one if there is any. */
+  /**
+   * Returns the entries from `from` up to `toExclusive`, limited to `bytesMax` of data, but at least one if any exists.
+   */
   entries(from: LogIndex, toExclusive: LogIndex, bytesMax: number): Entry[];
-  /** The newest snapshot that can be sent now; null: not now, ask again later. */
+  /** Returns the latest snapshot that can be sent, or null if none is available yet. Raft then retries later. */
   snapshot(): SnapshotMeta | null;
 }
 
-/** Times are in ticks of the owner's clock, sizes in bytes of entry data plus a small constant per entry. */
+/** Durations are in ticks. Sizes are in bytes of entry data, plus a small constant per entry. */
 export interface RaftOptions {
   readonly id: NodeId;
   readonly random: Random;
-  /** A leader sends heartbeats this often; less than `electionTicksMin`. */
+  /** The interval between a leader's heartbeats. It must be less than `electionTicksMin`. */
   readonly heartbeatTicks: number;
-  /** The election timeout is drawn uniformly from here ... */
+  /** The lower bound of the randomized election timeout, which is uniformly distributed (section 5.2). */
   readonly electionTicksMin: number;
-  /** ... to here, both included (section 5.2). */
+  /** The upper bound of the randomized election timeout, inclusive. */
   readonly electionTicksMax: number;
-  /** Data in one append message; an entry that is larger goes alone. */
+  /** The size limit of one append message. A larger entry is sent in a message of its own. */
   readonly appendBytesMax: number;
   /** The limit on append messages to one follower that have no response yet. */
   readonly inflightAppendsMax: number;
-  /** Data of those messages; at least `appendBytesMax`. */
+  /** The limit on the total size of those unacknowledged appends. It must be at least `appendBytesMax`. */
   readonly inflightBytesMax: number;
-  /** Data that this leader proposed and has not handed out as committed; beyond it `tooMuchUncommitted`. */
+  /** The limit on a leader's uncommitted proposals. Above it, `propose` fails with `tooMuchUncommitted`. */
   readonly uncommittedBytesMax: number;
-  /** Recent durable entries kept in memory, so that sending to followers rarely reads the LogReader. 0: none. */
+  /** The size of the cache of recent durable entries, which lets replication avoid the LogReader. 0 disables it. */
   readonly entriesCachedBytesMax: number;
-  /** Data handed out as committed and not yet reported by `applied`; then the next entries wait. Default 4 MiB. */
+  /** The limit on entries that were emitted as committed and not yet reported by `applied`. Default 4 MiB. */
   readonly applyBytesMax?: number;
-  /** Ask whether an election could be won before disturbing anybody with a new term (thesis 9.6). Default true. */
+  /**
+   * Enables PreVote: a node checks that it could win an election before it raises the term (thesis 9.6). Default true.
+   */
   readonly preVote?: boolean;
   /** A leader without contact to a majority steps down (thesis 6.2), and voters in contact with a leader refuse
    * to elect another one (thesis 4.2.3). Default true. */
   readonly checkQuorum?: boolean;
 }
 
-/** What a node knows after a restart. `applied` and `config` are durable together with the applied data. */
+/**
+ * The state that a node restarts from. `applied` and `config` must have been persisted atomically with the applied
+ * data.
+ */
 export interface RaftRestored {
   readonly hardState: HardState;
-  /** As of `applied`. */
+  /** The configuration as of `applied`. */
   readonly config: ConfigState;
   readonly applied: LogIndex;
 }
@@ -124,11 +135,11 @@ export interface RaftRestored {
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
 export type ProposeRefusal =
-  /** Ask the leader named. */
+  /** This node is not the leader. Retry on the leader that the result names. */
   | 'notLeader'
-  /** Leadership is being handed over; ask again soon. */
+  /** A leadership transfer is in progress. Retry soon. */
   | 'transferring'
-  /** `uncommittedBytesMax` is reached; ask again when something was committed. */
+  /** `uncommittedBytesMax` has been reached. Retry after more entries are committed. */
   | 'tooMuchUncommitted'
   /** Another configuration change is not applied yet. */
   | 'configInProgress'
@@ -157,13 +168,15 @@ export interface SoftState {
   readonly term: Term;
 }
 
-/** How a follower's log is being extended. */
+/** How the leader replicates its log to a follower. */
 export type ProgressState =
-  /** Its end is unknown: one append at a time until one matches. */
+  /** The leader does not know where the logs match, and sends one append at a time until one is accepted. */
   | 'probe'
   /** The leader pipelines appends without waiting for their responses. */
   | 'replicate'
-  /** It needs entries that were compacted; nothing is sent until the snapshot was installed or has failed. */
+  /**
+   * The follower needs compacted entries. The leader sends no appends until the snapshot is installed or has failed.
+   */
   | 'snapshot';
 
 export interface PeerStatus {
@@ -171,7 +184,7 @@ export interface PeerStatus {
   readonly match: LogIndex;
   readonly next: LogIndex;
   readonly state: ProgressState;
-  /** Heard from within the last `electionTicksMin`. */
+  /** True if the leader has heard from this peer within the last `electionTicksMin`. */
   readonly recentActive: boolean;
   readonly inflightAppends: number;
   readonly inflightBytes: number;
@@ -190,7 +203,7 @@ export interface Status {
   /** All entries up to here are durable on this node. */
   readonly durableIndex: LogIndex;
   readonly config: ConfigState;
-  /** Leader only, in order of id; else empty. */
+  /** The other members, sorted by ID. Empty unless this node is the leader. */
   readonly peers: readonly PeerStatus[];
   readonly quorumActive: boolean;
   readonly transferee: NodeId | null;

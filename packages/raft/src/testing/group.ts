@@ -6,9 +6,9 @@ import { TestNode, testOptions } from './test-node.ts';
 export interface GroupOptions {
   readonly voters?: readonly string[];
   readonly learners?: readonly string[];
-  /** Nodes that exist and are no members yet. */
+  /** Nodes that are running but are not members yet. */
   readonly spares?: readonly string[];
-  /** Terms of the log that a node starts with: its entries 1, 2, ... */
+  /** The initial log of each node, given as the terms of entries 1, 2 and so on. */
   readonly logs?: Readonly<Record<string, readonly number[]>>;
   readonly raft?: Partial<RaftOptions>;
   readonly seed?: number;
@@ -18,12 +18,12 @@ export function entryOf(index: number, entryTerm: number, text = ''): Entry {
   return { index: logIndex(index), term: term(entryTerm), kind: 'normal', data: utf8Encode(text) };
 }
 
-/** A few nodes and a network that delivers when told, in order, unless a link is cut. */
+/** A test cluster whose network delivers messages in order when the test asks it to, except over links that are cut. */
 export class Group {
   readonly nodes: Map<NodeId, TestNode> = new Map();
-  /** Messages that are dropped. */
+  /** The network drops the messages for which this returns true. */
   drop: (message: Message) => boolean = () => false;
-  /** Everything delivered, for tests that look at it. */
+  /** All delivered messages, for tests to inspect. */
   delivered: Message[] = [];
 
   constructor(options: GroupOptions = {}) {
@@ -49,7 +49,7 @@ export class Group {
     return leaders[0] ?? null;
   }
 
-  /** Cuts all links of `ids` to the others, both ways; without `ids`, heals. */
+  /** Partitions `ids` from the other nodes in both directions. Without arguments, it heals the network. */
   isolate(...ids: string[]): void {
     const inside = new Set(ids);
     this.drop = (message) => inside.has(message.from) !== inside.has(message.to);
@@ -59,7 +59,7 @@ export class Group {
     this.drop = () => false;
   }
 
-  /** Runs everything until nothing moves: outputs, syncs, messages. */
+  /** Processes outputs, disk writes and messages until none remain. */
   settle(): void {
     for (let moved = true; moved;) {
       moved = false;
@@ -80,7 +80,7 @@ export class Group {
     }
   }
 
-  /** Hands one message over; the snapshot's data stream is taken to succeed. */
+  /** Delivers one message. For a snapshot, the data transfer succeeds if the message is delivered. */
   deliver(message: Message): boolean {
     const to = this.nodes.get(message.to);
     const ok = to !== undefined && to.up && !this.drop(message);
@@ -92,7 +92,7 @@ export class Group {
     return ok;
   }
 
-  /** `count` ticks on every node that is up (or on `ids`), settling after each. */
+  /** Ticks every running node (or only `ids`) `count` times, and calls `settle` after each tick. */
   tick(count = 1, ids?: readonly string[]): void {
     for (let i = 0; i < count; i++) {
       for (const node of this.nodes.values())
@@ -119,7 +119,7 @@ export class Group {
   }
 }
 
-/** `index/term` of what a node has durably. */
+/** Formats a node's durable entries as `index/term`. */
 export function logOf(node: TestNode): string {
   return node.storage.log.map((entry) => `${entry.index}/${entry.term}`).join(' ');
 }

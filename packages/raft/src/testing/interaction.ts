@@ -3,8 +3,9 @@ import { describeMessage, logIndex, term, type MemberChange, type Message, type 
 import { Group, logOf } from './group.ts';
 
 /**
- * Runs a text of blocks `commands`, `----`, `expected output`, separated by blank lines, and returns the text with
- * the output there was. A line that starts with `#` is a comment.
+ * Runs a data-driven test script, and returns the script with the actual output in place of the expected output. Blank
+ * lines separate blocks. Each block has commands, a `----` line and the output. A line that starts with `#` is a
+ * comment.
  */
 export function runInteraction(text: string): string {
   const session = new Session();
@@ -23,7 +24,7 @@ class Session {
     return [input, '----', ...(output.length === 0 ? ['ok'] : output)].join('\n');
   }
 
-  /** One command; the lines that it prints. */
+  /** Runs one command and returns its output lines. */
   #command(line: string): string[] {
     const [name, ...args] = line.split(' ') as [string, ...string[]];
     const [first = '', second = ''] = args;
@@ -79,7 +80,10 @@ class Session {
     }
   }
 
-  /** `group a b c learners d spares e logs a=1,1,2 b=1 term 7`: a term for all nodes. */
+  /**
+   * Creates the group from a command such as `group a b c learners d spares e logs a=1,1,2 b=1 term 7`. `term` sets the
+   * initial term of all nodes.
+   */
   #create(args: readonly string[]): string[] {
     const lists: Record<string, string[]> = { voters: [], learners: [], spares: [], logs: [], term: [] };
     let list = 'voters';
@@ -116,14 +120,14 @@ class Session {
     return this.#watching(() => this.#group.settle());
   }
 
-  /** The messages delivered meanwhile. */
+  /** Runs `action` and returns the messages that were delivered during it. */
   #watching(action: () => void): string[] {
     this.#group.delivered = [];
     action();
     return this.#group.delivered.map(describeMessage);
   }
 
-  /** What the node wants done, without doing any of it but handing out: nothing becomes durable or is delivered. */
+  /** Takes and formats the node's outputs. No disk write completes and no message is delivered. */
   #run(id: string): string[] {
     const node = this.#group.node(id);
     node.outputs = [];
@@ -154,7 +158,7 @@ class Session {
     return [];
   }
 
-  /** An acknowledgement that `from` did not send itself. */
+  /** Injects a successful append response that appears to come from `from`. */
   #acknowledge(from: string, to: string, index: number): string[] {
     const { term: leaderTerm } = this.#raft(to).status();
     const message: Message = {

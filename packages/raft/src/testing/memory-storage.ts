@@ -14,7 +14,7 @@ import {
   type Term,
 } from '../index.ts';
 
-/** What survives a crash. It holds exactly what was made durable, so it can be handed to a new `Raft`. */
+/** Simulated durable storage. It holds exactly the state that survives a crash, so a new `Raft` can restart from it. */
 export class MemoryStorage implements LogReader {
   hardState: HardState = { term: term(0), vote: null, commit: logIndex(0) };
   applied: LogIndex = logIndex(0);
@@ -22,7 +22,7 @@ export class MemoryStorage implements LogReader {
   /** The last entry that was compacted away or covered by a snapshot. */
   base: { index: LogIndex; term: Term } = { index: logIndex(0), term: term(0) };
   log: Entry[] = [];
-  /** False: a snapshot cannot be made now. */
+  /** Tests set this to false to simulate that no snapshot is available. */
   snapshotReady = true;
 
   constructor(voters: readonly NodeId[], learners: readonly NodeId[] = []) {
@@ -63,7 +63,7 @@ export class MemoryStorage implements LogReader {
       : null;
   }
 
-  /** Makes one persist durable. */
+  /** Makes one `Persist` durable. */
   write(persist: Persist): void {
     if (persist.hardState !== null) this.hardState = persist.hardState;
     if (persist.snapshot !== null) {
@@ -83,7 +83,7 @@ export class MemoryStorage implements LogReader {
     for (const entry of persist.entries) this.log.push(entry);
   }
 
-  /** Makes the applied state durable, unless it would overtake the log. */
+  /** Makes the applied state durable, unless its index is beyond the durable log. */
   writeApplied(index: LogIndex, config: ConfigState): void {
     if (index > this.lastIndex() || index < this.applied) return;
     this.applied = index;

@@ -20,7 +20,9 @@ interface Packet {
   readonly order: number;
 }
 
-/** What a run did; a batch of runs must have done all of it, or its faults are not the ones it claims. */
+/**
+ * Counts the events of a run. The test requires a minimum of each, to prove that the intended faults really occurred.
+ */
 export interface RunEvents {
   leaders: number;
   crashes: number;
@@ -38,7 +40,10 @@ export interface RunEvents {
 const safetySteps = 500;
 const livenessSteps = 600;
 
-/** One seeded run: faults and checks, then healing and convergence. Throws with what was violated. */
+/**
+ * One seeded run. It injects faults while checking safety, then heals them and checks convergence. It throws on a
+ * violation.
+ */
 export class RandomNetwork {
   readonly events: RunEvents = {
     leaders: 0,
@@ -69,7 +74,7 @@ export class RandomNetwork {
   #now = 0;
   #healed = false;
   #cut = new Set<string>();
-  /** When the voters of before a change lose their leader, and who they are. */
+  /** A scheduled partition that separates the old voters of a configuration change from their leader. */
   #split: { readonly at: number; readonly leader: NodeId; readonly voters: readonly NodeId[] } | null = null;
   #proposals = 0;
   #contexts = 0;
@@ -78,7 +83,7 @@ export class RandomNetwork {
     const random = new SeededRandom(seed);
     this.#random = random;
     this.#withCodec = randomChance(random, 0.25);
-    // Figure 8, and votes that are forgotten, need leaders that come and go faster than entries get through.
+    // To reach figure 8 or expose a forgotten vote, leaders must change faster than entries are replicated.
     const churn = randomChance(random, 0.35);
     this.#lossRate = churn ? randomPick(random, [0.1, 0.3]) : randomPick(random, [0, 0.02, 0.1, 0.25]);
     this.#delayMax = randomPick(random, [1, 3, 8]);
@@ -140,7 +145,7 @@ export class RandomNetwork {
       throw new Error(`${node.id} was to rest for ${rest} ticks, and the first came to something`);
   }
 
-  /** One tick of time: clocks (which drift), disks, messages. */
+  /** Advances the simulation by one tick: the node clocks (which drift), the disk writes and the message delivery. */
   #step(): void {
     this.#now++;
     for (const node of this.#nodes) {
@@ -189,7 +194,7 @@ export class RandomNetwork {
     const arrives = to.up && !this.#cut.has(`${message.from}>${message.to}`);
     if (arrives) {
       to.raft.step(this.#withCodec ? recoded(message) : message);
-      // Owners step several messages before they look at the output.
+      // A real caller may step several messages before it takes the output.
       if (randomChance(this.#random, 0.6)) this.#run(to);
     }
     if (message.kind === 'snapshot' && from.up) {
@@ -219,7 +224,7 @@ export class RandomNetwork {
     this.events.crashes++;
     if (node.persistsOutstanding > 0) this.events.persistsLost++;
     node.crash();
-    // The others see their connections break, sooner or later, or not.
+    // Only some of the followers notice that their connection to the crashed leader broke.
     for (const other of this.#nodes) {
       if (other.up && other.raft.status().leader === node.id && randomChance(this.#random, 0.7))
         other.raft.leaderLost();
@@ -231,7 +236,10 @@ export class RandomNetwork {
     this.#checker.onRestart(node);
   }
 
-  /** The leader alone, halves, one node away, one way, or a bridge: every directed link is cut or not. */
+  /**
+   * Creates a random partition. It isolates the leader or a random subset of nodes, in one or both directions, and
+   * sometimes leaves one node connected to both sides.
+   */
   #partition(): void {
     this.#cut.clear();
     const order = randomShuffle(this.#random, this.#nodes);
@@ -261,10 +269,10 @@ export class RandomNetwork {
     }
   }
 
-  /** What clients and operators do. */
+  /** Simulates client requests and operator actions. */
   #work(): void {
     const random = this.#random;
-    // Several at once, so that votes are split and forgotten ones matter.
+    // Start simultaneous campaigns, so that votes are split and a forgotten vote would cause a violation.
     const campaigners = randomChance(random, this.#campaignRate) ? this.#nodes.filter((node) => node.up) : [];
     for (const node of campaigners) node.raft.campaign();
     for (const node of this.#nodes) {
@@ -299,7 +307,8 @@ export class RandomNetwork {
     }
     const { voters } = node.raft.status().config;
     if (!node.raft.proposeConfig(changes).ok) return;
-    // A majority of the old voters cut off in the middle of it is what a joint configuration is for.
+    // Sometimes partition the old voters in the middle of the change, which is the case that joint consensus exists
+    // for.
     if (randomChance(this.#random, 0.4))
       this.#split = { at: this.#now + randomInt(this.#random, 1, 8), leader: node.id, voters };
     this.events.configChanges++;
@@ -316,7 +325,7 @@ export class RandomNetwork {
     }
   }
 
-  /** Liveness: a leader, a new entry applied by every member, and a read. */
+  /** Checks liveness: a leader is elected, every member applies a new entry, and a read completes. */
   #converge(): void {
     let target: LogIndex | null = null;
     for (let i = 0; i < livenessSteps; i++) {
@@ -325,7 +334,7 @@ export class RandomNetwork {
       if (leader === undefined) continue;
       const { config, commit } = leader.raft.status();
       if (i % 20 === 0) {
-        // Again each time: an earlier one may have been lost with its leader.
+        // Propose repeatedly, because an earlier proposal may have been lost in a leader change.
         const proposed = leader.raft.propose(new Uint8Array(3));
         if (proposed.ok) target = proposed.index;
       }

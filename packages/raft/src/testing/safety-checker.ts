@@ -2,7 +2,7 @@ import { assert, crc32, type NodeId } from '@skerry/base';
 import type { Entry, LogIndex, Output, Term } from '../index.ts';
 import type { TestNode } from './test-node.ts';
 
-/** The log of a node as it is in its memory: everything handed out to persist. */
+/** The checker's copy of a node's in-memory log, built from the entries that the node emitted for persisting. */
 interface Mirror {
   base: number;
   baseTerm: number;
@@ -16,7 +16,7 @@ interface Mirror {
 export class SafetyChecker {
   readonly #mirrors = new Map<NodeId, Mirror>();
   readonly #leaders = new Map<Term, NodeId>();
-  /** For every index that any node applied: term and checksum. */
+  /** The term and checksum of every entry that any node has applied, by index. */
   readonly #committed: { term: number; crc: number }[] = [];
   /** The highest commit index that any node ever knew. */
   #commitMax = 0;
@@ -30,7 +30,7 @@ export class SafetyChecker {
     this.#readsAsked.set(context, this.#commitMax);
   }
 
-  /** True if entries of this node were replaced. */
+  /** Checks one output. Returns true if it replaces entries in the node's log. */
   onOutput(node: TestNode, output: Output): boolean {
     const mirror = this.#mirrorOf(node);
     let replaced = false;
@@ -86,7 +86,7 @@ export class SafetyChecker {
     if (commit > this.#commitMax) this.#commitMax = commit;
   }
 
-  /** Memory is lost, what was durable is not. */
+  /** Resets the copy of the node's log to its durable state, because a restart loses everything else. */
   onRestart(node: TestNode): void {
     const { base, log, applied } = node.storage;
     this.#mirrors.set(node.id, { base: base.index, baseTerm: base.term, log: [...log], commit: 0, term: 0, applied });

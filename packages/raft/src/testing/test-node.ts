@@ -35,20 +35,22 @@ interface Unit {
   readonly config: ConfigState;
 }
 
-/** An owner that keeps the contract of `Raft`, with a disk whose writes complete when the test says so. */
+/**
+ * A test driver that follows the caller's rules for `Raft`. Its disk writes complete only when the test calls `sync`.
+ */
 export class TestNode {
   readonly id: NodeId;
   readonly storage: MemoryStorage;
   readonly options: RaftOptions;
   raft: Raft;
   up = true;
-  /** Applied since the process started; the durable position is the storage's. */
+  /** The applied index in memory. `storage.applied` is the durable one. */
   applied: LogIndex;
   config: ConfigState;
-  /** Everything applied in this life. */
+  /** The entries applied since the last restart. */
   appliedEntries: Entry[] = [];
   readStates: ReadState[] = [];
-  /** Outputs of this life, for tests that look at them. */
+  /** The outputs since the last restart, for tests to inspect. */
   outputs: Output[] = [];
   keepOutputs = true;
   /** Sent and not yet taken by the network. */
@@ -69,11 +71,11 @@ export class TestNode {
     return this.#units.length;
   }
 
-  /** Does what the outputs say; persists stay outstanding. */
+  /** Processes all outputs. Their disk writes stay outstanding until `sync`. */
   run(): void {
     let count = 0;
     for (let output = this.raft.takeOutput(); output !== null; output = this.raft.takeOutput()) {
-      // Nothing comes in meanwhile, so what is due is finite.
+      // No events arrive during this loop, so the outputs must come to an end.
       if (count++ > 1000) throw new Error(`${this.id} has output without end`);
       if (this.keepOutputs) this.outputs.push(output);
       this.onOutput(output);
@@ -92,7 +94,7 @@ export class TestNode {
     }
   }
 
-  /** The oldest outstanding writes become durable. */
+  /** Makes the oldest `count` outstanding writes durable. */
   sync(count = Infinity): void {
     for (let i = 0; i < count && this.#units.length > 0; i++) {
       const unit = this.#units.shift() as Unit;
@@ -122,7 +124,7 @@ export class TestNode {
     this.raft = new Raft(this.options, this.storage, this.storage.restored());
   }
 
-  /** Compacts storage up to `index`, as far as that is durable. */
+  /** Compacts the stored log up to `index`, or up to the durable applied index if that is lower. */
   compact(index: LogIndex): void {
     const to = Math.min(index, this.storage.applied) as LogIndex;
     if (to <= this.storage.base.index) return;
@@ -136,7 +138,7 @@ export class TestNode {
       this.applied = entry.index;
       if (this.keepOutputs) this.appliedEntries.push(entry);
     }
-    // The configuration of a snapshot comes into force here when the snapshot is durable.
+    // This driver adopts a snapshot's configuration later, when the snapshot is durable.
     if (output.config !== null && !(output.persist !== null && output.persist.snapshot !== null))
       this.config = output.config;
     if (output.committed.length > 0) this.raft.applied(this.applied);
