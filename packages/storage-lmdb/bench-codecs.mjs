@@ -43,7 +43,10 @@ const kinds = {
 /** @typedef {{ share: number, packUs: number, unpackUs: number }} Figures */
 /** @typedef {(values: Buffer[]) => Promise<Figures>} Trial */
 
-/** Microseconds for each value, the least of three rounds. @param {Buffer[]} values @param {() => unknown} work */
+/**
+ * Returns the CPU time per value in microseconds, as the best of three rounds.
+ * @param {Buffer[]} values @param {() => unknown} work
+ */
 async function timed(values, work) {
   let least = Number.POSITIVE_INFINITY;
   for (let round = 0; round < 3; round++) {
@@ -68,7 +71,7 @@ const codec = (pack, unpack) => async (values) => {
   };
 };
 
-/** LMDB's LZ4 cannot be called by itself: its times are those of a whole put and get. @type {Trial} */
+/** LMDB's LZ4 cannot be called directly, so its times include a whole put or get. @type {Trial} */
 async function lmdb(values) {
   const folder = createTestDirectory('codecs');
   const options = { path: folder, encoding: /** @type {const} */ ('binary'), noSync: true };

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * Prints how many records per second a storage makes durable, how fast it reads, and how long it takes to open.
- * Runs on the build: `npx tsc -b packages/storage-lmdb && node packages/storage-lmdb/bench.mjs [folder] [records]`.
+ * Prints the storage's durable write throughput, its read speed and its open time. It needs the built package: `npx tsc
+ * -b packages/storage-lmdb && node packages/storage-lmdb/bench.mjs [folder] [records]`.
  */
 import { tmpdir } from 'node:os';
 import { openStorage, verifyFolder } from '@skerry/storage-lmdb';

@@ -31,7 +31,7 @@ function inspect({ path, budgetMs, critical }) {
   }
 }
 
-/** If LMDB itself crashes on this file, it does so here. @param {string} path */
+/** Opens the file with LMDB, so that any crash happens in this child process. @param {string} path */
 function openAsTheNodeWill(path) {
   const environment = open({
     path,

@@ -16,7 +16,7 @@ export class Damage extends Error {
 /** Page kinds, from the flags of a page header. */
 export const pageKind = Object.freeze({ branch: 1, leaf: 2, overflow: 4, meta: 8 });
 export const pageHeaderBytes = 24;
-/** A root of this value: the tree is empty. */
+/** The root page number that marks an empty tree. */
 const noPage = 2n ** 64n - 1n;
 const magic = 0xbeefc0de;
 const dataVersion = 2;
@@ -27,8 +27,9 @@ const dataVersion = 2;
  */
 
 /**
- * An LMDB data file (the format of lmdb-js 3: data version 2, with the transaction in each page header), read with
- * plain reads: past its end they return less, where the memory map of LMDB raises SIGBUS.
+ * An LMDB data file in the format of lmdb-js 3 (data version 2, with the transaction ID in each page header). This
+ * class uses ordinary reads, which return short at the end of a truncated file, whereas LMDB's memory map raises
+ * SIGBUS.
  */
 export class PageFile {
   /** @param {string} path */
@@ -75,7 +76,7 @@ export class PageFile {
     const second = this.#readMeta(first.pageBytes, 1);
     if (second.pageBytes !== first.pageBytes)
       throw new Damage('the meta pages disagree on the page size', 'meta page 1');
-    // Transaction N writes meta page N % 2, so a gap means that one of the two numbers is not what was written.
+    // Transaction N writes meta page N % 2, so a gap between the two IDs means that one of them is corrupt.
     if (Math.abs(first.transaction - second.transaction) > 1) {
       throw new Damage(
         `the meta pages are of transactions ${first.transaction} and ${second.transaction}`,
@@ -127,7 +128,10 @@ function readTree(body, at) {
   };
 }
 
-/** 64 bits as a number; one too large to be exact is too large for a file, and refused where it is used. @param {Buffer} bytes @param {number} at */
+/**
+ * Reads a 64-bit integer as a number. A value that loses precision is too large for any file, and callers reject it.
+ * @param {Buffer} bytes @param {number} at
+ */
 export function readPageNumber(bytes, at) {
   return bytes.readUInt32LE(at) + bytes.readUInt32LE(at + 4) * 2 ** 32;
 }

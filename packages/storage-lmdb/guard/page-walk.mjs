@@ -6,8 +6,9 @@ import { Damage, pageHeaderBytes, pageKind, readPageNumber } from './page-file.m
 /** @typedef {import('./page-file.mjs').PageFile} PageFile */
 /**
  * @typedef {object} WalkOptions
- * @property {number} deadlineMs When leaves stop being read, on the clock of `performance.now()`.
- * @property {readonly Buffer[]} critical Records whose stored key starts with one of these are read however late it is.
+ * @property {number} deadlineMs The `performance.now()` time after which leaf pages are skipped.
+ * @property {readonly Buffer[]} critical Records with one of these stored-key prefixes are read even after the
+ * deadline.
  */
 /**
  * @typedef {object} WalkReport
@@ -20,14 +21,14 @@ const nodeHeaderBytes = 8;
 const nodeIsBig = 1;
 const crcBytes = 4;
 const nothing = Buffer.alloc(0);
-/** Deeper than any tree of 2^48 pages with two entries a page can sensibly be; stops a walk in a circle. */
+/** No valid tree is this deep. The limit stops the walk if corrupt pages form a cycle. */
 const depthMax = 32;
 
 /**
- * Walks everything that LMDB would follow from the newest meta page: all branch pages, the tree of free pages, and the
- * leaves with their records until the deadline. Throws {@link Damage} at the first page or record that is not what was
- * written: headers, pointers, order of keys against their neighbours and separators, checksums, and (if all was read)
- * the counts that LMDB keeps.
+ * Walks the pages that LMDB can reach from the newest meta page: all branch pages, the free-page tree, and as many
+ * leaves as the deadline allows. Throws {@link Damage} at the first corrupt page or record. It checks headers,
+ * pointers, key order (against neighbors and separators), checksums and, if it read every page, LMDB's page and entry
+ * counts.
  * @param {PageFile} file @param {WalkOptions} options @returns {WalkReport}
  */
 export function walk(file, options) {
@@ -45,14 +46,14 @@ class TreeWalk {
   #branchPages = 0;
   #leafPages = 0;
   #overflowPages = 0;
-  /** One page buffer for each level, since a branch page is gone back to after each child. @type {Buffer[]} */
+  /** One page buffer per tree level, because the walk returns to a branch page after each child. @type {Buffer[]} */
   #pages = [];
   #overflow = nothing;
   /** Copy of the last key that was read. @type {Buffer | null} */
   #lastKey = null;
   #late = false;
 
-  /** @param {PageFile} file @param {Tree} tree @param {WalkOptions} options @param {boolean} isRecords False: the free pages, whose keys are integers and whose values are LMDB's own. */
+  /** @param {PageFile} file @param {Tree} tree @param {WalkOptions} options @param {boolean} isRecords False for LMDB's free-page tree, which has integer keys and no checksums. */
   constructor(file, tree, options, isRecords) {
     this.file = file;
     this.tree = tree;
@@ -69,7 +70,7 @@ class TreeWalk {
     if (this.unreadFrom === null) this.#compareCounts();
   }
 
-  /** @param {number} number @param {number} levels Down to the leaves, this one included. @param {Buffer} low @param {Buffer | null} high Exclusive; null: none. */
+  /** @param {number} number @param {number} levels The height of this subtree, 1 for a leaf. @param {Buffer} low @param {Buffer | null} high Exclusive, or null if unbounded. */
   #visit(number, levels, low, high) {
     if (levels === 1) this.#visitLeaf(number, low, high);
     else this.#visitBranch(number, levels, low, high);
@@ -134,7 +135,7 @@ class TreeWalk {
       if (!this.isRecords) return;
       if (dataBytes < crcBytes) throw new Damage(`record ${printKey(key)} is too short`, where);
       const end = at + dataBytes - crcBytes;
-      // Key and value lie side by side, and the checksum covers both.
+      // The key and the value are contiguous, and the checksum covers both.
       if (!matches(crc32(page.subarray(node + nodeHeaderBytes, end)), page.readUInt32BE(end)))
         throw checksumDamage(key, where);
       return;
@@ -145,7 +146,7 @@ class TreeWalk {
   }
 
   /**
-   * A value on pages of its own; `pages` of them, which may be more than it needs, when it replaced a longer one.
+   * Checks a value that is stored on overflow pages. `pages` may exceed what it needs if it replaced a longer value.
    * @param {Buffer} key @param {number} dataBytes @param {{ first: number, pages: number }} run @param {string} where
    */
   #checkBig(key, dataBytes, { first, pages }, where) {
@@ -187,7 +188,10 @@ class TreeWalk {
     return lower / 2;
   }
 
-  /** Offset of a node in its page, with room for its header and key. @param {Buffer} page @param {number} number @param {number} index */
+  /**
+   * Returns a node's offset in its page, after checking that its header and key fit in the page.
+   * @param {Buffer} page @param {number} number @param {number} index
+   */
   #nodeAt(page, number, index) {
     const node = page.readUInt16LE(pageHeaderBytes + 2 * index) + pageHeaderBytes;
     const upper = page.readUInt16LE(22) + pageHeaderBytes;
@@ -207,7 +211,7 @@ class TreeWalk {
   }
 
   #isLate() {
-    // The clock is looked at every 16 leaves.
+    // Read the clock only once every 16 leaves.
     if (!this.#late && this.#leafPages % 16 === 0) this.#late = performance.now() >= this.options.deadlineMs;
     return this.#late;
   }
@@ -235,7 +239,7 @@ function checksumDamage(key, where) {
   return new Damage(`record ${printKey(key)} does not match its checksum`, `${where}, key ${printKey(key)}`);
 }
 
-/** Stored keys start with the byte of their space. @param {Buffer} key */
+/** Formats a stored key without its leading namespace byte. @param {Buffer} key */
 function printKey(key) {
   return JSON.stringify(key.toString('utf8', 1));
 }

@@ -41,7 +41,7 @@ describe('compaction', () => {
     await again.close();
   });
 
-  it('refuses a directory that is in use, and one without data', async () => {
+  it('rejects a directory that is in use or has no data', async () => {
     const folder = temporaryFolder();
     await expect(compactFolder(folder)).rejects.toMatchObject({ code: 'FOLDER_MISSING' });
     const storage = await open(folder);
@@ -49,7 +49,7 @@ describe('compaction', () => {
     await storage.close();
   });
 
-  it('that was interrupted has its partial copy deleted at the next start', async () => {
+  it('leaves no partial copy after an interruption and a restart', async () => {
     const folder = temporaryFolder();
     await (await open(folder)).close();
     mkdirSync(join(folder, compactionFolderName));

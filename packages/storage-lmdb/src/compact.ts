@@ -15,10 +15,10 @@ import { openFolder, type OpenFolder } from './open-folder.ts';
 import { tellingOfRoom } from './open-storage.ts';
 import { freeBytes } from './space-watch.ts';
 
-/** Of one transaction, about. */
+/** The approximate size of one transaction. */
 const groupBytes = 16 * 1_024 * 1_024;
 
-/** Sizes of the database file. */
+/** The size of the database file before and after compaction. */
 export interface Compacted {
   readonly bytesBefore: number;
   readonly bytesAfter: number;
@@ -33,7 +33,7 @@ export function compactFolder(folder: string): Promise<Compacted> {
     const path = join(opened.folder, dataFileName);
     const aside = join(opened.folder, compactionFolderName);
     const bytesBefore = statSync(path).size;
-    // Deletes that are only in the journal have freed no page yet.
+    // Checkpoint first, because deletes that are only in the journal have not freed any pages yet.
     await checkpointAll(opened).catch(tellingOfRoom(opened, 'for the contents of its journal'));
     requireRoom(opened);
     mkdirSync(aside, { mode: 0o700 });
@@ -62,7 +62,10 @@ function requireRoom({ folder, environment }: OpenFolder): void {
   );
 }
 
-/** LMDB's own compacting copy leaves one meta page at transaction 0, which the check at startup takes for damage. */
+/**
+ * Copies the records one by one. LMDB's own compacting copy leaves one meta page at transaction 0, which the startup
+ * check would report as corruption.
+ */
 async function copyRecords(source: Environment, folder: string): Promise<void> {
   const { mapBytes, recordCount } = environmentStats(source);
   const target = openEnvironment(folder, mapBytes);

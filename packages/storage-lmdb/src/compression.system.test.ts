@@ -25,9 +25,9 @@ const storedOf = (value: Uint8Array, under = key): Buffer =>
 /** Incompressible bytes that are the same in every run. */
 const noise = (outputLength: number): Buffer => createHash('shake128', { outputLength }).digest();
 
-describe('a record', () => {
+describe('record compression', () => {
   it.each([2_000, 65_536, inflatedBytesMax])(
-    'of %i bytes of JSON takes less than half, and reads the same',
+    'shrinks %i bytes of JSON to less than half, and decodes to the same bytes',
     (bytes) => {
       const value = json(bytes);
       const stored = storedOf(value);
@@ -42,13 +42,13 @@ describe('a record', () => {
     ['is small', key, json(1_999)],
     ['is very large', key, new Uint8Array(inflatedBytesMax + 1)],
     ['is random', key, noise(65_536)],
-    ['would take its page all the same', key, Buffer.concat([noise(2_200), Buffer.alloc(1_800)])],
-    ['is an entry of the log', 'l/0000/000000000001', json(65_536)],
-  ])('is stored as in format 7 if it %s', (_, under, value) => {
+    ['would occupy as many pages when compressed', key, Buffer.concat([noise(2_200), Buffer.alloc(1_800)])],
+    ['is a log entry', 'l/0000/000000000001', json(65_536)],
+  ])('leaves a value uncompressed if it %s', (_, under, value) => {
     expect(storedOf(value, under).equals(encodeBatch([{ key: under, value }]).values[0] as Buffer)).toBe(true);
   });
 
-  it('is refused by its checksum, whichever bit of its compressed form flips', () => {
+  it('the checksum detects every single-bit flip in a compressed record', () => {
     const stored = storedOf(json(2_000));
     for (let bit = 0; bit < 8 * stored.length; bit++) {
       const damaged = Buffer.from(stored);
@@ -57,8 +57,8 @@ describe('a record', () => {
     }
   });
 
-  it('never passes for the other form by one flipped bit, up to 16 MiB', () => {
-    // What a flip does to a CRC depends on its distance from the end alone: one step of the register for each bit.
+  it('no single-bit flip in up to 16 MiB makes a plain record look compressed, or the reverse', () => {
+    // The effect of a bit flip on a CRC depends only on its distance from the end. Step the register once per bit.
     const polynomial = crc32(Uint8Array.of(0x80)) ^ crc32(Uint8Array.of(0));
     let difference = polynomial;
     for (let bit = 0; bit < 8 * 2 ** 24 && difference !== ~0; bit++)
@@ -67,10 +67,10 @@ describe('a record', () => {
   });
 
   it.each([
-    ['more than it says', 4_096, 4_097],
-    ['less than it says', 4_096, 4_095],
-    ['more than any record is inflated to', inflatedBytesMax + 1, inflatedBytesMax + 1],
-  ])('is named if its checksum holds and it has %s', (_, says, has) => {
+    ['more than its declared length', 4_096, 4_097],
+    ['less than its declared length', 4_096, 4_095],
+    ['more than the size limit', inflatedBytesMax + 1, inflatedBytesMax + 1],
+  ])('reports the key of a record that has a valid checksum but decompresses to %s', (_, says, has) => {
     const value = Buffer.concat([Buffer.alloc(4), brotliCompressSync(Buffer.alloc(has))]);
     value.writeUInt32BE(says);
     const stored = encodeBatch([{ key, value, isCompressed: true }]).values[0] as Buffer;
@@ -79,12 +79,12 @@ describe('a record', () => {
   });
 });
 
-describe('a storage', () => {
-  /** Compressed, the first one lies among others in a leaf, and the second on pages of its own. */
+describe('storage with compressed values', () => {
+  /** After compression, the first value fits in a leaf page, and the second needs overflow pages. */
   const records = [4_096, 65_536].map((bytes) => ({ key: `${key}/${bytes}`, value: json(bytes) }));
   const range = { from: 's/', to: 's0' };
 
-  /** So much is written behind the records that their file of the journal is gone. */
+  /** Writes the records, then enough filler that their journal file is checkpointed and deleted. */
   async function folderWithRecords(): Promise<string> {
     const folder = temporaryFolder();
     const storage = await openStorage({ folder, events: new RecordedEvents(), journalFileBytes: 32 * 1_024 });
@@ -96,7 +96,7 @@ describe('a storage', () => {
   }
 
   it(
-    'compresses at the checkpoint, and shows plain values to get, scan and view after a start',
+    'compresses at the checkpoint, and get, scan and view return the original values after a restart',
     { tags: 'slow' },
     async () => {
       const folder = await folderWithRecords();
@@ -114,11 +114,11 @@ describe('a storage', () => {
     },
   );
 
-  it.each(records)('names $key if a bit of it has flipped: at the start, in a read, in the scrub', async (record) => {
+  it.each(records)('reports a flipped bit in $key during the startup check, a read and a scrub', async (record) => {
     const folder = await folderWithRecords();
     const file = readFileSync(join(folder, dataFileName));
     const stored = storedOf(record.value, record.key);
-    // Pages that are free again may have copies.
+    // Free pages may hold stale copies of the record, so corrupt every occurrence.
     for (let at = file.indexOf(stored); at >= 0; at = file.indexOf(stored)) file[at] = (file[at] as number) ^ 0x40;
     writeFileSync(join(folder, dataFileName), file);
     const named = { where: expect.stringContaining(record.key) as string };

@@ -40,7 +40,7 @@ function folderWith(data: Uint8Array): string {
   return folder;
 }
 
-/** Offset of `text` within the file, in a page that the newest state refers to as far as a search can tell: the last one. */
+/** Returns the offset of the last occurrence of `text` in the file, which is the most likely to be in a live page. */
 function lastOffsetOf(text: string): number {
   const at = sound.data.lastIndexOf(text);
   expect(at).toBeGreaterThan(0);
@@ -56,13 +56,13 @@ function flipped(offset: number, bit = 0): Buffer {
 const openWith = (folder: string, verify = {}): ReturnType<typeof openTree> =>
   openTree({ folder, events: new RecordedEvents(), verify });
 
-describe('a sound folder', () => {
+describe('an undamaged data directory', () => {
   it('passes a full check, which counts every record and the identity', async () => {
     const report = await verifyFolder(folderWith(sound.data), { budgetMs: 60_000 });
     expect(report).toMatchObject({ complete: true, recordsChecked: recordCount + 3 - 50 + 1, unreadFrom: '' });
   });
 
-  it('is checked within the budget, the critical prefixes always, and the scrubber does the rest', async () => {
+  it('is checked within the time budget, except that critical prefixes are always checked; the scrubber checks the rest', async () => {
     const folder = folderWith(sound.data);
     const nothing = await verifyFolder(folder, { budgetMs: 0 });
     expect(nothing).toMatchObject({ complete: false, recordsChecked: 0 });
@@ -83,7 +83,7 @@ describe('a sound folder', () => {
 });
 
 describe('a flipped bit', () => {
-  it('in a value is found by the check at opening, which names the key', async () => {
+  it('in a value is detected by the startup check, which reports the key', async () => {
     const folder = folderWith(flipped(lastOffsetOf('value 2001 ')));
     await expect(openWith(folder)).rejects.toMatchObject({
       name: 'StorageCorruptError',
@@ -91,7 +91,7 @@ describe('a flipped bit', () => {
     });
   });
 
-  it('in a value is found by get, scan, view and scrub where the check did not come to it', async () => {
+  it('in a value that the startup check skipped is detected by get, scan, view and scrub', async () => {
     const events = new RecordedEvents();
     const folder = folderWith(flipped(lastOffsetOf('value 2001 ')));
     const storage = await openTree({ folder, events, verify: { budgetMs: 0 } });
@@ -112,14 +112,14 @@ describe('a flipped bit', () => {
     await storage.close();
   });
 
-  it('in a record of a critical prefix is found however small the budget', async () => {
+  it('in a record under a critical prefix is detected even with a time budget of zero', async () => {
     const folder = folderWith(flipped(lastOffsetOf('value 2000 ')));
     await expect(openWith(folder, { budgetMs: 0, criticalPrefixes: ['log/'] })).rejects.toBeInstanceOf(
       StorageCorruptError,
     );
   });
 
-  it('in a key, in a large value, and in both meta pages is found', async () => {
+  it('in a key, a large value or either meta page is detected', async () => {
     const big = sound.data.indexOf(Buffer.alloc(64, 2));
     for (const offset of [lastOffsetOf(key(2_001)), big + 10, 24, pageBytes + 24]) {
       await expect(verifyFolder(folderWith(flipped(offset))), `offset ${offset}`).rejects.toBeInstanceOf(
@@ -129,8 +129,8 @@ describe('a flipped bit', () => {
   });
 });
 
-describe('a separator of a branch page', () => {
-  it('that was raised, so that a lookup would miss the record below it, is found', async () => {
+describe('the startup check', () => {
+  it('detects a corrupt separator key in a branch page, which would make lookups miss a record', async () => {
     const data = Buffer.from(sound.data);
     const metas = [24, pageBytes + 24].map((at) => data.subarray(at, at + 144));
     const newest = metas.reduce((a, b) => (a.readUInt32LE(128) > b.readUInt32LE(128) ? a : b));
@@ -143,8 +143,8 @@ describe('a separator of a branch page', () => {
   });
 });
 
-describe('a truncated file', () => {
-  it('is refused with an error, wherever it is cut', async () => {
+describe('a truncated or zeroed database file', () => {
+  it('is rejected as corrupt at each tested length', async () => {
     const { length } = sound.data;
     for (const size of [Math.floor(length / 2 / pageBytes) * pageBytes, 2 * pageBytes, 100]) {
       const folder = folderWith(sound.data);
@@ -157,12 +157,12 @@ describe('a truncated file', () => {
     }
   });
 
-  it('cut to nothing is refused beside an identity', async () => {
+  it('is rejected with IDENTITY_MISMATCH if it is empty and an identity file exists', async () => {
     const folder = folderWith(new Uint8Array());
     await expect(openWith(folder)).rejects.toMatchObject({ code: 'IDENTITY_MISMATCH' });
   });
 
-  it('filled with zeros is refused', async () => {
+  it('is rejected as corrupt if it contains only zeros', async () => {
     await expect(openWith(folderWith(Buffer.alloc(sound.data.length)))).rejects.toBeInstanceOf(StorageCorruptError);
   });
 });

@@ -52,7 +52,10 @@ async function downgrade(opened: OpenFolder): Promise<Downgrade> {
   return { kind: 'converted' };
 }
 
-/** The journal over the database. Opening the storage would give the same records, but it rewrites the journal's tail. */
+/**
+ * Returns a reader that overlays the journal on the database. Opening the storage would return the same records, but
+ * would rewrite the journal's tail.
+ */
 async function readOnlyView({ folder, environment }: OpenFolder): Promise<StorageReader> {
   const overlay = new Overlay(0);
   const state = readJournalState(environment);

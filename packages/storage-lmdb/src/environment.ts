@@ -15,13 +15,14 @@ export const compactionFolderName = 'data.mdb-compaction';
 const viewsMax = 1_024;
 
 /**
- * Opens the environment. The options that matter under faults: no overlapping sync, or an EIO of
- * the sync leaves the rejected write readable; safeRestore, or a power cut loses acknowledged batches or ends in
- * SIGBUS; no write map, or a full disk ends in SIGBUS.
+ * Opens the LMDB environment. Three options matter when faults occur:
+ * - `overlappingSync` is off. Otherwise a write whose sync failed with EIO would stay readable.
+ * - `safeRestore` is on. Otherwise a power failure could lose acknowledged batches or cause SIGBUS.
+ * - `useWritemap` is off. Otherwise a full disk would cause SIGBUS.
  */
 export function openEnvironment(folder: string, mapBytes: number): Environment {
   const path = join(folder, dataFileName);
-  // lmdb-js documents these options and does not declare them.
+  // lmdb-js documents these options, but its type declarations lack them.
   const undeclared = { safeRestore: true, noReadAhead: exceedsMemory(path) };
   return open<Uint8Array, Uint8Array>({
     path,
@@ -33,19 +34,19 @@ export function openEnvironment(folder: string, mapBytes: number): Environment {
     overlappingSync: false,
     ...undeclared,
     useWritemap: false,
-    // Its LZ4 would inflate a record before the checksum is looked at: see compression.ts for ours.
+    // LMDB's LZ4 would decompress a record before its checksum is verified. Skerry uses compression.ts instead.
     compression: false,
     encoding: 'binary',
     keyEncoding: 'binary',
-    // Each group is one explicit batch. The batches that lmdb-js makes of each turn of the event loop have a promise of
-    // their own, which nobody can catch, so that every failed commit would be an unhandled rejection.
+    // Each group commit is one explicit batch. The implicit batches that lmdb-js creates per event-loop iteration have
+    // an internal promise that cannot be caught, so every failed commit would cause an unhandled rejection.
     eventTurnBatching: false,
   });
 }
 
 /**
- * With each page that is missing, the system reads up to some hundred around it. That warms a file that fits into memory; in a
- * larger one it pushes out the pages of hot keys.
+ * Decides whether to disable readahead. On a page fault, the kernel reads up to a few hundred nearby pages. That warms
+ * the cache for a file that fits in memory, but for a larger file it evicts the pages of hot keys.
  */
 function exceedsMemory(path: string): boolean {
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
@@ -55,13 +56,13 @@ function exceedsMemory(path: string): boolean {
 /** Error numbers of LMDB and of the system, as lmdb-js reports them in `code`. */
 export const errorNumber = { eio: 5, enospc: 28, edquot: 122, mapFull: -30_792 } as const;
 
-/** The number in an error that lmdb-js threw or rejected with, or null. */
+/** Returns the numeric code of an lmdb-js error, or null if it has none. */
 export function errorNumberOf(error: unknown): number | null {
   const code = (error as { readonly code?: unknown } | null)?.code;
   return typeof code === 'number' ? code : null;
 }
 
-/** What LMDB says of a page that could not be written, and the bytes that it sets aside for that. */
+/** Matches LMDB's message about a failed page write. `pageErrorBytes` is the size of LMDB's buffer for that message. */
 const pageError = /Attempting to write page at position .*$/s;
 const pageErrorBytes = 100;
 
@@ -75,12 +76,14 @@ const pageErrorBytes = 100;
  */
 export function survivesFullDisk(error: unknown): boolean {
   const text = pageError.exec((error as Error).message)?.[0];
-  // Of a write that the disk took in part, LMDB says no more than EIO.
+  // LMDB reports a partial write as a bare EIO.
   if (text === undefined) return errorNumberOf(error) === errorNumber.eio;
   return text.length < pageErrorBytes;
 }
 
-/** Writes batches in one transaction; resolves after its sync. Rejects with the error that carries LMDB's number. */
+/**
+ * Writes the batches in one transaction and resolves after the sync. On failure, the error carries LMDB's numeric code.
+ */
 export async function commitGroup(environment: Environment, group: readonly EncodedBatch[]): Promise<void> {
   if (group.every((batch) => batch.keys.length === 0)) return;
   try {
@@ -95,8 +98,8 @@ export async function commitGroup(environment: Environment, group: readonly Enco
       }
     });
   } catch (error) {
-    // lmdb-js rejects each write with a general error, and rejects `commitError`, one promise for all of them, with
-    // the reason a moment later. Without this await that one would be an unhandled rejection.
+    // lmdb-js rejects each write with a generic error. Shortly afterwards, it rejects the shared promise `commitError`
+    // with the real cause. Without this await, that would be an unhandled rejection.
     await (error as { readonly commitError?: Promise<never> }).commitError;
     throw error;
   }

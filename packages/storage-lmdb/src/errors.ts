@@ -7,14 +7,14 @@ export type StorageOpenErrorCode =
   | 'FOLDER_IN_USE'
   /** The directory does not exist or contains no storage, and `create` was false. */
   | 'FOLDER_MISSING'
-  /** The integrity check could not run to its end, which says nothing about the data. */
+  /** The integrity check could not finish. This does not indicate that the data is corrupt. */
   | 'CHECK_FAILED'
-  /** Made by a version of Skerry whose format this one does not read. */
+  /** The directory has a storage format that this version of Skerry cannot read. */
   | 'FORMAT_VERSION'
   /** The identity in the SKERRY file and the one in the environment are not the same, or one of them is missing. */
   | 'IDENTITY_MISMATCH';
 
-/** The code under which a `StorageCorruptError` is reported beside {@link StorageOpenErrorCode}. */
+/** The code that represents a `StorageCorruptError` wherever a {@link StorageOpenErrorCode} would be reported. */
 export const corruptCode = 'CORRUPT';
 
 export class StorageOpenError extends Error {

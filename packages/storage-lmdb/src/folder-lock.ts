@@ -49,7 +49,7 @@ function identityOf(folder: string): string {
   return `${dev}:${ino}`;
 }
 
-/** Returns when the lock was given up or its holder is gone; throws while it is held. */
+/** Removes the lock file if its holder has exited. Throws if the holder is still alive. */
 function removeStale(path: string, folder: string): void {
   const content = readOrNull(path);
   if (content === null) return;
@@ -88,7 +88,7 @@ function refuseIfAlive(content: string, folder: string): void {
   throw new StorageOpenError('FOLDER_IN_USE', `${folder} is in use by ${who}${remedy}`);
 }
 
-/** False: there is a file of that name. */
+/** Returns false if `to` already exists. */
 function linkUnlessThere(from: string, to: string): boolean {
   try {
     linkOrCopy(from, to);

@@ -5,16 +5,16 @@ import { decodeKey, encodeBatch, type EncodedBatch } from './record.ts';
 
 class OutOfSpace extends Error {}
 
-/** A disk that keeps what is committed and fails when it is told to. */
+/** A fake disk that records committed groups and fails on demand. */
 class FakeDisk {
   readonly groups: string[][] = [];
   readonly stalls: boolean[] = [];
   free = true;
   fits: (size: GroupSize) => boolean = () => true;
-  /** Thrown by the next commits, one each. */
+  /** Errors for the next commits to throw, one per commit. */
   readonly failures: Error[] = [];
   attempts = 0;
-  /** Holds commits up while it is there. */
+  /** While set, commits wait for this promise. */
   hang: Promise<void> | null = null;
   readonly commits: GroupCommit<EncodedBatch> = new GroupCommit({
     commit: (group) => this.#commit(group),
@@ -45,7 +45,7 @@ class FakeDisk {
 const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('GroupCommit', () => {
-  it('puts submits of one call stack, and those that came during a commit, into one transaction', async () => {
+  it('groups synchronous submits into one transaction, and those that arrive during a commit into the next', async () => {
     const disk = new FakeDisk();
     const first = [disk.submit('a'), disk.submit('b')];
     await nextTurn();
@@ -57,7 +57,7 @@ describe('GroupCommit', () => {
     ]);
   });
 
-  it('keeps a transaction below the limit of bytes, but never splits or refuses a submit', async () => {
+  it('limits a transaction to groupBytesMax, but never splits or rejects a larger submit', async () => {
     const disk = new FakeDisk();
     await Promise.all([
       disk.submit('a', 60),
@@ -69,7 +69,7 @@ describe('GroupCommit', () => {
     expect(disk.groups).toEqual([['a'], ['b'], ['c'], ['d', 'e']]);
   });
 
-  it('never hands over a transaction before the one before it is settled', async () => {
+  it('starts a transaction only after the previous one has settled', async () => {
     const disk = new FakeDisk();
     let release = (): void => {};
     disk.hang = new Promise((resolve) => (release = resolve));
@@ -84,7 +84,7 @@ describe('GroupCommit', () => {
     expect(disk.committed).toEqual(['a', 'b']);
   });
 
-  it('keeps the order and rejects nothing over a full disk, and tells when it stalls and goes on', async () => {
+  it('retries submits in order when the disk is full, and reports when it stalls and resumes', async () => {
     const disk = new FakeDisk();
     const resolved: string[] = [];
     disk.failures.push(new OutOfSpace(), new OutOfSpace(), new OutOfSpace());
@@ -95,7 +95,7 @@ describe('GroupCommit', () => {
     expect(disk.stalls).toEqual([true, false]);
   });
 
-  it('does not touch the disk while there is no chance, and tries at once when it is told of space', async () => {
+  it('attempts no write while the disk has no space, and retries immediately on retryNow', async () => {
     const disk = new FakeDisk();
     disk.free = false;
     const submit = disk.submit('a');
@@ -110,7 +110,7 @@ describe('GroupCommit', () => {
     expect(disk.commits.pendingForMs()).toBe(0);
   });
 
-  it('goes on submit by submit, without a stall, while one fits and all that wait together do not', async () => {
+  it('commits submits one at a time, without stalling, if each fits on the disk but the group does not', async () => {
     const disk = new FakeDisk();
     disk.fits = ({ records }) => records === 1;
     await Promise.all(['a', 'b', 'c'].map((name) => disk.submit(name)));
@@ -118,7 +118,7 @@ describe('GroupCommit', () => {
     expect(disk.stalls).toEqual([]);
   });
 
-  it('rejects what waits and all that follows with the first failure, and commits no more', async () => {
+  it('after an I/O error, rejects all pending and later submits with that error and stops committing', async () => {
     const disk = new FakeDisk();
     disk.failures.push(new Error('EIO'));
     const settled = await Promise.allSettled([disk.submit('a'), disk.submit('b', 200), disk.submit('c')]);
@@ -131,7 +131,7 @@ describe('GroupCommit', () => {
     await disk.commits.close();
   });
 
-  it('commits what is waiting when it is closed, then refuses', async () => {
+  it('commits pending submits on close, and rejects later ones', async () => {
     const disk = new FakeDisk();
     const submits = [disk.submit('a'), disk.submit('b', 200)];
     await disk.commits.close();
@@ -140,7 +140,7 @@ describe('GroupCommit', () => {
     await expect(disk.submit('c')).rejects.toBeInstanceOf(StorageFailedError);
   });
 
-  it('does not wait for space when it is closed', async () => {
+  it('rejects pending submits on close if the disk is full', async () => {
     const disk = new FakeDisk();
     disk.failures.push(new OutOfSpace());
     disk.free = false;

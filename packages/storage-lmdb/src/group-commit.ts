@@ -1,34 +1,36 @@
 import { channel } from 'node:diagnostics_channel';
 import { StorageFailedError } from '@skerry/replica';
 
-/** What one submit becomes. */
+/** The encoded form of one submitted batch. */
 export interface Submitted {
   readonly bytes: number;
   readonly keys: readonly unknown[];
 }
 
 export interface GroupCommitOptions<B extends Submitted> {
-  /** Writes the batches, in order, as one transaction and resolves once it is synced. Rejects: nothing was written. */
+  /**
+   * Writes the batches in order as one transaction, and resolves once it is synced. If it rejects, nothing was written.
+   */
   readonly commit: (group: readonly B[]) => Promise<void>;
-  /** Whether a commit failed only for want of space, so that trying again makes sense. */
+  /** Whether a commit failed only because the disk is full, so that it can be retried. */
   readonly isOutOfSpace: (error: unknown, group: GroupSize) => boolean;
-  /** Whether a group of this size fits for certain now, as far as can be known; a cheap check before each commit. */
+  /** A cheap check before each commit of whether the disk has enough free space for a group of this size. */
   readonly mayFit: (group: GroupSize) => boolean;
-  /** True: a group waits for space. False: it was committed. */
+  /** Called with true when a group starts waiting for disk space, and with false when it has been committed. */
   readonly onStalled: (stalled: boolean) => void;
   readonly limits: GroupCommitLimits;
 }
 
 export interface GroupSize {
-  /** Of keys and values. */
+  /** The total size of the keys and values. */
   readonly bytes: number;
   readonly records: number;
 }
 
 export interface GroupCommitLimits {
-  /** Submits are taken into one transaction up to this many bytes; a larger one goes alone. */
+  /** The size limit of one transaction. A larger submit gets a transaction of its own. */
   readonly groupBytesMax: number;
-  /** Wait before the first retry after a full disk; doubles up to the maximum. */
+  /** The delay before the first retry on a full disk. It doubles with each retry, up to `retryMsMax`. */
   readonly retryMsMin: number;
   readonly retryMsMax: number;
 }
@@ -59,7 +61,7 @@ export interface CommitMessage {
   readonly records: number;
 }
 
-/** A diagnostics channel of Node; costs nothing while nobody listens. */
+/** The name of a Node diagnostics channel. It has no cost unless there is a subscriber. */
 export const commitChannel = 'skerry:storage:commit';
 const commits = channel(commitChannel);
 
@@ -71,17 +73,16 @@ interface Waiting<B> {
 }
 
 /**
- * Group commit. One transaction is under way at a time; all that is submitted meanwhile goes into the next. A second
- * transaction must not be handed to LMDB before the first is settled: if the first then met a full disk, the second
- * could succeed and the order would be broken.
+ * Implements group commit. One transaction runs at a time, and the batches submitted meanwhile form the next one.
+ * Transactions must not overlap: if the first failed on a full disk, the second could succeed and commit out of order.
  */
 export class GroupCommit<B extends Submitted> {
   readonly #options: GroupCommitOptions<B>;
-  /** In order of submission, those of the transaction under way included. */
+  /** The uncommitted batches in submission order, including those of the running transaction. */
   #waiting: Waiting<B>[] = [];
-  /** Settles when nothing waits any more; null while nothing is under way. */
+  /** The commit loop, which settles when the queue is empty. Null while idle. */
   #running: Promise<void> | null = null;
-  /** True from a commit that met a full disk to the next that succeeds. */
+  /** True from when a commit finds the disk full until a commit succeeds. */
   #stalled = false;
   #closing = false;
   #failure: StorageFailedError | null = null;
@@ -103,7 +104,7 @@ export class GroupCommit<B extends Submitted> {
     });
   }
 
-  /** For how long the oldest submit has been waiting; 0 when none is. */
+  /** Returns how long the oldest uncommitted submit has been waiting, or 0 if there is none. */
   pendingForMs(): number {
     const oldest = this.#waiting[0];
     return oldest === undefined ? 0 : performance.now() - oldest.submittedMs;
@@ -118,12 +119,15 @@ export class GroupCommit<B extends Submitted> {
     };
   }
 
-  /** Tries again at once if a full disk made it wait. */
+  /** Ends the backoff after a full disk, so that the commit is retried immediately. */
   retryNow(): void {
     this.#endBackOff?.();
   }
 
-  /** Commits what was submitted, then refuses more. What a full disk still holds up is rejected after one more try. */
+  /**
+   * Commits the pending batches and rejects new ones. If the disk is full, they get one more attempt and are then
+   * rejected.
+   */
   async close(): Promise<void> {
     this.#closing = true;
     this.retryNow();
@@ -131,7 +135,7 @@ export class GroupCommit<B extends Submitted> {
   }
 
   async #run(): Promise<void> {
-    await Promise.resolve(); // The rest of the caller's stack may submit more for the same transaction.
+    await Promise.resolve(); // The await above lets the caller's synchronous code add more batches to the same transaction.
     let retryMs = this.#options.limits.retryMsMin;
     while (this.#waiting.length > 0) {
       const group = this.#groupThatFits();
@@ -148,7 +152,7 @@ export class GroupCommit<B extends Submitted> {
     this.#running = null;
   }
 
-  /** null: not even the first submit fits. */
+  /** Returns the next group that fits on the disk, or null if not even the first batch fits. */
   #groupThatFits(): readonly B[] | null {
     const group = this.#takeGroup();
     if (this.#options.mayFit(sizeOf(group))) return group;
@@ -156,7 +160,10 @@ export class GroupCommit<B extends Submitted> {
     return group.length > 1 && this.#options.mayFit(sizeOf(first)) ? first : null;
   }
 
-  /** The next transaction, which stays in the queue until it is settled. After a full disk: one submit, the least that could fit. */
+  /**
+   * Selects the batches of the next transaction, which stay queued until it settles. After a full disk, it selects only
+   * one batch, because that is the most likely to fit.
+   */
   #takeGroup(): readonly B[] {
     const group: B[] = [];
     let bytes = 0;
@@ -196,7 +203,7 @@ export class GroupCommit<B extends Submitted> {
     this.#options.onStalled(stalled);
   }
 
-  /** Until {@link retryNow}, at most. */
+  /** Waits for `delayMs`, or until {@link retryNow} is called. */
   async #pause(delayMs: number): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, delayMs);

@@ -19,11 +19,14 @@ async function verifySignalled(signal: NodeJS.Signals, count: number): Promise<u
   return verifyFolder(folder);
 }
 
-it.each(['SIGTERM', 'SIGHUP', 'SIGKILL'] as const)('a check that %s interrupts is repeated', async (signal) => {
-  expect(await verifySignalled(signal, 1)).toMatchObject({ complete: true });
-});
+it.each(['SIGTERM', 'SIGHUP', 'SIGKILL'] as const)(
+  'an integrity check that %s interrupts is retried',
+  async (signal) => {
+    expect(await verifySignalled(signal, 1)).toMatchObject({ complete: true });
+  },
+);
 
-it('a check that is always interrupted fails without calling the data corrupt', async () => {
+it('an integrity check that is interrupted on every attempt fails with CHECK_FAILED, not as corruption', async () => {
   await expect(verifySignalled('SIGKILL', Infinity)).rejects.toMatchObject({
     name: 'StorageOpenError',
     code: 'CHECK_FAILED',
@@ -31,6 +34,6 @@ it('a check that is always interrupted fails without calling the data corrupt', 
   });
 });
 
-it('a check that crashes reports corrupt data', async () => {
+it('an integrity check that crashes with SIGBUS reports corrupt data', async () => {
   await expect(verifySignalled('SIGBUS', 1)).rejects.toMatchObject({ name: 'StorageCorruptError' });
 });

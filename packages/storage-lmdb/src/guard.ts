@@ -11,7 +11,7 @@ import { decodeKey, encodeKey } from './record.ts';
 
 /** Options for the check before a data directory is opened. All pages that lead to records are always checked. */
 export interface VerifyOptions {
-  /** Records are checked until this is used up, in key order. Default 600 ms. 0: only the critical ones. */
+  /** The time limit for checking records, in key order. Default 600 ms. With 0, only critical records are checked. */
   readonly budgetMs?: number;
   /** Records whose key starts with one of these are checked however long it takes. Default: none. */
   readonly criticalPrefixes?: readonly string[];
@@ -21,13 +21,13 @@ export interface VerifyReport {
   readonly recordsChecked: number;
   /** True: all records were checked. */
   readonly complete: boolean;
-  /** Key at or below the first record that was left unchecked; '' if none was. */
+  /** A key at or before the first unchecked record, or '' if all records were checked. */
   readonly unreadFrom: string;
   readonly durationMs: number;
 }
 
 const defaultBudgetMs = 600;
-/** Longer than this, on top of the budget, and the disk is taken to hang. */
+/** If the check exceeds its time budget by this much, the disk is assumed to hang. */
 const patienceMs = 60_000;
 const startAttemptsMax = 10;
 const startRetryMs = 50;
@@ -41,7 +41,7 @@ const environmentErrors: ReadonlySet<string | number | undefined> = new Set(
     constants.errno[name],
   ]),
 );
-/** Beside `src` and `dist` alike. */
+/** This relative path resolves from both `src` and `dist`. */
 const guardPath = fileURLToPath(new URL('../guard/guard.mjs', import.meta.url));
 
 type Answer =
@@ -98,7 +98,10 @@ function notChecked(why: string): StorageOpenError {
   );
 }
 
-/** Starting a process fails in passing when the system is short of something, or (EBUSY) loses a race over a descriptor. */
+/**
+ * Starts the child process, with retries. A fork can fail transiently when the system is short of resources, or with
+ * EBUSY after a race for a file descriptor.
+ */
 async function startGuard(path: string): Promise<ChildProcess> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -143,7 +146,7 @@ function ask(
       else resolve({ kind: 'interrupted', message });
     });
     child.send(request, () => {
-      // A child that is gone already reports itself by its end.
+      // Ignore send errors. If the child has already exited, the 'close' handler reports that.
     });
   });
 }

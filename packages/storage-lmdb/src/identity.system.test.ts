@@ -34,7 +34,7 @@ it('an identity file that a flipped bit makes unreadable is reported by name', (
   expect([...messages].filter((message) => !message.includes(identityFileName))).toEqual([]);
 });
 
-it('a flipped bit that leaves the identity file readable is refused or loses nothing, as does one in a lock file', async () => {
+it('a flipped bit in a parseable identity file or in the LMDB lock file is either detected or harmless', async () => {
   const options = { folder: temporaryFolder(), events: new RecordedEvents(), journalFileBytes: 32 * 1_024 };
   const first = await openStorage(options);
   await first.submit([{ key: 'kept', value: Uint8Array.of(1) }]);

@@ -57,7 +57,7 @@ export function readIdentityFile(folder: string): StorageIdentity | null {
   return parseIdentity(readFileSync(path, 'utf8'), identityFileName);
 }
 
-/** Written aside, synced, then renamed: a crash leaves the whole file or none. */
+/** Writes the identity file atomically, by syncing a temporary file and renaming it. */
 export function writeIdentityFile(folder: string, identity: StorageIdentity): void {
   const path = join(folder, identityFileName);
   const file = openSync(`${path}.new`, 'w', 0o600);

@@ -29,13 +29,13 @@ const closed = {
   'journal-1': '600',
 };
 
-describe('a data folder', () => {
-  it('is for its owner alone, with all that is in it', async () => {
+describe('the permissions of a data directory', () => {
+  it('give only the owner access to the directory and its files', async () => {
     const folder = join(temporaryFolder(), 'node');
     expect(await modesWhileOpen(folder)).toEqual({ modes: closed, warnings: [] });
   });
 
-  it('is closed to others if an older build left it open', async () => {
+  it('are restricted if an earlier version left them open to other users', async () => {
     const folder = join(temporaryFolder(), 'node');
     await modesWhileOpen(folder);
     chmodSync(folder, 0o755);
@@ -43,7 +43,7 @@ describe('a data folder', () => {
     expect(await modesWhileOpen(folder)).toEqual({ modes: closed, warnings: [] });
   });
 
-  it('stays open where it holds what is not of Skerry, whose files are closed all the same, and that is said', async () => {
+  it("stay open, with a warning, if it contains foreign files, while Skerry's own files are restricted", async () => {
     const folder = temporaryFolder();
     chmodSync(folder, 0o755);
     writeFileSync(join(folder, 'notes.txt'), 'mine', { mode: 0o644 });
@@ -52,7 +52,7 @@ describe('a data folder', () => {
     expect(warnings).toEqual([expect.stringContaining(`can list ${folder}`)]);
   });
 
-  it('is closed when it is set aside, and so is the one that takes its place', async () => {
+  it('are restricted on both the retired directory and its replacement', async () => {
     const folder = join(temporaryFolder(), 'node');
     mkdirSync(folder);
     await modesWhileOpen(folder);

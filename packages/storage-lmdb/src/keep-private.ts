@@ -3,9 +3,9 @@ import { join } from 'node:path';
 
 const folderMode = 0o700;
 const fileMode = 0o600;
-/** What group and others may do. */
+/** The permission bits for the group and for other users. */
 const othersMask = 0o077;
-/** Made by the system in the root of a volume. */
+/** The file system creates this directory in the root of a volume. */
 const ofSystem = 'lost+found';
 
 /**
@@ -26,14 +26,14 @@ export function keepPrivate(folder: string, isOwn: (name: string) => boolean): s
   return `other users of this machine can list ${folder}; its permissions were not changed because it also contains other files. Use a dedicated data directory`;
 }
 
-/** False: others can still get at it. */
+/** Restricts `path` to its owner. Returns false if other users can still access it. */
 function close(path: string): boolean {
   try {
     const stats = statSync(path);
     if ((stats.mode & othersMask) !== 0) chmodSync(path, stats.isDirectory() ? folderMode : fileMode);
     return true;
   } catch (error) {
-    // It went meanwhile, as the lock of another opener does.
+    // The file may have been deleted meanwhile, such as the temporary lock file of another process.
     return (error as NodeJS.ErrnoException).code === 'ENOENT';
   }
 }

@@ -12,11 +12,14 @@ import {
   type CheckedValue,
 } from './record.ts';
 
-/** Reads records at the newest durable state or, given a transaction, at that transaction's; checks each one. */
+/**
+ * Reads records and verifies their checksums. It reads the given transaction's snapshot, or else the latest durable
+ * state.
+ */
 export class LmdbReader implements StorageReader {
   readonly #environment: Environment;
   readonly #onCorrupt: (problem: StorageCorruptError) => void;
-  /** Empty: each call reads the newest durable state. */
+  /** Without a transaction, each call reads the latest durable state. */
   readonly #options: { readonly transaction?: Transaction };
 
   constructor(
@@ -32,7 +35,7 @@ export class LmdbReader implements StorageReader {
   get(key: string): Uint8Array | undefined {
     const storedKey = encodeKey(key);
     return this.#checked(() => {
-      // A copy: lmdb-js reads into one buffer that all environments of the process share.
+      // `get` returns a copy. That is needed because lmdb-js reads into one buffer that the whole process shares.
       const stored = this.#environment.get(storedKey, this.#options);
       return stored === undefined ? undefined : decodeValue(storedKey, stored);
     });
@@ -49,7 +52,7 @@ export class LmdbReader implements StorageReader {
     });
   }
 
-  /** All records with from <= key, as they are stored. */
+  /** Verifies and returns the records from `from` to the end, without decompressing them. */
   checkToEnd(from: string): Iterable<{ readonly key: string; readonly value: CheckedValue }> {
     return this.#range(checkValue, { start: encodeBound(from), end: afterRecords });
   }
@@ -73,7 +76,7 @@ export class LmdbReader implements StorageReader {
     }
   }
 
-  /** Reports what is damaged to the owner before it is thrown, since a caller may not look at what it caught. */
+  /** Reports corruption to `onCorrupt` before throwing it, because a caller might catch and ignore the error. */
   #checked<T>(read: () => T): T {
     try {
       return read();
@@ -86,7 +89,7 @@ export class LmdbReader implements StorageReader {
   }
 }
 
-/** LMDB's own numbers (-30799 to -30700) on a read all say that a page is not what it should be. */
+/** On a read, every LMDB-specific error code (-30799 to -30700) indicates a corrupt page. */
 function asCorrupt(error: unknown): StorageCorruptError | null {
   if (error instanceof StorageCorruptError) return error;
   const number = errorNumberOf(error);

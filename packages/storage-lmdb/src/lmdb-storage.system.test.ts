@@ -30,23 +30,23 @@ async function lmdbHarness(folder: string, opener: typeof openStorage): Promise<
 
 for (const { name, opener } of ways) describeStorage(name, () => lmdbHarness(temporaryFolder(), opener));
 
-describe('a write that the system refused for want of space', () => {
+describe('an LMDB write that failed on a full disk', () => {
   const errorOf = (text: string, code = 28): Error =>
     Object.assign(new Error(`No space left on device${text}`), { code });
   const page = ': Attempting to write page at position';
 
-  it('is tried again where LMDB is as it was', () => {
+  it('is retried if LMDB is still usable', () => {
     expect(survivesFullDisk(errorOf(`${page} 8192, size 4096, blocks 1, buffer sizes 4096 0 0`))).toBe(true);
     expect(survivesFullDisk(errorOf('', 5))).toBe(true);
   });
 
-  // Seen with `npm run faults -- failing-disks`: the node ended with "malloc(): invalid size (unsorted)".
-  it('ends the node where LMDB wrote more of it than it had set aside memory for', () => {
+  // Seen with `npm run faults -- failing-disks`: the node crashed with "malloc(): invalid size (unsorted)".
+  it("is fatal if LMDB's error message overflowed its buffer", () => {
     const text = `${page} 14184448, size 4096, blocks 1, buffer sizes 4096 -592227744 -1409052704`;
     expect(survivesFullDisk(errorOf(text))).toBe(false);
   });
 
-  it('ends the node where it was no page of data: LMDB would take no transaction any more', () => {
+  it('is fatal if it was not a data page, because LMDB would reject all further transactions', () => {
     expect(survivesFullDisk(errorOf(''))).toBe(false);
   });
 });
@@ -54,7 +54,7 @@ describe('a write that the system refused for want of space', () => {
 describe.each(ways)('$name', ({ opener, inTree }) => {
   const open = (folder: string): ReturnType<typeof openStorage> => opener({ folder, events: new RecordedEvents() });
 
-  it('can be closed under an open view, and twice', async () => {
+  it('can be closed while a view is open, and can be closed twice', async () => {
     const storage = await open(temporaryFolder());
     const view = storage.view();
     await Promise.all([storage.close(), storage.close()]);
@@ -62,7 +62,7 @@ describe.each(ways)('$name', ({ opener, inTree }) => {
     await expect(storage.submit([])).rejects.toMatchObject({ name: 'StorageFailedError' });
   });
 
-  it('commits what was submitted before the close', async () => {
+  it('commits the batches that were submitted before close', async () => {
     const folder = temporaryFolder();
     const storage = await open(folder);
     const submits = [1, 2, 3].map((i) => storage.submit([{ key: `k${i}`, value: new Uint8Array([i]) }]));
@@ -72,7 +72,7 @@ describe.each(ways)('$name', ({ opener, inTree }) => {
     await again.close();
   });
 
-  it('returns copies: a later read or write does not change what was read', async () => {
+  it('returns copies that later reads and writes do not change', async () => {
     const storage = await open(temporaryFolder());
     await storage.submit([
       { key: 'a', value: new Uint8Array([1]) },
@@ -87,7 +87,7 @@ describe.each(ways)('$name', ({ opener, inTree }) => {
     await storage.close();
   });
 
-  it('takes the bytes of a value when it is submitted, so that the caller may reuse them', async () => {
+  it('copies a value on submit, so that the caller may reuse its buffer', async () => {
     const storage = await open(temporaryFolder());
     const value = new Uint8Array([1]);
     const submit = storage.submit([{ key: 'a', value }]);
@@ -116,7 +116,7 @@ describe.each(ways)('$name', ({ opener, inTree }) => {
     await storage.close();
   });
 
-  it('refuses keys that are too long or not well-formed, and nothing of their batch is written', async () => {
+  it('rejects a whole batch if one key is too long or is not well-formed Unicode', async () => {
     const storage = await open(temporaryFolder());
     const value = new Uint8Array([1]);
     for (const key of ['x'.repeat(storageKeyBytesMax + 1), '\ud800']) {
@@ -135,7 +135,7 @@ describe.each(ways)('$name', ({ opener, inTree }) => {
 });
 
 describe('LmdbStorage', () => {
-  it('gives the pages of views back when they are closed, of several of one moment too', async () => {
+  it('reuses the pages that views held once they are closed, even if the views share a snapshot', async () => {
     const storage = await openTree({ folder: temporaryFolder(), events: new RecordedEvents() });
     const overwrite = async (times: number): Promise<number> => {
       for (let i = 0; i < times; i++) await storage.submit([{ key: 'a', value: new Uint8Array(30_000).fill(i) }]);

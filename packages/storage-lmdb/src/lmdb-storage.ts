@@ -28,14 +28,17 @@ import { freeBytes, SpaceWatch } from './space-watch.ts';
 
 export interface StorageStats {
   readonly recordCount: number;
-  /** Bytes in use; the files are larger by what is free for reuse. */
+  /** The bytes in use. The files are larger, because they also contain free space that will be reused. */
   readonly bytesUsed: number;
   readonly fileBytes: number;
-  /** Of the disk or below the maximum size of the database, whichever is less; null: the file system does not tell. */
+  /**
+   * The space on the disk or under the database's size limit, whichever is less. Null if the file system does not
+   * report it.
+   */
   readonly space: { readonly freeBytes: number; readonly capacityBytes: number } | null;
-  /** Address space that is mapped; costs no memory. */
+  /** The size of the memory map. It uses address space, not physical memory. */
   readonly mapBytes: number;
-  /** Of the journal, what the tree may lack; it is in memory, too. */
+  /** The size of the journal data that has not been checkpointed. That data is also held in memory. */
   readonly journalBytes: number;
   readonly syncCount: number;
   readonly lastSyncMs: number;
@@ -47,7 +50,10 @@ export interface StorageStats {
 export interface FolderStorage extends Storage {
   readonly identity: StorageIdentity;
   readonly folder: string;
-  /** For how long the oldest submit has been waiting for its sync: grows when the disk hangs or is full. 0: none waits. */
+  /**
+   * Returns how long the oldest submit has waited for its sync, or 0 if none waits. It grows when the disk hangs or is
+   * full.
+   */
   pendingForMs(): number;
   stats(): Promise<StorageStats>;
   /**
@@ -64,19 +70,19 @@ export interface LmdbStorageParts extends OpenFolder {
   readonly groupCommitLimits: GroupCommitLimits;
 }
 
-/** The identity lies among the records and is none of the replica's. */
+/** The identity record is stored among the replica's records, and is excluded from the record count. */
 const ownRecordCount = 1;
 
 /**
- * A group is only handed to LMDB when it fits even if it takes all these: two bytes for each of its own, a leaf page and
- * part of a branch page for each record, and some for the list of free pages. LMDB survives most writes that the disk
- * refuses, but not all: see {@link survivesFullDisk}.
+ * A conservative estimate of the disk space that a group needs: twice its size, a leaf page and part of a branch page
+ * per record, and an allowance for the free list. A group is committed only if that much is free, because LMDB does not
+ * survive every write to a full disk (see {@link survivesFullDisk}).
  */
 const spacePerByte = 2;
 const spacePerRecord = 6 * 1_024;
 const spacePerGroup = 256 * 1_024;
 
-/** The storage port on LMDB alone: the tree that the journal stands before. */
+/** Implements `Storage` directly on LMDB. `JournalStorage` uses it as the tree behind the journal. */
 export class LmdbStorage implements FolderStorage {
   readonly identity: StorageIdentity;
   readonly folder: string;
@@ -85,11 +91,11 @@ export class LmdbStorage implements FolderStorage {
   readonly #commits: GroupCommit<EncodedBatch>;
   readonly #spaceWatch: SpaceWatch;
   readonly #scrubber: Scrubber;
-  /** Ends each open view; LMDB must not be closed under one. */
+  /** The close function of each open view. All views must be closed before LMDB is. */
   readonly #openViews: Set<() => void> = new Set();
-  /** A group waits for space. */
+  /** True while a group commit is waiting for disk space. */
   #stalled = false;
-  /** Less than the reserve is left, on the disk or below `mapBytesMax`. */
+  /** True if the free space, on the disk or below `mapBytesMax`, is less than the reserve. */
   #nearlyFull = false;
   #reportedFull = false;
   #closed: Promise<void> | null = null;
@@ -128,7 +134,7 @@ export class LmdbStorage implements FolderStorage {
   }
 
   view(): StorageView {
-    // Views of one moment share a transaction, which counts its users: each view must say that it is done, and once.
+    // Views of the same snapshot share a reference-counted transaction, so each view must release it exactly once.
     const transaction = this.#parts.environment.useReadTransaction();
     const close = (): void => {
       if (this.#openViews.delete(close)) transaction.done();
@@ -144,7 +150,7 @@ export class LmdbStorage implements FolderStorage {
     return this.#commits.submit(encode(batch));
   }
 
-  /** Written after all that was submitted before. */
+  /** Writes the journal state after all previously submitted batches. */
   writeJournalState(state: JournalState): Promise<void> {
     return this.#commits.submit(encodeJournalState(state));
   }
@@ -220,7 +226,7 @@ export class LmdbStorage implements FolderStorage {
     const { pageBytes, pagesUsed } = environmentStats(this.#parts.environment);
     const left = Math.min(free, this.#parts.mapBytesMax - pagesUsed * pageBytes);
     const { reserveBytes } = this.#parts;
-    // It takes a quarter more to be over, so that one write does not switch to and fro.
+    // Hysteresis: the condition clears only at 125% of the reserve, so that single writes do not make it flap.
     this.#nearlyFull = left < (this.#nearlyFull ? reserveBytes * 1.25 : reserveBytes);
     if (this.#stalled && !this.#nearlyFull) this.#commits.retryNow();
     this.#reportFull();

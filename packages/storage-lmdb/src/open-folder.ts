@@ -26,9 +26,14 @@ import { retiredPrefix } from './retire-folder.ts';
 
 export interface OpenFolderOptions {
   readonly folder: string;
-  /** Default true: makes a storage with a new identity where there is none. False: FOLDER_MISSING. */
+  /**
+   * Whether to create a storage with a new identity if none exists (the default). If false, that fails with
+   * FOLDER_MISSING.
+   */
   readonly create?: boolean;
-  /** The storage counts as full when its pages come within the reserve of this. Default 64 GiB. */
+  /**
+   * The database's size limit. The storage reports itself as full when less than the reserve is left. Default 64 GiB.
+   */
   readonly mapBytesMax?: number;
   /** Options for the check before the directory is opened. The scrubber later checks the remaining records. */
   readonly verify?: VerifyOptions;
@@ -40,7 +45,7 @@ export interface OpenFolderOptions {
 export interface OpenFolder {
   readonly folder: string;
   readonly environment: Environment;
-  /** As the identity file has it, which says the format. */
+  /** The identity as read from the identity file, which determines the directory's format. */
   readonly identity: StorageIdentity;
   readonly mapBytesMax: number;
   /** The key at which the initial check stopped. The scrubber continues from there. */
@@ -50,7 +55,7 @@ export interface OpenFolder {
 
 const gibibyte = 1_024 * 1_024 * 1_024;
 const defaultMapBytesMax = 64 * gibibyte;
-/** LMDB maps more by itself when the data outgrows this. */
+/** The limit on the initial size of the memory map. LMDB enlarges the map when the data outgrows it. */
 const firstMapBytesMax = 16 * gibibyte;
 
 /** Opens or creates a data directory and passes its ownership to `take`. If either step fails, nothing stays open. */
@@ -82,7 +87,9 @@ export async function openFolder<T>(options: OpenFolderOptions, take: (folder: O
   }
 }
 
-/** Beside each are others that begin with its name: LMDB's lock, a file that is about to take its place. */
+/**
+ * Matches by prefix, which also covers related files such as LMDB's lock file and temporary files that await a rename.
+ */
 function isOwnFile(name: string): boolean {
   return [dataFileName, identityFileName, lockFileName, retiredPrefix, fileNamePrefix].some((own) =>
     name.startsWith(own),

@@ -15,7 +15,7 @@ const events = new RecordedEvents();
 const open = (folder: string, create = true): Promise<FolderStorage> => openStorage({ folder, events, create });
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** A closed storage with one record. */
+/** Creates a data directory with one record, and closes it. */
 async function madeFolder(): Promise<string> {
   const folder = temporaryFolder();
   const storage = await open(folder);
@@ -24,8 +24,8 @@ async function madeFolder(): Promise<string> {
   return folder;
 }
 
-describe('the identity of a folder', () => {
-  it('is drawn when the folder is made, stays over reopening, and differs between folders', async () => {
+describe('the identity of a data directory', () => {
+  it('is chosen at creation, survives reopening, and differs between directories', async () => {
     const [folder, other] = [temporaryFolder(), temporaryFolder()];
     const made = await open(join(folder, 'deep', 'node.1'));
     await made.close();
@@ -39,7 +39,7 @@ describe('the identity of a folder', () => {
     await Promise.all([again.close(), second.close()]);
   });
 
-  it('is new for a folder that was wiped', async () => {
+  it('changes if the directory is wiped', async () => {
     const folder = await madeFolder();
     const before = readFileSync(join(folder, identityFileName), 'utf8');
     for (const entry of readdirSync(folder)) rmSync(join(folder, entry));
@@ -49,7 +49,7 @@ describe('the identity of a folder', () => {
     await storage.close();
   });
 
-  it('is refused when the file is missing from a folder with records', async () => {
+  it('is rejected if the identity file is missing but the database has records', async () => {
     const folder = await madeFolder();
     rmSync(join(folder, identityFileName));
     await expect(open(folder)).rejects.toMatchObject({
@@ -58,20 +58,20 @@ describe('the identity of a folder', () => {
     });
   });
 
-  it('is refused when the data are missing beside the file', async () => {
+  it('is rejected if the identity file exists but the database is missing', async () => {
     const folder = await madeFolder();
     rmSync(join(folder, dataFileName));
     await expect(open(folder)).rejects.toMatchObject({ code: 'IDENTITY_MISMATCH' });
     expect(existsSync(join(folder, dataFileName))).toBe(false);
   });
 
-  it('is refused when file and data come from two folders', async () => {
+  it('is rejected if the identity file and the database come from different directories', async () => {
     const [folder, other] = [await madeFolder(), await madeFolder()];
     cpSync(join(other, identityFileName), join(folder, identityFileName));
     await expect(open(folder)).rejects.toMatchObject({ code: 'IDENTITY_MISMATCH' });
   });
 
-  it('is completed when a crash left a folder without records half made', async () => {
+  it('is recovered from an empty database if a crash prevented the identity file from being written', async () => {
     const folder = temporaryFolder();
     const made = await openTree({ folder, events });
     await made.close();
@@ -81,7 +81,7 @@ describe('the identity of a folder', () => {
     await again.close();
   });
 
-  it('is refused in a format of another version', async () => {
+  it('is rejected if it declares an unsupported format version', async () => {
     const folder = await madeFolder();
     const path = join(folder, identityFileName);
     const identity = JSON.parse(readFileSync(path, 'utf8')) as object;
@@ -89,39 +89,39 @@ describe('the identity of a folder', () => {
     await expect(open(folder)).rejects.toMatchObject({ code: 'FORMAT_VERSION' });
   });
 
-  it('is corrupt when the file is not JSON', async () => {
+  it('is reported as corrupt if the identity file is not JSON', async () => {
     const folder = await madeFolder();
     writeFileSync(join(folder, identityFileName), '');
     await expect(open(folder)).rejects.toMatchObject({ name: 'StorageCorruptError', where: identityFileName });
   });
 });
 
-describe('opening without creating', () => {
-  // Only Linux has such a place.
-  it.runIf(process.platform === 'linux')('says so at once where no folder can be made', async () => {
+describe('opening a data directory that has no storage', () => {
+  // Only Linux has /proc, where no directory can be created.
+  it.runIf(process.platform === 'linux')('fails immediately if the directory cannot be created', async () => {
     await expect(open('/proc/skerry/n1')).rejects.toThrow('/proc/skerry');
   });
 
-  it('refuses a folder that is not there, and does not make it', async () => {
+  it('with create: false, rejects a missing directory and does not create it', async () => {
     const folder = join(temporaryFolder(), 'none');
     await expect(open(folder, false)).rejects.toMatchObject({ code: 'FOLDER_MISSING' });
     expect(existsSync(folder)).toBe(false);
   });
 
-  it('refuses an empty folder, and leaves it empty', async () => {
+  it('with create: false, rejects an empty directory and leaves it empty', async () => {
     const folder = temporaryFolder();
     await expect(open(folder, false)).rejects.toMatchObject({ code: 'FOLDER_MISSING' });
     expect(readdirSync(folder)).toEqual([]);
   });
 });
 
-describe('the lock of a folder', () => {
+describe('the lock on a data directory', () => {
   const children: ChildProcess[] = [];
   afterEach(() => {
     for (const child of children.splice(0)) child.kill('SIGKILL');
   });
 
-  it('refuses a second opener in this process until the first has closed', async () => {
+  it('rejects a second open in the same process until the first is closed', async () => {
     const folder = temporaryFolder();
     const first = await open(folder);
     await expect(open(folder)).rejects.toMatchObject({
@@ -133,7 +133,7 @@ describe('the lock of a folder', () => {
     await (await open(folder)).close();
   });
 
-  it('refuses while another process holds it, names its pid, and opens when that process was killed', async () => {
+  it('reports the PID of another process that holds it, and is released when that process is killed', async () => {
     const folder = await madeFolder();
     const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000); console.log("up")'], {
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -151,21 +151,21 @@ describe('the lock of a folder', () => {
     await (await open(folder)).close();
   });
 
-  it('does not take a process for the holder that was given its pid later', async () => {
+  it("is taken over if the holder's PID has been reused by another process", async () => {
     const folder = await madeFolder();
     const holder = JSON.parse(holderLine(process.pid)) as { started: string };
     writeFileSync(join(folder, lockFileName), JSON.stringify({ ...holder, started: `${Number(holder.started) - 1}` }));
     await (await open(folder)).close();
   });
 
-  it('takes over a lock that a power cut left empty', async () => {
+  it('is taken over if a power failure left the lock file empty', async () => {
     const folder = await madeFolder();
     writeFileSync(join(folder, lockFileName), '');
     await (await open(folder)).close();
     expect(readdirSync(folder).filter((entry) => entry.startsWith(lockFileName))).toEqual([]);
   });
 
-  it('goes to one of many that find it stale at once', async () => {
+  it('is acquired by exactly one of several concurrent openers that find it stale', async () => {
     const folder = await madeFolder();
     writeFileSync(join(folder, lockFileName), '{"pid":4194304,"boot":"gone","started":"1"}');
     const opened = await Promise.allSettled(Array.from({ length: 5 }, () => open(folder)));
@@ -174,7 +174,7 @@ describe('the lock of a folder', () => {
     await winners[0]?.value.close();
   });
 
-  /** What a process writes into its lock. */
+  /** Returns the lock file content that the process `pid` would write. */
   function holderLine(pid: number): string {
     const status = execFileSync('cat', [`/proc/${pid}/stat`], { encoding: 'utf8' });
     const started = status.slice(status.lastIndexOf(')') + 2).split(' ')[19];
@@ -196,14 +196,14 @@ describe('retireFolder', () => {
     await Promise.all([old.close(), fresh.close()]);
   });
 
-  it('retires twice at the same moment without loss', async () => {
+  it('gives distinct names to two retirements in the same millisecond, and keeps the data', async () => {
     const folder = await madeFolder();
     const asides = [retireFolder(folder, 0), retireFolder(folder, 0)];
     expect(new Set(asides).size).toBe(2);
     expect(existsSync(join(asides[0] as string, dataFileName))).toBe(true);
   });
 
-  it('refuses a folder that is open, and one that is not there', async () => {
+  it('rejects a directory that is open or does not exist', async () => {
     const folder = temporaryFolder();
     const storage = await open(folder);
     expect(() => retireFolder(folder)).toThrow(expect.objectContaining({ code: 'FOLDER_IN_USE' }));

@@ -16,10 +16,10 @@ export interface OpenStorageOptions extends OpenFolderOptions {
    * two journal files, whichever is larger. With 0, it reports a full disk only when a write fails.
    */
   readonly reserveBytes?: number;
-  /** How often the free space is looked at. Default 1 s. */
+  /** The interval between checks of the free disk space. Default 1 s. */
   readonly spacePollMs?: number;
   readonly groupCommitLimits?: Partial<GroupCommitLimits>;
-  /** Of each file of the journal. Default 8 MiB. */
+  /** The size of each journal file. Default 8 MiB. */
   readonly journalFileBytes?: number;
 }
 
@@ -82,7 +82,9 @@ export function tellingOfRoom({ folder }: OpenFolder, wanted: string): (cause: u
   };
 }
 
-/** Events of a tree beside another part that may find the disk full, too: it is full as long as one of them says so. */
+/**
+ * Combines the disk-full reports of the tree and the journal. The disk counts as full while either reports it as full.
+ */
 function joinFull(events: StorageEvents): {
   readonly events: StorageEvents;
   readonly tellFull: (full: boolean) => void;

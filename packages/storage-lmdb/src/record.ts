@@ -5,32 +5,35 @@ import { StorageCorruptError, storageKeyBytesMax, type StorageWrite } from '@ske
 import { compress, inflate } from './compression.ts';
 
 /**
- * How a record lies in LMDB: key = one space byte, then the key's UTF-8; value = the payload, then the CRC-32
- * (big-endian) of stored key and payload. So a record that is intact but under another record's key is noticed too,
- * and since LMDB keeps key and value side by side the guard checks most records in one stretch of bytes.
+ * The format of a record in LMDB. The stored key is one namespace byte followed by the key in UTF-8. The stored value
+ * is the payload followed by a big-endian CRC-32 of the stored key and the payload. The checksum thus also detects an
+ * intact value under the wrong key. LMDB stores most keys and values contiguously, so the startup check needs only one
+ * pass over each.
  *
- * A payload that is compressed has all bits of its checksum inverted. So the mark takes no byte, and the records of formats 7 and 8,
- * whatever they begin with, are plain records of this one.
+ * A compressed payload is marked by inverting all bits of its checksum. The marker takes no space, and every record of
+ * formats 7 and 8 remains a valid uncompressed record, whatever bytes it starts with.
  *
- * The space byte keeps what belongs to the storage itself (the identity) apart from the replica's records, lets the
- * empty key exist, which LMDB forbids, and costs less than a second LMDB database, whose root every commit would write.
+ * The namespace byte separates the storage's own records, such as the identity, from the replica's. It also permits the
+ * empty key, which LMDB forbids. A second LMDB database would cost more, because every commit would write its root.
  */
 const spaceOwn = 0;
 const spaceRecords = 1;
 const crcBytes = 4;
 
-/** A stored key above those of all records. */
+/** A stored key that sorts after the keys of all records. */
 export const afterRecords: Buffer = Buffer.from([spaceRecords + 1]);
 
-/** Node has it since 20.15 and 22.2, about ten times as fast. */
+/** `zlib.crc32` exists since Node 20.15 and 22.2, and is about ten times as fast as the JavaScript version. */
 const fastestCrc32 = typeof zlib.crc32 === 'function' ? zlib.crc32 : crc32InScript;
 
 export function crc32(bytes: Uint8Array, seed = 0): number {
-  // Of an empty array that has no memory, zlib forgets the seed and gives 0.
+  // For an empty array without backing memory, zlib ignores the seed and returns 0.
   return bytes.length === 0 ? seed : fastestCrc32(bytes, seed);
 }
 
-/** What one submit becomes: stored keys with stored values (null deletes), in the order given. */
+/**
+ * The LMDB encoding of one submitted batch: stored keys and stored values (null for a delete), in the original order.
+ */
 export interface EncodedBatch {
   readonly keys: readonly Buffer[];
   readonly values: readonly (Buffer | null)[];
@@ -62,7 +65,7 @@ export function decodeKey(stored: Uint8Array): string {
 /** A write whose value may be compressed already. */
 type RecordWrite = StorageWrite & { readonly isCompressed?: true };
 
-/** As {@link encodeBatch}, with the values compressed for which that pays. */
+/** Like {@link encodeBatch}, but compresses the values that are worth compressing. */
 export function encodeCompressing(batch: readonly StorageWrite[]): EncodedBatch {
   return encodeBatch(
     batch.map((write): RecordWrite => {
@@ -72,7 +75,9 @@ export function encodeCompressing(batch: readonly StorageWrite[]): EncodedBatch 
   );
 }
 
-/** One allocation for the whole batch: LMDB copies the bytes when its thread gets to them, and keeps them alive till then. */
+/**
+ * Encodes a batch into a single allocation. LMDB keeps that buffer alive until its writer thread has copied the bytes.
+ */
 export function encodeBatch(batch: readonly RecordWrite[]): EncodedBatch {
   let bytes = 0;
   for (const { key, value } of batch) bytes += 1 + keyLength(key) + (value === null ? 0 : value.length + crcBytes);
@@ -107,7 +112,10 @@ export function encodeValue(storedKey: Uint8Array, payload: Uint8Array): Buffer 
   return stored;
 }
 
-/** The payload of a stored value: a view of it, or inflated. Throws {@link StorageCorruptError} if the checksum does not match. */
+/**
+ * Returns the payload of a stored value, either as a view or decompressed. Throws {@link StorageCorruptError} if the
+ * checksum does not match.
+ */
 export function decodeValue(storedKey: Uint8Array, stored: Uint8Array): Uint8Array {
   const { payload, isCompressed } = checkValue(storedKey, stored);
   const plain = isCompressed ? inflate(payload) : payload;
@@ -115,17 +123,19 @@ export function decodeValue(storedKey: Uint8Array, stored: Uint8Array): Uint8Arr
   return plain;
 }
 
-/** A payload as it lies in the tree. */
+/** A payload in its stored form, which may be compressed. */
 export interface CheckedValue {
   readonly payload: Uint8Array;
   readonly isCompressed: boolean;
 }
 
-/** Inflates nothing. Throws {@link StorageCorruptError} if the checksum does not match. */
+/**
+ * Verifies a stored value without decompressing it. Throws {@link StorageCorruptError} if the checksum does not match.
+ */
 export function checkValue(storedKey: Uint8Array, stored: Uint8Array): CheckedValue {
   const payloadBytes = stored.length - crcBytes;
   if (payloadBytes >= 0) {
-    // Not a subarray: that would be a Buffer, whose slice() is a view where a Uint8Array's is a copy.
+    // Use a plain Uint8Array, because callers expect slice() to copy, and a Buffer's slice() returns a view.
     const payload = new Uint8Array(stored.buffer, stored.byteOffset, payloadBytes);
     const crc = new DataView(stored.buffer, stored.byteOffset + payloadBytes).getUint32(0);
     const difference = crc32(payload, crc32(storedKey)) ^ crc;
@@ -139,15 +149,15 @@ function damage(storedKey: Uint8Array, what: string): StorageCorruptError {
   return new StorageCorruptError(`record ${key} ${what}`, `data.mdb, key ${key}`);
 }
 
-/** Up to here a loop over an ASCII key takes less time than a call of Node. */
+/** For an ASCII key up to this length, a JavaScript loop is faster than a call into Node's native code. */
 const shortKeyLength = 64;
 
-/** In bytes of UTF-8. */
+/** Returns the key's length in UTF-8 bytes. */
 export function keyLength(key: string): number {
   return key.length <= shortKeyLength ? utf8Length(key) : Buffer.byteLength(key);
 }
 
-/** Writes the UTF-8 of a key that may be stored, and gives its length. */
+/** Writes the key as UTF-8, asserts that it is a valid storage key, and returns its length in bytes. */
 export function writeKey(target: Buffer, key: string, at: number): number {
   let i = 0;
   if (key.length <= shortKeyLength)
@@ -158,7 +168,8 @@ export function writeKey(target: Buffer, key: string, at: number): number {
 }
 
 function checkKey(key: string, keyBytes: number): void {
-  // As many bytes as characters: all are ASCII. This runs for each record, and the messages below cost more than the checks.
+  // Fast path for ASCII keys, which have one byte per character. This runs for every record, and building the assertion
+  // details below costs more than the checks.
   if (keyBytes === key.length && keyBytes <= storageKeyBytesMax) return;
   assert(keyBytes <= storageKeyBytesMax, 'storage key is too long', { keyBytes, storageKeyBytesMax });
   assert(isWellFormed(key), 'storage key has a lone surrogate', { key: JSON.stringify(key) });

@@ -34,7 +34,7 @@ function freeName(folder: string, name: string): string {
   return candidate;
 }
 
-/** Null: it cannot be moved as a whole, and nothing happened. */
+/** Renames the whole directory. Returns null, and changes nothing, if it cannot be renamed. */
 function moveFolder(folder: string, aside: string): string | null {
   try {
     renameSync(folder, aside);
@@ -57,11 +57,11 @@ function moveContent(folder: string, aside: string): string {
   return aside;
 }
 
-/** It may come from a build that left it open to other users. */
+/** Restricts the directory to its owner, because an earlier version may have left it open to other users. */
 function makePrivate(folder: string): void {
   try {
     chmodSync(folder, 0o700);
   } catch {
-    // It belongs to somebody else, and is as open as it was.
+    // The directory belongs to another user, so its permissions stay unchanged.
   }
 }

@@ -3,14 +3,14 @@ import type { LmdbReader } from './lmdb-reader.ts';
 export interface ScrubProgress {
   readonly recordsChecked: number;
   readonly bytesChecked: number;
-  /** True: the end was reached, and the next call starts over. */
+  /** True if the scrub reached the last record, so the next call starts from the first. */
   readonly wrapped: boolean;
 }
 
-/** How many records are checked between two looks at the clock. */
+/** The number of records to check between two reads of the clock. */
 const recordsPerLook = 64;
 
-/** Reads all records round and round, a slice per call; reading checks them. */
+/** Verifies the checksums of all records in a continuous cycle, one time slice per call. */
 export class Scrubber {
   readonly #reader: LmdbReader;
   /** The next slice starts at this key. */

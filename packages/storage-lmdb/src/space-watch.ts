@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 
-/** Free bytes that this user may fill on the file system of `path`; null where the system does not tell. */
+/** Returns the free bytes available to this user on the file system of `path`, or null if that cannot be determined. */
 export function freeBytes(path: string): number | null {
   try {
     const { bavail, bsize } = statfsSync(path);
@@ -14,11 +14,11 @@ export function freeBytes(path: string): number | null {
 export interface SpaceWatchOptions {
   readonly folder: string;
   readonly pollMs: number;
-  /** Called after each look at the disk. */
+  /** Called with the result of each poll. */
   readonly onFree: (freeBytes: number) => void;
 }
 
-/** Looks at the free space now and then, off the event loop, without keeping the process alive. */
+/** Polls the free disk space asynchronously, without keeping the process alive. */
 export class SpaceWatch {
   readonly #options: SpaceWatchOptions;
   readonly #timer: NodeJS.Timeout;
@@ -39,7 +39,7 @@ export class SpaceWatch {
   async #look(): Promise<void> {
     if (this.#looking) return; // A hung disk may never respond, so allow only one query at a time.
     this.#looking = true;
-    // Where the file system does not tell, the commit that meets a full disk notices it.
+    // If the file system does not report its free space, a full disk is detected when a commit fails.
     const space = await statfs(this.#options.folder).catch(() => null);
     this.#looking = false;
     if (space !== null && !this.#closed) this.#options.onFree(space.bavail * space.bsize);

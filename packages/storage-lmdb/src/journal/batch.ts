@@ -3,14 +3,15 @@ import type { StorageWrite } from '@skerry/replica';
 import { keyLength, writeKey } from '../record.ts';
 
 /**
- * What one submit becomes: its writes side by side, each as the length of the key (2 bytes), that of the value (4; all ones:
- * deleted), key and value. They are copied when they are submitted, so that the caller may reuse its memory.
+ * The journal encoding of one submitted batch. Its writes are concatenated. Each consists of the key length (2 bytes),
+ * the value length (4 bytes, all ones for a delete), the key and the value. The writes are copied on submit, so the
+ * caller may reuse its buffers.
  */
 export interface JournalBatch {
   readonly content: Uint8Array;
   readonly bytes: number;
   readonly keys: readonly string[];
-  /** For each key its length in bytes, where its value begins, and the length of that; -1: deleted. */
+  /** Three numbers per key: its length in bytes, the offset of its value, and the value's length (-1 for a delete). */
   readonly places: ArrayLike<number>;
 }
 
@@ -41,7 +42,7 @@ export function encodeJournalBatch(writes: readonly StorageWrite[]): JournalBatc
   return { content, bytes, keys, places };
 }
 
-/** The writes of one or more batches that lie side by side; values are views of `content`, which stays as it is. */
+/** Decodes one or more concatenated batches. The result refers to `content` without copying or modifying it. */
 export function decodeJournalBatch(content: Buffer): JournalBatch {
   const keys: string[] = [];
   const places: number[] = [];

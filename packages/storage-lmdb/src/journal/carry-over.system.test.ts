@@ -17,7 +17,7 @@ import { ensureJournal, removeJournal } from './carry-over.ts';
 const journalFileBytes = 32 * 1_024;
 const mapBytes = 64 * 1_024 * 1_024;
 
-/** Writes so many batches more, and gives all that is there then. */
+/** Opens the directory with or without a journal, writes `batches` more batches, and returns all records. */
 async function contentOf(folder: string, journal: boolean, batches = 0): Promise<readonly string[]> {
   if (!journal && existsSync(folder)) await downgradeFolder(folder);
   const storage = await (journal ? openStorage : openTree)({ folder, events: new RecordedEvents(), journalFileBytes });
@@ -64,8 +64,8 @@ async function crashes(folder: string, carry: (environment: Environment) => Prom
   return left;
 }
 
-describe('a folder', () => {
-  it('gets a journal when it is opened, and loses it by a downgrade, with all that is in it', async () => {
+describe('a data directory', () => {
+  it('gains a journal when it is opened and loses it on downgrade, and keeps all records both times', async () => {
     const folder = join(temporaryFolder(), 'node');
     await contentOf(folder, false, 10);
     expect([formatOf(folder), filesOf(folder)]).toEqual([7, []]);
@@ -78,7 +78,7 @@ describe('a folder', () => {
   });
 
   it.each(casesInCi([0], [true, false]))(
-    'is whole wherever a crash cuts that off (journal: %s)',
+    'keeps all records after a crash at any step of a format conversion (adding a journal: %s)',
     { timeout: 60_000 },
     async (journal) => {
       const folder = join(temporaryFolder(), 'node');
@@ -100,8 +100,8 @@ describe('a folder', () => {
   );
 });
 
-describe('a folder with compressed values', () => {
-  /** Whatever is no plain record, a build of format 7 takes for damage. */
+describe('downgrading a data directory with compressed values', () => {
+  /** Counts the compressed records, which a version that uses format 7 would report as corrupt. */
   async function compressedIn(folder: string): Promise<number> {
     const environment = openEnvironment(folder, mapBytes);
     const records = [...new LmdbReader(environment, () => {}, null).checkToEnd('')];
@@ -110,7 +110,7 @@ describe('a folder with compressed values', () => {
   }
 
   it(
-    'says format 7 only when none is left, and is whole wherever a crash cuts that off',
+    'declares format 7 only after all values are decompressed, and loses no record in a crash at any step',
     { tags: 'slow', timeout: 60_000 },
     async () => {
       const folder = join(temporaryFolder(), 'node');
@@ -139,7 +139,7 @@ describe('a folder with compressed values', () => {
   );
 });
 
-describe('the runs of a folder of format 7', () => {
+describe('upgrading a format 7 data directory', () => {
   const run = (
     number: number,
     entries: readonly (readonly [string, number | 'deleted' | 'in the tree'])[],
@@ -154,7 +154,7 @@ describe('the runs of a folder of format 7', () => {
   };
 
   it(
-    'are put in their places, the last word on each key, wherever a crash cuts that off',
+    'applies the latest pending change (in the j/ records) to each key, even after a crash at any step',
     { tags: 'slow', timeout: 60_000 },
     async () => {
       const folder = join(temporaryFolder(), 'node');

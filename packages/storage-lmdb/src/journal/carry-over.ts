@@ -18,9 +18,9 @@ import { encodeFilePage, pageBytes } from './format.ts';
 import { makeJournal, readJournal, removeEmptyFiles } from './journal.ts';
 import { encodeJournalState, newJournalState, readJournalState, type JournalState } from './state.ts';
 
-/** Of one transaction, about. */
+/** The approximate size of one transaction. */
 const groupBytes = 4 * 1_024 * 1_024;
-/** Its first page, and room for its end. */
+/** The size of an empty journal file: one header page and one page for the end record. */
 const emptyFileBytes = 2 * pageBytes;
 
 type Folder = Pick<OpenFolder, 'folder' | 'environment' | 'identity'>;
@@ -39,7 +39,7 @@ export async function ensureJournal(
   const state = there ?? newJournalState();
   // Create the journal before the format changes, so that version 0.1 can still open the directory if the disk is full.
   if (there === null) await makeJournal({ disk: new FolderDisk(folder), state, fileBytes });
-  // The file first, and last on the way back.
+  // An upgrade changes the identity file before the database, and a downgrade changes it last.
   if (identity.formatVersion !== formatVersion) writeIdentityFile(folder, { ...identity, formatVersion });
   setRecord(environment, identity, formatVersion);
   if (there === null) await commitGroup(environment, [encodeJournalState(state)]);
@@ -61,7 +61,9 @@ export async function removeJournal({ folder, environment, identity }: Folder): 
   writeIdentityFile(folder, { ...identity, formatVersion: formatWithoutJournal });
 }
 
-/** A record reads the same in either form, so this may be cut off after any transaction. */
+/**
+ * Rewrites all compressed records uncompressed. Both forms read the same, so a crash between transactions is harmless.
+ */
 async function inflateAll(environment: Environment): Promise<void> {
   const reader = new LmdbReader(environment, () => {}, null);
   for (let from: string | null = ''; from !== null;) {
@@ -69,7 +71,7 @@ async function inflateAll(environment: Environment): Promise<void> {
     const writes: StorageWrite[] = [];
     let bytes = 0;
     from = null;
-    // The reading ends before each transaction: LMDB reuses no page while a reader may see it.
+    // Finish each scan before committing, because LMDB cannot reuse pages that an open reader can still see.
     for (const { key, value } of records) {
       if (!value.isCompressed) continue;
       if (bytes >= groupBytes) {
@@ -84,7 +86,7 @@ async function inflateAll(environment: Environment): Promise<void> {
   }
 }
 
-/** Afterwards the tree has all, and the journal is one small file without a batch. */
+/** Checkpoints the whole journal into LMDB, and replaces the journal with one small empty file. */
 export async function checkpointAll({ folder, environment }: Pick<Folder, 'folder' | 'environment'>): Promise<void> {
   const state = readJournalState(environment);
   if (state === null) return;
@@ -101,7 +103,7 @@ export async function checkpointAll({ folder, environment }: Pick<Folder, 'folde
   await disk.create(first, encodeFilePage({ journal: state.journal, file: first }, emptyFileBytes), emptyFileBytes);
   await commitGroup(environment, [...group, encodeJournalState({ ...state, first })]);
   for (const file of files) await disk.remove(file);
-  // Syncs the names: none of these files may come back once the tree has forgotten the journal.
+  // `list` syncs the directory. The deleted files must not reappear after LMDB stops referring to the journal.
   await disk.list();
 }
 

@@ -13,14 +13,14 @@ const fileBytes = 5 * pageBytes;
 const livesOfEach = 3;
 const batchesOfLife = 25;
 
-/** What a crash left, and how many batches had been acknowledged by then. */
+/** The state after a crash, and the number of batches that had been acknowledged before it. */
 interface Left {
   readonly disk: MemoryDisk;
   readonly tree: MemoryTree;
   readonly acknowledged: number;
 }
 
-/** The same one for the same number. Some are larger than a file. */
+/** Generates a batch deterministically from its number. Some batches are larger than a journal file. */
 function batchOf(number: number): readonly StorageWrite[] {
   const random = new SeededRandom(number);
   const writes = Array.from({ length: randomInt(random, 1, 4) }, () => {
@@ -56,7 +56,7 @@ async function open(
   return new JournalStorage({ ...opened, tree, limits, onFull: () => {}, onFailed });
 }
 
-/** The number of the last batch that is there, of which and of all before it nothing may be missing. */
+/** Returns the number of the last stored batch, after asserting that it and all earlier batches are complete. */
 function lastOf(storage: StorageReader, { acknowledged }: Pick<Left, 'acknowledged'>): number {
   const found = new Map(
     Array.from(storage.scan({ from: '', to: '~' }), ({ key, value }) => [key, utf8Decode(value) as string]),
@@ -67,7 +67,7 @@ function lastOf(storage: StorageReader, { acknowledged }: Pick<Left, 'acknowledg
   return last;
 }
 
-/** Opens what was left, writes on, and gives what a crash would have left at each step of both. */
+/** Recovers from a crash and writes more batches. Returns the states that a crash at each step would have left. */
 async function live(start: Left, random: SeededRandom): Promise<readonly Left[]> {
   const left: Left[] = [];
   let { acknowledged } = start;
@@ -92,28 +92,25 @@ async function live(start: Left, random: SeededRandom): Promise<readonly Left[]>
   return left;
 }
 
-it.each(casesInCi([0], [1, 2, 3]))(
-  'whatever step a crash comes at, all that was acknowledged is there (seed %i)',
-  async (seed) => {
-    const random = new SeededRandom(seed);
-    let start: Left = { disk: new MemoryDisk(random), tree: new MemoryTree(random), acknowledged: 0 };
-    const state = { journal: seed, first: 1 };
-    await makeJournal({ disk: start.disk, state, fileBytes });
-    await start.tree.writeJournalState(state);
-    for (let life = 0; life < livesOfEach; life++) {
-      const left = await live(start, random);
-      const { disk, tree, acknowledged } = randomPick(random, left);
-      start = { disk: disk.copy(), tree: tree.copy(), acknowledged };
-      for (const one of left) {
-        const storage = await open(one.disk, one.tree);
-        lastOf(storage, one);
-        await storage.close();
-      }
+it.each(casesInCi([0], [1, 2, 3]))('no acknowledged batch is lost in a crash at any step (seed %i)', async (seed) => {
+  const random = new SeededRandom(seed);
+  let start: Left = { disk: new MemoryDisk(random), tree: new MemoryTree(random), acknowledged: 0 };
+  const state = { journal: seed, first: 1 };
+  await makeJournal({ disk: start.disk, state, fileBytes });
+  await start.tree.writeJournalState(state);
+  for (let life = 0; life < livesOfEach; life++) {
+    const left = await live(start, random);
+    const { disk, tree, acknowledged } = randomPick(random, left);
+    start = { disk: disk.copy(), tree: tree.copy(), acknowledged };
+    for (const one of left) {
+      const storage = await open(one.disk, one.tree);
+      lastOf(storage, one);
+      await storage.close();
     }
-  },
-);
+  }
+});
 
-it('a checkpoint that fails is told at once, and later submits are rejected', async () => {
+it('a failed checkpoint is reported immediately, and later submits are rejected', async () => {
   const random = new SeededRandom(4);
   const [disk, tree] = [new MemoryDisk(random), new MemoryTree(random)];
   const state = { journal: 4, first: 1 };
@@ -122,7 +119,7 @@ it('a checkpoint that fails is told at once, and later submits are rejected', as
   tree.submit = () => Promise.reject(new Error('EIO'));
   const failures: string[] = [];
   const storage = await open(disk, tree, ({ message }) => failures.push(message));
-  // Three to a file: the seventh makes the second one full.
+  // A file holds three batches, so the seventh batch closes the second file and triggers a checkpoint.
   for (let number = 1; number <= 7; number++) await storage.submit([{ key: `k${number}`, value: null }]);
   await expect.poll(() => failures).toEqual(['a checkpoint failed: EIO']);
   await expect(storage.submit(batchOf(1))).rejects.toMatchObject({ name: 'StorageFailedError' });

@@ -10,7 +10,7 @@ import { openTree } from '../testing/trees.ts';
 import { pageBytes } from './format.ts';
 
 const journalFileBytes = 8 * pageBytes;
-/** Each takes a page. A file has six, beside its first page and its end. */
+/** Each such write occupies one page. A file holds six, in addition to its header page and its end record. */
 const put = (number: number, bytes = 1): StorageWrite => ({
   key: `k${number}`,
   value: new Uint8Array(bytes).fill(number),
@@ -34,7 +34,7 @@ async function folderOf(count: number): Promise<string> {
   return folder;
 }
 
-/** How many are there, or where the damage is. */
+/** Returns the number of records in the directory or, if it is corrupt, the location of the corruption. */
 async function found(folder: string): Promise<number | string> {
   try {
     const storage = await open(folder);
@@ -56,12 +56,12 @@ function change(folder: string, file: number, edit: (content: Buffer) => void): 
 
 const flip = (at: number) => (content: Buffer) => void content.writeUInt8(content.readUInt8(at) ^ 1, at);
 
-describe('a journal is refused by the name of the file', () => {
-  it('never, while nothing is wrong', async () => {
+describe('journal recovery', () => {
+  it('accepts an undamaged journal', async () => {
     expect([await found(await folderOf(3)), await found(await folderOf(20))]).toEqual([3, 20]);
   });
 
-  it('if the newest one is full of zeros, is gone, or is that of another folder', async () => {
+  it('reports the newest file if it is zeroed, missing, or copied from another data directory', async () => {
     for (const count of [3, 6, 9]) {
       const folder = await folderOf(count);
       const newest = count > 6 ? 2 : 1;
@@ -78,14 +78,14 @@ describe('a journal is refused by the name of the file', () => {
     }
   });
 
-  it('if two records at its end are broken: a crash breaks one at most', async () => {
+  it('reports corruption if the last two records are damaged, because a crash can tear only one', async () => {
     const folder = await folderOf(3);
     change(folder, 1, flip(2 * pageBytes + 45));
     change(folder, 1, flip(3 * pageBytes + 45));
     expect(await found(folder)).toBe(`journal-1, byte ${2 * pageBytes}`);
   });
 
-  it('if two files have each other’s names', async () => {
+  it('reports corruption if two files have swapped names', async () => {
     const folder = await folderOf(6);
     const [one, two, aside] = [join(folder, 'journal-1'), join(folder, 'journal-2'), join(folder, 'aside')];
     renameSync(one, aside);
@@ -94,7 +94,7 @@ describe('a journal is refused by the name of the file', () => {
     expect(await found(folder)).toBe('journal-1, byte 0');
   });
 
-  it('if the tree is from before there was a journal, and nothing of it is removed', async () => {
+  it('reports a database that predates the journal, and deletes no journal data', async () => {
     const folder = join(temporaryFolder(), 'node');
     await (await openTree({ folder, events: new RecordedEvents() })).close();
     const older = readFileSync(join(folder, 'data.mdb'));
@@ -111,7 +111,7 @@ describe('a journal is refused by the name of the file', () => {
     expect(await found(folder)).toBe(3);
   });
 
-  it('or has all, whichever meta page a flipped bit makes the newer one', async () => {
+  it('recovers all records or reports corruption when a bit flips in the transaction ID of a meta page', async () => {
     const transactionAt = 152;
     for (const page of [0, 1]) {
       const folder = await folderOf(3);
@@ -122,12 +122,12 @@ describe('a journal is refused by the name of the file', () => {
     }
   });
 
-  it('if the tree is an older one, from before files that are gone', async () => {
+  it('reports a missing file if the database is an old copy that needs deleted journal files', async () => {
     for (const before of [0, 3]) {
       const folder = await folderOf(before);
       const older = readFileSync(join(folder, 'data.mdb'));
       const storage = await open(folder);
-      // Larger than a file.
+      // This batch is larger than a journal file.
       await storage.submit([put(100, 3 * journalFileBytes)]);
       await fill(storage, 101, 130);
       await expect.poll(() => existsSync(join(folder, 'journal-1')), { timeout: 10_000 }).toBe(false);
@@ -140,13 +140,13 @@ describe('a journal is refused by the name of the file', () => {
   });
 });
 
-it('a last record that rots so that a crash could have done it takes no part of an earlier batch with it', async () => {
+it('discarding a corrupt last record as a torn write leaves all earlier batches complete', async () => {
   const folder = join(temporaryFolder(), 'node');
   const storage = await open(folder);
   await storage.submit([put(1), put(2)]);
   await fill(storage, 3, 13);
   await storage.submit([{ key: 'k1', value: new Uint8Array([99]) }]);
-  // The first file is in the tree. The newest value of k1 is not.
+  // Wait until the first file is checkpointed. The newest value of k1 is still only in the journal.
   await expect.poll(() => existsSync(join(folder, 'journal-1')), { timeout: 10_000 }).toBe(false);
   await storage.close();
   change(folder, 3, (content) => content.fill(0, pageBytes, 2 * pageBytes));

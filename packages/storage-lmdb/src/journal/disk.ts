@@ -6,30 +6,30 @@ import { promisify } from 'node:util';
 import { freeBytes } from '../space-watch.ts';
 import { fileNameOf } from './format.ts';
 
-/** Nothing was written for want of space: what failed can be tried again. */
+/** The disk is full. Nothing was written, and the operation can be retried. */
 export class OutOfSpaceError extends Error {
   override readonly name = 'OutOfSpaceError';
 }
 
-/** The files of a journal, by their numbers. What resolves is on the disk for good. */
+/** Access to the files of a journal, by file number. An operation is durable once its promise resolves. */
 export interface JournalDisk {
-  /** Those that are there. */
+  /** Returns the numbers of the existing files. */
   list(): Promise<readonly number[]>;
   read(file: number): Promise<Buffer>;
   /**
-   * Makes a file of `bytes` that begins with `page`, with zeros behind it, in the place of the one that is there. A crash leaves
-   * the file whole, or what was there before. Throws {@link OutOfSpaceError}.
+   * Atomically creates or replaces a file of size `bytes`, which contains `page` followed by zeros. Throws
+   * {@link OutOfSpaceError} if the disk is full.
    */
   create(file: number, page: Uint8Array, bytes: number): Promise<void>;
   write(file: number, at: number, pieces: readonly Uint8Array[]): Promise<void>;
-  /** No error if it is not there. */
+  /** Removes the file if it exists. */
   remove(file: number): Promise<void>;
   close(): void;
 }
 
 /**
- * Linux keeps the promise of O_DSYNC: one call writes and syncs. Elsewhere (macOS leaves data in the cache of the drive) a
- * sync of its own follows each write.
+ * On Linux, O_DSYNC is reliable, so one call both writes and syncs. On other systems each write is followed by an
+ * explicit sync (macOS, for example, leaves the data in the drive's cache).
  */
 const syncsOnWrite = process.platform === 'linux';
 const writeFlags = constants.O_WRONLY | (syncsOnWrite ? constants.O_DSYNC : 0);
@@ -46,7 +46,7 @@ const namePattern = /^journal-(\d+)$/;
 
 export class FolderDisk implements JournalDisk {
   readonly #folder: string;
-  /** Open to be written to. */
+  /** The descriptors of the files that are open for writing, by file number. */
   readonly #open: Map<number, number> = new Map();
 
   constructor(folder: string) {
@@ -54,7 +54,7 @@ export class FolderDisk implements JournalDisk {
   }
 
   async list(): Promise<readonly number[]> {
-    // A process that was killed may have left names that the system has in memory alone.
+    // A killed process may have left directory entries that are not yet on disk, so sync them first.
     await this.#syncNames();
     return (await readdir(this.#folder)).flatMap((name) => namePattern.exec(name)?.[1] ?? []).map(Number);
   }
@@ -71,7 +71,7 @@ export class FolderDisk implements JournalDisk {
 
   async create(file: number, page: Uint8Array, bytes: number): Promise<void> {
     const path = this.#path(file);
-    // Trying would fill the disk each time, also for the tree.
+    // Fail early. Each attempt would otherwise fill the disk temporarily, which could make LMDB's writes fail too.
     if ((freeBytes(this.#folder) ?? bytes) < bytes) throw new OutOfSpaceError(noRoom);
     try {
       await makeFile(`${path}.new`, page, bytes);
@@ -86,7 +86,7 @@ export class FolderDisk implements JournalDisk {
     await this.#syncNames();
   }
 
-  /** Off the event loop, so that a disk that hangs holds up nothing else. */
+  /** Writes asynchronously, so that a hung disk does not block the event loop. */
   async write(file: number, at: number, pieces: readonly Uint8Array[]): Promise<void> {
     let descriptor = this.#open.get(file);
     if (descriptor === undefined) this.#open.set(file, (descriptor = await openToWrite(this.#path(file), writeFlags)));

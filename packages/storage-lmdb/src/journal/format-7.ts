@@ -5,12 +5,12 @@ import { LmdbReader } from '../lmdb-reader.ts';
 import { encodeBatch } from '../record.ts';
 
 /**
- * Builds of format 7 keep their latest changes in *runs*, records `j/NUMBER` that are read before the tree, the last one first.
- * Each is a list of a key and one of these:
+ * Format 7 keeps its latest changes in *runs*: records named `j/NUMBER` that take precedence over the ordinary records,
+ * newest first. A run is a list of keys, each followed by one of these codes.
  */
 const says = { deleted: 0, treeIsNewer: 1, value: 2 } as const;
 const runs = { from: 'j/', to: 'j0' };
-/** Of one transaction: each may cost a page. */
+/** The limit on records per transaction, because each record may dirty a page. */
 const recordsMax = 2_048;
 
 /**

@@ -7,7 +7,7 @@ const name = { journal: 7, file: 3 };
 const fileBytes = 12 * pageBytes;
 const texts = ['one', 'two'.repeat(2_000), 'three', 'four'.repeat(1_500), 'five'];
 
-/** A file with these batches, and where each begins. */
+/** Builds a journal file from these batches, and returns it with the offset of each record. */
 function fileOf(batches: readonly string[], isClosed = false): { content: Buffer; places: readonly number[] } {
   const content = Buffer.alloc(fileBytes);
   encodeFilePage(name, fileBytes).copy(content);
@@ -35,15 +35,15 @@ function readOrRefuse(content: Buffer): readonly string[] | 'refused' {
   }
 }
 
-describe('a file of the journal', () => {
-  it('gives back what was written, and says whether it goes on', () => {
+describe('reading a journal file', () => {
+  it('returns the written batches, and reports whether the file is closed', () => {
     expect(read(fileOf(texts).content)).toEqual(texts);
     expect(read(fileOf([]).content)).toEqual([]);
     expect(readJournalFile(fileOf(texts).content, name).isClosed).toBe(false);
     expect(readJournalFile(fileOf(texts, true).content, name).isClosed).toBe(true);
   });
 
-  it('lacks the last record alone if a crash kept any of its sectors from the disk', () => {
+  it('drops only the last record if a crash lost any of its sectors', () => {
     const random = new SeededRandom(1);
     const before = texts.slice(0, 3);
     const whole = fileOf(texts.slice(0, 4));
@@ -53,13 +53,13 @@ describe('a file of the journal', () => {
       const content = Buffer.from(whole.content);
       const lost = sectors.filter(() => randomInt(random, 0, i % 12) === 0);
       for (const at of lost) content.fill(0, at, at + sectorBytes);
-      // What lies behind the payload is of no use.
+      // Losing sectors that hold only padding does not affect the record.
       const isWhole = lost.every((at) => at >= from + 40 + 6_000);
       expect(readOrRefuse(content), `without ${lost.join()}`).toEqual(isWhole ? texts.slice(0, 4) : before);
     }
   });
 
-  it('gives back everything or is refused, whichever bit of it flips', () => {
+  it('returns all batches or reports corruption after any single-bit flip', () => {
     const random = new SeededRandom(2);
     for (const isClosed of [false, true]) {
       const { content, places } = fileOf(texts, isClosed);
@@ -77,7 +77,7 @@ describe('a file of the journal', () => {
     }
   });
 
-  it('is refused if two records at its end are broken, however: a crash breaks one', () => {
+  it('reports corruption if the last two records are damaged, because a crash can tear only one', () => {
     const { content, places } = fileOf(texts);
     const [fourth, fifth] = places.slice(3) as [number, number];
     const hurts: readonly ((at: number, to: Buffer) => void)[] = [
@@ -87,7 +87,7 @@ describe('a file of the journal', () => {
     ];
     for (const [i, hurt] of hurts.entries())
       for (const [j, other] of hurts.entries()) {
-        // Without the first sector of one and the head of the other, nothing tells that they were two.
+        // If one record loses its first sector and the next loses its header, they look like a single torn record.
         if (i === 0 && j !== 1) continue;
         const hurtTwice = Buffer.from(content);
         hurt(fourth, hurtTwice);
@@ -96,7 +96,7 @@ describe('a file of the journal', () => {
       }
   });
 
-  it('is refused under another name, in another journal, and when it was cut short', () => {
+  it('rejects a file that is truncated, empty, or has the wrong file or journal number', () => {
     const { content } = fileOf(texts);
     for (const other of [
       { ...name, file: 4 },
@@ -108,7 +108,7 @@ describe('a file of the journal', () => {
     expect(readOrRefuse(Buffer.alloc(fileBytes))).toBe('refused');
   });
 
-  it('takes no record for one that another place, file or journal had', () => {
+  it('rejects a record that was copied to another offset', () => {
     const { content, places } = fileOf(texts);
     const at = places[2] as number;
     content.copy(content, at + pageBytes, at, at + pageBytes);

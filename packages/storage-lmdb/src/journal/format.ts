@@ -3,23 +3,23 @@ import { StorageCorruptError } from '@skerry/replica';
 import { crc32 } from '../record.ts';
 
 /**
- * How a file of the journal lies on the disk: records one behind the other, each from the start of a page, and zeros up to the
- * end of the file. Each record says where it belongs, so that one in another place, file or journal is none:
+ * The on-disk format of a journal file. Records follow each other, each starting on a page boundary, and the rest of
+ * the file is zeros. Each record's header contains its journal, file and offset, so a misplaced record is invalid.
  *
- * | bytes | |
+ * | bytes | content |
  * | --- | --- |
  * | 0 to 3 | {@link magic} |
- * | 4 to 7 | number of the journal, drawn when it was made |
- * | 8 to 13 | number of the file |
- * | 14 to 19 | where in the file the record begins |
- * | 20 to 25 | how many batches the file has up to here |
- * | 26 | kind: the file itself (its first page), a batch, or the end of the file |
- * | 28 to 31 | length of the payload; of a file, what follows its first page |
+ * | 4 to 7 | journal ID, chosen at random when the journal is created |
+ * | 8 to 13 | file number |
+ * | 14 to 19 | offset of the record in the file |
+ * | 20 to 25 | number of batches in the file, up to and including this record |
+ * | 26 | kind: file header (the first page), batch, or end of file |
+ * | 28 to 31 | payload length; in a file header, the size of the rest of the file |
  * | 32 to 35 | CRC-32 of the payload |
- * | 36 to 39 | CRC-32 of all before |
+ * | 36 to 39 | CRC-32 of bytes 0 to 35 |
  */
 export const pageBytes = 4_096;
-/** What a disk writes as a whole or not at all, whatever it is cut off from. */
+/** The unit that a disk writes atomically, even in a power failure. */
 export const sectorBytes = 512;
 const headBytes = 40;
 const magic = 0x534b_4a32;
@@ -39,9 +39,9 @@ interface Head {
 }
 
 export interface FoundFile {
-  /** Payloads of its batches: views of the content. */
+  /** The payloads of the file's batches, as views of its content. */
   readonly batches: readonly Buffer[];
-  /** Where its last record begins, and where that ends. */
+  /** The start offset of the last record. `end` is the offset just after that record. */
   readonly last: number;
   readonly end: number;
   /** True if the file is complete, and the journal continues in the next file. */
@@ -54,19 +54,22 @@ export function fileNameOf(file: number): string {
   return `${fileNamePrefix}${file}`;
 }
 
-/** What a record takes: whole pages, so that writing the next one touches none of an acknowledged one. */
+/**
+ * Returns the size of a record on disk. It is rounded up to whole pages, so that writing the next record never touches
+ * a page of an acknowledged one.
+ */
 export function recordBytes(payloadBytes: number): number {
   return Math.ceil((headBytes + payloadBytes) / pageBytes) * pageBytes;
 }
 
-/** The first page of a file of `bytes`. */
+/** Encodes the header page of a file of size `bytes`. */
 export function encodeFilePage(name: FileName, bytes: number): Buffer {
   const page = Buffer.alloc(pageBytes, 0xff);
   encodeHead(name, { kind: 'file', at: 0, count: 0, length: bytes - pageBytes, checksum: 0 }).copy(page);
   return page;
 }
 
-/** A batch or an end, as pieces to be written side by side. */
+/** Encodes a batch record or an end record, as buffers to be written consecutively. */
 export function encodeRecord(
   name: FileName,
   place: Pick<Head, 'kind' | 'at' | 'count'>,
@@ -82,7 +85,10 @@ export function encodeRecord(
   return [head, ...payload, ones.subarray(0, recordBytes(length) - headBytes - length)];
 }
 
-/** No sector of a record is all zeros, unless a value is: so those that a crash kept from the disk are seen. */
+/**
+ * Records are padded with ones. A zeroed sector then reveals a torn write, unless a value itself contains such a
+ * sector.
+ */
 const ones = new Uint8Array(pageBytes).fill(0xff);
 const zeros = new Uint8Array(pageBytes);
 
@@ -100,7 +106,7 @@ function encodeHead({ journal, file }: FileName, { kind, at, count, length, chec
   return head;
 }
 
-/** Null: no record of this file begins here. */
+/** Returns null if no valid record header of this file starts at `at`. */
 function readHead(content: Buffer, at: number, { journal, file }: FileName): Head | null {
   const head = content.subarray(at, at + headBytes);
   if (head.length < headBytes || head.readUInt32LE(0) !== magic) return null;
@@ -111,7 +117,7 @@ function readHead(content: Buffer, at: number, { journal, file }: FileName): Hea
   return { kind, at, count: head.readUIntLE(20, 6), length: head.readUInt32LE(28), checksum: head.readUInt32LE(32) };
 }
 
-/** Reads a whole file. Throws {@link StorageCorruptError} if something is broken that no crash can have broken. */
+/** Parses a whole file. Throws {@link StorageCorruptError} for any damage that a crash cannot explain. */
 export function readJournalFile(content: Buffer, name: FileName): FoundFile {
   const first = readHead(content, 0, name);
   if (first?.kind !== 'file' || first.length !== content.length - pageBytes)
@@ -134,7 +140,7 @@ export function readJournalFile(content: Buffer, name: FileName): FoundFile {
   }
 }
 
-/** Where the content of a file ends, from `from` on; what follows is zeros. */
+/** Returns the offset at which the file's trailing zero pages begin, but at least `from`. */
 export function contentEnd(content: Buffer, from: number): number {
   let end = content.length;
   while (end > from && isZero(content.subarray(end - pageBytes, end))) end -= pageBytes;
@@ -142,8 +148,9 @@ export function contentEnd(content: Buffer, from: number): number {
 }
 
 /**
- * One record is written at a time, onto zeros, and a disk writes whole sectors. So a crash leaves at the open end: nothing; or one
- * record of which some sectors are still zeros. Everything else was acknowledged once, and the disk has lost it.
+ * Checks that the bytes after the last valid record can be explained by a crash. Records are written one at a time over
+ * zeros, and a disk writes whole sectors. A crash therefore leaves either nothing, or one record with some sectors
+ * still zero. Anything else means that the disk has lost acknowledged data.
  */
 function checkOpenEnd(content: Buffer, at: number, name: FileName): void {
   const end = contentEnd(content, at);
@@ -152,7 +159,7 @@ function checkOpenEnd(content: Buffer, at: number, name: FileName): void {
   if (head === null) {
     if (!isZero(content.subarray(at, at + sectorBytes)))
       throw damaged(name, at, 'a record is corrupt in a way that a crash cannot explain');
-    // How long it was is lost with its first sector; no other one may follow.
+    // The torn record's length was lost with its first sector, so check that no later page starts another record.
     for (let next = at + pageBytes; next < end; next += pageBytes)
       if (readHead(content, next, name) !== null) throw damaged(name, at, 'a record is missing before a later record');
     return;

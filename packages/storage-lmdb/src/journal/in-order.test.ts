@@ -9,8 +9,8 @@ async function sorted(texts: readonly string[]): Promise<string[]> {
   return found;
 }
 
-describe('texts in order', () => {
-  it('come as sorting all of them would give them, those that are there twice included', async () => {
+describe('inOrder', () => {
+  it('returns the same result as a full sort, including duplicates', async () => {
     const random = new SeededRandom(1);
     for (const count of [0, 1, 1_023, 1_024, 1_025, 5_000]) {
       const texts = Array.from({ length: count }, () => `key-${randomInt(random, 0, 3_000)}`);
@@ -18,7 +18,7 @@ describe('texts in order', () => {
     }
   });
 
-  it('leave the event loop to others between two pieces', async () => {
+  it('yields to the event loop between chunks', async () => {
     let [isDone, turns] = [false, 0];
     const count = (): void => {
       turns++;

@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-/** So many are sorted in one turn of the event loop: well below a millisecond. */
+/** The number of strings to sort per event-loop iteration, which takes well under a millisecond. */
 const pieceLength = 1_024;
 
 /**
- * Texts in the order of their UTF-16 units, some of them perhaps more than once. Sorting tens of thousands takes tens of
- * milliseconds, so each turn of the event loop sorts a piece, and the pieces are merged as they are asked for.
+ * Sorts strings by UTF-16 code unit, and keeps duplicates. Sorting tens of thousands at once would block the event loop
+ * for tens of milliseconds, so each iteration sorts one chunk, and the iterator merges the chunks lazily.
  */
 export async function inOrder(texts: Iterable<string>): Promise<Iterator<string, void, undefined>> {
   const pieces: string[][] = [];

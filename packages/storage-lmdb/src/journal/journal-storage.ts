@@ -20,36 +20,42 @@ import type { Journal, OpenJournal } from './journal.ts';
 import { Overlay, type FullFile } from './overlay.ts';
 import type { JournalState } from './state.ts';
 
-/** The storage behind the journal. It must copy the values that are submitted, because their memory is reused. */
+/**
+ * The B+ tree storage (LMDB) behind the journal. It must copy the values that are submitted, because their memory is
+ * reused.
+ */
 export interface Tree extends FolderStorage {
-  /** After all that was submitted before. */
+  /** Writes the journal state after all previously submitted batches. */
   writeJournalState(state: JournalState): Promise<void>;
 }
 
 export interface JournalStorageOptions extends OpenJournal {
   readonly tree: Tree;
   readonly limits: GroupCommitLimits;
-  /** The disk has no room for the journal, or has it again. */
+  /** Called with true when the disk has no space for the journal, and with false when it has space again. */
   readonly onFull: (full: boolean) => void;
-  /** A checkpoint has failed for good. */
+  /** Called when a checkpoint fails permanently. */
   readonly onFailed: (failure: StorageFailedError) => void;
 }
 
-/** The state of the journal lies among the tree's records. */
+/** The journal state is one of the tree's records, and is excluded from the record count. */
 const ownRecordCount = 1;
-/** Larger commits take longer, and all that is in them waits. */
+/** Limits the size of a commit, because every batch in it waits for the whole write. */
 const groupBytesMax = 1_024 * 1_024;
 /**
- * A full file stays behind until another one is full, too: what is overwritten or deleted meanwhile, such as most of what the
- * replica notes for itself, never gets to the tree.
+ * A full file is checkpointed only when the next one is also full. Records that are overwritten or deleted in the
+ * meantime, such as most of the replica's bookkeeping, then never reach the tree.
  */
 const fullKept = 1;
-/** So many may wait for the tree, all of them in memory; what is submitted then waits, too. */
+/** The limit on full files that wait in memory for a checkpoint. At the limit, new submits wait too. */
 const fullMax = 4;
-/** What the event loop prepares for the tree in one turn: a millisecond or two, and some 5 ms where all of it is compressed. */
+/** Limits the checkpoint work per event-loop iteration to 1 or 2 ms, or about 5 ms if every value is compressed. */
 const sliceRecordsMax = 512;
 const sliceBytesMax = 512 * 1_024;
-/** So many are handed to the tree's thread before it is waited for. The journal shares the disk, and clients wait for that. */
+/**
+ * The checkpoint waits after submitting this many slices to the tree, so that it does not take the disk away from the
+ * journal, for which clients are waiting.
+ */
 const slicesAtOnce = 4;
 
 /**
@@ -72,13 +78,15 @@ export class JournalStorage implements FolderStorage {
   readonly #reader: StorageReader;
   readonly #commits: GroupCommit<JournalBatch>;
   readonly #onFailed: JournalStorageOptions['onFailed'];
-  /** Null: no checkpoint is under way. */
+  /** The running checkpoint, or null if there is none. */
   #carrying: Promise<void> | null = null;
   #treeFailure: StorageFailedError | null = null;
   #closing = false;
   #closed: Promise<void> | null = null;
 
-  /** No closure here may name `found`: it would keep those files in memory for good. */
+  /**
+   * No closure in this constructor may capture `found`, because that would keep the files' contents in memory forever.
+   */
   constructor({ found, ...options }: JournalStorageOptions) {
     this.identity = options.tree.identity;
     this.folder = options.tree.folder;
@@ -93,7 +101,7 @@ export class JournalStorage implements FolderStorage {
       commit: (group) => this.#commit(group),
       isOutOfSpace: (error) => error instanceof OutOfSpaceError,
       mayFit: () => !this.#isBehind,
-      // Where the tree is behind, it says itself whether that is for want of space.
+      // If commits stall because checkpoints lag, the tree itself reports whether the cause is a full disk.
       onStalled: (stalled) => options.onFull(stalled && !this.#isBehind),
       limits: { ...options.limits, groupBytesMax: Math.min(groupBytesMax, options.limits.groupBytesMax) },
     });
@@ -122,7 +130,7 @@ export class JournalStorage implements FolderStorage {
     return this.#commits.pendingForMs();
   }
 
-  /** Records are those of the tree. */
+  /** The record count includes only the records that have been checkpointed into the tree. */
   async stats(): Promise<StorageStats> {
     const tree = await this.#tree.stats();
     const journalBytes = this.#overlay.bytes;
@@ -145,7 +153,7 @@ export class JournalStorage implements FolderStorage {
     return this.#closed;
   }
 
-  /** What the tree lacks stays in the journal: nothing here waits for space. */
+  /** Closing does not checkpoint, so it never waits for disk space. Records that the tree lacks stay in the journal. */
   async #close(): Promise<void> {
     this.#closing = true;
     await this.#commits.close();
@@ -192,7 +200,7 @@ export class JournalStorage implements FolderStorage {
       let count = 0;
       for await (const writes of slicesOf(full)) {
         if (this.#closing) return;
-        // The tree takes them in order, and after a failure none: waiting for a later one tells of all before it.
+        // The tree commits in order and stops at the first failure, so awaiting one slice covers all earlier ones.
         const written = this.#tree.submit(writes);
         await (++count % slicesAtOnce === 0 ? written : Promise.race([written, nextTurn()]));
       }

@@ -15,7 +15,7 @@ import type { JournalState } from './state.ts';
 export interface JournalOptions {
   readonly disk: JournalDisk;
   readonly state: JournalState;
-  /** Of each file; one that takes a larger batch is larger. */
+  /** The size of each journal file. A file is larger if a single batch needs more. */
   readonly fileBytes: number;
 }
 
@@ -24,7 +24,7 @@ interface ReadFile extends FoundFile {
   readonly content: Buffer;
 }
 
-/** What a file has that the tree may lack, as it was appended. */
+/** The batches of a journal file that may not have been checkpointed yet, in the order in which they were appended. */
 export interface FileBatches {
   readonly file: number;
   readonly batches: readonly Buffer[];
@@ -56,7 +56,10 @@ export async function removeEmptyFiles(disk: JournalDisk): Promise<void> {
   for (const file of files) await disk.remove(file);
 }
 
-/** Reads what the tree may lack. Throws {@link StorageCorruptError} if anything is broken or missing that was acknowledged. */
+/**
+ * Reads the files that are not checkpointed. Throws {@link StorageCorruptError} if acknowledged data is damaged or
+ * missing.
+ */
 export async function readJournal(disk: JournalDisk, state: JournalState): Promise<readonly ReadFile[]> {
   const there = await disk.list();
   const last = Math.max(...there);
@@ -65,7 +68,7 @@ export async function readJournal(disk: JournalDisk, state: JournalState): Promi
     if (!there.includes(file)) throw missing(file);
     const content = await disk.read(file);
     const found = readJournalFile(content, { journal: state.journal, file });
-    // It was made before it was needed.
+    // A file that follows an unclosed file was only preallocated, so it must be empty.
     if (files.at(-1)?.isClosed === false && contentEnd(content, pageBytes) > pageBytes) throw unended(file);
     files.push({ ...found, file, content });
   }
@@ -73,23 +76,24 @@ export async function readJournal(disk: JournalDisk, state: JournalState): Promi
 }
 
 /**
- * The journal: what was submitted, in order, in files of which each is written once, from its start to its end, and removed when
- * the tree has it. One record is written at a time; what is submitted meanwhile joins the next one.
+ * The write-ahead log. It stores the submitted batches in order, in files that are written once, sequentially, and
+ * removed after they are checkpointed. One record is written at a time, and batches submitted meanwhile share the next
+ * record.
  */
 export class Journal {
-  /** As it was when the journal was opened. */
+  /** The state at the time when the journal was opened. */
   readonly state: JournalState;
   readonly #options: JournalOptions;
-  /** The oldest that is there. */
+  /** The number of the oldest existing file. */
   #first: number;
   #file: number;
   #fileBytes: number;
-  /** Where the next record goes, and how many batches are before it. */
+  /** The offset of the next record. `#count` is the number of batches that precede it in the file. */
   #at: number;
   #count: number;
-  /** Size of the file after this one; 0: there is none. */
+  /** The size of the preallocated next file, or 0 if there is none. */
   #nextBytes: number;
-  /** It is being made. */
+  /** The creation of the next file, while it is in progress. */
   #making: Promise<void> | null = null;
 
   private constructor(options: JournalOptions, files: readonly ReadFile[]) {
@@ -105,7 +109,7 @@ export class Journal {
     this.#nextBytes = files[open + 1]?.content.length ?? 0;
   }
 
-  /** Opens a journal that was made, and gives what it holds. */
+  /** Opens an existing journal, and returns it with the batches that it contains. */
   static async open(options: JournalOptions): Promise<OpenJournal> {
     const { disk, state } = options;
     const files = await readJournal(disk, state);
@@ -119,14 +123,17 @@ export class Journal {
     return this.#options.fileBytes;
   }
 
-  /** What its files take, about: one that was made for a large batch takes more. */
+  /**
+   * The approximate disk space of all journal files. It underestimates older files that were enlarged for a large
+   * batch.
+   */
   get bytes(): number {
     return (this.#file - this.#first) * this.#options.fileBytes + this.#fileBytes + this.#nextBytes;
   }
 
   /**
-   * Writes the payload as one record and gives the file that it is in, once it is synced. Throws `OutOfSpaceError` if nothing was
-   * written for want of space; after any other error nobody knows what the disk has. Call it again only when it is settled.
+   * Writes the payload as one record, syncs it, and returns its file number. Throws `OutOfSpaceError` if the disk is
+   * full and nothing was written. After any other error, the state of the disk is unknown. Calls must not overlap.
    */
   async append(payload: readonly Uint8Array[]): Promise<number> {
     const bytes = recordBytes(payload.reduce((sum, { length }) => sum + length, 0));
@@ -139,7 +146,7 @@ export class Journal {
     return this.#file;
   }
 
-  /** The tree has all files up to this one for good. Some may have had no batch. */
+  /** Removes the files up to `last`, which have been durably checkpointed. Some of them may contain no batch. */
   async free(last: number): Promise<void> {
     for (; this.#first <= last; this.#first++) await this.#options.disk.remove(this.#first);
   }
@@ -149,7 +156,7 @@ export class Journal {
     this.#options.disk.close();
   }
 
-  /** In the next file, which takes a record of `bytes`. */
+  /** Closes the current file and switches to the next, which is made large enough for a record of `bytes`. */
   async #goOn(bytes: number): Promise<void> {
     await this.#making?.catch(() => {});
     await this.#makeNext(bytes);

@@ -14,13 +14,13 @@ setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 
 async function isGone(memory: WeakRef<object>): Promise<boolean> {
-  // A weak reference holds until the end of the turn in which it was looked at.
+  // A WeakRef keeps its target alive until the end of the current job, so wait before collecting.
   await nextTurn();
   collect();
   return memory.deref() === undefined;
 }
 
-it('the files that were read at the start do not stay in memory', async () => {
+it('the journal files that were read at startup can be garbage-collected', async () => {
   const disk = new MemoryDisk(new SeededRandom(1));
   const options = { disk, state: { journal: 1, first: 1 }, fileBytes: 32 * 1_024 };
   await makeJournal(options);
@@ -44,7 +44,7 @@ it('the files that were read at the start do not stay in memory', async () => {
   expect([await isGone(file), storage.get('a')]).toEqual([true, Uint8Array.of(1)]);
 });
 
-it('what has left a queue, such as that of the entries to be applied, does not stay in memory', async () => {
+it('an item that was shifted from a Fifo can be garbage-collected', async () => {
   const queue: Fifo<object> = new Fifo();
   queue.push({});
   queue.push({});

@@ -10,7 +10,7 @@ const remove = (key: string): StorageWrite => ({ key, value: null });
 const content = (reader: Pick<StorageReader, 'scan'>): string =>
   [...reader.scan(everything)].map(({ key, value }) => `${key}=${utf8Decode(value)}`).join(' ');
 
-/** A tree to which records are carried by hand. */
+/** A fake tree that the tests checkpoint records into explicitly. */
 class Tree extends MemoryStorage {
   take(...writes: readonly StorageWrite[]): void {
     this.enqueue(writes);
@@ -19,7 +19,7 @@ class Tree extends MemoryStorage {
 }
 
 describe('the overlay', () => {
-  it('gives a view of many keys without copying them, and carries the newest value of each all the same', () => {
+  it('keeps a view of a large layer stable, and still checkpoints the newest value of each key', () => {
     const overlay = new Overlay(256);
     const many = Array.from({ length: 5_000 }, (_, i) => put(`k${i}`, 'old'));
     overlay.add(encodeJournalBatch(many), 1);
@@ -37,7 +37,7 @@ describe('the overlay', () => {
     expect(['k1', 'k2'].map((key) => full.write(key).value)).toEqual([utf8Encode('new'), null]);
   });
 
-  it('answers for what it has, deletions too, and leaves the rest to the tree', () => {
+  it('serves its own writes and deletes, and reads other keys from the tree', () => {
     const tree = new Tree();
     tree.take(put('a', 'old'), put('b', 'old'), put('c', 'old'));
     const overlay = new Overlay(256);
@@ -52,7 +52,7 @@ describe('the overlay', () => {
     expect(content(reader)).toBe('a=new c=old d=');
   });
 
-  it('forgets what is in the tree, and nothing that came later', () => {
+  it('drops a checkpointed file and keeps later writes', () => {
     const overlay = new Overlay(256);
     overlay.add(encodeJournalBatch([put('a', '1'), put('b', '1')]), 1);
     overlay.add(encodeJournalBatch([put('b', '2')]), 2);
@@ -62,7 +62,7 @@ describe('the overlay', () => {
     expect([overlay.fullCount, overlay.oldestFull()]).toEqual([0, null]);
   });
 
-  it('reuses the memory of a dropped file, but not under a value, an open scan or a view', () => {
+  it('reuses the buffer of a dropped file without affecting returned values, open scans or views', () => {
     const overlay = new Overlay(256);
     let file = 0;
     const nextFile = (value: string) => {
@@ -85,7 +85,7 @@ describe('the overlay', () => {
     expect(content(view)).toBe('a=7 b=7');
   });
 
-  it('has for the tree what the oldest full file says of keys that no other full one writes', () => {
+  it('checkpoints only the keys of the oldest full file that no newer full file overwrites', () => {
     const overlay = new Overlay(256);
     overlay.add(encodeJournalBatch([put('a', '1'), put('b', '1'), put('a', '2'), remove('c'), put('d', '1')]), 1);
     overlay.add(encodeJournalBatch([put('b', '2')]), 2);
@@ -95,7 +95,7 @@ describe('the overlay', () => {
     expect(keys.map((key) => full?.write(key))).toEqual([put('a', '2'), remove('c'), put('d', '1')]);
   });
 
-  it('shows each moment as it was, and the newest as it is, whatever goes to the tree meanwhile', () => {
+  it('keeps views stable and reads current across random writes and checkpoints', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const random = new SeededRandom(seed);
       const tree = new Tree();

@@ -13,35 +13,38 @@ import { PlaceTable, type Memory, type Place } from './place-table.ts';
 
 type Layer = OrderedMap<Place>;
 
-/** The newest value of each key that a file of the journal has. */
+/** The in-memory index of one journal file: the newest value of each key that the file writes. */
 interface File {
   readonly file: number;
-  /** Newest first. There are several where views were opened: each has kept what there was. */
+  /** Newest first. Opening a view may freeze the newest layer and start another, so a file can have several. */
   layers: readonly Layer[];
-  /** Holds the file's batches side by side. */
+  /** Holds the file's batches, concatenated. */
   readonly memory: Memory;
   bytes: number;
-  /** A view may read the memory for any length of time. */
+  /** True if a view was opened on this file. Its memory is then never reused, because the view may still read it. */
   isViewed: boolean;
 }
 
-/** A view copies a newest layer of up to so many keys. A larger one it takes as it is, and later writes go to a new one. */
+/**
+ * A view copies the newest layer if it has at most this many keys. A larger layer is frozen and shared instead, and
+ * later writes go to a new layer.
+ */
 const copiedMax = 4_096;
 
-/** What a full file has for the tree. */
+/** The writes of a full journal file that a checkpoint must copy to the tree. */
 export interface FullFile {
   readonly file: number;
-  /** In no order; without those that a newer full file writes, too. */
+  /** Returns the keys in no particular order, omitting those that a newer full file overwrites. */
   keys(): Iterable<string>;
   /** The value is valid until the file is dropped. */
   write(key: string): StorageWrite;
 }
 
 /**
- * What the journal has and the tree may not have yet. It is read before the tree.
+ * An in-memory index of the journal's writes that may not have been checkpointed yet. Reads consult it before the tree.
  *
- * The memory of a file is reused for a later one, because V8 collects the whole heap for every 64 MiB of long-lived buffers that are
- * allocated. Readers therefore get copies.
+ * The memory of a file is reused for a later one, because V8 collects the whole heap for every 64 MiB of long-lived
+ * buffers that are allocated. Readers therefore get copies.
  */
 export class Overlay {
   readonly #fileBytes: number;
@@ -49,14 +52,14 @@ export class Overlay {
   #openScans = 0;
   /** Newest first. */
   #files: readonly File[] = [];
-  /** Those of all files, newest first. Only the first one changes. */
+  /** The layers of all files, newest first. Only the first layer is mutable. */
   #layers: readonly Layer[] = [];
 
   constructor(fileBytes: number) {
     this.#fileBytes = fileBytes;
   }
 
-  /** Files that are full, and not yet in the tree. */
+  /** The number of full files that have not been checkpointed yet. */
   get fullCount(): number {
     return Math.max(0, this.#files.length - 1);
   }
@@ -65,17 +68,17 @@ export class Overlay {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** The batch is durable, in that file. */
+  /** Adds a batch that is durable in the journal file `number`. */
   add({ content, keys, places }: JournalBatch, number: number): void {
     const file = this.#files[0]?.file === number ? this.#files[0] : this.#addFile(number);
     const top = this.#layers[0] as Layer;
-    // A file that was made for a large batch, or with another setting, can be larger.
+    // A file can exceed its buffer if it was created for a large batch or with a different size setting.
     const fits = file.bytes + content.length <= file.memory.bytes.length;
     const memory = fits ? file.memory : memoryOf(content);
     const start = fits ? file.bytes : 0;
     if (fits) memory.bytes.set(content, start);
     file.bytes += content.length;
-    // The table copies the numbers, so one object serves for all keys.
+    // The table copies the fields, so one object can be reused for all keys.
     const place = { memory, keyBytes: 0, at: 0, length: 0 };
     for (let i = 0; i < keys.length; i++) {
       place.keyBytes = places[3 * i] as number;
@@ -85,7 +88,7 @@ export class Overlay {
     }
   }
 
-  /** The oldest full file, for the tree; null: there is none. */
+  /** Returns the oldest full file for checkpointing, or null if there is none. */
   oldestFull(): FullFile | null {
     const oldest = this.#files.at(-1);
     if (oldest === undefined || this.#files.length === 1) return null;
@@ -102,20 +105,20 @@ export class Overlay {
     };
   }
 
-  /** The tree has it. */
+  /** Drops the oldest file after it has been checkpointed. */
   dropOldest(): void {
     const oldest = this.#files.at(-1);
     if (oldest?.isViewed === false && this.#openScans === 0) this.#spare = oldest.memory;
     this.#setFiles(this.#files.slice(0, -1));
   }
 
-  /** What is here over `tree`, as both are when they are asked. */
+  /** Returns a live reader of this overlay on top of `tree`. */
   over(tree: StorageReader): StorageReader {
     const reader = readerOver(() => this.#layers, tree);
     return { get: (key) => reader.get(key), scan: (range) => this.#scan(reader, range) };
   }
 
-  /** What is here now over `tree`; what comes later does not show. */
+  /** Returns a snapshot of this overlay on top of `tree`. Later writes to the overlay are not visible in it. */
   viewOver(tree: StorageReader): StorageReader {
     const [newest] = this.#files;
     if (newest === undefined) return tree;
@@ -181,7 +184,7 @@ function readerOver(layersNow: () => readonly Layer[], tree: StorageReader): Sto
   };
 }
 
-/** Null: the key is deleted; undefined: only the tree knows. */
+/** Returns the key's value, null if it is deleted, or undefined if no layer contains it. */
 function find(layers: readonly Layer[], key: string): Uint8Array | null | undefined {
   for (const layer of layers) {
     const place = layer.get(key);
@@ -192,7 +195,7 @@ function find(layers: readonly Layer[], key: string): Uint8Array | null | undefi
   return undefined;
 }
 
-/** Keys of all layers in the order of the range, each once. */
+/** Merges the keys of all layers in the range's order, without duplicates. */
 function* keysIn(
   layers: readonly Layer[],
   { from, to, reverse = false }: StorageRange,

@@ -2,21 +2,21 @@ import { randomInt, SeededRandom } from '@skerry/base';
 import { describe, expect, it } from 'vitest';
 import { PlaceTable } from './place-table.ts';
 
-/** The key behind some other bytes, in memory that does not begin with its buffer. */
+/** Builds a place whose key is at a nonzero offset, in a view that itself has a nonzero offset in its buffer. */
 function placeFor(key: string, length: number) {
   const bytes = Buffer.from(`...??${key}value`).subarray(3);
   const keyBytes = Buffer.byteLength(key);
   return { memory: { bytes, buffer: bytes.buffer, byteOffset: bytes.byteOffset }, keyBytes, at: 2 + keyBytes, length };
 }
 
-describe('a table of places', () => {
-  // The UTF-8 of "é" is the two bytes that are the units of "Ã©".
+describe('PlaceTable', () => {
+  // The two UTF-8 bytes of "é" equal the two UTF-16 code units of "Ã©".
   const pieces = ['', 'a', 'b', 'v', 'é', 'Ã©', '😀', '\ufeff', 'long/'.repeat(14)];
 
   it.each([
-    ['as it hashes', undefined, 6],
-    ['where all keys have one hash', () => -1, 3],
-  ])('holds what a Map holds, %s', (_, hashOf, piecesMax) => {
+    ['with the default hash function', undefined, 6],
+    ['when all keys collide', () => -1, 3],
+  ])('behaves like a Map %s', (_, hashOf, piecesMax) => {
     const random = new SeededRandom(17);
     const draw = (most: number) =>
       Array.from({ length: randomInt(random, 0, most) }, () => pieces[randomInt(random, 0, pieces.length - 1)]).join(

@@ -3,32 +3,35 @@ import { randomInt } from 'node:crypto';
 import { asciiText } from '@skerry/base';
 import type { KeyTable } from '@skerry/replica';
 
-/** The content of a batch, with what a view of it is made of. */
+/** A buffer of batch data. `buffer` and `byteOffset` are those of `bytes`, cached for creating views. */
 export interface Memory {
   readonly bytes: Uint8Array;
   readonly buffer: ArrayBufferLike;
   readonly byteOffset: number;
 }
 
-/** Where a value lies. The UTF-8 of its key stands right before it. */
+/** The location of a value in memory. The UTF-8 bytes of its key immediately precede it. */
 export interface Place {
   readonly memory: Memory;
   readonly keyBytes: number;
   readonly at: number;
-  /** Negative: the key is deleted. */
+  /** The value's length, or a negative number if the key is deleted. */
   readonly length: number;
 }
 
-/** Numbers for each key in the list of entries: those of a {@link Place}, in its order. */
+/** Each entry consists of four integers: the fields of a {@link Place}, in declaration order. */
 const entryLength = 4;
 const capacityFirst = 64;
 
 /**
- * Places by key, with open addressing, and without an object or a text for any key. Tens of thousands of them live for seconds: in a
- * `Map` the collector would copy each twice, and a search would follow pointers into memory that no cache has.
+ * An open-addressing hash table from key to {@link Place} that allocates no object or string per key. It holds tens of
+ * thousands of keys for a few seconds each. With a `Map`, the garbage collector would copy each of them twice, and
+ * lookups would cause cache misses.
  */
 export class PlaceTable implements KeyTable<Place> {
-  /** Pairs: the hash of a key, and the number of its entry from 1; 0: free. At most half are taken. */
+  /**
+   * Each slot is a pair: the key's hash and its 1-based entry number (0 if free). At most half of the slots are used.
+   */
   #slots: Int32Array = new Int32Array(4 * capacityFirst);
   #entries: Int32Array = new Int32Array(entryLength * capacityFirst);
   readonly #memories: Memory[] = [];
@@ -78,7 +81,7 @@ export class PlaceTable implements KeyTable<Place> {
     }
   }
 
-  /** That of the key, or the free one that it would get. */
+  /** Returns the key's slot or, if the key is absent, the free slot where it would be inserted. */
   #slotOf(key: string, hash: number): number {
     const slots = this.#slots;
     const mask = slots.length - 2;
@@ -94,7 +97,9 @@ export class PlaceTable implements KeyTable<Place> {
     return start === 'same' && this.#entries[(number - 1) * entryLength + 1] === key.length;
   }
 
-  /** Whether the key begins with `text`, as far as that is ASCII. */
+  /**
+   * Compares the start of an entry's key with `text`. Returns 'unknown' on reaching a non-ASCII character in `text`.
+   */
   #compareStart(number: number, text: string): 'same' | 'differs' | 'unknown' {
     const entry = (number - 1) * entryLength;
     const keyBytes = this.#entries[entry + 1] as number;
@@ -147,9 +152,9 @@ export class PlaceTable implements KeyTable<Place> {
   }
 }
 
-/** Drawn, so that nobody can choose keys that all want one slot. Nothing that is stored or told depends on it. */
+/** A random seed, so that clients cannot choose colliding keys. No stored or transmitted data depends on it. */
 const seed = randomInt(2 ** 32) | 0;
-/** A key is looked for in one table after the other. */
+/** Caches the last hash, because a lookup searches several tables for the same key. */
 let lastKey = '';
 let lastHash = hashOfText('');
 

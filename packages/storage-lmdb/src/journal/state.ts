@@ -3,11 +3,11 @@ import { StorageCorruptError } from '@skerry/replica';
 import type { Environment } from '../environment.ts';
 import { decodeValue, encodeOwnKey, encodeValue, type EncodedBatch } from '../record.ts';
 
-/** What the tree says of the journal before it; it changes with the tree. */
+/** The journal's checkpoint position. It is stored in the tree, so that it is consistent with the tree's records. */
 export interface JournalState {
-  /** Drawn when the journal was made. */
+  /** The journal ID, chosen at random when the journal is created. */
   readonly journal: number;
-  /** All files before this one are in the tree; this one is there. */
+  /** The first file that has not been checkpointed. This file always exists. */
   readonly first: number;
 }
 
@@ -17,7 +17,7 @@ export function newJournalState(): JournalState {
   return { journal: randomBytes(4).readUInt32LE(0), first: 1 };
 }
 
-/** Null: there is no journal. */
+/** Returns null if the directory has no journal. */
 export function readJournalState(environment: Environment): JournalState | null {
   const stored = environment.getBinary(key);
   if (stored === undefined) return null;
@@ -26,7 +26,7 @@ export function readJournalState(environment: Environment): JournalState | null 
   throw new StorageCorruptError('the journal state in the database is incomplete', 'data.mdb');
 }
 
-/** As a batch for the tree. Null: there is no journal any more. */
+/** Encodes the state as a batch for the tree. Null deletes the state, which means that there is no journal. */
 export function encodeJournalState(state: JournalState | null): EncodedBatch {
   const value = state === null ? null : encodeValue(key, new TextEncoder().encode(JSON.stringify(state)));
   return { keys: [key], values: [value], bytes: key.length + (value?.length ?? 0) };

@@ -13,7 +13,7 @@ export function temporaryFolder(): string {
   return folder;
 }
 
-/** Events that a test looks at afterwards. */
+/** Records the storage events for a test to inspect. */
 export class RecordedEvents implements StorageEvents {
   readonly full: boolean[] = [];
   readonly corrupt: StorageCorruptError[] = [];

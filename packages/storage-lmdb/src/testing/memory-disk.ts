@@ -4,15 +4,18 @@ import type { JournalDisk } from '../journal/disk.ts';
 import { fileNameOf, sectorBytes } from '../journal/format.ts';
 
 type Files = Map<number, Buffer>;
-/** Something that is being done to the files; of what it consists, only the parts that `arrives` says yes to. */
+/** A disk operation in progress. It applies only those of its parts for which `arrives` returns true. */
 type Doing = (files: Files, arrives: () => boolean) => void;
 
 /**
- * A disk for journals, in memory, that says when something was begun and when it was done. At each of these moments it can be
- * cut off, and what is left be opened as another one: of a write that was under way any sectors arrived.
+ * An in-memory journal disk that calls `onStep` when an operation starts and when it ends. At each step, a test can
+ * take the state that a crash would leave, in which any subset of the sectors being written may have reached the disk.
  */
 export class MemoryDisk implements JournalDisk {
-  /** What a power cut leaves, and what the system shows. They differ where a process was killed while it wrote. */
+  /**
+   * `#kept` survives a power failure, and `#shown` is what reads return. They differ after a process is killed
+   * mid-write.
+   */
   readonly #kept: Files;
   readonly #shown: Files;
   readonly #doing: Set<Doing> = new Set();
@@ -29,7 +32,7 @@ export class MemoryDisk implements JournalDisk {
     return new MemoryDisk(this.#random, this.#left());
   }
 
-  /** Of the process: the system has all that it wrote, and may have it in memory alone. */
+  /** Simulates killing the process. All its writes are visible, but some may be only in the page cache. */
   afterKill(): MemoryDisk {
     const shown = copyOf(this.#shown);
     for (const doing of this.#doing) doing(shown, () => true);
@@ -41,7 +44,7 @@ export class MemoryDisk implements JournalDisk {
   }
 
   async list(): Promise<readonly number[]> {
-    // Contents are synced before they have a name.
+    // Simulate the directory sync. A file's contents are always synced before it is renamed into place.
     for (const [file, content] of this.#shown)
       if (this.#kept.get(file)?.length !== content.length) this.#kept.set(file, Buffer.from(content));
     for (const file of this.#kept.keys()) if (!this.#shown.has(file)) this.#kept.delete(file);
@@ -96,7 +99,7 @@ export class MemoryDisk implements JournalDisk {
   }
 }
 
-/** So that what is under way at once ends in any order. */
+/** Waits for a random number of microtasks, so that concurrent operations finish in any order. */
 export async function someTurns(random: Random): Promise<void> {
   for (let turns = randomInt(random, 1, 12); turns > 0; turns--) await Promise.resolve();
 }

@@ -10,11 +10,11 @@ import type { Tree } from '../journal/journal-storage.ts';
 import type { JournalState } from '../journal/state.ts';
 import { someTurns } from './memory-disk.ts';
 
-/** Behind all that is scanned. */
+/** A key that sorts after every range that the tests scan. */
 const stateKey = '\u{10ffff}journal';
 const everything = { from: '', to: '\u{10ffff}~' };
 
-/** A tree for journals, in memory, of which one transaction is under way at a time. It can be cut off like a disk. */
+/** An in-memory tree for journal tests. It runs one transaction at a time, and can simulate a crash at each step. */
 export class MemoryTree implements Tree {
   readonly identity: Tree['identity'] = { replica: 1 as never, incarnation: 'test', createdMs: 0, formatVersion: 9 };
   readonly folder = '';
@@ -30,7 +30,7 @@ export class MemoryTree implements Tree {
     this.#storage.flushOne();
   }
 
-  /** Of the transaction that is under way, all or nothing arrived. */
+  /** Returns the state after a crash, in which the running transaction was applied either completely or not at all. */
   afterCut(): MemoryTree {
     const left = this.copy();
     if (this.#random.uint32() % 2 === 0) return left;
