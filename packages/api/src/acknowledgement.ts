@@ -4,13 +4,16 @@ import type { ControlOperation } from './operations.ts';
 import { programResultBytes } from './program.ts';
 import { ticketText, type Ticket } from './ticket.ts';
 
-/** A smaller result takes less space than the log entry that would discard it. */
+/**
+ * Only results above this size are acknowledged. A smaller one takes less space than the log entry that would discard
+ * it.
+ */
 const largeResultBytes = 1_024;
 const acknowledgementTimeoutMs = 5_000;
 
 /**
- * Whether the response to a write is worth an {@link acknowledgement}. A region stores each result until a later write of the
- * session acknowledges it, so the last one would stay until the session expires.
+ * Whether the client should send an {@link acknowledgement} for this write's result. A region stores each result until
+ * a later write of the session acknowledges it, so the last result would otherwise stay until the session expires.
  */
 export function isLargeResult(answer: Answer): boolean {
   if (answer.kind === 'key') return (answer.value?.length ?? 0) + contentBytes(answer.view) > largeResultBytes;

@@ -29,18 +29,20 @@ export interface KeyAnswer {
   readonly valid: boolean;
   readonly timeout: boolean;
   readonly value: Uint8Array | null;
-  /** Comparable per key: later versions sort higher. null: no such key. */
+  /** The key's version. Later versions of the same key sort higher. Null if the key does not exist. */
   readonly version: string | null;
-  /** The value of a `read`, or what an `update` led to; absent if there is no such key. `value` is null then. */
+  /** The result of a `read` or an `update`, in which case `value` is null. Absent if the key does not exist. */
   readonly view?: ValueView;
   readonly outcome?: Outcome;
   readonly receipt?: string;
   readonly ticket?: string;
-  /** The node had not applied everything that the session has seen (I13). Other responses use the flag in the same way. */
+  /**
+   * Set if the node had not applied everything that the session has seen (I13). It means the same in other responses.
+   */
   readonly behind?: true;
   /** The regions that are known to have the write. It is present only if the request has `regions`. */
   readonly replicatedTo?: readonly RegionId[];
-  /** Of a local read: how long ago the replica last heard from its leader. Absent if unknown. */
+  /** For a local read, how long ago the replica last heard from its leader. Absent if unknown. */
   readonly stalenessMs?: number;
 }
 
@@ -49,7 +51,10 @@ export interface VotersAnswer {
   readonly kind: 'voters';
   /** Increases with every change. It is 0 until the first voters are agreed. */
   readonly version: number;
-  /** A majority is more than half of this list. `counts` is false while an added, rebuilt or restored region catches up. */
+  /**
+   * The voters. A majority is more than half of this list. `counts` is false while an added, rebuilt or restored region
+   * is catching up.
+   */
   readonly voters: readonly { readonly region: RegionId; readonly counts: boolean }[];
   /** True if the responding region's votes for global locks count. */
   readonly mayVote: boolean;
@@ -78,7 +83,7 @@ export type Answer =
   | {
       readonly kind: 'list';
       readonly entries: readonly ListEntry[];
-      /** Pass as `after` for the next page; null: that was all. */
+      /** Pass this as `after` to get the next page. Null on the last page. */
       readonly next: string | null;
       readonly timeout: boolean;
       readonly behind?: true;
@@ -105,10 +110,12 @@ export type Answer =
       readonly outcome: Outcome;
       readonly ttlMs: number;
       readonly ticket?: string;
-      /** Of a lease that was granted without a key: the partition's revision right after the operation. */
+      /** For a lease that was granted without a key, the partition's revision right after the operation. */
       readonly revision?: number;
     }
-  /** `ended`: there are no such leases. `timeout`: of the others some may not have been renewed. */
+  /**
+   * `ended` lists the leases that no longer exist. If `timeout` is set, some of the others may not have been renewed.
+   */
   | { readonly kind: 'renewed'; readonly ended: readonly string[]; readonly timeout: boolean }
   | {
       readonly kind: 'receipt';
@@ -118,7 +125,7 @@ export type Answer =
       readonly timeout: boolean;
       readonly replicatedTo?: readonly RegionId[];
     }
-  /** `next`: pass as `before` for what comes after; null: that was all. */
+  /** Pass `next` as `before` to get the next page. It is null on the last page. */
   | {
       readonly kind: 'conflicts';
       readonly entries: readonly ConflictEntry[];
@@ -129,15 +136,18 @@ export type Answer =
   | { readonly kind: 'status'; readonly status: NodeStatus }
   | { readonly kind: 'done' }
   | { readonly kind: 'error'; readonly code: ErrorCode; readonly detail: string; readonly ticket?: string }
-  /** Watch only; the request stays open. */
+  /** A page of watch events. The request stays open after it. */
   | WatchAnswer;
 
 export type WatchAnswer = {
   readonly kind: 'watch';
   readonly events: readonly WatchEvent[];
-  /** Resume after these events from any node of the region. */
+  /** A watch on any node of the region can resume after these events from this cursor. */
   readonly cursor: string;
-  /** The cursor was too old (or ''): these events are the current state; keys not among them are gone. `last`: the state ends here. */
+  /**
+   * Set if the cursor was too old or empty. The events then list the current state, and any key that the listing omits
+   * has been deleted. `last` marks the final page of the listing.
+   */
   readonly reset?: 'more' | 'last';
   readonly behind?: true;
   readonly whole?: WholeProgress;
@@ -145,18 +155,18 @@ export type WatchAnswer = {
 
 export interface WatchEvent {
   readonly key: string;
-  /** null: deleted, or `view` has the value. */
+  /** The value of a register. Null if the key was deleted, or if it has another type, whose value is in `view`. */
   readonly value: Uint8Array | null;
-  /** Every type but the register. */
+  /** The value, for every type except the register. */
   readonly view?: ValueView;
   readonly version: string;
 }
 
 export interface ListEntry {
   readonly key: string;
-  /** null with `keysOnly`, or `view` has the value. */
+  /** The value of a register. Null with `keysOnly`, or if the key has another type, whose value is in `view`. */
   readonly value: Uint8Array | null;
-  /** Every type but the register; absent with `keysOnly`. */
+  /** The value, for every type except the register. Absent with `keysOnly`. */
   readonly view?: ValueView;
   readonly version: string;
   /** The flags of a register, in decimal. Absent if they are 0, and with `keysOnly`. */
@@ -209,7 +219,7 @@ export interface RegionStatus {
    * Absent before version 0.5.
    */
   readonly indirect?: { readonly via: readonly RegionId[] };
-  /** Set if the region should not vote. It can remain a voter until the voters have followed. */
+  /** Set if the region should not vote. It can remain a voter until the set of voters has been updated. */
   readonly nonVoting?: true;
   /** The nodes of the region and their addresses. */
   readonly nodes: readonly {

@@ -27,7 +27,10 @@ export interface ChangeEvent extends KeyState {
   readonly previous?: KeyState;
 }
 
-/** Whole revisions, oldest first. After a page with events, the next page waits until the caller reports that it is ready. */
+/**
+ * A page of complete revisions, oldest first. After a page with events, the node sends the next one only when the
+ * caller reports that it is ready.
+ */
 export interface ChangesAnswer {
   readonly kind: 'changes';
   readonly events: readonly ChangeEvent[];
@@ -39,7 +42,10 @@ export interface ChangesAnswer {
   readonly term: number;
   /** The page responds to a request for progress, or to `progressEveryMs`. It has no events, and is at the latest revision. */
   readonly progress?: true;
-  /** The node has lost contact with the leader, so changes may be late. A page without this flag follows when that ends. */
+  /**
+   * The node has lost contact with the leader, so changes may be late. When contact returns, the node sends a page
+   * without this flag.
+   */
   readonly behind?: true;
 }
 

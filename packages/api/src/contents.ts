@@ -2,17 +2,17 @@ import type { ValueChange, ValueView } from './value-types.ts';
 
 type Contents = ValueView | ValueChange;
 
-/** What a byte string costs beside its bytes, where there are many of them; about. */
+/** The approximate overhead of each byte string in a list, in addition to its length. */
 const overheadBytes = 8;
 
-/** The byte strings in what users are shown of a value, or in a change. */
+/** Returns all byte strings in a value view or a change. */
 export function bytesIn(contents: Contents): readonly Uint8Array[] {
   return Object.values(contents)
     .flat()
     .filter((part): part is Uint8Array => part instanceof Uint8Array);
 }
 
-/** About how many bytes it takes up; for limits. */
+/** Estimates the size of a value view or a change, for enforcing limits. */
 export function contentBytes(contents: Contents | null | undefined): number {
   let bytes = 0;
   if (contents === null || contents === undefined) return bytes;

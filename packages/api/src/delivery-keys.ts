@@ -1,23 +1,24 @@
 /*
- * Delivery records are registers among the system keys. The key of a record names the prefix that it is about, and that prefix decides
- * who may use it. Only native calls that name a record, or a prefix of records, can see one.
+ * Delivery records are registers that are stored among the system keys. A record's key contains the prefix that it
+ * describes, and access to the record follows the access rules for that prefix. A record is visible only to native API
+ * calls that explicitly name it or a prefix of records.
  */
 
 export const deliveryPrefix = '\u0000skerry/delivery/';
 
 /**
- * `apply` is what the last apply wrote under the prefix. `schema-records.ts` describes `schema`, and `rollouts.ts` the others. Instances
- * write only reports.
+ * The kinds of record. An `apply` record lists what the last apply wrote under the prefix. `schema-records.ts`
+ * describes `schema`, and `rollouts.ts` describes the others. Instances write only reports.
  */
 export const recordKinds = ['apply', 'rollout', 'report', 'schema'] as const;
 export type RecordKind = (typeof recordKinds)[number];
 
-/** The keys of all records of this kind whose prefix starts with `start`. */
+/** Returns the common key prefix of all records of this kind whose prefix starts with `start`. */
 export function recordsUnder(kind: RecordKind, start: string): string {
   return `${deliveryPrefix}${kind}/${start}`;
 }
 
-/** U+0000 ends the prefix, so that the records of `a/` are apart from those of `a/b/`. */
+/** Builds a record's key. U+0000 terminates the prefix, which separates the records of `a/` from those of `a/b/`. */
 export function recordKey(kind: RecordKind, prefix: string, name = ''): string {
   return `${recordsUnder(kind, prefix)}\0${name}`;
 }
@@ -39,14 +40,14 @@ export function parseRecordKey(key: string): RecordName | null {
 
 const segmentsMax = 32;
 
-/** Why no record can be about this prefix; null if one can. */
+/** Returns the reason why `prefix` is not valid for a delivery record, or null if it is valid. */
 export function prefixProblem(prefix: string): string | null {
   if (!prefix.endsWith('/')) return 'must end with "/"';
   if (prefix.includes('\0')) return 'must not contain U+0000';
   return prefix.split('/').length - 1 > segmentsMax ? `must have at most ${segmentsMax} segments` : null;
 }
 
-/** The prefixes that can own a key or contain a prefix, the shortest first: `a/` and `a/b/` for `a/b/c` and for `a/b/c/`. */
+/** Returns the ancestor prefixes of a key or prefix, shortest first: `a/` and `a/b/` for both `a/b/c` and `a/b/c/`. */
 export function prefixesAbove(key: string): string[] {
   const prefixes: string[] = [];
   for (let at = key.indexOf('/'); at >= 0 && at < key.length - 1; at = key.indexOf('/', at + 1)) {

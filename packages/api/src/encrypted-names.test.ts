@@ -24,7 +24,7 @@ it.each<readonly [string, string | null, string]>([
   expect([encryptionOf(path), decryptedName(path)]).toEqual([format, name]);
 });
 
-it('a format that the instance does not decrypt keeps its name', () => {
+it('a file keeps its name if the instance does not decrypt its format', () => {
   expect([decryptedName('a.age', ['sops']), decryptedName('a.sops.env', ['age'])]).toEqual(['a.age', 'a.sops.env']);
 });
 

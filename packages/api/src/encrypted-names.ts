@@ -35,7 +35,7 @@ export function decryptedName(path: string, formats: readonly string[] = encrypt
   return format === 'age' ? path.slice(0, -'.age'.length) : path.replace(/\.sops(?=\.[^./]+$)/, '');
 }
 
-/** All paths that such an instance delivers under the same name as `path`, which is one of them. */
+/** Returns all paths, including `path`, that an instance which decrypts `formats` delivers under the same name. */
 export function equivalentNames(path: string, formats: readonly string[]): string[] {
   const name = decryptedName(path, formats);
   const spellings = new Set([name, `${name}.age`, name.replace(/\.[^./]+$/, '.sops$&')]);

@@ -136,7 +136,8 @@ const replicaErrors = {
 export type ReplicaErrorCode = keyof typeof replicaErrors;
 
 const otherErrors = {
-  // What a connection is refused or closed with. What it carried may have been executed, so what can come late is indefinite.
+  // Errors with which a connection is rejected or closed. Requests on it may already have been executed, so the errors
+  // that can occur after the handshake are indefinite.
   MALFORMED_FRAME: {
     text: 'The frame violates the protocol.',
     httpStatus: 400,
@@ -212,7 +213,7 @@ const otherErrors = {
     retry: 'no',
   },
 
-  // What the HTTP APIs add.
+  // Errors that only the HTTP APIs return.
   NOT_FOUND: { text: 'The requested resource does not exist.', httpStatus: 404, definite: true, retry: 'no' },
   METHOD_NOT_ALLOWED: {
     text: 'This path does not support the HTTP method.',
@@ -252,7 +253,7 @@ const otherErrors = {
     retry: 'no',
   },
 
-  // What the client itself says.
+  // Errors that the client raises itself.
   CONNECTION_LOST: {
     text: 'The connection closed before the response arrived.',
     httpStatus: 502,
@@ -277,8 +278,8 @@ const otherErrors = {
 } as const;
 
 /**
- * The one table of errors: everything that a call can fail with, whether a replica, a connection, the HTTP API or the
- * client itself says so. `docs/errors.md` is generated from it.
+ * Every error that a call can fail with, whether it comes from a replica, a connection, the HTTP API or the client.
+ * `docs/errors.md` is generated from this table.
  */
 export const errorTable: typeof replicaErrors & typeof otherErrors = { ...replicaErrors, ...otherErrors };
 
@@ -291,7 +292,7 @@ export function isErrorCode(text: string): text is ErrorCode {
   return Object.hasOwn(errorTable, text);
 }
 
-/** The table's row, with the row's own literals widened. */
+/** Returns the table's entry for `code`, with its literal types widened to `ErrorEntry`. */
 export function errorEntry(code: ErrorCode): ErrorEntry {
   return errorTable[code];
 }

@@ -18,7 +18,10 @@ export interface FrontEndHost {
   callerOf(token: string | null): FrontEndCaller;
   /** Why a request from a web page must be rejected, or null if it may proceed. */
   foreignOrigin(request: OriginRequest): string | null;
-  /** Why the node serves no calls at present, or null if it does. Calls fail with this reason by themselves. */
+  /**
+   * Why the node serves no calls at present, or null if it does. `call` checks this itself, and fails with the same
+   * reason.
+   */
   unavailable(): string | null;
   /** This node's view of the region's Raft group. Too slow to call for every request. */
   raft(): FrontEndRaft;
@@ -41,9 +44,9 @@ export interface FrontEndLimits {
   readonly connectionsMax: number;
   /** The largest request message or body. */
   readonly frameBytesMax: number;
-  /** Open calls of one connection. */
+  /** The limit on concurrent calls per connection. */
   readonly requestsOpenMax: number;
-  /** Watches of one connection. */
+  /** The limit on watches per connection. */
   readonly watchesMax: number;
   /** Unread response bytes of one connection, above which the front end waits for the client. */
   readonly unreadBytesPause: number;
@@ -71,7 +74,10 @@ export interface FrontEndCaller {
    * read without a quorum, fails after at most 7 seconds. With null, the call waits without any limit.
    */
   call(operation: ClientRequest['operation'], timeoutMs: number | null, receiver: FrontEndReceiver): FrontEndCall;
-  /** The same caller, for calls that keep a lock, lease or watch alive. By default, the kind of the operation decides. */
+  /**
+   * Returns the same caller with an explicit rate-limit action, for calls that keep a lock, lease or watch alive. By
+   * default, the action depends on the kind of operation.
+   */
   whenLimited(action: OverLimit): FrontEndCaller;
   /**
    * A caller with the same name, for removing what an earlier step of the same request has created. It keeps working when the token
@@ -90,7 +96,7 @@ export interface FrontEndReceiver {
 export interface FrontEndCall {
   /** The receiver gets no further response. A write may still take effect. Does nothing once the call has ended. */
   cancel(): void;
-  /** The receiver of a watch has room for the next page. */
+  /** Signals that the receiver of a watch is ready for the next page. */
   ready(): void;
   /** Requests a page with `progress` from a `changes` watch. It follows all events that the node has applied by then. */
   progress(): void;

@@ -25,7 +25,7 @@ export interface RangeOperation {
   readonly kind: 'range';
   readonly key: string;
   readonly prefix: boolean;
-  /** Lists the keys above this one; '' from the start. */
+  /** Lists only the keys after this one. Pass '' to start from the first key. */
   readonly after: string;
   readonly limit: number;
   readonly consistent: boolean;
@@ -52,8 +52,9 @@ export interface RangeOperation {
   /** Only keys under these prefixes count. They are sorted, and none contains another. The server sets them for `filtered`. */
   readonly within?: readonly string[];
   /**
-   * Lists one level of a prefix. Of the keys that agree up to the first separator after the prefix, only the first one is selected and
-   * counted. With `within`, that applies to each of its prefixes separately.
+   * Lists one level of a prefix. Keys that are equal up to the first separator after the prefix form a group, and only
+   * the first key of each group is selected and counted. With `within`, that applies to each of its prefixes
+   * separately.
    */
   readonly separator?: string;
 }
@@ -120,9 +121,9 @@ export interface RangeEntry extends KeyState {
 export interface RangeSummary {
   /** The number of keys in the interval, regardless of the filters and the limit. */
   readonly count: number;
-  /** The limit has cut off some entries. */
+  /** True if the limit excluded some entries. */
   readonly more: boolean;
-  /** The latest revision when the read began, which is the one that it read unless it names another. */
+  /** The latest revision when the read began. The read used this revision unless the request specified another. */
   readonly revision: number;
   /** The node's Raft term. */
   readonly term: number;

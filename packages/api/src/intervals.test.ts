@@ -23,7 +23,7 @@ const tail = fc.array(
 );
 const bound = fc.tuple(text, tail).map(([valid, rest]) => Uint8Array.from([...utf8Encode(valid), ...rest]));
 
-it('an interval of arbitrary bytes has the keys that lie between them', () => {
+it('intervalOfBytes selects exactly the keys between its bounds, even if they are not valid UTF-8', () => {
   fc.assert(
     fc.property(bound, fc.option(bound), fc.array(key, { minLength: 30, maxLength: 30 }), (from, to, keys) => {
       const interval = intervalOfBytes(from, to);
@@ -36,13 +36,13 @@ it('an interval of arbitrary bytes has the keys that lie between them', () => {
   );
 });
 
-it('a long bound is shortened without changing the keys on either side', () => {
+it('intervalOfBytes shortens a long bound without changing which keys it selects', () => {
   const interval = intervalOfBytes(utf8Encode('😀'.repeat(100_000)), null);
   expect(utf8Length(interval.key)).toBeLessThanOrEqual(boundBytesMax);
   expect(['😀'.repeat(281), `${'😀'.repeat(280)}😁`].map((one) => inInterval(one, interval))).toEqual([false, true]);
 });
 
-it('the intersection with a prefix has the keys of the interval that begin with it', () => {
+it('intersecting an interval with a prefix selects the keys of the interval that start with the prefix', () => {
   const interval = fc.record({ key: text, end: text }, { requiredKeys: ['key'] });
   fc.assert(
     fc.property(interval, text, key, (one, prefix, sample) => {
@@ -53,7 +53,7 @@ it('the intersection with a prefix has the keys of the interval that begin with 
   );
 });
 
-it('a prefix with more characters than a call can have arguments has an end', () => {
+it('prefixEnd handles a prefix with more characters than a function call can have arguments', () => {
   const long = 'k'.repeat(300_000);
   expect(prefixEnd(`${long}a\u{10ffff}`)).toBe(`${long}b`);
 });

@@ -3,7 +3,9 @@ import { compareText, utf8Decode, utf8Encode } from '@skerry/base';
 /** One key, or consecutive keys in the order of their UTF-8 bytes. */
 export interface KeyInterval {
   readonly key: string;
-  /** Absent: only `key`. Otherwise the keys from `key` up to but excluding `end`; '' means that there is no upper bound. */
+  /**
+   * The exclusive end of the interval that starts at `key`, or '' for no upper bound. If absent, only `key` matches.
+   */
   readonly end?: string;
 }
 
@@ -28,7 +30,7 @@ export const sortTargets = ['key', 'changeCount', 'createRevision', 'modRevision
 
 /** Chooses among the keys of an interval. Filters apply first, then the order, then the limit. All bounds are inclusive. */
 export interface Selection {
-  /** Absent: no limit. */
+  /** The maximum number of entries. If absent, there is no limit. */
   readonly limit?: number;
   readonly keysOnly?: true;
   /** Returns no entries, only their count. */
@@ -44,7 +46,7 @@ export interface Selection {
 
 /** A read of an interval, by itself or as a step of a program. */
 export interface IntervalRead extends KeyInterval, Selection {
-  /** Absent: the latest revision. */
+  /** The revision to read. The default is the latest. */
   readonly revision?: number;
 }
 
@@ -52,7 +54,7 @@ export interface IntervalResult {
   readonly entries: readonly KeyState[];
   /** The number of keys in the interval, regardless of the filters and the limit. */
   readonly count: number;
-  /** The limit has cut off some entries. */
+  /** True if the limit excluded some entries. */
   readonly more: boolean;
 }
 
@@ -62,7 +64,7 @@ export const intervalBytesMax: number = 64 * 1_024 * 1_024;
 /** No setting allows a key of this many bytes, so the rest of a longer bound makes no difference. */
 const significantBytes = 1_125;
 
-/** The longest bound of an interval, in UTF-8 bytes. Rounding can complete a character. */
+/** The maximum length of an interval bound, in UTF-8 bytes. `roundUp` can add three bytes to complete a character. */
 export const boundBytesMax: number = significantBytes + 3;
 
 const codePointMax = 0x10ffff;

@@ -1,2 +1,4 @@
-/** Of one `renewLeases`: their commands take a few milliseconds of a turn. */
+/**
+ * The limit on leases in one `renewLeases` request. That many renewals occupy the event loop for a few milliseconds.
+ */
 export const leasesPerRequestMax = 512;

@@ -1,6 +1,6 @@
 import type { RegionId } from '@skerry/base';
 
-/** In place of a lock region: every region accepts guarded writes, without exclusion between regions. */
+/** A special lock region that lets every region accept guarded writes, without mutual exclusion between regions. */
 export const anyRegion = 'any';
 
 /** The most prefixes that can have a lock-region rule. A prefix whose rule was removed still counts. */

@@ -19,7 +19,7 @@ export type Operation = ReadOperation | WriteOperation | ProgramOperation;
 
 export type ReadOperation =
   | { readonly kind: 'get'; readonly key: string; readonly consistent: boolean; readonly r?: number }
-  /** A value of any type; WRONG_TYPE if the key is there with another one. */
+  /** Reads a value of any type. Fails with WRONG_TYPE if the key exists with a different type. */
   | {
       readonly kind: 'read';
       readonly key: string;
@@ -30,7 +30,7 @@ export type ReadOperation =
   | {
       readonly kind: 'list';
       readonly prefix: string;
-      /** Lists keys above this one; '' from the start. */
+      /** Lists only the keys after this one. Pass '' to start from the first key. */
       readonly after: string;
       readonly limit: number;
       readonly consistent: boolean;
@@ -55,11 +55,14 @@ export type WriteOperation =
        * How many replicas, including this node, must store a quorum-less write durably before the response. Default 1.
        */
       readonly w?: number;
-      /** The key goes when this lease ends. Consistent writes only. */
+      /**
+       * Attaches the key to a lease, so that it is deleted when the lease expires or is revoked. Consistent writes
+       * only.
+       */
       readonly lease?: string;
-      /** Shown in the key's history, as is that of a delete, swap or transaction. */
+      /** A note that is shown in the key's history. A delete, swap or transaction can also have one. */
       readonly message?: string;
-      /** Writes the value without validating it, as in an update, swap or transaction. The server removes this field. */
+      /** Skips schema validation. An update, swap or transaction can also set it. The server removes this field. */
       readonly skipSchema?: true;
     }
   /** Deletes a key of any type. */
@@ -72,7 +75,7 @@ export type WriteOperation =
       /** Removes only the writes of other regions, from cluster version 0.4. Its ticket cannot be resolved. */
       readonly remoteOnly?: boolean;
     }
-  /** A write of any type but the register; WRONG_TYPE if the key is there with another one. */
+  /** Changes a value of any type except the register. Fails with WRONG_TYPE if the key exists with a different type. */
   | {
       readonly kind: 'update';
       readonly key: string;
@@ -105,7 +108,10 @@ export type WriteOperation =
   | { readonly kind: 'leaseKeepAlive'; readonly lease: string; readonly key: string }
   | { readonly kind: 'leaseRevoke'; readonly lease: string; readonly key: string };
 
-/** Keys of a transaction may lie in any partitions, unless CROSS_PARTITION says why not. */
+/**
+ * A condition of a transaction. A transaction's keys may be in different partitions. If that is not possible, it fails
+ * with CROSS_PARTITION and the reason.
+ */
 export type Compare =
   | { readonly kind: 'value'; readonly key: string; readonly equals: Uint8Array | null }
   | {
@@ -127,22 +133,28 @@ export type TxnOperation =
     }
   | { readonly kind: 'delete'; readonly key: string };
 
-/** Identifies a write for ever: retries carry the same pair. Sequences count from 1 per session and partition. */
+/**
+ * Permanently identifies a write. Retries carry the same client and sequence number. Sequence numbers count from 1 per
+ * session and partition.
+ */
 export interface WriteId {
   readonly client: ClientId;
   readonly sequence: number;
   /** The client has received a response for every lower sequence number of this session and partition. */
   readonly answeredBelow: number;
   /**
-   * False only if no node was ever sent this write before. A node that cannot reach the quorum may call a first attempt
-   * `notApplied`; of a retry it cannot know what the first node did with it.
+   * False only if this write has never been sent to any node. A node that cannot reach a quorum may report a first
+   * attempt as `notApplied`. It cannot do so for a retry, because it does not know the outcome of the earlier attempt.
    */
   readonly retry: boolean;
   /** Only a server sets it, and only once every node of the region supports it. The client protocol has no encoding for it. */
   readonly idempotency?: Idempotency | undefined;
 }
 
-/** Identifies the attempts of one write whose caller has no session, so that each attempt has another {@link WriteId}. */
+/**
+ * Links the attempts of one write from a caller without a session, whose attempts each have a different
+ * {@link WriteId}.
+ */
 export interface Idempotency {
   /** A hash of the caller's token, the target key and the caller's idempotency key. */
   readonly name: string;
@@ -176,20 +188,21 @@ export interface ClientRequest {
    * `read`, refers to the key's partition, and is awaited until the deadline.
    */
   readonly after?: After | Causality;
-  /** How many voting regions a consistent read consults, or must have a consistent write, before the response (I19). */
+  /** The number of voting regions that a consistent read must consult, or that must store a consistent write (I19). */
   readonly regions?: RegionCount;
   /** The writer's name, for the history. Only the server sets it. */
   readonly author?: string;
   /** The owner of a lease that the request grants without a key. The default is `author`. Only the server sets it. */
   readonly owner?: string;
-  /** The watch follows the node's own rules, so `limits.watchersMax` does not refuse it. Only the server sets it. */
+  /** Marks the node's own watch on its rules, which is exempt from `limits.watchersMax`. Only the server sets it. */
   readonly followsRules?: true;
 }
 
 /**
- * A number of regions, which includes the region that serves the call if that one counts. `'majority'`, and numbers up to the
- * number of voters, count voters. `'all'` and larger numbers count non-voters too. `'reachable'` means every region that is up;
- * it needs cluster version 0.5, and I19 does not cover it.
+ * The number of regions that a call waits for, including the serving region if it is eligible. For `'majority'` and for
+ * numbers up to the number of voters, only voting regions are eligible. For `'all'` and larger numbers, non-voting
+ * regions are too. `'reachable'` means every region that is up; it needs cluster version 0.5, and I19 does not cover
+ * it.
  */
 export type RegionCount = number | 'majority' | 'all' | 'reachable';
 
@@ -199,7 +212,7 @@ export type ControlOperation =
    * Returns the state of a quorum-less write. With `wait`, the node responds once the state is no longer `accepted`.
    */
   | { readonly kind: 'receipt'; readonly receipt: string; readonly wait: boolean }
-  /** Keeps leases alive that were granted with keys of the partition that `key` is in. Needs no id: to renew twice does no harm. */
+  /** Renews several leases in the partition of `key`. It needs no write ID, because renewing is idempotent. */
   | { readonly kind: 'renewLeases'; readonly leases: readonly string[]; readonly key: string }
   /** Blocks until the outcome of an undecided write is known. */
   | { readonly kind: 'resolve'; readonly ticket: string }
@@ -207,7 +220,7 @@ export type ControlOperation =
       readonly kind: 'watch';
       readonly key: string;
       readonly prefix: boolean;
-      /** Continues after this cursor; null starts now; '' first sends the current state. */
+      /** The watch resumes after this cursor. With null, it starts now. With '', it first sends the current state. */
       readonly cursor: string | null;
       readonly whole?: WholeRequest;
     }
@@ -236,14 +249,17 @@ export type ControlOperation =
   | { readonly kind: 'voters' }
   /** Adds or removes a voter without a majority. I19 and I20 do not hold across this change. */
   | { readonly kind: 'forceVoters'; readonly region: RegionId; readonly voting: boolean }
-  /** Decides whether a region should vote, whatever its setting says. The voters follow in the background. */
+  /** Sets whether a region should vote, overriding its own setting. The set of voters is updated in the background. */
   | { readonly kind: 'setVoting'; readonly region: RegionId; readonly voting: boolean }
   /** Like `addRegion`, but the region does not vote. */
   | { readonly kind: 'addNonVoter'; readonly region: RegionId; readonly urls: readonly string[] }
   /** Waits until `regions` regions have everything that this region has committed, including what `after` names. */
   | { readonly kind: 'replicated' }
   | { readonly kind: 'addRegion'; readonly region: RegionId; readonly urls: readonly string[] }
-  /** Nothing is kept for it, and nothing waits for it. If it lives, it comes back by itself. */
+  /**
+   * Evicts a region: the others stop keeping log entries for it and stop waiting for it. If it is still running, it
+   * rejoins automatically.
+   */
   | { readonly kind: 'evictRegion'; readonly region: RegionId }
   /** Takes an evicted region out of the cluster, until `addRegion` uses its name again. It needs cluster version 0.5. */
   | { readonly kind: 'removeRegion'; readonly region: RegionId };

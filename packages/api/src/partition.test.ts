@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { partitionOf } from './partition.ts';
 import { partitionVectors } from './testing/partition-vectors.ts';
 
-it('owns keys as it always did', () => {
+it('partitionOf matches the fixed test vectors', () => {
   for (const [key, of3, of16, of65536] of partitionVectors) {
     expect([key, partitionOf(key, 3), partitionOf(key, 16), partitionOf(key, 65_536)]).toEqual([
       key,
@@ -14,7 +14,7 @@ it('owns keys as it always did', () => {
   }
 });
 
-it('spreads keys that differ in their digits only', () => {
+it('partitionOf evenly distributes keys that differ only in their digits', () => {
   const counts = new Array<number>(16).fill(0);
   for (let i = 0; i < 32_000; i++) {
     const partition = partitionOf(`key-${i}`, 16);

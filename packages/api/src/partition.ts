@@ -1,6 +1,9 @@
 import { hashText, partitionId, type PartitionId } from '@skerry/base';
 
-/** The partition that owns `key`, 0 to `partitionCount`-1. Fixed for ever: vectors in `partition.test.ts` hold it. */
+/**
+ * Returns the partition of `key`, from 0 to `partitionCount - 1`. This mapping must never change, and the vectors in
+ * `partition.test.ts` pin it.
+ */
 export function partitionOf(key: string, partitionCount: number): PartitionId {
   return partitionId(partitionCount === 1 ? 0 : hashText(key) % partitionCount);
 }

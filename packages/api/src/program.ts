@@ -3,19 +3,21 @@ import type { Outcome } from './outcome.ts';
 
 /** Replicas must agree on whether a program exceeds a limit, so these are constants and not settings. */
 export const programLimits = {
-  /** Steps and conditions, over all branches. */
+  /** The total number of steps and conditions in all branches. */
   stepsMax: 1_024,
-  /** Branches within branches. */
+  /** The nesting depth of branches. */
   depthMax: 32,
-  /** The keys and values in the request. */
+  /** The total size of the keys and values in the request. */
   requestBytesMax: 4_194_304,
-  /** The keys that all reads, conditions and deletes visit together. */
+  /** The total number of keys that all reads, conditions and deletes visit. */
   scannedKeysMax: 50_000,
   deletedKeysMax: 10_000,
   deletedKeyBytesMax: 1_048_576,
-  /** The keys and values in the response of a program that only reads. */
+  /** The total size of the keys and values in the response of a read-only program. */
   readResultBytesMax: 67_108_864,
-  /** The same for a program that can write, whose result every replica keeps for a retry. */
+  /**
+   * The response limit for a program that can write. It is lower, because every replica keeps the result for retries.
+   */
   writeResultBytesMax: 16_777_216,
 } as const;
 
@@ -120,7 +122,7 @@ export type StepResult =
   | ({ readonly kind: 'entries' } & IntervalResult)
   | { readonly kind: 'branch'; readonly succeeded: boolean };
 
-/** Stored by position: append only. */
+/** These reasons are stored by their position in the list, so new ones must be added at the end. */
 export const stepFailureReasons = [
   'condition',
   'keyNotFound',
@@ -141,7 +143,7 @@ export interface StepFailure {
   /** The position of the step among those that ran, from 0. */
   readonly step: number;
   readonly reason: StepFailureReason;
-  /** The entry that a `condition` did not hold for, without its value. It is null for an empty interval and for other reasons. */
+  /** The entry for which a `condition` failed, without its value. Null for an empty interval and for other reasons. */
   readonly found: KeyState | null;
 }
 
@@ -178,7 +180,7 @@ export function allSteps(steps: readonly ProgramStep[]): readonly ProgramStep[] 
   );
 }
 
-/** The conditions of a step, without those of the steps in it. */
+/** Returns a step's own conditions, excluding those of nested steps. */
 export function conditionsOf(step: ProgramStep): readonly Condition[] {
   if (step.kind === 'branch') return step.conditions;
   if (step.kind === 'assert') return [step.condition];
@@ -205,7 +207,7 @@ export function programAccesses(steps: readonly ProgramStep[]): ProgramAccess[] 
   return accesses;
 }
 
-/** About how many bytes an entry takes in a result. */
+/** Estimates the size of an entry in a result, in bytes. */
 export function keyStateBytes({ key, value }: KeyState): number {
   return 32 + key.length + (value?.length ?? 0);
 }

@@ -3,11 +3,11 @@ import { parseReceipt } from './receipt.ts';
 
 const good = 'region-1:3:0000000000ff-77';
 
-it('a receipt names its write', () => {
+it('parseReceipt returns the region, partition and dot of a receipt', () => {
   expect(parseReceipt(good)).toEqual({ region: 'region-1', partition: 3, dot: { replica: 255, sequence: 77 } });
 });
 
-it('anything else is no receipt', () => {
+it('parseReceipt returns null for malformed receipts', () => {
   for (const text of [
     '',
     'region-1',

@@ -4,11 +4,11 @@ import { isName, replicaId, type RegionId, type ReplicaId } from '@skerry/base';
 export interface ReceiptName {
   readonly region: RegionId;
   readonly partition: number;
-  /** Names the write for ever. */
+  /** The write's permanent ID: the replica that accepted it, and its sequence number there. */
   readonly dot: { readonly replica: ReplicaId; readonly sequence: number };
 }
 
-/** Reads `REGION:PARTITION:REPLICA-SEQUENCE` (replica in 12 hex digits), as nodes make it; null for anything else. */
+/** Parses `REGION:PARTITION:REPLICA-SEQUENCE`, where REPLICA is 12 hex digits. Returns null for any other text. */
 export function parseReceipt(text: string): ReceiptName | null {
   const match = /^([^:]+):(0|[1-9][0-9]{0,4}):([0-9a-f]{12})-([1-9][0-9]{0,15})$/.exec(text);
   if (match === null) return null;

@@ -41,7 +41,7 @@ describe('a rollback', () => {
     expect(writes).toMatchObject([{ compares: [{ kind: 'version', key: 'p/a', relation: '=', version: 'now-p/a' }] }]);
   });
 
-  it('names the key that changed meanwhile', async () => {
+  it('reports the key that was modified concurrently', async () => {
     const entries = [changed('p/a'), changed('p/b')];
     const { ask } = regionWith(entries, { ...applied, succeeded: false });
     const racing = (operation: Operation): Promise<Answer> => {
@@ -54,7 +54,7 @@ describe('a rollback', () => {
   it.each([
     ['keys', [changed('p/a'), changed('p/b'), changed('p/c')]],
     ['bytes', [changed('p/a', 60_000), changed('p/b', 60_000)]],
-  ])('with too many %s for one transaction writes nothing, unless it need not be atomic', async (_, entries) => {
+  ])('with too many %s for one transaction writes nothing, unless atomic is false', async (_, entries) => {
     const { ask, writes } = regionWith(entries);
     expect(await rollback(ask, request)).toMatchObject({ code: 'TXN_TOO_LARGE' });
     expect(await rollback(ask, { ...request, dryRun: true })).toMatchObject({ outcome: 'planned', atomic: false });
@@ -68,9 +68,9 @@ describe('a rollback', () => {
 
   it.each([
     ['exceeds one transaction', {}, {}, 'TXN_TOO_LARGE', 3],
-    ['meets a purged value', { dryRun: true }, { purged: true }, 'HISTORY_TRIMMED', 1],
+    ['finds a purged value', { dryRun: true }, { purged: true }, 'HISTORY_TRIMMED', 1],
     [
-      'gets no memory',
+      'cannot reserve memory',
       { dryRun: true, reserve: () => ({ kind: 'error', code: 'OVERLOADED', detail: '' }) as const },
       {},
       'OVERLOADED',
@@ -86,7 +86,7 @@ describe('a rollback', () => {
     expect(pages).toBe(pageCount);
   });
 
-  it('reports how far it got when a later transaction is undecided', async () => {
+  it('reports how many changes were applied when a later transaction is undecided', async () => {
     const undecided = { ...applied, outcome: 'undecided', timeout: true, ticket: 't' } as const;
     const { ask } = regionWith([changed('p/a'), changed('p/b'), changed('p/c')], applied, undecided);
     expect(await rollback(ask, { ...request, atomic: false })).toMatchObject({
@@ -96,7 +96,7 @@ describe('a rollback', () => {
     });
   });
 
-  it('leaves locks and leased keys under a prefix alone', async () => {
+  it('skips the locks and leased keys under a prefix', async () => {
     const { ask } = regionWith([
       changed('a'),
       { ...changed('b'), leased: true },
@@ -113,7 +113,7 @@ describe('a rollback', () => {
     expect(await rollback(ask, request)).toMatchObject({ code: 'HISTORY_TRIMMED' });
   });
 
-  it('does not take a purged value for a missing key', async () => {
+  it('fails on a purged value instead of treating the key as absent', async () => {
     const { ask, writes } = regionWith([{ ...changed('p/a'), value: null, purged: true }]);
     expect(await rollback(ask, request)).toMatchObject({ code: 'HISTORY_TRIMMED' });
     expect(writes).toEqual([]);

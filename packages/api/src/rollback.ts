@@ -26,20 +26,22 @@ export interface RollbackRequest extends PastState {
   readonly dryRun?: boolean | undefined;
   /** If false, a rollback that exceeds one transaction runs as several. The default is true. */
   readonly atomic?: boolean | undefined;
-  /** The version that a single key must have; null: it must not exist. */
+  /** The version that a single key must have, or null if the key must not exist. */
   readonly ifVersion?: string | null | undefined;
   readonly message?: string | undefined;
   readonly limits: { readonly txnOperationsMax: number; readonly frameBytesMax: number; readonly listLimitMax: number };
-  /** Called before a difference is kept in memory. An error ends the rollback before its first write. */
+  /**
+   * Reserves memory for a difference before it is kept. Returning an error aborts the rollback before its first write.
+   */
   readonly reserve?: ((difference: RangeEntry) => ErrorAnswer | null) | undefined;
 }
 
 export interface RollbackChange {
   readonly key: string;
-  /** The current value and its version; null: the key does not exist. */
+  /** The current value. It and `version` are null if the key does not exist. */
   readonly from: Uint8Array | null;
   readonly version: string | null;
-  /** The value to restore; null: the key is deleted. */
+  /** The value to restore, or null to delete the key. */
   readonly to: Uint8Array | null;
   /** The flags to restore, unless they are 0. */
   readonly flags?: string;
@@ -59,7 +61,7 @@ export interface RollbackResult {
   readonly outcome: Outcome | 'planned';
   /** The changes fit into one transaction. */
   readonly atomic: boolean;
-  /** How many of the changes, from the first, are known to be written. */
+  /** The number of leading entries of `changes` that are known to have been written. */
   readonly applied: number;
   readonly changes: readonly RollbackChange[];
   readonly skipped: readonly SkippedKey[];
@@ -72,12 +74,12 @@ export interface RollbackResult {
 /** A prefix rollback leaves locks, elections and leased keys to their holders: an old fencing token would break mutual exclusion. */
 const recipeKey = /^skerry\/(?:lock|election)\//;
 
-/** True of the keys of locks and elections, which only their holders may write. */
+/** True for the keys of locks and elections, which only their holders may write. */
 export function isRecipeKey(key: string): boolean {
   return recipeKey.test(key);
 }
 
-/** The caller holds all differences in memory. */
+/** Limits the total size of the differences, because the caller holds all of them in memory. */
 const differenceBytesMax = 256 * 1_024 * 1_024;
 /** Upper bounds for the encoding of one change without its key and value, and of the rest of a request. */
 const changeOverheadBytes = 256;
@@ -236,7 +238,10 @@ function reasonToSkip({ key, leased, otherType }: RangeEntry): SkippedKey['reaso
   return leased === true ? 'leased' : null;
 }
 
-/** Undoes the latest change of the key's value. The write depends on the latest version, so a write between two reads refuses it. */
+/**
+ * Plans undoing the latest change of the key's value. The write is conditional on the latest version, so a concurrent
+ * write makes the rollback fail.
+ */
 async function undoPlan(ask: AskOperation, { key, ifVersion, limits }: RollbackRequest): Promise<Plan | ErrorAnswer> {
   const found = await lastDifference(ask, key, limits.listLimitMax);
   if ('kind' in found) return found;

@@ -35,11 +35,11 @@ it.each<[string, Values, string[]]>([
   ],
   ['an override that moves to the default', { 'north/t': null, 'default/t': '2' }, []],
   ['a default below a new override', { 'default/u': '3', 'north/u': '4' }, ['north/u']],
-])('changing %s takes effect as expected', (_, candidate, keys) => {
+])('effectiveChanges reports the keys that affect an instance after a change to %s', (_, candidate, keys) => {
   expect(effective({ 'default/t': '1', 'default/u': '1', 'north/t': '2' }, candidate)).toEqual(keys);
 });
 
-it('a candidate has an effect exactly if the merged layers differ, and its other changes make no difference', () => {
+it('effectiveChanges is empty exactly if the merged layers stay the same, and the changes that it omits have no effect', () => {
   const key = fc.constantFrom('default/a', 'default/b', 'north/a', 'north/b', 'south/a');
   const values = fc.dictionary(key, fc.constantFrom('1', '2', null));
   const merged = (all: Values) => ['a', 'b'].map((name) => all[`north/${name}`] ?? all[`default/${name}`] ?? null);
@@ -52,7 +52,7 @@ it('a candidate has an effect exactly if the merged layers differ, and its other
   fc.assert(property, { seed: 66, numRuns: 1_000 });
 });
 
-it('a set of indexes survives its encoding, and any other text decodes to indexes in range', () => {
+it('a set of indexes round-trips through its encoding, and any other text decodes to indexes in range', () => {
   const indexes = fc.uniqueArray(fc.nat(249)).map((all) => all.sort((a, b) => a - b));
   fc.assert(
     fc.property(indexes, (all) => {

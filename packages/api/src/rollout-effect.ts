@@ -2,7 +2,10 @@ import { equalBytes } from '@skerry/base';
 import { equivalentNames } from './encrypted-names.ts';
 import type { InstanceReport } from './rollouts.ts';
 
-/* Which changes of a candidate an instance runs after its layers (I25). The controller predicts it, and the instance reports it. */
+/*
+ * Determines which changes of a rollout candidate affect an instance once its layers are merged (I25). The controller
+ * uses this as a prediction, and the instance reports the actual result.
+ */
 
 type Reads = InstanceReport['reads'];
 
@@ -36,8 +39,8 @@ export function namesakeKeys(reads: Reads, key: string): string[][] {
 }
 
 /**
- * Returns the indexes of the changes that alter a value which an instance with these layers runs. A write counts if it supplies the new
- * value, and a delete if the new value does not come from above it.
+ * Returns the indexes of the changes that alter the merged configuration of an instance with these layers. A write
+ * counts if it supplies the new value. A delete counts unless a layer of higher precedence supplies the value.
  */
 export function effectiveChanges(reads: Reads, changes: readonly DecodedChange[], stored: StoredBytes): number[] {
   const changed = new Map(changes.map(({ key, bytes }) => [key, bytes ?? undefined]));

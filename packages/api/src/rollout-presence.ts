@@ -1,9 +1,12 @@
 import { readAttendance, readRolloutStart } from './rollout-values.ts';
 import { reportLeaseMs, type InstanceReport, type RolloutKeys } from './rollouts.ts';
 
-/* What the records say about the presence of instances and controllers. Controllers, the status and the node's metrics share these rules. */
+/*
+ * Determines from the rollout records which instances and controllers are alive. Controllers, the status output and the
+ * node's metrics share these rules.
+ */
 
-/** The store's time of a write, in milliseconds since the Unix epoch. A version begins with it. */
+/** Extracts the time of a write from the start of its version, in milliseconds since the Unix epoch. */
 export function timeOfVersion(version: string): number {
   return Number.parseInt(version.slice(0, 12), 16) || 0;
 }
@@ -41,7 +44,7 @@ export function isUnattended(id: string, { keys, get, hasHeartbeat, isReachable,
   if (record?.hasHeartbeat !== true) return false;
   const region = readAttendance(attendance?.value ?? null)?.region;
   if (region !== undefined) return isReachable(region);
-  // The first heartbeat follows the start.
+  // The controller writes its first heartbeat after the start record, so allow time for it to arrive.
   const hasWaited = nowMs - timeOfVersion(start.version) > reportLeaseMs;
   return hasWaited && (typeof record.region !== 'string' || isReachable(record.region));
 }

@@ -14,7 +14,10 @@ import type {
   StopNotice,
 } from './rollouts.ts';
 
-/* Readers of the rollout records. Any token with the right can store any bytes, so a malformed record reads as null. Unknown fields are kept. */
+/*
+ * Readers of the rollout records. Any token with write access can store any bytes, so a malformed record reads as null.
+ * Unknown fields are kept.
+ */
 
 type Test = (value: unknown) => boolean;
 type Shape<T> = { readonly [Name in keyof T]-?: Test };

@@ -31,7 +31,10 @@ export interface RolloutKeys {
   held(id: string): string;
   /** A {@link RolloutAttendance}. A controller writes it after its heartbeat. */
   attendance(id: string): string;
-  /** Exists while a controller runs. It is on a lease, and only reports can have one. */
+  /**
+   * Exists while a controller is running. It needs a lease, so it is stored as a report, the only kind that can have
+   * one.
+   */
   heartbeat(id: string, controller: string): string;
   /** Only controllers of 0.4 write it, before each stage. */
   readonly legacyProbe: string;
@@ -74,9 +77,9 @@ export function rolloutKeys(prefix: string): RolloutKeys {
 }
 
 export const reportLeaseMs = 15_000;
-/** See {@link StopNotice.rollout}. */
+/** The TTL of a stop notice that belongs to no rollout. See {@link StopNotice.rollout}. */
 export const noticeLeaseMs = 60_000;
-/** Of a report or a failure, as stored. */
+/** The limit on the stored size of a report or a failure. */
 export const reportBytesMax = 4_096;
 export const candidateLimits = { keysMax: 250, bytesMax: 524_288 } as const;
 
@@ -100,9 +103,12 @@ export interface RolloutStart {
   readonly id: string;
   readonly changes: readonly CandidateChange[];
   readonly bakeMs: number;
-  /** An instance that is unhealthy when it begins the candidate may take time to recover. See {@link InstanceReport.recovering}. */
+  /**
+   * If true, an instance that is already unhealthy when it applies the candidate gets time to recover. See
+   * {@link InstanceReport.recovering}.
+   */
   readonly includeUnhealthy?: boolean;
-  /** Its controllers write heartbeats. A start of 0.4 lacks this field. */
+  /** True if the rollout's controllers write heartbeats. A rollout that version 0.4 started lacks this field. */
   readonly hasHeartbeat?: boolean;
 }
 
@@ -133,14 +139,14 @@ export interface RolloutPromotion {
   readonly timeMs: number;
 }
 
-/** It is never withdrawn. A later rollout replaces it. */
+/** Selects an instance for a stage of a rollout. A selection is never withdrawn, only replaced by a later rollout. */
 export interface RolloutSelection {
   readonly id: string;
-  /** From 1. */
+  /** The stage number, starting at 1. */
   readonly stage: number;
 }
 
-/** Written only when it changes. */
+/** The status that an instance publishes. The instance rewrites it only when it changes. */
 export interface InstanceReport {
   readonly name: string;
   /** Random for each registration. An instance that restarts or loses its lease returns as another process. */
@@ -148,45 +154,67 @@ export interface InstanceReport {
   /** The home region. It holds the lease, unless `via` names another region. */
   readonly region: string;
   /**
-   * The keys and prefixes that the instance really reads. A key of a later one replaces the key of the same name in an earlier one.
-   * `decrypts` lists the encryption formats whose keys count under their decrypted names.
+   * The instance's layers: the keys and prefixes that it reads. A key in a later layer overrides the key of the same
+   * name in an earlier layer. `decrypts` lists the encryption formats whose keys count under their decrypted names.
    */
   readonly reads: readonly { readonly key: string; readonly prefix: boolean; readonly decrypts?: readonly string[] }[];
-  /** A short digest of the keys and values that it runs, which a promotion does not change. Null until it has any. */
+  /**
+   * A short digest of the keys and values that the instance runs. A promotion does not change it. Null until the
+   * instance has loaded a configuration.
+   */
   readonly version: string | null;
-  /** The rollout whose candidate it runs; null if it runs stored values. */
+  /** The ID of the rollout whose candidate the instance runs, or null if it runs the stored values. */
   readonly rollout: string | null;
   /** On a candidate, `healthy` means that the checks have passed for the whole bake time. */
   readonly state: 'baking' | 'healthy' | 'unhealthy';
-  /** Why it is unhealthy. In another state, a remark: it holds values that its region lacks, or it has repaired its files. */
+  /**
+   * Why the instance is unhealthy. In other states, a note that it holds values that its region lacks, or that it has
+   * repaired its files.
+   */
   readonly reason: string | null;
   /**
-   * The last rollout that selected the instance and whose candidate it has given up without a promotion, whether or not it ever ran it.
-   * It will not run it again, so a stage should not select it. It also proves that the report was written after that decision.
+   * The last rollout that selected this instance and whose candidate the instance abandoned without a promotion,
+   * whether or not it ever ran it. The instance will not run that candidate again, so a stage should not select it.
+   * This field also proves that the report was written after that decision.
    */
   readonly declines?: string;
-  /** {@link InstanceFailure.afterMs} of the candidate that it is leaving, because the report can arrive before the failure. */
+  /**
+   * The {@link InstanceFailure.afterMs} of the candidate that the instance is abandoning. It is repeated here because
+   * the report can arrive before the failure record.
+   */
   readonly failedAfterMs?: number;
   /** Whether the instance has a health check. Every instance of 0.5 reports this, so its absence marks one of 0.4. */
   readonly hasCheck?: boolean;
-  /** The store's time of the first report of this operating system process. That report lacks the field, and its version tells the time. */
+  /**
+   * The store's time of the first report from this operating system process. The first report itself lacks this field,
+   * and its time is read from its version.
+   */
   readonly sinceMs?: number;
   /** The region that holds the lease, while the home region is unreachable. */
   readonly via?: string;
-  /** The last earlier registrations of this instance whose reports it could not revoke. Those reports are ignored. */
+  /**
+   * The most recent earlier registrations of this instance whose reports it could not revoke. Those reports are
+   * ignored.
+   */
   readonly earlier?: readonly string[];
   /** While it runs a candidate: the changes that take effect after its layers, as `encodeIndexes` writes them. Absent if all do. */
   readonly runs?: string;
   /**
-   * The nonces of the latest roll calls of `rollout`, each of which a passing health check has followed. Present only in the state
+   * The nonces of the latest roll calls of `rollout` after which a health check has passed. Present only in the state
    * `healthy`, and only until the rollout ends.
    */
   readonly confirms?: readonly string[];
-  /** It was unhealthy when it began the candidate, and no check has passed since. Its state is `baking`, but its bake has not begun. */
+  /**
+   * The instance was already unhealthy when it applied the candidate, and no check has passed since. Its state is
+   * `baking`, but its bake time has not started.
+   */
   readonly recovering?: true;
 }
 
-/** An instance stores it before it revokes its report, if it stops cleanly. It has then not failed, and is replaced. */
+/**
+ * An instance that shuts down cleanly writes this notice before it revokes its report. The controller then selects a
+ * replacement instead of counting a failure.
+ */
 export interface StopNotice {
   readonly name: string;
   readonly process: string;
@@ -204,6 +232,6 @@ export interface InstanceFailure {
   readonly process: string;
   readonly region: string;
   readonly reason: string;
-  /** How long after applying the candidate it failed. */
+  /** How long after applying the candidate the instance failed. */
   readonly afterMs: number;
 }

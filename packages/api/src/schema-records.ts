@@ -3,8 +3,8 @@ import { recordKey } from './delivery-keys.ts';
 import { valueFormats, type ValueFormat } from './validation.ts';
 
 /*
- * The schemas that a repository gives to one applied prefix. They are one record, which is written in the transaction of the files.
- * Writing any key of the kind `schema` needs the action `schema` on the prefix, and cluster version 0.5.
+ * The schemas that a repository defines for one applied prefix. They are stored as one record, in the same transaction
+ * as the files. Writing any key of the kind `schema` needs the action `schema` on the prefix, and cluster version 0.5.
  */
 
 export interface SchemaKeys {
@@ -30,9 +30,15 @@ export function schemaKeys(prefix: string): SchemaKeys {
 
 /** One schema of a prefix. */
 export interface PrefixSchema {
-  /** It is matched against the rest of a key. The prefix itself is literal text, even if it contains `*`. */
+  /**
+   * The pattern is matched against the part of a key after the prefix. The prefix is literal text, even if it contains
+   * `*`.
+   */
   readonly pattern: string;
-  /** If null, the key's extension determines the format. A key with the name of an encrypted file has that format, and no JSON Schema. */
+  /**
+   * If null, the key's extension determines the format. A key that is named like an encrypted file has the encrypted
+   * format, and no JSON Schema.
+   */
   readonly format: ValueFormat | null;
   /** The JSON Schema as it was written, in JSON or YAML. Null checks only the syntax. */
   readonly schema: string | null;
@@ -55,7 +61,7 @@ export function prefixSchemaName(prefix: string, { pattern }: Pick<PrefixSchema,
 
 const formatVersion = 1;
 
-/** Equal records have equal bytes. */
+/** The encoding is canonical: equal records produce equal bytes. */
 export function encodeSchemaRecord({ schemas, rollout }: SchemaRecord): Uint8Array {
   const listed = schemas.map(({ pattern, format, schema, secret }) => ({ pattern, format, schema, secret }));
   return utf8Encode(JSON.stringify({ version: formatVersion, schemas: listed, rollout }));

@@ -1,12 +1,17 @@
 import type { ReplicaId } from '@skerry/base';
 
-/** The node waits until it has applied this. If the wait times out, it serves the request anyway and sets `behind`. */
+/**
+ * The writes that a session has seen. The node waits until it has applied them. If the wait times out, it serves the
+ * request anyway and sets `behind`.
+ */
 export interface After {
-  /** The longest wait; null: until the request's deadline. */
+  /** The maximum time to wait, or null to wait until the request's deadline. */
   readonly waitMs: number | null;
-  /** By initial partition. The node ignores partitions that the request does not involve. */
+  /** One entry per initial partition. The node ignores partitions that the request does not involve. */
   readonly partitions: readonly (Causality & { readonly partition: number })[];
-  /** The node does not wait for anything that an earlier request with this flag has already waited for in vain. */
+  /**
+   * If set, the node does not wait again for writes on which an earlier request with this flag has already timed out.
+   */
   readonly once?: true;
 }
 

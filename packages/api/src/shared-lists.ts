@@ -1,9 +1,10 @@
 /*
- * A node gives the same array of entries or events to all callers of an identical read. Each API then encodes that array once, through
- * `formOf`. A filter of access rights makes another array, so an encoding reaches only callers that may see every item in it.
+ * A node returns the same array of entries or events to all callers of an identical read. Each API then encodes that
+ * array only once, and caches the result (a "form" of the list) through `formOf`. Filtering by access rights creates a
+ * new array, so a cached encoding reaches only callers that may see every item in it.
  */
 
-/** Reports memory that a form of a list has taken. */
+/** Reports the memory that a cached form of a list uses. */
 export type CountBytes = (bytes: number) => void;
 
 interface Sharing {
@@ -11,17 +12,19 @@ interface Sharing {
   readonly count: CountBytes;
 }
 
-/** What a form, or an object of a mapped list, takes beside its contents. */
+/** The estimated overhead of a cached form, or of one object in a mapped list, in addition to its contents. */
 const overheadBytes = 128;
 
-/** A larger message is not kept whole. */
+/** The size limit for caching a complete message. */
 export const lastMessageBytesMax: number = 64 * 1_024;
 
 const sharings: WeakMap<readonly unknown[], Sharing> = new WeakMap();
 
 function ignore(): void {}
 
-/** Keeps the forms of `items` for as long as the array lives. Nothing may change the array or its items afterwards. */
+/**
+ * Enables caching of the forms of `items` for the array's lifetime. The array and its items must not change afterwards.
+ */
 export function shareList(items: readonly unknown[], count: CountBytes = ignore): void {
   if (items.length > 0 && !sharings.has(items)) sharings.set(items, { forms: new Map(), count });
 }
@@ -30,7 +33,10 @@ export function isSharedList(items: readonly unknown[]): boolean {
   return sharings.has(items);
 }
 
-/** The result of `make`, which runs once for a shared list. `name` must identify everything else that the result depends on. */
+/**
+ * Returns the result of `make`, which is cached if the list is shared. `name` is the cache key, and must identify
+ * everything else that the result depends on.
+ */
 export function formOf<Form>(items: readonly unknown[], name: string, make: (count: CountBytes) => Form): Form {
   const sharing = sharings.get(items);
   if (sharing === undefined) return make(ignore);
@@ -41,7 +47,7 @@ export function formOf<Form>(items: readonly unknown[], name: string, make: (cou
   return sharing.forms.get(name) as Form;
 }
 
-/** A form that is one piece of bytes. */
+/** Like `formOf`, for a form that is a single byte array. */
 export function encodingOf<Bytes extends Uint8Array>(
   items: readonly unknown[],
   name: string,
@@ -54,13 +60,16 @@ export function encodingOf<Bytes extends Uint8Array>(
   });
 }
 
-/** The last whole message that was made around a shared list, and its input. */
+/** The last complete message that was built from a shared list, and the input that it was built from. */
 export interface LastMessage<Input, Message> {
   input: Input | null;
   message: Message | null;
 }
 
-/** The watchers of a change mostly get identical messages, one after the other. */
+/**
+ * Returns the list's one-message cache. It works because the watchers of a change mostly get identical messages in a
+ * row.
+ */
 export function lastMessageOf<Input, Message>(items: readonly unknown[], name: string): LastMessage<Input, Message> {
   return formOf(items, name, noMessage) as LastMessage<Input, Message>;
 }
@@ -97,7 +106,7 @@ export function mapList<Item, Mapped>(
   });
 }
 
-/** Like `items.filter`, but a list that loses nothing stays the same array, and so stays shared. */
+/** Like `items.filter`, but returns the same array if nothing is removed, so that a shared list stays shared. */
 export function filterList<Item>(items: readonly Item[], isKept: (item: Item) => boolean): readonly Item[] {
   return items.every(isKept) ? items : items.filter(isKept);
 }

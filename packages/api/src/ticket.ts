@@ -6,19 +6,22 @@ export interface Ticket {
   readonly partition: number;
   readonly client: ClientId;
   readonly sequence: number;
-  /** `sequence` is unused, and resolving it discards the results of all lower ones: the client has received them. */
+  /**
+   * Marks an acknowledgement. `sequence` is then an unused number, and resolving the ticket discards the stored results
+   * of all lower numbers, which the client has received.
+   */
   readonly acknowledges?: true;
 }
 
 /**
- * The ticket of an undecided write: `REGION:PARTITION:CLIENT:SEQUENCE`. A client makes it by itself when a connection
- * ended before any node could; nodes make and take the same form.
+ * Formats the ticket of an undecided write as `REGION:PARTITION:CLIENT:SEQUENCE`. The client builds the ticket itself
+ * if the connection closed before a node could return one. Nodes use the same format.
  */
 export function ticketText({ region, partition, client, sequence, acknowledges }: Ticket): string {
   return `${region}:${partition}:${client}:${sequence}${acknowledges === true ? ':ack' : ''}`;
 }
 
-/** null for anything that {@link ticketText} does not make. */
+/** Parses the output of {@link ticketText}. Returns null for any other text. */
 export function parseTicket(text: string): Ticket | null {
   const match = /^([^:]+):(0|[1-9][0-9]{0,4}):([0-9a-f]{32}):([1-9][0-9]{0,15})(:ack)?$/.exec(text);
   if (match === null) return null;

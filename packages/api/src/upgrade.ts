@@ -19,6 +19,6 @@ export interface RegionUpgrade {
   /** Null means unknown, here and for a node's release. */
   readonly clusterVersion: string | null;
   readonly nodes: readonly { readonly node: NodeId; readonly release: string | null }[];
-  /** Why the versions keep the two regions from replicating; null: they do not. */
+  /** The version conflict that prevents the two regions from replicating, or null if there is none. */
   readonly rejection: string | null;
 }

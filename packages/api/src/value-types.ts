@@ -1,11 +1,11 @@
 /**
- * Every type of value as the outside knows it: what may be asked of it, and how it is shown. Messages, the HTTP API with its
- * OpenAPI document and the command line are made from this; `crdt/src/types` has what a type does. Order and names are part of the
- * protocol: append only.
+ * The public description of every value type: its changes and its view. The protocol messages, the HTTP API, the
+ * OpenAPI document and the CLI are derived from this table. `crdt/src/types` implements the types. The order and the
+ * names are part of the protocol, so new entries must be added at the end.
  */
 export const valueTypes = {
   register: { view: { value: 'bytes' }, changes: {} },
-  /** Keeps concurrent values until somebody who saw them writes another. */
+  /** Keeps concurrent values until a client that has read them writes a replacement. */
   multiRegister: {
     http: {
       path: 'multi',
@@ -13,9 +13,9 @@ export const valueTypes = {
       shows: 'all concurrent values of a multi-value register, and their context',
       does: 'Replace the values identified by the context.',
     },
-    /** `context`: what the next write names in order to replace exactly these. */
+    /** A write passes `context` back to replace exactly these values. */
     view: { values: 'byteStrings', context: 'context' },
-    /** Replaces the values that `context` names; null replaces none. */
+    /** Replaces the values that `context` identifies. With null, it replaces none. */
     changes: { '': { value: 'bytes', context: 'contextOrNull' } },
   },
   counter: {
@@ -30,7 +30,7 @@ export const valueTypes = {
       shows: 'a set',
       does: 'Add or remove a set element. An add wins over a concurrent remove.',
     },
-    /** In byte order. */
+    /** The elements are sorted bytewise. */
     view: { elements: 'byteStrings' },
     changes: { add: { element: 'bytes' }, remove: { element: 'bytes' } },
   },
@@ -55,7 +55,7 @@ export const valueTypes = {
     changes: {
       /** Automerge changes, and how many operations they hold. */
       change: { bytes: 'chunk', operations: 'count' },
-      /** One saved document in place of the chunks that `context` names. */
+      /** Replaces the chunks that `context` identifies with one saved document. */
       compact: { bytes: 'chunk', operations: 'count', context: 'context' },
     },
   },
@@ -69,29 +69,29 @@ export const valueTypes = {
     view: { total: 'decimal', regions: 'shares' },
     changes: {
       add: { amount: 'amount' },
-      /** Refused where so much is not left in this region. */
+      /** Refused if this region's share is less than the amount. */
       take: { amount: 'amount' },
-      /** Other regions hand over until so much is left here. */
+      /** Moves shares from other regions until this region has the amount. */
       gather: { amount: 'amount' },
     },
   },
 } as const;
 
-/** Of every type but the register, which `/v1/kv` serves. */
+/** The HTTP route of a value type. Every type has one except the register, which `/v1/kv` serves. */
 export interface HttpRoute {
-  /** In addresses: `/v1/<path>/<key>`. */
+  /** The path segment in `/v1/<path>/<key>`. */
   readonly path: string;
-  /** In the OpenAPI document, as what it shows and what a write does. */
+  /** The type's name in the OpenAPI document. `shows` describes a read there, and `does` describes a write. */
   readonly name: string;
   readonly shows: string;
   readonly does: string;
 }
 
-/** What a field of a change or of a view may be. */
+/** The kinds of field in a change or a view, with their TypeScript types. */
 export interface FieldKinds {
   readonly bytes: Uint8Array;
   readonly byteStrings: readonly Uint8Array[];
-  /** Bytes that are no text, whatever is in them. */
+  /** Binary data that is never treated as text, even if it is valid UTF-8. */
   readonly chunk: Uint8Array;
   readonly chunks: readonly Uint8Array[];
   readonly integer: number;
@@ -128,7 +128,7 @@ export type ValueView = {
 /** The value types that every client of protocol version 2 supports. */
 export type EarlierView = Exclude<ValueView, { readonly type: 'boundedCounter' }>;
 
-/** What such programs are shown in the place of types that came later. */
+/** Converts a view for clients that lack the newer value types. A bounded counter appears as a plain counter. */
 export function earlierView(view: ValueView): EarlierView {
   return view.type === 'boundedCounter' ? { type: 'counter', total: view.total } : view;
 }
@@ -140,10 +140,13 @@ type ChangesOf<Type extends ValueType> = {
   >;
 }[keyof Types[Type]['changes']];
 
-/** What an update does. A `context` is that of the view that the writer saw. */
+/** The change that an update makes. Its `context`, if any, comes from the view that the writer read. */
 export type ValueChange = { [Type in ValueType]: ChangesOf<Type> }[ValueType];
 
-/** The fields of every change, by `type.action` or by the type alone, in the order of their tags. */
+/**
+ * The fields of every change, in the order of their wire tags. The name is `type.action`, or just the type if it has no
+ * actions.
+ */
 export const changeFields: readonly (readonly [name: string, fields: Readonly<Record<string, keyof FieldKinds>>])[] =
   Object.entries(valueTypes).flatMap(([type, { changes }]) =>
     Object.entries(changes).map(([action, fields]) => [action === '' ? type : `${type}.${action}`, fields] as const),

@@ -8,7 +8,10 @@ import type { After } from './sessions.ts';
 /** The limit on {@link WholeRequest.prefixes}. */
 export const wholePrefixesMax = 64;
 
-/** Makes a watch a whole watch. Its state also has the tombstones of recent deletes. */
+/**
+ * Makes a watch show each transaction atomically. Its initial state then also includes the tombstones of recent
+ * deletes.
+ */
 export interface WholeRequest {
   /** Narrows the watch to these prefixes, which lie under the watched one. An empty list does not narrow it. */
   readonly prefixes: readonly string[];
@@ -20,39 +23,48 @@ export interface WholeRequest {
 
 /** A transaction that writes watched keys in several partitions. */
 export interface TxnMark {
-  /** Opaque, and equal in all of its partitions. */
+  /** An opaque ID that is the same in all partitions of the transaction. */
   readonly name: string;
   readonly partitions: readonly number[];
 }
 
-/** The next `count` events of a response, which one log entry of `partition` made. */
+/** A run of `count` consecutive events in a response, which all come from one log entry of `partition`. */
 export interface WatchSpan {
   readonly count: number;
   readonly partition: number;
-  /** The transactions whose part that entry applied. A part that changed nothing has a span without events. */
+  /** The transactions of which that entry applied a part. A part that changed nothing has a span without events. */
   readonly txns: readonly TxnMark[];
 }
 
-/** One partition of a state. */
+/** Describes one partition in the listing of the current state that a watch sends. */
 export interface StatePart {
   readonly partition: number;
   /** The latest transactions that the state of this partition includes, oldest first. */
   readonly txns: readonly TxnMark[];
-  /** A transaction is open here that the node has no record of, so other partitions may have applied it. */
+  /**
+   * True if the partition has an open transaction that the node has no record of, so other partitions may have applied
+   * it.
+   */
   readonly inDoubt: boolean;
-  /** The partition lacks positions of `seen` in a log that no other region is writing, so they may be lost. */
+  /**
+   * True if the partition lacks positions from `seen` in a log that no other region is writing, so those writes may be
+   * lost.
+   */
   readonly mayBeLost: boolean;
 }
 
-/** The first response to a whole watch has this field. Later ones have it only if one of its lists is not empty. */
+/**
+ * The transaction metadata of a whole watch. The first response always has it, and later ones only if a list is not
+ * empty.
+ */
 export interface WholeProgress {
-  /** Set on the last page of a state. */
+  /** Set on the last page of a listing of the current state. */
   readonly parts: readonly StatePart[];
-  /** They cover all events of the response. If the list is empty, the events take effect together. */
+  /** The spans cover all events of the response. If the list is empty, the events take effect together. */
   readonly spans: readonly WatchSpan[];
   /** The partitions that have now sent their parts of all transactions that were decided before the request. */
   readonly synced: readonly number[];
-  /** The partitions that have now sent all of `seen` that any region can still supply. */
+  /** The partitions that have now sent every write from `seen` that any region can still supply. */
   readonly final: readonly number[];
 }
 
