@@ -28,8 +28,9 @@ export const schemasFeature = 'schemas';
 export const indirectFeature = 'indirect';
 
 /**
- * Tells a connection with a JWT that the node accepts the message `token`. The value is the node's wall clock, which decides when a token
- * expires. The time in the welcome is the region's own, and has another origin.
+ * Tells a connection with a JWT that the node accepts the message `token`. The value is the node's wall clock, which
+ * decides when a token expires. The time in the welcome message is the region's cluster time, which comes from a
+ * different clock.
  */
 export function renewalField(unixMs: number): string {
   return `renewal=${unixMs}`;

@@ -1,6 +1,9 @@
 import type { ControlOperation, Operation } from '@skerry/api';
 
-/** The credit of a queue until the node grants one. Nodes of 0.2 never do. */
+/**
+ * The number of requests that a client may have open in a queue until the node grants credit. Nodes of 0.2 never grant
+ * any.
+ */
 export const creditDefault = 128;
 
 /**
@@ -33,9 +36,9 @@ export function queueOf(operation: Operation | ControlOperation, partition: numb
     case 'history':
       return operation.consistent ? listQueue : localQueue;
     case 'leases':
-      // A request that waits says nothing about the node's load.
+      // A long poll is not queued, because its duration does not reflect the node's load.
       if (operation.waitAbove !== undefined) return null;
-      // A renewal of a Consul session includes this read of one lease.
+      // Renewing a Consul session includes this read of one lease, and renewals are never queued.
       if (!operation.prefix && operation.limit === 0) return null;
       return operation.consistent ? listQueue : localQueue;
     case 'conflicts':
@@ -62,11 +65,14 @@ export function isRenewal({ kind }: Operation | ControlOperation): boolean {
 const intervalMs = 100;
 /** An interval counts as overloaded if this many times more calls joined the queue than left it to be served. */
 const excess = 1.3;
-/** Three intervals in a row tell overload from a burst, which arrives in one. The higher cap keeps the state from flapping. */
+/**
+ * Three overloaded intervals in a row distinguish overload from a burst, which arrives within one. The count can rise
+ * to `strikesMax`, so that the state does not flap.
+ */
 const strikesOverloaded = 3;
 const strikesMax = 6;
 const forgetAfterMs = 1_000;
-/** Under overload a call may wait in a queue for this part of its timeout. */
+/** Under overload, a call may wait in a queue for this fraction of its timeout. */
 const overloadedWaitShare = 1 / 40;
 
 /**
@@ -99,7 +105,8 @@ export class ShedPolicy {
     const elapsedMs = nowMs - this.#sinceMs;
     if (elapsedMs < intervalMs) return;
     if (elapsedMs > forgetAfterMs) this.#strikes = 0;
-    // A queue that does not move at all waits for an election or a disk, and may well drain afterwards.
+    // A queue that does not move at all is waiting for an election or a disk. It may drain afterwards, so it earns no
+    // strike.
     else if (this.#served > 0) {
       const change = this.#arrived > excess * this.#served ? 1 : -1;
       this.#strikes = Math.max(0, Math.min(strikesMax, this.#strikes + change));

@@ -19,9 +19,11 @@ export interface CutPoint {
 }
 
 /**
- * The earliest points at or after the views at which every transaction is whole. A transaction that is committed in one partition moves
- * the others forward to their votes, so that the backup also has whatever it read or overwrote. That may reveal further transactions.
- * All of them were decided before the last view was opened, so recordings that end with a later consistent read contain them.
+ * Returns the earliest point in each partition, at or after its storage view, at which every transaction is either
+ * fully included or fully excluded. If one partition has committed a transaction, the others advance to their votes on
+ * it, so that the backup also contains whatever it read or overwrote. Advancing may include further transactions. All
+ * of them were decided before the last view was opened, so recordings that end with a later consistent read contain
+ * them.
  */
 export function consistentCut(histories: readonly PartitionHistory[]): CutPoint[] {
   const included = new Set<string>();

@@ -26,7 +26,7 @@ function outcome<T>(decode: () => T): T | string {
   }
 }
 
-/** `wire` with the element at a place that `choice` picks put in place of another. */
+/** Returns a copy of `wire` in which the nested element that `choice` selects is replaced with `replacement`. */
 function mutate(wire: Wire, choice: readonly number[], replacement: Wire): Wire {
   if (!Array.isArray(wire) || wire.length === 0 || choice.length === 0) return replacement;
   const copy: Wire[] = [...wire];
@@ -36,7 +36,7 @@ function mutate(wire: Wire, choice: readonly number[], replacement: Wire): Wire 
 }
 
 describe('a frame', () => {
-  it('of a client decodes to the messages that were encoded', () => {
+  it('from a client decodes to the messages that were encoded', () => {
     fc.assert(
       fc.property(fc.array(clientMessages, { maxLength: 5 }), (messages) => {
         expect(decodeClientFrame(encodeFrame(messages))).toEqual(messages);
@@ -44,7 +44,7 @@ describe('a frame', () => {
     );
   });
 
-  it('of a server decodes to the messages that were encoded', () => {
+  it('from a server decodes to the messages that were encoded', () => {
     fc.assert(
       fc.property(fc.array(serverMessages, { maxLength: 5 }), (messages) => {
         expect(decodeServerFrame(encodeFrame(messages))).toEqual(messages);
@@ -52,7 +52,7 @@ describe('a frame', () => {
     );
   });
 
-  it('gives bytes as views of itself, plain ones also of a Buffer', () => {
+  it('decodes byte fields as plain Uint8Array views, even if it is a Buffer', () => {
     const value = new Uint8Array([1, 2, 3]);
     const id = { client: '0'.repeat(32) as never, sequence: 1, answeredBelow: 1, retry: false };
     const frame = Buffer.from(
@@ -65,7 +65,7 @@ describe('a frame', () => {
     expect([...decoded]).toEqual([1, 2, 3]);
   });
 
-  it('is not overwritten by the next one', () => {
+  it('is not overwritten when later frames are encoded', () => {
     const first = encodeFrame([get]);
     const copy = first.slice();
     for (let i = 0; i < 1_000; i++) encodeFrame([{ ...get, requestId: i }]);
@@ -73,8 +73,8 @@ describe('a frame', () => {
   });
 });
 
-describe('the checks of the codec', () => {
-  it('let nothing through that the schemas refuse', () => {
+describe("the codec's validation", () => {
+  it('accepts no message that the zod schemas reject', () => {
     fc.assert(
       fc.property(clientMessages, fc.array(fc.nat(), { maxLength: 5 }), wires, (message, path, junk) => {
         const wire = mutate(unpackWire(encodeFrame([message])), [0, ...path], junk);
@@ -95,7 +95,7 @@ describe('the checks of the codec', () => {
     );
   });
 
-  it('refuse nothing that the schemas let through', () => {
+  it('rejects no message that the zod schemas accept', () => {
     fc.assert(
       fc.property(clientMessages, fc.nat(), fc.oneof(wires, fc.constant('\ud800')), (message, choice, junk) => {
         const changed = changeLeaf(message, choice, junk);
@@ -127,7 +127,7 @@ function changeLeaf(value: ClientMessage, choice: number, junk: unknown): unknow
   }
 }
 
-describe('a bad request in a good frame', () => {
+describe('an invalid request in a valid frame', () => {
   const refused = (change: (wire: Wire[]) => void): unknown => {
     const wire = unpackWire(encodeFrame([get])) as Wire[][];
     change(wire[0] as Wire[]);
@@ -137,7 +137,7 @@ describe('a bad request in a good frame', () => {
   };
   const unpackOne = (message: ClientMessage): Wire => (unpackWire(encodeFrame([message])) as Wire[])[0] as Wire;
 
-  it('is refused alone when its key is not UTF-8, and the frame goes on', () => {
+  it('is rejected if its key is not UTF-8, and the rest of the frame is decoded', () => {
     const frame = encodeFrame([{ ...get, operation: { kind: 'get', key: 'abc', consistent: true } }, get]).slice();
     frame[frame.indexOf(0x62)] = 0xff;
     expect(decodeClientFrame(frame)).toMatchObject([{ kind: 'refused', requestId: 7, code: 'KEY_NOT_UTF8' }, get]);
@@ -153,21 +153,21 @@ describe('a bad request in a good frame', () => {
 
   it.each<[string, string, (wire: Wire[]) => void]>([
     [
-      'an operation that is not known',
+      'an unknown operation',
       'UNKNOWN_OPERATION',
       (wire) => {
         wire[4] = [99];
       },
     ],
     [
-      'a field more than is known',
+      'an extra field in the operation',
       'UNKNOWN_FIELD',
       (wire) => {
         wire[4] = [0, 'k', true, null, 'more'];
       },
     ],
     [
-      'an element more than is known',
+      'an extra element in the request',
       'UNKNOWN_FIELD',
       (wire) => {
         wire.push(1, 1);
@@ -209,14 +209,14 @@ describe('a bad request in a good frame', () => {
       },
     ],
     [
-      'a missing after',
+      'a missing `after` element',
       'BAD_REQUEST',
       (wire) => {
         wire.pop();
       },
     ],
     [
-      'an after on what is not a read',
+      'an `after` on an operation that is not a read',
       'BAD_REQUEST',
       (wire) => {
         wire[4] = [13];
@@ -224,58 +224,58 @@ describe('a bad request in a good frame', () => {
       },
     ],
     [
-      'an after of one list only',
+      'an `after` with only one list',
       'BAD_REQUEST',
       (wire) => {
         wire[5] = [[]];
       },
     ],
     [
-      'a position of no replica',
+      'a position with an invalid replica ID',
       'BAD_REQUEST',
       (wire) => {
         wire[5] = [[[2 ** 48, 1]], []];
       },
     ],
-  ])('is refused alone for %s', (_, code, change) => {
+  ])('is rejected, without affecting the next request, for %s', (_, code, change) => {
     expect(refused(change)).toMatchObject({ kind: 'refused', requestId: 7, code });
   });
 });
 
-describe('a frame of garbage', () => {
+describe('an invalid frame', () => {
   const codeOf = (bytes: readonly number[]): unknown => outcome(() => decodeClientFrame(Uint8Array.from(bytes)));
 
   it.each<[string, number[]]>([
-    ['nothing', []],
-    ['a frame that is no array', [0x01]],
-    ['a message that is no array', [0x91, 0x01]],
-    ['an array of four billion', [0xdd, 0xff, 0xff, 0xff, 0xff]],
-    ['a text of four billion', [0x91, 0xdb, 0xff, 0xff, 0xff, 0xff]],
-    ['bytes of four billion', [0x91, 0xc6, 0xff, 0xff, 0xff, 0xff]],
+    ['an empty frame', []],
+    ['a frame that is not an array', [0x01]],
+    ['a message that is not an array', [0x91, 0x01]],
+    ['an array that declares four billion elements', [0xdd, 0xff, 0xff, 0xff, 0xff]],
+    ['a string that declares four billion bytes', [0x91, 0xdb, 0xff, 0xff, 0xff, 0xff]],
+    ['a byte string that declares four billion bytes', [0x91, 0xc6, 0xff, 0xff, 0xff, 0xff]],
     ['a map', [0x91, 0x81, 0x01, 0x01]],
     ['an extension', [0x91, 0xd4, 0x72, 0x40]],
-    ['bytes left over', [0x90, 0x00]],
-    ['a message of an unknown tag', [0x91, 0x92, 0x63, 0x01]],
-    ['a request without an id to answer to', [0x91, 0x92, 0x01, 0xc0]],
-    ['an integer that no double holds', [0x91, 0x92, 0x02, 0xcf, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff]],
-  ])('ends the connection: %s', (_, bytes) => {
+    ['trailing bytes', [0x90, 0x00]],
+    ['a message with an unknown tag', [0x91, 0x92, 0x63, 0x01]],
+    ['a request without a request ID', [0x91, 0x92, 0x01, 0xc0]],
+    ['an integer above 2^53', [0x91, 0x92, 0x02, 0xcf, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff]],
+  ])('fails with MALFORMED_FRAME: %s', (_, bytes) => {
     expect(codeOf(bytes)).toBe('MALFORMED_FRAME');
   });
 
-  it('nested deeper than the protocol needs ends the connection without a stack overflow', () => {
+  it('that is nested too deeply fails with MALFORMED_FRAME instead of overflowing the stack', () => {
     expect(codeOf(Array.from({ length: 1_000_000 }, () => 0x91))).toBe('MALFORMED_FRAME');
     let deep: Wire = 1;
     for (let i = 0; i < wireDepthMax; i++) deep = [deep];
     expect(unpackWire(packWire(deep))).toEqual(deep);
   });
 
-  it('above the limit ends the connection', () => {
+  it('that exceeds the size limit fails with FRAME_TOO_LARGE', () => {
     const frame = encodeFrame([get]);
     expect(decodeClientFrame(frame, frame.length)).toEqual([get]);
     expect(outcome(() => decodeClientFrame(frame, frame.length - 1))).toBe('FRAME_TOO_LARGE');
   });
 
-  it('never throws anything but a ProtocolError, whatever bytes are changed', () => {
+  it('throws only ProtocolError, whichever bytes are changed', () => {
     fc.assert(
       fc.property(
         fc.array(clientMessages, { minLength: 1, maxLength: 3 }),
@@ -300,8 +300,8 @@ describe('a frame of garbage', () => {
   });
 });
 
-describe('the reader of MessagePack', () => {
-  it('reads what msgpackr reads', () => {
+describe('the MessagePack reader', () => {
+  it('decodes the same values as msgpackr', () => {
     const second = new Unpackr({ useRecords: false });
     fc.assert(
       fc.property(wires, (wire) => {
@@ -311,7 +311,7 @@ describe('the reader of MessagePack', () => {
     );
   });
 
-  it('reads every form of integer that others may write', () => {
+  it('decodes the number encodings that other writers may use', () => {
     const read = (...bytes: number[]): Wire => unpackWire(Uint8Array.from(bytes));
     expect(read(0xcf, 0, 0, 0x01, 0x9a, 0, 0, 0, 1)).toBe(0x019a * 2 ** 32 + 1);
     expect(read(0xd3, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xfe)).toBe(-2);
@@ -322,7 +322,7 @@ describe('the reader of MessagePack', () => {
   });
 });
 
-/** msgpackr gives Buffers in Node. */
+/** Converts the Buffers that msgpackr returns in Node to plain Uint8Arrays. */
 function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return new Uint8Array(value);
   return Array.isArray(value) ? value.map(plain) : value;

@@ -27,8 +27,9 @@ import { hasSharedList, sharedFrame, writeShared } from './shared-messages.ts';
 import { packWire, WireReader, writeArrayHead, writeWire, type Wire } from './wire.ts';
 
 /**
- * A frame is one binary WebSocket message that carries all messages of one turn of the event loop, in order. A message
- * is an array: its tag, then its fields by position. See packages/protocol/README.md. `bytes`: about how many it will take, where that is known.
+ * Encodes a frame: one binary WebSocket message that carries all messages of one event-loop iteration, in order. Each
+ * message is an array of its tag and its positional fields. See packages/protocol/README.md. `bytes` is an estimate of
+ * the frame's size, if the caller has one.
  */
 export function encodeFrame(messages: readonly (ClientMessage | ServerMessage)[], bytes = 0): Uint8Array {
   return sharedFrame(messages, bytes, encodeMessages);
@@ -62,7 +63,7 @@ export function decodeClientFrame(
   });
 }
 
-/** What a server sent. Throws {@link ProtocolError} on anything else. Bytes are views of the frame. */
+/** Decodes a frame from a server. Throws {@link ProtocolError} if it is invalid. Byte arrays are views of the frame. */
 export function decodeServerFrame(bytes: Uint8Array, frameBytesMax: number = Number.MAX_SAFE_INTEGER): ServerMessage[] {
   return decodeFrame(bytes, frameBytesMax, { hot: hotAnswer, other: readServerMessage });
 }
@@ -83,7 +84,7 @@ export function checkOperation(operation: Operation | ControlOperation): void {
   }
 }
 
-/** True if the operation must carry a write id: its effect goes through the log and is owed once. */
+/** True if the operation needs a write ID, because it goes through the log and must take effect at most once. */
 export function isWrite(operation: Operation | ControlOperation): boolean {
   switch (operation.kind) {
     case 'set':

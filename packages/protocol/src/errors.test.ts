@@ -3,8 +3,8 @@ import { decodeServerFrame, encodeFrame } from './codec.ts';
 import { errorCodes, errorEntry, isErrorCode } from '@skerry/api';
 import { ProtocolError } from './protocol-error.ts';
 
-describe('the table of errors', () => {
-  it('passes the codec with every code', () => {
+describe('the error table', () => {
+  it('has only codes that round-trip through the codec', () => {
     for (const code of errorCodes) {
       const message = {
         kind: 'answer' as const,
@@ -15,13 +15,13 @@ describe('the table of errors', () => {
     }
   });
 
-  it('does not take a code that is not in it', () => {
+  it('rejects unknown codes', () => {
     expect(isErrorCode('toString')).toBe(false);
     const unknown = { kind: 'goodbye' as const, code: 'NO_SUCH_CODE' as never, detail: '' };
     expect(() => decodeServerFrame(encodeFrame([unknown]))).toThrow(ProtocolError);
   });
 
-  it('gives every code a sentence and a status of an HTTP error', () => {
+  it('gives every code a full sentence and an HTTP error status', () => {
     for (const code of errorCodes) {
       const { text, httpStatus } = errorEntry(code);
       expect(text).toMatch(/^[A-Z].*\.$/);
@@ -30,7 +30,7 @@ describe('the table of errors', () => {
     }
   });
 
-  it('calls indefinite whatever may come after the request was executed', () => {
+  it('marks errors as indefinite if they can occur after the request was executed', () => {
     for (const code of [
       'CONNECTION_LOST',
       'TIMEOUT',

@@ -4,11 +4,11 @@ import { answerLayout, operationLayout, writeIdLayout } from './layouts.ts';
 /** A layout that `npm run generate` writes a codec for, in `hot-codecs.ts`. */
 export interface HotLayout {
   readonly plan: Plan;
-  /** Of an alternative of a union; null for a record. */
+  /** The kind and tag if the layout is an alternative of a union, or null if it is a record. */
   readonly alternative: { readonly kind: string; readonly tag: number } | null;
 }
 
-/** Nearly all traffic consists of these. */
+/** The layouts that make up nearly all traffic. */
 export const hotLayouts: Readonly<Record<'Get' | 'Set' | 'WriteId' | 'KeyAnswer', HotLayout>> = {
   Get: alternativeOf(operationLayout, 'get'),
   Set: alternativeOf(operationLayout, 'set'),
@@ -21,7 +21,7 @@ function alternativeOf({ alternatives }: Pick<UnionField<never>, 'alternatives'>
   return { plan, alternative: { kind, tag } };
 }
 
-/** What the generated code depends on, as text. */
+/** Returns a signature of everything in a layout that the generated code depends on. */
 export function shapeOf({ plan, alternative }: HotLayout): string {
   const fields = plan.map(({ key, optional, added }) => `${key}${added ? '+' : optional ? '?' : ''}`);
   return [alternative?.tag ?? '-', ...fields].join(' ');

@@ -33,7 +33,7 @@ it('the generated codecs write the same bytes as the layouts, and read them back
   }
 });
 
-it('the generated codecs accept a changed message only if the layouts read the same from it', () => {
+it('the generated codecs accept a mutated message only if the generic layouts decode it identically', () => {
   const change = fc.record({
     part: fc.nat(2),
     at: fc.nat(10),
@@ -64,7 +64,7 @@ it('the generated codecs accept a changed message only if the layouts read the s
   );
 });
 
-it('a value that is written directly has the bytes that msgpackr gives it', () => {
+it('writeWire produces the same bytes as msgpackr', () => {
   const sizes = [0, 31, 32, 127, 128, 255, 256, 65_535, 65_536];
   const edges = sizes.flatMap((size) => [size, 'a'.repeat(size), `${'a'.repeat(size)}é`, new Uint8Array(size)]);
   for (const wire of [

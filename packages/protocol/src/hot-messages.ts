@@ -8,8 +8,8 @@ import type { AnswerMessage, ClientMessage, RequestMessage, ServerMessage } from
 import { writeArrayHead, writeWire, type WireReader } from './wire.ts';
 
 /*
- * Plain gets and sets and their responses go between objects and bytes through the generated codecs, with no arrays in between.
- * The layouts handle every other message, and report what is wrong with an invalid one.
+ * Plain gets and sets and their responses use the generated codecs, which convert directly between objects and bytes
+ * without intermediate arrays. The generic layouts handle every other message, and report the error in an invalid one.
  */
 
 /** The generator imports this package, so outdated codecs must not keep it from working. `npm run check` reports them. */
@@ -22,7 +22,7 @@ const setTag = hotLayouts.Set.alternative?.tag;
 const keyAnswerTag = hotLayouts.KeyAnswer.alternative?.tag;
 const requestLength = 6;
 const answerLength = 3;
-/** Of an element of a message. */
+/** The nesting depth of a message's elements: they are inside the frame's array and the message's array. */
 const depth = 2;
 
 export function isHot(message: ClientMessage | ServerMessage): message is RequestMessage | AnswerMessage {
@@ -32,7 +32,7 @@ export function isHot(message: ClientMessage | ServerMessage): message is Reques
   return message.operation.kind === 'get' || message.operation.kind === 'set';
 }
 
-/** For a message that {@link isHot}. */
+/** Writes a message for which {@link isHot} is true. */
 export function writeHot(writer: ByteWriter, message: RequestMessage | AnswerMessage): void {
   if (message.kind === 'answer') {
     writeWire(writeArrayHead(writer, answerLength).u8(answerTag), message.requestId);

@@ -13,10 +13,12 @@ export interface HttpSchemaBody {
 
 export interface HttpSchemaSummary {
   readonly name: string;
-  /** Set if a manifest gave the schema to this prefix. `keys` start with it, and a `*` in it is no wildcard. */
+  /**
+   * Set if a manifest defined the schema for this prefix. All `keys` start with the prefix, in which `*` is literal.
+   */
   readonly prefix?: string;
   readonly keys: readonly string[];
-  /** Null: the key's extension decides. */
+  /** If null, the key's extension determines the format. */
   readonly format: ValueFormat | null;
   readonly secret: boolean;
   readonly syntaxOnly: boolean;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 /* Bodies of transactions and leases over HTTP. Conditions and operations have the shapes that the client library takes. */
 
 interface Encoded {
-  /** Of `value`; the default is text. */
+  /** The encoding of `value`. The default is text. */
   readonly encoding?: 'base64' | 'text';
 }
 
@@ -54,7 +54,10 @@ export interface HttpLeaseResponse {
   readonly region: string;
 }
 
-/** A lease's ID, `~`, and in base64url the key that it was granted with, which every request about a lease needs. */
+/**
+ * A lease handle consists of the lease ID, `~`, and the base64url form of the key that the lease was granted with.
+ * Every request about a lease needs that key.
+ */
 export const leaseHandlePattern: RegExp = /^([A-Za-z0-9._-]{1,64})~([A-Za-z0-9_-]+)$/;
 export const leaseTtlMsMax: number = 366 * 24 * 3_600_000;
 

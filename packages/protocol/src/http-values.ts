@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { RegionStatusWithLag } from './region-lag.ts';
 import { valueTypes, type ConflictReason, type FieldKinds, type Share, type ValueType } from '@skerry/api';
 
-/** How JSON has the kinds of fields. */
+/** The JSON representation of each kind of field. */
 interface JsonKinds {
   readonly bytes: string;
   readonly byteStrings: readonly string[];
@@ -11,7 +11,7 @@ interface JsonKinds {
   readonly integer: number;
   readonly count: number;
   readonly amount: number;
-  /** Text, since it may be larger than a JSON number holds exactly. */
+  /** A string, because the value may be too large for a JSON number to represent exactly. */
   readonly decimal: string;
   readonly boolean: boolean;
   readonly context: string;
@@ -22,8 +22,8 @@ interface JsonKinds {
 type Types = typeof valueTypes;
 
 /**
- * JSON of values of all types, and of what regions tell (docs/http.md). Bytes are text; if any of one value is not
- * UTF-8, all of it is base64 and `encoding` says so. Documents are always base64.
+ * The JSON form of a value of any type (docs/http.md). Bytes are sent as text. If any part of a value is not UTF-8, all
+ * of its parts are base64, and `encoding` is set. Documents are always base64.
  */
 export type HttpView = {
   [Type in ValueType]: { readonly type: Type; readonly encoding?: 'base64' } & {
@@ -36,17 +36,17 @@ export interface HttpConflictsResponse {
     readonly id: string;
     readonly key: string;
     readonly reason: ConflictReason;
-    /** null: a delete. */
+    /** The discarded value, or null if a delete was discarded. */
     readonly loser: HttpView | null;
     readonly loserVersion: string;
-    /** null: not known (any more). */
+    /** Null if the region is unknown, or is no longer known. */
     readonly loserRegion: string | null;
     readonly winner: HttpView | null;
     readonly winnerVersion: string;
     readonly winnerRegion: string | null;
     readonly timeMs: number;
   }[];
-  /** Pass as `before` for what comes after; null: that was all. */
+  /** Pass this as `before` to get the next page. Null on the last page. */
   readonly next: string | null;
   /** The node had not applied everything that the session has seen. */
   readonly behind?: true;
@@ -84,7 +84,7 @@ const kinds: { readonly [Kind in keyof JsonKinds]: z.ZodType<JsonKinds[Kind]> } 
 
 type Described = Readonly<Record<string, keyof FieldKinds>>;
 
-/** Bytes that are text, mostly: `encoding` tells where they are not. */
+/** True for byte fields that are sent as text by default, and as base64 if `encoding` is set. */
 function isText(kind: keyof FieldKinds | undefined): boolean {
   return kind === 'bytes' || kind === 'byteStrings';
 }
@@ -110,8 +110,9 @@ export const httpViewSchema: z.ZodType<HttpView> = z.discriminatedUnion(
 );
 
 /**
- * What a write of a type may say: `{ [action]: its first field, or true }` and the other fields. A type that has no actions is
- * given its fields alone; one that is switched on and off, `enabled`.
+ * Returns the schema of the request body that changes a value of this type. The body has the action as a key, whose
+ * value is the action's first field (or true if it has none), and then the remaining fields. A type without actions
+ * takes just its fields, and a flag takes `enabled`.
  */
 export function httpBodySchema(type: ValueType): z.ZodType<Readonly<Record<string, unknown>>> {
   const { changes } = valueTypes[type];
@@ -132,7 +133,7 @@ export function httpBodySchema(type: ValueType): z.ZodType<Readonly<Record<strin
   });
 }
 
-/** `{"add": integer}`. */
+/** Returns an example body for error messages, such as `{"add": integer}`. */
 function sampleOf(action: string, fields: Described): string {
   const [first, ...rest] = Object.entries(fields);
   const said = [[action, first === undefined ? 'true' : saying(first)], ...rest.map((one) => [one[0], saying(one)])];

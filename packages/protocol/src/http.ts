@@ -6,8 +6,8 @@ import type { Outcome, ReceiptState } from '@skerry/api';
 import { httpViolationSchema, type HttpViolation } from './http-schemas.ts';
 
 /**
- * Bodies of the HTTP API (docs/http.md). JSON carries a value as text; bytes that are not UTF-8 as base64, and then
- * `encoding` says so. A body of `PUT` is the value itself.
+ * The response body for one key in the HTTP API (docs/http.md). JSON carries a value as text. A value that is not UTF-8
+ * is sent as base64, and `encoding` is then set. The request body of a `PUT` is the raw value.
  */
 export interface HttpKeyResponse {
   readonly valid: boolean;
@@ -15,16 +15,19 @@ export interface HttpKeyResponse {
   readonly value: string | null;
   readonly encoding?: 'base64';
   readonly version: string | null;
-  /** The value of every type but the register; `value` is null then. Absent if there is no such key. */
+  /** The value, for every type except the register. `value` is then null. Absent if the key does not exist. */
   readonly view?: HttpView;
   readonly outcome?: Outcome;
-  /** Address of the receipt's state: `/v1/receipts/<receipt>`. */
+  /** The URL at which to query the state of the write: `/v1/receipts/<receipt>`. */
   readonly receipt?: string;
-  /** Address that tells the outcome when it is known: `/v1/tickets/<ticket>`. */
+  /** The URL that returns the write's outcome once it is known: `/v1/tickets/<ticket>`. */
   readonly ticket?: string;
-  /** Older than what the `Skerry-Session` of the request has seen, perhaps: it did not come here in time. */
+  /** The response may be stale, because the node did not catch up with the request's `Skerry-Session` in time. */
   readonly behind?: true;
-  /** Of a local read: how long ago the node last heard from the leader, also in `Skerry-Staleness-Ms`. Absent if unknown. */
+  /**
+   * For a local read, how long ago the node last heard from the leader, also in `Skerry-Staleness-Ms`. Absent if
+   * unknown.
+   */
   readonly stalenessMs?: number;
   /** For a write with `regions`, the regions that have it. */
   readonly replicatedTo?: readonly string[];
@@ -38,11 +41,14 @@ export interface HttpKeyResponse {
 export interface HttpSwapBody {
   readonly newValue: string | null;
   readonly oldValue: string | null;
-  /** Of both values; text unless it says base64. */
+  /** The encoding of both values. The default is text. */
   readonly encoding?: 'base64' | 'text';
 }
 
-/** A key and its value: `value` of a register, `view` of every other type. Neither: it is deleted, or only keys were asked for. */
+/**
+ * A key with its value, which is in `value` for a register and in `view` for other types. Both are empty if the key was
+ * deleted, or if only keys were requested.
+ */
 export interface HttpEntry {
   readonly key: string;
   readonly value: string | null;
@@ -61,7 +67,7 @@ export interface HttpListResponse {
   readonly region: string;
 }
 
-/** How many keys of a prefix there were and are gone. */
+/** The response to deleting a prefix, with the number of keys that were deleted. */
 export interface HttpDeletedResponse {
   readonly deleted: number;
   readonly region: string;
@@ -94,14 +100,14 @@ export interface HttpProblem {
   readonly definite: boolean;
   readonly retry: string;
   readonly ticket?: string;
-  /** Of the keys under a prefix, so many were deleted before this. */
+  /** For a prefix delete, the number of keys that were deleted before the error. */
   readonly deleted?: number;
   /** Both are set if a write with `regions` timed out after this region had committed it. */
   readonly outcome?: 'applied';
   readonly replicatedTo?: readonly string[];
-  /** The first stored values that keep a schema from being set. */
+  /** The first stored values that violate a schema, and so prevent it from being set. */
   readonly violations?: readonly HttpViolation[];
-  /** The region that refused. */
+  /** The region that returned the error. */
   readonly region?: string;
 }
 

@@ -2,12 +2,15 @@ import { earlierView, type Answer, type ValueView } from '@skerry/api';
 import type { CancelMessage, ServerMessage } from './messages.ts';
 
 /**
- * Said by clients that know all types of values that there are: they cancel a request that nobody makes, which earlier nodes pass
- * over. A client that does not say it would not understand a type that came after the first clients of this protocol version.
+ * A client sends this message to announce that it supports all value types. It cancels a reserved request ID, which
+ * older nodes ignore. A client that does not send it is assumed to know only the original types of this protocol
+ * version.
  */
 export const knowsLaterTypes: CancelMessage = { kind: 'cancel', requestId: 0xffff_ffff };
 
-/** The message with what such a client knows in the place of values that it does not. */
+/**
+ * Converts a message for a client that has not sent {@link knowsLaterTypes}, by replacing values that it cannot read.
+ */
 export function forEarlierClient(message: ServerMessage): ServerMessage {
   if (message.kind !== 'answer') return message;
   const answer = withKnownViews(message.answer);
@@ -32,7 +35,7 @@ function withKnownViews(answer: Answer): Answer {
         })),
       };
     case 'error':
-      // Of which they know that it passes.
+      // These clients do not know RATE_LIMITED, but they do know that OVERLOADED is temporary.
       return answer.code === 'RATE_LIMITED' ? { ...answer, code: 'OVERLOADED' } : answer;
     default:
       return answer;

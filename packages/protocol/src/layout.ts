@@ -17,7 +17,7 @@ export class Refusal extends Error {
 
 /** The encoding of one type of field in a positional array. `read` throws {@link Refusal} for an invalid value. */
 export interface Field<T> {
-  /** For packages/protocol/README.md. */
+  /** The type's name in packages/protocol/README.md. */
   readonly name: string;
   readonly write: (value: T) => Wire;
   readonly read: (wire: Wire | undefined) => T;
@@ -48,7 +48,7 @@ export const bool: Field<boolean> = {
   },
 };
 
-/** A field that is there, as true, or absent. */
+/** A flag that is either true or absent. */
 export const yes: Field<true> = {
   name: 'true',
   write: same,
@@ -68,7 +68,7 @@ export const finite: Field<number> = {
   },
 };
 
-/** A safe integer from `min` to `max`; of either sign if neither is given. */
+/** A safe integer from `min` to `max`. Without bounds, it may be negative. */
 export function integer(min: number = Number.MIN_SAFE_INTEGER, max: number = Number.MAX_SAFE_INTEGER): Field<number> {
   const name =
     min === Number.MIN_SAFE_INTEGER
@@ -95,7 +95,7 @@ export const text: Field<string> = {
   },
 };
 
-/** A text that names keys, so that its error says so. */
+/** A string that is a key or a prefix. Invalid UTF-8 fails with KEY_NOT_UTF8 instead of BAD_REQUEST. */
 export const keyText: Field<string> = {
   name: 'key',
   write: same,
@@ -106,7 +106,7 @@ export const keyText: Field<string> = {
   },
 };
 
-/** A text that `test` takes, branded as `T`. */
+/** A string that must pass `test`, branded as `T`. */
 export function checkedText<T extends string>(name: string, test: (value: string) => boolean): Field<T> {
   return {
     name,
@@ -127,7 +127,7 @@ export const binary: Field<Uint8Array> = {
   },
 };
 
-/** One of a few texts, as its position in the list. */
+/** An enumeration of strings, encoded as the value's index in the list. */
 export function oneOf<T extends string>(...texts: readonly T[]): Field<T> {
   const expected = texts.map((choice, at) => `${at} ${choice}`).join(', ');
   return {
@@ -149,7 +149,7 @@ export function nullable<T>(field: Field<T>): Field<T | null> {
   };
 }
 
-/** A field that may be absent, which is nil on the wire; not for types that have null themselves. */
+/** A field that is nil on the wire when absent. Do not use it for types that include null. */
 export function optional<T>(field: Field<T>): OptionalField<T> {
   return { ...field, name: `${field.name}, nil if absent`, optional: true };
 }
@@ -229,7 +229,7 @@ export function union<T extends { readonly kind: string }>(
   return unionOf<T>({ name, unknown, alternatives, nameOf: ({ kind }) => kind, begin: (kind) => ({ kind }) });
 }
 
-/** The same for objects that are told apart by `type` and, where a type has several, `action`: `type.action`. */
+/** Like `union`, for objects that are discriminated by `type` and, if the type has several actions, by `action`. */
 export function typeUnion<T extends Typed>(name: string, alternatives: TypeAlternatives<T>): UnionField<T> {
   return unionOf<T>({
     name,
@@ -245,11 +245,11 @@ export function typeUnion<T extends Typed>(name: string, alternatives: TypeAlter
 
 interface UnionPlan<T> {
   readonly name: string;
-  /** Of an alternative that is not there. */
+  /** The error code for an unknown alternative. */
   readonly unknown: ErrorCode;
   readonly alternatives: object;
   readonly nameOf: (value: T) => string;
-  /** A new object of that alternative, without its fields. */
+  /** Creates an object of the given alternative that has only its discriminating properties. */
   readonly begin: (alternative: string) => Record<string, unknown>;
 }
 

@@ -101,7 +101,7 @@ const kinds: { readonly [Kind in keyof FieldKinds]: Field<FieldKinds[Kind]> } = 
   shares: list(share),
 };
 
-/** Alternatives with their tags: they stand in order. */
+/** Assigns each alternative its position in the list as its tag. */
 function tagged(alternatives: readonly (readonly [string, Readonly<Record<string, keyof FieldKinds>>])[]): object {
   const fieldsOf = (fields: Readonly<Record<string, keyof FieldKinds>>): object =>
     Object.fromEntries(Object.entries(fields).map(([field, kind]) => [field, kinds[kind]]));
@@ -394,7 +394,10 @@ const limits: RecordField<ClientLimits> = record<ClientLimits>('limits', {
 
 type ClientControlMessage = Exclude<ClientMessage, { readonly kind: 'request' }>;
 
-/** What a client sends, except for requests: those are taken apart field by field, so that one bad one can be refused. */
+/**
+ * The layout of all client messages except requests. Requests are decoded separately, so that an invalid one can be
+ * rejected without closing the connection.
+ */
 export const clientControlLayout: UnionField<ClientControlMessage> = union<ClientControlMessage>('message', {
   hello: [0, { protocolVersion: uint, cluster: textOrNil }],
   cancel: [2, { requestId }],

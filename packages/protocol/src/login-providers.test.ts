@@ -49,7 +49,7 @@ test.each([google, { ...issuer, clientSecret: 's' }])(
   },
 );
 
-test('a secret goes into the header only if the provider accepts it nowhere else', () => {
+test('the client secret is sent in the header only if the provider does not accept it in the body', () => {
   const lists = [[], ['client_secret_basic'], ['client_secret_basic', 'client_secret_post']];
   const inHeader = lists.map((list) =>
     sendsSecretInHeader({ ...standard, token_endpoint_auth_methods_supported: list }),
@@ -64,7 +64,7 @@ test.each([
   ],
   [{ error_code: 'rate_limit_exceeded' }, { error: 'rate_limit_exceeded' }],
   [{ id_token: 'a.b.c' }, { access_token: 'none' }],
-])('the response %j gets %j', (given, expected) => {
+])('the provider response %j is normalized to contain %j', (given, expected) => {
   expect(JSON.parse(standardResponse(issuer, JSON.stringify(given)).body)).toMatchObject(expected);
 });
 

@@ -3,7 +3,7 @@ import type { LoginIssuer } from './login.ts';
 
 /* The ways in which identity providers deviate from OpenID Connect, for the CLI and the console. */
 
-/** Node and browsers both have it, but the pure packages have the types of neither. */
+/** Node and browsers both have `btoa`, but platform-independent packages include the type declarations of neither. */
 declare function btoa(text: string): string;
 
 /** The members of a discovery document that decide what a login requests. */
@@ -21,7 +21,10 @@ const entraMembers = ['cloud_instance_name', 'tenant_region_scope', 'msgraph_hos
 const entraHosts =
   /^https:\/\/([^/]+\.)?(microsoftonline\.(com|us|cn)|chinacloudapi\.cn|windows\.net|b2clogin\.(com|cn)|ciamlogin\.com)[:/]/;
 
-/** National clouds, B2C and External ID have other hosts, and tenants can have their own, so the document also decides. */
+/**
+ * Detects Entra ID. National clouds, B2C and External ID use other hosts, and tenants can have custom domains, so this
+ * also inspects the discovery document.
+ */
 function isEntra(metadata: ProviderMetadata): boolean {
   const { issuer, authorization_endpoint: endpoint = '', claims_supported: claims = [] } = metadata;
   return (
@@ -33,7 +36,10 @@ function isEntra(metadata: ProviderMetadata): boolean {
   );
 }
 
-/** Behind another name, Google shows by its endpoint, or by needing a secret without having `offline_access`. */
+/**
+ * Detects Google. Under another URL, it is recognized by its endpoint, or because it needs a client secret and lacks
+ * `offline_access`.
+ */
 function isGoogle({ url, clientSecret }: LoginIssuer, metadata: ProviderMetadata): boolean {
   const lacksOfflineAccess = metadata.scopes_supported?.includes('offline_access') === false;
   return (
@@ -96,7 +102,10 @@ export function sendsSecretInHeader({
 export interface StandardResponse {
   /** The body in the form that the standards require. */
   readonly body: string;
-  /** The provider may have revoked the previous one, so the caller must keep it even if the rest is unusable. */
+  /**
+   * The new refresh token. The provider may have revoked the previous one, so the caller must keep this one even if the
+   * rest of the response is unusable.
+   */
   readonly refreshToken: string | null;
 }
 
@@ -105,7 +114,7 @@ export function standardResponse(issuer: LoginIssuer, text: string): StandardRes
   const given = parseObject(text);
   if (given === null) return { body: text, refreshToken: null };
   const body = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== null && value !== ''));
-  // Google has its own names for these two.
+  // Google uses nonstandard names for these two fields.
   body['verification_uri'] ??= body['verification_url'];
   body['error'] ??= body['error_code'];
   // The first version of Entra ID sends numbers as text.

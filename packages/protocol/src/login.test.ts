@@ -15,7 +15,7 @@ test.each([
   ['http://127.0.0.1@example.com', false],
   ['https://user:secret@example.com', false],
   ['file:///etc/passwd', false],
-])('%s is protected: %s', (url, expected) => {
+])('isProtectedUrl(%s) is %s', (url, expected) => {
   expect(isProtectedUrl(url)).toBe(expected);
 });
 

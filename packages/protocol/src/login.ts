@@ -15,7 +15,7 @@ export interface LoginIssuer {
   readonly url: string;
   readonly audience: string;
   readonly clientId: string;
-  /** Google requires one even from a public client. Anybody can read it. */
+  /** Google requires a secret even from a public client. This value is readable without authentication. */
   readonly clientSecret?: string | undefined;
   /** Whether a login sends `prompt=consent`. The default depends on the provider. */
   readonly promptConsent?: boolean | undefined;
@@ -43,7 +43,10 @@ export interface LoginTokens {
   readonly expiresAtMs: number;
 }
 
-/** A refresh is due this long before the expiry at most, so that an outage of the provider delays few commands. */
+/**
+ * The maximum time before expiry at which a token is refreshed. Refreshing early means that an outage of the provider
+ * delays few commands.
+ */
 const refreshAheadMsMax = 300_000;
 
 /** Whether secrets and signing keys can travel to and from this address: it has HTTPS, or is on loopback. */

@@ -3,8 +3,8 @@ import type { ErrorCode } from '@skerry/api';
 import type { After, Answer, Causality, ControlOperation, Operation, RegionCount, WriteId } from '@skerry/api';
 
 /**
- * Raised with every change of the messages or their layout; the tripwire test demands it. Both sides must have the
- * same one.
+ * Both sides must use the same version. Increment it for every incompatible change to the messages or their layout,
+ * which `version.test.ts` detects.
  */
 export const protocolVersion = 2;
 
@@ -23,11 +23,11 @@ export type ClientMessage =
   | TokenMessage
   | FeaturesMessage;
 
-/** The first message of a client. Nothing else is taken before it. */
+/** The first message of a client. The node accepts no other message before it. */
 export interface HelloMessage {
   readonly kind: 'hello';
   readonly protocolVersion: number;
-  /** null: any cluster. Another cluster's node says goodbye with WRONG_CLUSTER. */
+  /** The expected cluster, or null for any. A node of another cluster closes the connection with WRONG_CLUSTER. */
   readonly cluster: string | null;
 }
 
@@ -37,7 +37,7 @@ export interface RequestMessage {
   readonly operation: Operation | ControlOperation;
   /** Present on writes. */
   readonly id?: WriteId;
-  /** null: blocking. */
+  /** The timeout, or null for a blocking request. */
   readonly timeoutMs: number | null;
   /** A plain {@link Causality} is allowed only on reads. */
   readonly after?: After | Causality;
@@ -96,17 +96,20 @@ export interface WelcomeMessage {
   readonly region: RegionId;
   readonly node: NodeId;
   readonly partitionCount: number;
-  /** The region's cluster time as far as the node knows it, milliseconds: client ids begin with it and what passed since. */
+  /**
+   * The region's cluster time in milliseconds, as the node knows it. A client ID begins with this time plus the time
+   * that has elapsed since.
+   */
   readonly nowMs: number;
   readonly limits: ClientLimits;
   readonly members: readonly Member[];
-  /** Leader by partition as this node knows it; null: none known. */
+  /** The leader of each partition as this node knows it, or null if it knows none. */
   readonly leaders: readonly (NodeId | null)[];
   /** All regions of the cluster, this one included. */
   readonly regions: readonly RegionClients[];
 }
 
-/** A region and where its nodes take clients. */
+/** A region and the client URLs of its nodes. */
 export interface RegionClients {
   readonly region: RegionId;
   readonly clientUrls: readonly string[];
@@ -155,7 +158,7 @@ export interface AnswerMessage {
   readonly answer: Answer;
 }
 
-/** Sent when the directory or a leader changed; replaces what was known. */
+/** Sent when the members, the regions or a leader change. It replaces the client's previous lists. */
 export interface MembersMessage {
   readonly kind: 'members';
   readonly members: readonly Member[];

@@ -35,7 +35,10 @@ export const documentSchemas: Readonly<Record<string, z.ZodType>> = {
 
 const raw = query('raw', flag, 'Return only the content. A missing key then returns 404.');
 
-/** The operations on a document as JSON. The one that writes Automerge chunks is like those of the other types. */
+/**
+ * The operations that read and edit a document as JSON. The one that writes Automerge chunks is defined with the other
+ * value types.
+ */
 export const documentOperations: JsonObject = {
   get: operation(
     'getDocument',

@@ -28,7 +28,7 @@ export const consistent: JsonObject = query(
   { ...flag, default: true },
   'If false, the request uses the local view of this node and needs no quorum.',
 );
-// Without `default`: generated clients send what stands there, and both together contradict each other.
+// This parameter has no `default`. Generated clients would send it, and it could then conflict with `timeout`.
 export const blocking: JsonObject = query(
   'blocking',
   flag,
@@ -134,7 +134,7 @@ export const refusedContent: JsonObject = {
   'application/problem+json': { schema: reference('Problem') },
 };
 
-/** The value alone, too. */
+/** The response to a read, which can be JSON or the raw value. */
 export const valueAnswer: JsonObject = {
   ...keyAnswer,
   content: {

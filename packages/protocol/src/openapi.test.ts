@@ -6,7 +6,7 @@ describe('the OpenAPI document', () => {
   const document = openApiDocument({ version: '1.2.3' });
   const text = JSON.stringify(document);
 
-  it('refers only to schemas that it holds', () => {
+  it('references only schemas that it defines', () => {
     const { schemas } = document['components'] as { schemas: Record<string, unknown> };
     const references = [...text.matchAll(/"\$ref":"#\/components\/schemas\/([^"]+)"/g)].map(
       (match) => match[1] as string,
@@ -15,18 +15,18 @@ describe('the OpenAPI document', () => {
     expect(references.filter((name) => !(name in schemas))).toEqual([]);
   });
 
-  it('gives every operation a name of its own and a problem as its error', () => {
+  it('gives every operation a unique ID and a problem+json error response', () => {
     const names = [...text.matchAll(/"operationId":"([^"]+)"/g)].map((match) => match[1]);
     expect(new Set(names).size).toBe(names.length);
     expect([...text.matchAll(/"default":\{[^}]*"application\/problem\+json"/g)].length).toBe(names.length);
   });
 
-  it('says that every answer names its region', () => {
+  it('declares the Skerry-Region header on every response', () => {
     const responses = [...text.matchAll(/"(?:default|[2-5]\d\d)":\{/g)].length;
     expect([...text.matchAll(/"Skerry-Region":\{/g)].length).toBe(responses);
   });
 
-  it('describes bodies as the schemas check them', () => {
+  it('requires and forbids the same body fields as the zod schema', () => {
     const { schemas } = document['components'] as {
       schemas: Record<string, { additionalProperties: boolean; required: string[] }>;
     };

@@ -51,11 +51,11 @@ import { schemaPaths, schemaSchemas } from './openapi-schemas.ts';
 
 interface ValueRoute extends HttpRoute {
   readonly type: ValueType;
-  /** `put` where the body says what the value is to be, `post` where it says what to do with it. */
+  /** `put` if the body contains the new value, and `post` if it describes a change to the value. */
   readonly method: 'post' | 'put';
 }
 
-/** Types that have addresses of their own. */
+/** The value types that have their own HTTP routes. */
 export const httpValueRoutes: readonly ValueRoute[] = Object.entries(valueTypes).flatMap(([type, described]) =>
   'http' in described
     ? [
@@ -271,7 +271,7 @@ const declined: JsonObject = {
   content: refusedContent,
 };
 
-/** The two operations of a key of one type. */
+/** Returns the read and write operations for one value type. */
 function value({ name, shows, does, method, type }: ValueRoute): JsonObject {
   return {
     parameters: [keyParameter],
@@ -294,7 +294,7 @@ function value({ name, shows, does, method, type }: ValueRoute): JsonObject {
   };
 }
 
-/** OpenAPI 3.1 names the dialect of all its schemas itself. */
+/** Removes `$schema`, because an OpenAPI 3.1 document defines the dialect for all of its schemas. */
 function withoutDialect(schema: JsonObject): JsonObject {
   const { $schema: _, ...rest } = schema;
   return rest;

@@ -10,12 +10,12 @@ function requestOf(depth: number): RequestMessage {
   return { kind: 'request', requestId: 1, timeoutMs: null, operation: { kind: 'program', steps, consistent: true } };
 }
 
-it('a frame carries branches up to the limit on their depth', () => {
+it('a program may nest branches up to the depth limit, and no deeper', () => {
   const [deepest, tooDeep] = [requestOf(programLimits.depthMax), requestOf(programLimits.depthMax + 1)];
   expect(decodeClientFrame(encodeFrame([deepest, tooDeep]))).toMatchObject([deepest, { code: 'TXN_TOO_LARGE' }]);
 });
 
-it('a branch that counts more steps than follow it is rejected', () => {
+it('a branch that declares more steps than the program contains is rejected', () => {
   const operation = [60, [[3, [], 2 ** 40, 0]], true];
   expect(decodeClientFrame(packWire([[1, 1, null, null, operation, null]]))).toMatchObject([{ code: 'BAD_REQUEST' }]);
 });

@@ -54,7 +54,10 @@ const condition = record<Condition>('condition', {
   ifEmpty: optional(bool),
 });
 
-/** A frame allows only a few levels of arrays, so the steps of a branch follow it in one list, and the branch counts them. */
+/**
+ * The wire form of a step. A frame allows only a few levels of nested arrays, so a branch stores the number of its
+ * steps, and they follow it in one flat list.
+ */
 type FlatStep =
   | Exclude<ProgramStep, BranchStep>
   | (Pick<BranchStep, 'kind' | 'conditions'> & { readonly thenCount: number; readonly otherwiseCount: number });

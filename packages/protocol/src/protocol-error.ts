@@ -1,6 +1,6 @@
 import { errorTable, type ErrorCode } from '@skerry/api';
 
-/** A frame or a handshake that cannot be gone on with: the connection ends with this code as the reason. */
+/** An unrecoverable error in a frame or a handshake. The connection is closed with this code as the reason. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError';
   readonly code: ErrorCode;

@@ -2,12 +2,15 @@ import type { RegionStatus } from '@skerry/api';
 
 type PartitionStatus = RegionStatus['partitions'][number];
 
-/** A region's status as JSON shows it. Where `lagKnown` is false, `lagMs` is 0 although the lag may be any. */
+/** The JSON form of a region's status. If `lagKnown` is false, `lagMs` is 0, but the actual lag is unknown. */
 export type RegionStatusWithLag = Omit<RegionStatus, 'partitions'> & {
   readonly partitions: readonly (PartitionStatus & { readonly lagKnown: boolean })[];
 };
 
-/** A region that is not up may have written anything since its last heartbeat, so only entries that are known to wait show its lag. */
+/**
+ * A region that is not up may have accepted writes since its last heartbeat. Its lag is therefore known only if some of
+ * its entries are known to be unapplied.
+ */
 export function isLagKnown(state: RegionStatus['state'], { head, applied }: PartitionStatus): boolean {
   return state === 'self' || state === 'up' || head > applied;
 }

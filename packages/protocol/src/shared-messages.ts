@@ -17,7 +17,10 @@ export function hasSharedList(message: ClientMessage | ServerMessage): message i
 
 type Messages = readonly (ClientMessage | ServerMessage)[];
 
-/** Encodes a frame that ends with a shared list only if it differs from the last such frame. */
+/**
+ * Encodes a frame. If it ends with a shared list and equals the previous frame for that list, the cached bytes are
+ * reused.
+ */
 export function sharedFrame(
   messages: Messages,
   bytes: number,
@@ -45,9 +48,9 @@ function areSame(these: Messages, those: Messages): boolean {
   return true;
 }
 
-/** For a message that {@link hasSharedList}. */
+/** Writes a message for which {@link hasSharedList} is true. */
 export function writeShared(writer: ByteWriter, { requestId, answer }: AnswerMessage): void {
-  // A view would keep the memory of other frames.
+  // Copy the bytes, because a view would keep the buffer of other frames alive.
   const pack = (): Uint8Array => new Uint8Array(packWire(fieldsOf(answer)[listAt] as Wire));
   const list = encodingOf(listOf(answer) as readonly unknown[], 'native', pack);
   const fields = fieldsOf('events' in answer ? { ...answer, events: [] } : ({ ...answer, entries: [] } as Answer));

@@ -18,12 +18,12 @@ const shown = (view: ValueView): ServerMessage => {
   const answer: KeyAnswer = { kind: 'key', valid: true, timeout: false, value: null, version: '1', view };
   return { kind: 'answer', requestId: 7, answer };
 };
-/** The wire of the change in a frame that holds one update. */
+/** Extracts the encoded change from a frame that holds one update. */
 const changeOf = (frame: Uint8Array): Wire => (((unpackWire(frame) as Wire[])[0] as Wire[])[4] as Wire[])[2] as Wire;
 const viewOf = (frame: Uint8Array): Wire => (((unpackWire(frame) as Wire[])[0] as Wire[])[2] as Wire[])[8] as Wire;
 
 /** Clients in other languages are written against these bytes; they change only with the version of the protocol. */
-describe('the bytes of version 2', () => {
+describe('the wire encoding in protocol version 2 is fixed for', () => {
   it.each<[string, ClientMessage, string]>([
     [
       'a read that waits for what its session saw',
@@ -66,7 +66,7 @@ describe('the bytes of version 2', () => {
       '919301099a00c3c2c0a134c0c0c09204c3c3',
     ],
     [
-      'what a node has applied',
+      'a seen message',
       {
         kind: 'seen',
         partitions: [
@@ -116,7 +116,7 @@ describe('the bytes of version 2', () => {
   });
 });
 
-describe('a change that is not one', () => {
+describe('an invalid value change or view', () => {
   const refused = (change: Wire): unknown => {
     const wire = unpackWire(encodeFrame([update({ type: 'counter', action: 'reset' })])) as Wire[][][];
     ((wire[0] as Wire[][])[4] as Wire[])[2] = change;
@@ -124,18 +124,21 @@ describe('a change that is not one', () => {
   };
 
   it.each<[string, Wire]>([
-    ['an amount that is no whole number', [1, 1.5]],
-    ['an amount that no double holds exactly', [1, 2 ** 53]],
+    ['an amount that is not an integer', [1, 1.5]],
+    ['an amount that is not a safe integer', [1, 2 ** 53]],
     ['an unknown change', [9]],
-    ['a document of a negative number of operations', [7, Uint8Array.of(), -1]],
-    ['text for bytes', [3, 'a']],
-  ])('is refused: %s', (_, change) => {
+    ['a document with a negative number of operations', [7, Uint8Array.of(), -1]],
+    ['a string in place of bytes', [3, 'a']],
+  ])('is rejected with BAD_REQUEST: %s', (_, change) => {
     expect(refused(change)).toMatchObject({ kind: 'refused', requestId: 7, code: 'BAD_REQUEST' });
   });
 
-  it.each<Wire>(['', '-', '-0', '01', '1.0', '1e3', 5])('a total of %j is no decimal', (total) => {
-    const wire = unpackWire(encodeFrame([shown({ type: 'counter', total: '0' })])) as Wire[][];
-    ((wire[0] as Wire[])[2] as Wire[])[8] = [2, total];
-    expect(() => decodeServerFrame(packWire(wire))).toThrow('MALFORMED_FRAME');
-  });
+  it.each<Wire>(['', '-', '-0', '01', '1.0', '1e3', 5])(
+    "is rejected if a counter's total is %j, which is not a canonical decimal string",
+    (total) => {
+      const wire = unpackWire(encodeFrame([shown({ type: 'counter', total: '0' })])) as Wire[][];
+      ((wire[0] as Wire[])[2] as Wire[])[8] = [2, total];
+      expect(() => decodeServerFrame(packWire(wire))).toThrow('MALFORMED_FRAME');
+    },
+  );
 });

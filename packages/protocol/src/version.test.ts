@@ -20,7 +20,7 @@ const released: Readonly<Record<number, string>> = {
   2: '548ed86f16f008889e67a3f9593b3e6c',
 };
 
-it('changes only with a new protocol version', () => {
+it('the message layouts match the recorded hash of this protocol version', () => {
   const shape = JSON.stringify([
     jsonSchemaOf(clientMessageSchema),
     jsonSchemaOf(serverMessageSchema),
@@ -43,7 +43,7 @@ it('changes only with a new protocol version', () => {
   expect(hash).toBe(released[protocolVersion]);
 });
 
-it('tells clients of before, who are not limited by a token, what they know', () => {
+it('an older client receives OVERLOADED in place of RATE_LIMITED', () => {
   const limited = {
     kind: 'answer',
     requestId: 1,

@@ -2,7 +2,7 @@ import { plainBytes, asciiText, utf8Decode, type ByteWriter } from '@skerry/base
 import { Packr } from 'msgpackr';
 import { ProtocolError } from './protocol-error.ts';
 
-/** What a frame is made of: the part of MessagePack that needs no extension and no map. */
+/** The values in a frame: the subset of MessagePack without maps and extension types. */
 export type Wire = null | boolean | number | string | Uint8Array | readonly Wire[];
 
 /**
@@ -21,19 +21,19 @@ const clientIdLength = 32;
 
 const packr = new Packr({ useRecords: false, encodeUndefinedAsNil: true });
 
-/** Small values share memory of this size. */
+/** The size of the buffer that small encoded values share. */
 const sharedBytes = 8 * 1_024;
-/** From here on a value gets memory of its own. */
+/** A value of at least this size gets its own buffer. */
 const largeBytes = 64 * 1_024;
 
 /**
- * MessagePack of `value`; the result is a view of memory that is not reused. `bytes`: about how many it takes, where that is known. A large
- * value is then written once, instead of again each time the memory for it was too small.
+ * Encodes `value` as MessagePack. The result is a view of memory that is never reused. `bytes` is an optional size
+ * estimate, which avoids copying a large value each time the buffer has to grow.
  */
 export function packWire(value: Wire, bytes = 0): Uint8Array {
   if (bytes >= largeBytes) packr.useBuffer(memory(bytes + sharedBytes));
   const packed = packr.pack(value) as Uint8Array;
-  // msgpackr would make all further memory as large.
+  // Switch back to a small buffer. Otherwise msgpackr would allocate all later buffers at this size.
   if (packed.length >= largeBytes) packr.useBuffer(memory(sharedBytes));
   return packed;
 }
@@ -54,13 +54,13 @@ export function writeArrayHead(writer: ByteWriter, count: number): ByteWriter {
   return count < 0x1_0000 ? writer.u8(0xdc).u16(count) : writer.u8(0xdd).u32(count);
 }
 
-/** `head` is the type byte for a size of one byte; those for two and four bytes follow it. */
+/** Writes a type byte and a size. `head` is the type byte for a 1-byte size. The next two are for 2 and 4 bytes. */
 function writeSized(writer: ByteWriter, head: number, size: number): ByteWriter {
   if (size < 0x100) return writer.u8(head).u8(size);
   return size < 0x1_0000 ? writer.u8(head + 1).u16(size) : writer.u8(head + 2).u32(size);
 }
 
-/** False: the text is long or not ASCII, and nothing was written. */
+/** Writes a short ASCII string. Returns false, and writes nothing, if the text is long or not ASCII. */
 function writeAscii(writer: ByteWriter, text: string): boolean {
   if (text.length >= 0x100) return false;
   if (text.length < 0x20) writer.u8(0xa0 | text.length);
@@ -70,17 +70,18 @@ function writeAscii(writer: ByteWriter, text: string): boolean {
   return false;
 }
 
-/** As msgpackr wants it: a Buffer where there are any. */
+/** Allocates a buffer for msgpackr, which requires a Buffer on platforms that have that class. */
 function memory(bytes: number): Uint8Array {
   const { Buffer } = globalThis as { readonly Buffer?: { allocUnsafeSlow(bytes: number): Uint8Array } };
   return Buffer === undefined ? new Uint8Array(bytes) : Buffer.allocUnsafeSlow(bytes);
 }
 
 /**
- * Reads one MessagePack value that fills `bytes`; byte strings are views of them. Written by hand, unlike the other
- * direction, because the bytes come from strangers: msgpackr allocates whatever length an array claims, recurses without
- * a limit, builds extension types and reads bad UTF-8 as other text. This reads in time and memory that `bytes` bound,
- * and throws MALFORMED_FRAME for everything else.
+ * Decodes one MessagePack value that fills `bytes`. Byte strings in the result are views of the input.
+ *
+ * Decoding does not use msgpackr, because the input is untrusted. That library allocates whatever length an array
+ * declares, recurses without a limit, builds extension types, and silently replaces invalid UTF-8. This reader's time
+ * and memory are bounded by the size of the input, and it throws MALFORMED_FRAME for anything invalid.
  */
 export function unpackWire(bytes: Uint8Array): Wire {
   const reader = new WireReader(bytes);
@@ -96,12 +97,15 @@ function malformed(detail: string): ProtocolError {
 export class WireReader {
   readonly #bytes: Uint8Array;
   #view: DataView | null = null;
-  /** The last text of the length of a client id: most requests of a frame share it, and one string for all is hashed once. */
+  /**
+   * Caches the last string that had the length of a client ID. Most requests in a frame have the same ID, and reusing
+   * one string means that it is hashed only once.
+   */
   #lastId = '';
   at = 0;
 
   constructor(bytes: Uint8Array) {
-    // Callers get plain views, also of a Buffer.
+    // Convert a Buffer, so that callers always get plain Uint8Array views.
     this.#bytes = bytes.constructor === Uint8Array ? bytes : plainBytes(bytes);
   }
 
@@ -111,7 +115,9 @@ export class WireReader {
     if (left !== 0) throw malformed(`${left} unexpected bytes after the end of the frame`);
   }
 
-  /** Steps into an array and returns its length. -1: the next value is no array, and is left unread. */
+  /**
+   * Reads an array header and returns the length. If the next value is not an array, returns -1 and consumes nothing.
+   */
   arrayHead(): number {
     const head = this.#uint(1);
     if (head >= 0x90 && head < 0xa0) return head & 0x0f;
@@ -178,7 +184,7 @@ export class WireReader {
 
   #array(count: number, depth: number): Wire[] {
     if (depth >= wireDepthMax) throw malformed(`arrays are nested more than ${wireDepthMax} deep`);
-    // Grown element by element: each takes a byte at least, so the input bounds it, not the count that it claims.
+    // Do not preallocate the declared count. Each element takes at least one byte, so the input's size bounds the list.
     const list: Wire[] = [];
     for (let i = 0; i < count; i++) list.push(this.value(depth + 1));
     return list;
@@ -220,7 +226,7 @@ export class WireReader {
     return value;
   }
 
-  /** A view of everything, after stepping over `length` bytes. */
+  /** Advances by `length` bytes, and returns a DataView of the whole input. */
   #dataView(length: number): DataView {
     if (length > this.#bytes.length - this.at) throw malformed('the frame is truncated');
     this.at += length;

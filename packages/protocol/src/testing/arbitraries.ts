@@ -457,7 +457,7 @@ export const serverMessages: fc.Arbitrary<ServerMessage> = fc.oneof(
   fc.record({ kind: kind('rejected'), requestId }),
 );
 
-/** Anything that a frame can hold; not -0, which MessagePack does not tell from 0. */
+/** Generates any value that a frame can hold, except -0, which the encoder does not distinguish from 0. */
 export const wires: fc.Arbitrary<Wire> = fc.letrec<{ wire: Wire }>((tie) => ({
   wire: fc.oneof(
     { maxDepth: 4, withCrossShrink: true },
