@@ -1,4 +1,4 @@
-/** Addresses are stored in the replicated state and sent to every client. */
+/** Limits the length of an address, because addresses are stored in the replicated state and sent to every client. */
 export const addressLengthMax = 1_024;
 
 /** True if a WebSocket can be opened to `text`. WebSocket libraries read `http:` as `ws:`, and reject fragments. */

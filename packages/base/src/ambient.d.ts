@@ -1,6 +1,6 @@
 /**
- * The two encoders and the URL parser that every host of ES2023 that Skerry runs on provides (Node, browsers). They are
- * deterministic and do no I/O, so the pure packages may use them; nothing else of a host is declared here.
+ * Declares the text codecs and the URL parser, which both Node and browsers provide. They are deterministic and do no
+ * I/O, so the platform-independent packages may use them. No other host API is declared here.
  */
 declare class TextEncoder {
   encode(text: string): Uint8Array<ArrayBuffer>;

@@ -1,17 +1,17 @@
 /**
- * A broken invariant: a bug in Skerry, never an operating failure. It crashes the node, with the numbers that
- * explain it in the message.
+ * A broken invariant, which always indicates a bug in Skerry and never an operational failure. It crashes the node, and
+ * its message includes the values involved.
  */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }
 
-/** Facts that explain a broken invariant; printed into its message. */
+/** The values involved in a broken invariant. They are appended to the error message. */
 export type AssertDetails = Readonly<Record<string, string | number | boolean | null | undefined>>;
 
 /**
- * Throws {@link InvariantError} unless `condition` holds. For facts that can only be false through a bug;
- * operating failures are typed errors from the table in `@skerry/protocol`.
+ * Throws {@link InvariantError} unless `condition` holds. Use it for conditions that only a bug can make false.
+ * Operational failures are typed errors from the error table in `@skerry/api`.
  */
 export function assert(condition: boolean, message: string, details?: AssertDetails): asserts condition {
   if (condition) return;

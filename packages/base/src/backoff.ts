@@ -3,7 +3,7 @@ import { randomFloat, type Random } from './random.ts';
 export interface BackoffRange {
   readonly minMs: number;
   readonly maxMs: number;
-  /** The largest share of a delay that is randomly left out. Default 0.5. */
+  /** The largest fraction of a delay that is randomly subtracted. Default 0.5. */
   readonly jitter?: number;
 }
 

@@ -60,7 +60,7 @@ describe('bytes', () => {
     );
   });
 
-  it('copies into shared memory without touching what is there, whatever the sizes', () => {
+  it('a Slab packs copies of any size into shared buffers without overwriting earlier ones', () => {
     const slab = new Slab();
     const sizes = [0, 1, 2_048, 2_049, 100_000, ...Array.from({ length: 60 }, (_, i) => 700 + i)];
     const copies = sizes.map((size, i) => slab.copy(new Uint8Array(size).fill(i)));
@@ -68,7 +68,7 @@ describe('bytes', () => {
     expect(new Set(copies.map(({ buffer }) => buffer)).size).toBeLessThan(10);
   });
 
-  it('writes in place in a slab, also when writers overlap, outgrow their room or are abandoned', () => {
+  it('writers that share a Slab produce correct bytes, even if they overlap, exceed their capacity or are abandoned', () => {
     const slab = new Slab();
     const results = Array.from({ length: 300 }, (_, i) => {
       const size = (i * 7_919) % (i % 10 === 0 ? 70_000 : 900);
@@ -81,7 +81,7 @@ describe('bytes', () => {
       expect(equalBytes(bytes, new ByteWriter().u32(i).raw(new Uint8Array(size).fill(i)).finish())).toBe(true);
   });
 
-  it('steps over a text only if it is the one that is asked for, and all of it is there', () => {
+  it('skipText consumes a string only if it is complete and equals the expected one', () => {
     const written = new ByteWriter().text('client-1').u8(9).finish();
     for (const other of ['client-2', 'client-', 'client-11', '']) {
       const reader = new ByteReader(written);
@@ -94,7 +94,7 @@ describe('bytes', () => {
     expect(reader.u8()).toBe(9);
   });
 
-  it('reads a text with one character beyond ASCII wherever it stands', () => {
+  it('a string with one non-ASCII character at any position round-trips', () => {
     for (const length of [7, 8, 9, 16, 20, 63, 64, 65]) {
       for (let at = 0; at < length; at++) {
         const text = `${'a'.repeat(at)}é${'b'.repeat(length - at - 1)}`;
@@ -124,7 +124,7 @@ describe('bytes', () => {
     );
   });
 
-  it('hex is inverse', () => {
+  it('fromHex is the inverse of toHex, and rejects invalid hex', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect([...(fromHex(toHex(bytes)) ?? [])]).toEqual([...bytes]);
@@ -136,7 +136,7 @@ describe('bytes', () => {
 });
 
 describe('text', () => {
-  it('is written as ASCII exactly when it is ASCII, at any length', () => {
+  it('ByteWriter.ascii writes a string of any length if and only if it is ASCII', () => {
     const padding = fc.nat(200).map((length) => 'x'.repeat(length));
     fc.assert(
       fc.property(padding, fc.constantFrom('', '\x7f', '\x80', 'é', '\ud800', '😀'), padding, (start, middle, end) => {
@@ -149,7 +149,7 @@ describe('text', () => {
     );
   });
 
-  it('counts UTF-8 bytes as the encoder does', () => {
+  it('utf8Length equals the length of the UTF-8 encoding', () => {
     fc.assert(
       fc.property(wellFormed, (text) => {
         expect(utf8Length(text)).toBe(utf8Encode(text).length);
@@ -157,7 +157,7 @@ describe('text', () => {
     );
   });
 
-  it('compares as UTF-8 bytes do, above U+FFFF too', () => {
+  it('compareText orders strings like their UTF-8 bytes, including above U+FFFF', () => {
     fc.assert(
       fc.property(wellFormed, wellFormed, (a, b) => {
         expect(Math.sign(compareText(a, b))).toBe(Math.sign(compareBytes(utf8Encode(a), utf8Encode(b))));
@@ -166,7 +166,7 @@ describe('text', () => {
     expect(compareText('\u{1f600}', '\uffee')).toBeGreaterThan(0);
   });
 
-  it('knows lone surrogates and invalid UTF-8', () => {
+  it('lone surrogates and invalid UTF-8 are detected', () => {
     expect(isWellFormed('a\ud800')).toBe(false);
     expect(isWellFormed('\udc00a')).toBe(false);
     expect(isWellFormed('\u{1f600}')).toBe(true);
@@ -183,7 +183,7 @@ describe('hash', () => {
     }
   });
 
-  it('crc32 equals that of zlib, in one piece or continued', () => {
+  it('crc32 equals that of zlib, both for a whole input and when continued from a seed', () => {
     fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
         expect(crc32(a)).toBe(zlibCrc32(a));
@@ -194,7 +194,7 @@ describe('hash', () => {
 });
 
 describe('random', () => {
-  it('repeats from its seed and differs between seeds', () => {
+  it('produces the same sequence for the same seed, and another for a different seed', () => {
     const draw = (seed: number): number[] =>
       Array.from(
         { length: 8 },
@@ -207,7 +207,7 @@ describe('random', () => {
     expect(draw(7)).not.toEqual(draw(8));
   });
 
-  it('covers a range and nothing else', () => {
+  it('randomInt covers exactly its range, and randomShuffle keeps all elements', () => {
     const random = new SeededRandom(1);
     const seen = new Set(Array.from({ length: 1000 }, () => randomInt(random, 3, 6)));
     expect([...seen].sort()).toEqual([3, 4, 5, 6]);
@@ -216,7 +216,7 @@ describe('random', () => {
 });
 
 describe('assert', () => {
-  it('puts the numbers into the message', () => {
+  it('includes the details in the error message', () => {
     expect(() => assert(false, 'commit went back', { from: 7, to: 5 })).toThrow(/commit went back from=7 to=5/);
     expect(() => partitionId(-1)).toThrow(InvariantError);
   });

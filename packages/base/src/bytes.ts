@@ -1,17 +1,20 @@
 import { assert } from './assert.ts';
 import { asciiText, utf8Decode, utf8Encode, utf8Length, writeAscii } from './text.ts';
 
-/** Thrown by {@link ByteReader} when bytes do not hold what was asked for. An operating failure: the bytes are bad. */
+/** Thrown by {@link ByteReader} if the input is malformed or truncated. This indicates bad data, not a bug. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
 
 export const emptyBytes: Uint8Array<ArrayBuffer> = new Uint8Array(0);
 
-/** Memory to write in, from `at` on. It is kept for the next writer, because making an ArrayBuffer costs more than filling it. */
+/**
+ * A reusable buffer whose free space starts at `at`. It is pooled, because allocating an ArrayBuffer costs more than
+ * filling it.
+ */
 interface Scratch {
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** The buffer of `bytes`: its getter costs as much as a view. */
+  /** The buffer of `bytes`, cached because calling its getter costs as much as creating a view. */
   readonly buffer: ArrayBuffer;
   at: number;
 }
@@ -21,7 +24,10 @@ function newScratch(size: number): Scratch {
   return { bytes: new Uint8Array(buffer), buffer, at: 0 };
 }
 
-/** Kept by size, from the smallest up: what is needed for a moment many times over, and what a batch needs. */
+/**
+ * The pool of scratch buffers by size class, smallest first: many small buffers for records, and a few large ones for
+ * batches.
+ */
 const scratchSizes: readonly { readonly bytes: number; readonly countMax: number; readonly kept: Scratch[] }[] = [
   { bytes: 4_096, countMax: 64, kept: [] },
   { bytes: 64 * 1_024, countMax: 4, kept: [] },
@@ -49,11 +55,11 @@ const slabBytes = 32 * 1_024;
 const slabRecordBytesMax = 2 * 1_024;
 
 /**
- * Memory in which records are written in place, so that they are not copied afterwards. Small records share it, and all of it stays
- * until the last of them is gone: use one slab for records that live about equally long.
+ * A slab allocator in which records are written in place, so that they need not be copied afterwards. Small records
+ * share a buffer, which stays in memory as long as any of them does. Use one slab for records with similar lifetimes.
  */
 export class Slab {
-  /** Null while a writer has it. */
+  /** The partly filled buffer, or null while a writer has borrowed it. */
   #free: Scratch | null = null;
 
   /** A copy of `bytes` that is never overwritten. */
@@ -61,7 +67,7 @@ export class Slab {
     return new ByteWriter(bytes.length, this).raw(bytes).finish();
   }
 
-  /** For {@link ByteWriter}: memory with room for `bytes`. */
+  /** Lends a {@link ByteWriter} a buffer with room for `bytes`. */
   lend(bytes: number): Scratch {
     if (bytes > slabRecordBytesMax) return newScratch(bytes);
     const free = this.#free;
@@ -69,22 +75,28 @@ export class Slab {
     return free !== null && free.at + bytes <= slabBytes ? free : newScratch(slabBytes);
   }
 
-  /** For {@link ByteWriter}: the memory is in use up to `scratch.at`. */
+  /** Takes a buffer back from a {@link ByteWriter}. The buffer is in use up to `scratch.at`. */
   takeBack(scratch: Scratch): void {
     if (scratch.bytes.length === slabBytes) this.#free ??= scratch;
   }
 }
 
-/** Grows as needed. Integers are big-endian, so that encoded fields sort like their values. */
+/**
+ * Writes binary data into a buffer that grows as needed. Fixed-width integers are big-endian, so that they sort like
+ * their values.
+ */
 export class ByteWriter {
   #scratch: Scratch | null;
-  /** The owner of the scratch memory; null: it belongs to the pool. */
+  /** The slab that owns the scratch buffer, or null if the buffer belongs to the pool. */
   #slab: Slab | null;
   #bytes: Uint8Array<ArrayBuffer>;
   /** Where the next byte goes. */
   #end: number;
 
-  /** With a `slab`, the result is written in place there, unless it outgrows the room that `capacityBytes` reserves. */
+  /**
+   * With a `slab`, the result is written in place in that slab, unless it outgrows the space reserved for
+   * `capacityBytes`.
+   */
   constructor(capacityBytes = 256, slab: Slab | null = null) {
     this.#scratch = slab === null ? scratchOf(capacityBytes) : slab.lend(capacityBytes);
     this.#slab = slab;
@@ -156,7 +168,7 @@ export class ByteWriter {
 
   /** A varint byte length and UTF-8. */
   text(value: string): this {
-    // Short ASCII, the usual key or name, is written without a detour through an encoder.
+    // Fast path: short ASCII strings, such as most keys and names, are written without a TextEncoder.
     if (value.length < 64) {
       if (this.u8(value.length).ascii(value)) return this;
       this.unwrite(1);
@@ -165,7 +177,7 @@ export class ByteWriter {
     return this.raw(utf8Encode(value));
   }
 
-  /** The text without a length, if it is ASCII. False: it is not, and nothing was written. */
+  /** Writes ASCII text without a length prefix. Returns false, and writes nothing, if the text is not ASCII. */
   ascii(value: string): boolean {
     this.#reserve(value.length);
     const bytes = this.#bytes;
@@ -181,7 +193,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** What was written, in memory that is never overwritten. Nothing can be written any more. */
+  /** Returns the written bytes, in memory that is never overwritten. The writer cannot be used afterwards. */
   finish(): Uint8Array<ArrayBuffer> {
     const end = this.#end;
     const scratch = this.#close();
@@ -195,7 +207,10 @@ export class ByteWriter {
     return written;
   }
 
-  /** Like {@link finish}, for a caller that copies the result at once: it is valid only until another writer is made or grows. */
+  /**
+   * Like {@link finish}, for a caller that copies the result immediately. The result is valid only until another writer
+   * is created or grows.
+   */
   borrow(): Uint8Array {
     const end = this.#end;
     const scratch = this.#close();
@@ -203,7 +218,9 @@ export class ByteWriter {
     return new Uint8Array(scratch.buffer, scratch.at, end - scratch.at);
   }
 
-  /** Writes what was written into `writer`, as {@link raw} or, with its length before it, as {@link bytes} does; and ends like {@link finish}. */
+  /**
+   * Finishes this writer and appends its bytes to `writer`, either {@link raw} or with a length prefix ({@link bytes}).
+   */
   finishInto(writer: ByteWriter, how: 'raw' | 'bytes'): void {
     const end = this.#end;
     const scratch = this.#close();
@@ -317,7 +334,7 @@ export class ByteReader {
     return this.#bytes.subarray(offset, this.#at);
   }
 
-  /** A view; copy it before the input is reused. */
+  /** Reads a length-prefixed byte string. The result is a view, so copy it before the input is reused. */
   bytes(): Uint8Array {
     return this.raw(this.varint());
   }
@@ -338,7 +355,7 @@ export class ByteReader {
     return text;
   }
 
-  /** Steps over the text that follows if it is `known`, which is ASCII of less than 128 characters; else nothing happens. */
+  /** Consumes the next string only if it equals `known`, which must be ASCII and shorter than 128 characters. */
   skipText(known: string): boolean {
     const start = this.#at + 1;
     if (this.#bytes.length - start < known.length || this.#bytes[this.#at] !== known.length) return false;
@@ -347,7 +364,10 @@ export class ByteReader {
     return true;
   }
 
-  /** A count of elements that follow, each at least `elementBytesMin` bytes long; bounds allocation by the input. */
+  /**
+   * Reads an element count, and checks that the input can hold that many elements of `elementBytesMin` bytes. This
+   * bounds what the caller allocates.
+   */
   count(elementBytesMin = 1): number {
     const count = this.varint();
     if (count * elementBytesMin > this.remaining) throw new DecodeError(`count ${count} exceeds the input`);
@@ -359,7 +379,7 @@ export class ByteReader {
     if (this.remaining !== 0) throw new DecodeError(`${this.remaining} bytes left over`);
   }
 
-  /** Read from the bytes: a DataView for each reader costs more than most records take to read. */
+  /** Reads the bytes directly, because creating a DataView per reader costs more than reading most records. */
   #u16At(at: number): number {
     return ((this.#bytes[at] as number) << 8) | (this.#bytes[at + 1] as number);
   }
@@ -373,7 +393,8 @@ export class ByteReader {
 }
 
 /**
- * The same memory, as no subclass. Sockets give Node's Buffers: a view of one costs twice as much, and its `slice` makes no copy.
+ * Returns a plain Uint8Array over the same memory. Sockets return Node Buffers, for which creating a view costs twice
+ * as much, and whose `slice` does not copy.
  */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -400,7 +421,7 @@ export function toHex(bytes: Uint8Array): string {
   return text;
 }
 
-/** Bytes of lower- or upper-case hex, or null if `text` is not that. */
+/** Parses lowercase or uppercase hex. Returns null if `text` is not valid hex. */
 export function fromHex(text: string): Uint8Array<ArrayBuffer> | null {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return null;
   const bytes = new Uint8Array(text.length / 2);

@@ -1,4 +1,4 @@
-/** A queue: what leaves it at the front costs nothing. */
+/** A first-in, first-out queue that removes from the front in amortized constant time. */
 export class Fifo<T> {
   #items: (T | undefined)[] = [];
   #at = 0;
@@ -11,14 +11,14 @@ export class Fifo<T> {
     this.#items.push(item);
   }
 
-  /** The first; undefined: there is none. */
+  /** Returns the first item, or undefined if the queue is empty. */
   peek(): T | undefined {
     return this.#items[this.#at];
   }
 
   shift(): void {
     if (this.size === 0) return;
-    // It may be a log entry of a megabyte, and the list is cut only now and then.
+    // Clear the slot now, because the item may be a large log entry and the array is compacted only occasionally.
     this.#items[this.#at++] = undefined;
     if (this.#at < 1_024 || this.#at * 2 < this.#items.length) return;
     this.#items = this.#items.slice(this.#at);

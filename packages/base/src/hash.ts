@@ -1,6 +1,6 @@
 /**
- * Tables of CRC-32 (IEEE 802.3, reflected polynomial 0xEDB88320) for eight bytes at a time (Kounavis and Berry 2005,
- * slicing-by-8): at [256 k + b] the CRC of byte b followed by k zeros.
+ * Lookup tables for computing CRC-32 (IEEE 802.3, reflected polynomial 0xEDB88320) eight bytes at a time (slicing-by-8,
+ * Kounavis and Berry 2005). Entry 256 k + b is the CRC of byte b followed by k zero bytes.
  */
 const crcTable: Int32Array = new Int32Array(8 * 256);
 for (let byte = 0; byte < 256; byte++) {
@@ -13,7 +13,7 @@ for (let at = 256; at < crcTable.length; at++) {
   crcTable[at] = (crcTable[before & 0xff] as number) ^ (before >>> 8);
 }
 
-/** CRC-32 as of zlib, continued from `seed`; detects torn and rotten records, not forgery. */
+/** Computes the same CRC-32 as zlib, continuing from `seed`. It detects torn writes and bit rot, but not tampering. */
 export function crc32(bytes: Uint8Array, seed = 0): number {
   const table = crcTable;
   let crc = ~seed;
@@ -40,8 +40,8 @@ export function crc32(bytes: Uint8Array, seed = 0): number {
 }
 
 /**
- * 32-bit FNV-1a over the UTF-16 units of `text` with the finaliser of MurmurHash3, which spreads the low bits. Fixes
- * which partition owns a key, so it must never change for a cluster that exists.
+ * Hashes the UTF-16 code units of `text` with 32-bit FNV-1a, then mixes the low bits with the MurmurHash3 finalizer.
+ * This hash assigns keys to partitions, so it must never change for an existing cluster.
  */
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;

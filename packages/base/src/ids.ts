@@ -1,14 +1,14 @@
 import { assert } from './assert.ts';
 
 declare const brand: unique symbol;
-/** A primitive that the compiler keeps apart from others of the same representation. */
+/** A primitive type that the compiler treats as distinct from other types with the same representation. */
 export type Branded<Base, Name extends string> = Base & { readonly [brand]: Name };
 
 /** Name of a node, unique in its region: `region-1-2`. Also its id in raft messages. */
 export type NodeId = Branded<string, 'NodeId'>;
 /** Name of a region, unique in the system: `region-1`. */
 export type RegionId = Branded<string, 'RegionId'>;
-/** A fixed slice of the key space: 0 to Q-1. */
+/** The number of a partition of the key space, from 0 to the partition count minus 1. */
 export type PartitionId = Branded<number, 'PartitionId'>;
 /**
  * Identifies one incarnation of a data directory: a random 48-bit number, chosen when the directory is created.

@@ -1,6 +1,6 @@
 import { utf8Decode } from './text.ts';
 
-/** Node and browsers both have it, but the pure packages have the types of neither. */
+/** Node and browsers both have `atob`, but platform-independent packages include the type declarations of neither. */
 declare function atob(text: string): string;
 
 /** Whether the text has the shape of a JSON Web Token: three parts, of which the first encodes a JSON object. */
@@ -20,7 +20,7 @@ export function unverifiedClaims(text: string): Readonly<Record<string, unknown>
   }
 }
 
-/** When a JWT says that it expires, in Unix milliseconds; null for any other token. */
+/** Returns a JWT's unverified expiry time in Unix milliseconds, or null for any other token. */
 export function jwtExpiryMs(text: string): number | null {
   const expiry = unverifiedClaims(text)?.['exp'];
   return typeof expiry === 'number' && Number.isFinite(expiry) ? expiry * 1_000 : null;

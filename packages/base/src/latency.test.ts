@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Latency } from './latency.ts';
 
-test('latencies are counted up to each bound, in seconds, and those beyond all at last', () => {
+test('a latency histogram reports cumulative counts per bucket in seconds, and counts outliers in +Inf', () => {
   const latency = new Latency();
   for (const ms of [0.2, 0.5, 0.6, 40, 1e6]) latency.observe(ms);
   const { upTo, sumSeconds } = latency.read();

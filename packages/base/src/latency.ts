@@ -1,9 +1,9 @@
-/** Upper bounds of the classes. */
+/** The upper bounds of the histogram buckets. */
 const boundsMs: readonly number[] = [0.5, 1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000];
 
-/** How long things of one kind took: counted by class as they end, which costs next to nothing. */
+/** A latency histogram with fixed buckets. Recording an observation is very cheap. */
 export class Latency {
-  /** By class; the last one is above all bounds. */
+  /** The count per bucket. The last bucket holds the observations above all bounds. */
   readonly #counts: number[] = Array.from({ length: boundsMs.length + 1 }, () => 0);
   #sumMs = 0;
 
@@ -14,7 +14,7 @@ export class Latency {
     this.#sumMs += ms;
   }
 
-  /** As Prometheus has it: how many took no longer than each bound, in seconds. */
+  /** Returns the histogram in Prometheus form: cumulative counts per upper bound, with times in seconds. */
   read(): { readonly upTo: readonly (readonly [bound: string, count: number])[]; readonly sumSeconds: number } {
     let count = 0;
     const upTo = this.#counts.map((own, index) => {

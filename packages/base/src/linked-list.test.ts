@@ -8,7 +8,7 @@ class Member implements Linked<Member> {
   next: Member | null = null;
 }
 
-it('has what was added and not removed, in order', () => {
+it('a LinkedList contains the members that were added and not removed, in insertion order', () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 20 })), (toggles) => {
       const members = Array.from({ length: 21 }, () => new Member());
@@ -30,7 +30,7 @@ it('has what was added and not removed, in order', () => {
   );
 });
 
-it('lets go of a member of its own only', () => {
+it('a LinkedList neither removes nor adds a member of another list', () => {
   const member = new Member();
   const list = new LinkedList<Member>();
   list.add(member);

@@ -8,7 +8,8 @@ export interface Linked<T extends Linked<T>> {
 }
 
 /**
- * An intrusive list, for entries that come and go with every request. A Set would keep garbage alive; see NumberTable.
+ * An intrusive doubly linked list, for entries that are added and removed with every request. A Set would keep garbage
+ * alive under that workload, as NumberTable explains.
  */
 export class LinkedList<T extends Linked<T>> {
   #first: T | null = null;

@@ -17,7 +17,7 @@ function setUp() {
   return { setTimer, fire };
 }
 
-test('a long delay is the sum of timers that the host accepts', () => {
+test('a delay above the timer limit is split into several consecutive timers', () => {
   const { setTimer, fire } = setUp();
   let runs = 0;
   setTimer(2 * timerMsMax + 5, () => runs++);

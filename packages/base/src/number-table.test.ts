@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { NumberTable } from './number-table.ts';
 
-/** Some that meet in one slot, some side by side, some beyond 32 bits. */
+/** Generates keys that are consecutive, that are multiples of the table's size, and that exceed 32 bits. */
 const key = fc.oneof(
   fc.integer({ min: 0, max: 40 }),
   fc.integer({ min: 0, max: 40 }).map((n) => 16 * n),
@@ -15,7 +15,7 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('get' as const), key }),
 );
 
-it('does what a Map does', () => {
+it('a NumberTable behaves like a Map under random operations', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const table = new NumberTable<number>();
@@ -38,7 +38,7 @@ it('does what a Map does', () => {
   );
 });
 
-it('is empty after it was cleared, and usable', () => {
+it('a NumberTable is empty and usable after clear', () => {
   const table = new NumberTable<number>();
   for (let i = 0; i < 100; i++) table.set(i, i);
   table.clear();
@@ -47,7 +47,7 @@ it('is empty after it was cleared, and usable', () => {
   expect(table.entries()).toEqual([[5, 6]]);
 });
 
-it('holds thousands that come and go in order, beside some that stay', () => {
+it('a NumberTable keeps long-lived entries while thousands of others are added and removed', () => {
   const table = new NumberTable<{ readonly id: number }>();
   for (const id of [3, 1_027, 70_000]) table.set(id, { id });
   let deleted = 0;
@@ -62,11 +62,11 @@ it('holds thousands that come and go in order, beside some that stay', () => {
   ]);
 });
 
-it('lets go of many numbers that were given out one after the other, in steps that do not grow with their number', () => {
+it('a NumberTable deletes 300,000 consecutive keys without taking quadratic time', () => {
   const table = new NumberTable<true>();
   const count = 300_000;
   for (let i = 0; i < count; i++) table.set(i, true);
-  // A walk over the rest for each would be some 45,000,000,000 steps: minutes, and the test would run out of time.
+  // If each delete scanned the remaining keys, this would take about 45 billion steps, and the test would time out.
   for (let i = 0; i < count; i++) table.delete(i);
   expect(table.size).toBe(0);
 });

@@ -15,7 +15,7 @@ export class NumberTable<T extends object | number | true> {
   #keys: Float64Array = new Float64Array(capacityMin);
   #values: (T | undefined)[] = emptySlots(capacityMin);
   #mask = capacityMin - 1;
-  /** Bits of a scattered key that are no part of its slot. */
+  /** The number of low bits of a key's hash that are discarded to get its slot. */
   #shift = shiftOf(capacityMin);
   #size = 0;
 
@@ -43,7 +43,7 @@ export class NumberTable<T extends object | number | true> {
     this.#values[slot] = value;
   }
 
-  /** False: it was not there. */
+  /** Returns false if the key was not in the table. */
   delete(key: number): boolean {
     const mask = this.#mask;
     const values = this.#values;
@@ -51,7 +51,7 @@ export class NumberTable<T extends object | number | true> {
     let hole = this.#slotOf(key);
     if (values[hole] === undefined) return false;
     for (let slot = (hole + 1) & mask; values[slot] !== undefined; slot = (slot + 1) & mask) {
-      // What lies behind the hole moves into it, unless that is before the slot where a search for it begins.
+      // Shift each following entry back into the hole, unless that would place it before its preferred slot.
       const home = this.#home(keys[slot] as number);
       if (((slot - home) & mask) < ((slot - hole) & mask)) continue;
       keys[hole] = keys[slot] as number;
@@ -71,7 +71,7 @@ export class NumberTable<T extends object | number | true> {
     this.#size = 0;
   }
 
-  /** All that are in it now. */
+  /** Returns a snapshot of the entries. */
   entries(): [key: number, value: T][] {
     const entries: [number, T][] = [];
     for (let slot = 0; slot <= this.#mask; slot++) {
@@ -81,7 +81,7 @@ export class NumberTable<T extends object | number | true> {
     return entries;
   }
 
-  /** Where it is, or where it would be put. */
+  /** Returns the key's slot or, if the key is absent, the free slot where it would be inserted. */
   #slotOf(key: number): number {
     const mask = this.#mask;
     let slot = this.#home(key);
@@ -118,7 +118,7 @@ function shiftOf(capacity: number): number {
   return Math.clz32(capacity) + 1;
 }
 
-/** Without holes, so that V8 keeps it as a plain array. */
+/** Builds the array with `push`, so that V8 stores it as a packed array without holes. */
 function emptySlots<T>(count: number): (T | undefined)[] {
   const slots: (T | undefined)[] = [];
   for (let i = 0; i < count; i++) slots.push(undefined);

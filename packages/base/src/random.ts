@@ -1,6 +1,9 @@
 import { assert } from './assert.ts';
 
-/** A source of chance. Below the adapters it is always an argument; its seed repeats a run. */
+/**
+ * A source of random numbers. Code below the I/O adapters always takes it as an argument, so that a seed reproduces a
+ * run.
+ */
 export interface Random {
   /** Uniform in 0 to 2^32-1. */
   uint32(): number;

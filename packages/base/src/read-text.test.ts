@@ -4,17 +4,17 @@ import { readText, TextError } from './index.ts';
 const bytes = (text: string, encoding: BufferEncoding): Uint8Array => Buffer.from(text, encoding);
 const text = '{"a":"é 😀"}\r\n';
 
-describe('text as people save it', () => {
+describe('readText', () => {
   it.each([
     ['UTF-8', bytes(text, 'utf8')],
-    ['UTF-8 with its mark', bytes(`\uFEFF${text}`, 'utf8')],
-    ['UTF-16 of Windows', bytes(`\uFEFF${text}`, 'utf16le')],
-    ['UTF-16, the greater byte first', Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
-  ])('is read: %s', (_, saved) => {
+    ['UTF-8 with a byte-order mark', bytes(`\uFEFF${text}`, 'utf8')],
+    ['little-endian UTF-16', bytes(`\uFEFF${text}`, 'utf16le')],
+    ['big-endian UTF-16', Buffer.from(`\uFEFF${text}`, 'utf16le').swap16()],
+  ])('decodes %s', (_, saved) => {
     expect(readText(saved)).toBe(text);
   });
 
-  it('is read however long', () => {
+  it('decodes long and empty input', () => {
     const long = 'ab😀'.repeat(5_000);
     expect(readText(bytes(`\uFEFF${long}`, 'utf16le'))).toBe(long);
     expect(readText(new Uint8Array())).toBe('');
@@ -22,15 +22,19 @@ describe('text as people save it', () => {
 
   it.each([
     ['Latin-1', bytes('a\nb\ncafé\n', 'latin1'), 'line 3 has the byte 0xE9, which is not UTF-8'],
-    ['a character that is cut off', bytes('a\n😀', 'utf8').subarray(0, 4), 'line 2 has the byte 0xF0'],
-    ['UTF-16 without its mark', bytes('{}', 'utf16le'), 'line 1 has null bytes, which suggests UTF-16'],
-    ['half of a pair in UTF-16', bytes('\uFEFFa\ud83d', 'utf16le'), 'the text starts as UTF-16 but is truncated'],
+    ['a truncated character', bytes('a\n😀', 'utf8').subarray(0, 4), 'line 2 has the byte 0xF0'],
+    ['UTF-16 without a byte-order mark', bytes('{}', 'utf16le'), 'line 1 has null bytes, which suggests UTF-16'],
     [
-      'half a unit of UTF-16',
+      'half of a UTF-16 surrogate pair',
+      bytes('\uFEFFa\ud83d', 'utf16le'),
+      'the text starts as UTF-16 but is truncated',
+    ],
+    [
+      'half of a UTF-16 code unit',
       bytes('\uFEFFab', 'utf16le').subarray(0, 5),
       'the text starts as UTF-16 but is truncated',
     ],
-  ])('is refused with its place, not mended: %s', (_, saved, message) => {
+  ])('throws a TextError that describes the problem for %s', (_, saved, message) => {
     expect(() => readText(saved)).toThrow(TextError);
     expect(() => readText(saved)).toThrow(message);
   });

@@ -17,14 +17,17 @@ export function utf8Decode(bytes: Uint8Array): string | null {
   }
 }
 
-/** Bytes that are no text. The message begins with the place, as in `line 3 has the byte 0xE9, which is not UTF-8`. */
+/**
+ * The input is not valid text. The message starts with the location, as in `line 3 has the byte 0xE9, which is not
+ * UTF-8`.
+ */
 export class TextError extends Error {
   override readonly name = 'TextError';
 }
 
 /**
- * The text of a file or a stream as editors, shells and spreadsheets save it: UTF-8, or UTF-16 that begins with its byte-order
- * mark. The mark is passed over. Throws {@link TextError} rather than put U+FFFD in place of anything.
+ * Decodes text as editors, shells and spreadsheets save it: UTF-8, or UTF-16 with a byte-order mark. The mark is
+ * removed. Invalid input throws {@link TextError} instead of being replaced with U+FFFD.
  */
 export function readText(bytes: Uint8Array): string {
   const [first, second] = bytes;
@@ -38,18 +41,18 @@ export function readText(bytes: Uint8Array): string {
   }
   const text = utf8Decode(bytes);
   if (text === null) throw new TextError(`${notUtf8At(bytes)}; save it as UTF-8`);
-  // Windows calls it Unicode; JSON in it would begin with a character that nobody sees.
+  // This is probably UTF-16, which Windows calls "Unicode". Read as UTF-8, it would contain invisible null characters.
   if (first === 0 || second === 0)
     throw new TextError('line 1 has null bytes, which suggests UTF-16 without a byte-order mark; save it as UTF-8');
   return withoutMark(text);
 }
 
-/** `text` without the byte-order mark that it begins with, if it does. */
+/** Removes a leading byte-order mark, if there is one. */
 export function withoutMark(text: string): string {
   return text.charCodeAt(0) === 0xfeff ? text.slice(1) : text;
 }
 
-/** Where it stops being UTF-8: what is read with U+FFFD for the rest differs from there on. */
+/** Describes the first invalid byte, which is found by decoding leniently, re-encoding and comparing with the input. */
 function notUtf8At(bytes: Uint8Array): string {
   const again = utf8Encode(lenientDecoder.decode(bytes));
   let at = 0;
@@ -60,14 +63,15 @@ function notUtf8At(bytes: Uint8Array): string {
 }
 
 const asciiBytesMax = 64;
-/** By length: the units of one short text. Filled and read within one call. */
+/** A reusable array of code units for each length of short text. Each is filled and read within one call. */
 const unitsOfLength: readonly number[][] = Array.from({ length: asciiBytesMax + 1 }, (_, length) =>
   Array.from({ length }, () => 0),
 );
 
 /**
- * The text of the bytes from `start` up to `end` if they are ASCII, and at most 64, else null. Faster than a decoder for a
- * short text, and in one piece, unlike one that was put together: it is looked up and compared afterwards.
+ * Decodes the bytes from `start` up to `end` if there are at most 64 and all are ASCII, and otherwise returns null. For
+ * short text this is faster than a TextDecoder. Unlike concatenation, it yields a flat string, which is faster to look
+ * up and compare.
  */
 export function asciiText(bytes: Uint8Array, start: number, end: number): string | null {
   const units = unitsOfLength[end - start];

@@ -1,7 +1,10 @@
 /** The length of the longest access token. Only a JWT with many groups comes near it. */
 export const tokenLengthMax = 16_384;
 
-/** Common proxies allow 8 KB for one header or for all of them, so a shorter token hardly causes a refusal. */
+/**
+ * Common proxies allow 8 KB for one header or for all headers, so they are unlikely to reject a token below this
+ * length.
+ */
 const proxySafeLength = 7_000;
 
 const shortenIt = 'have the identity provider put fewer groups and other claims in the token';
@@ -12,14 +15,15 @@ export function tokenSizeProblem({ length }: string): string | null {
   return `the access token is too large: it has ${length} characters, and the limit is ${tokenLengthMax}; ${shortenIt}`;
 }
 
-/** True if a response with this status may be a refusal of large headers. nginx and CloudFront have 494 for that. */
+/** True if this HTTP status may mean that the headers were too large. nginx and CloudFront use 494 for that. */
 export function mayRefuseHeaders(status: number): boolean {
   return status === 400 || status === 431 || status === 494;
 }
 
 /**
- * Explains a response by which a proxy, or a node of 0.4 or earlier, has refused a request for the size of its token. Returns null for
- * any other response. Status 400 has many causes, and some proxies name none, so there the token's length decides.
+ * Explains a response in which a proxy, or a node of 0.4 or earlier, rejected a request because its token was too
+ * large. Returns null for any other response. Status 400 has many causes, and some proxies give no reason, so in that
+ * case the token's length decides.
  */
 export function headerLimitProblem(token: string, status: number, body: string): string | null {
   if (!mayRefuseHeaders(status)) return null;
@@ -30,7 +34,10 @@ export function headerLimitProblem(token: string, status: number, body: string):
   return `the request was refused with HTTP ${status}, ${isStated ? 'because' : 'probably because'} its headers are too large: ${headerAdvice(token)}`;
 }
 
-/** For a connection that failed without a visible status; null if the token is too short to be the cause. */
+/**
+ * Returns a hint for a connection that failed without a visible status, or null if the token is too short to be the
+ * cause.
+ */
 export function headerLimitHint(token: string): string | null {
   return token.length <= proxySafeLength ? null : `the headers may be too large: ${headerAdvice(token)}`;
 }

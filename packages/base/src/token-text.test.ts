@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { headerToken, metadataToken, subprotocolToken, tokenReadings } from './token-text.ts';
 
 test.each(['two words', 'a/b+c==', 'tab\tand\u0001', 'Ã©', 'no\u00a0break', '合言葉🔑'])(
-  'a node reads %j from every form in which it is sent',
+  'a node recovers the token %j from its header, gRPC metadata and subprotocol encodings',
   (token) => {
     for (const encode of [headerToken, metadataToken, subprotocolToken])
       expect(tokenReadings(encode(token))).toContain(token);

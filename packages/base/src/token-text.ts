@@ -1,7 +1,10 @@
 import { fromHex, toHex } from './bytes.ts';
 import { utf8Decode, utf8Encode } from './text.ts';
 
-/* A bootstrap token can be any text. Where it cannot travel as it is, clients send its UTF-8 bytes in hexadecimal behind this prefix. */
+/*
+ * A bootstrap token can be any text. If a transport cannot carry it unchanged, clients send this prefix followed by the
+ * token's UTF-8 bytes in hexadecimal.
+ */
 const hexPrefix = 'skerry.hex.';
 
 /** The token for an `Authorization` header. It stays as it is if a node of 0.3 can read it. */
@@ -19,7 +22,10 @@ export function subprotocolToken(token: string): string {
   return /^[\w!#$%&'*+.^`|~-]*$/.test(token) ? token : hexToken(token);
 }
 
-/** The tokens that a caller may have meant. Node reads headers as Latin-1, whereas curl and most other clients write them as UTF-8. */
+/**
+ * Returns the possible decodings of a received token. Node reads headers as Latin-1, whereas curl and most other
+ * clients write them as UTF-8.
+ */
 export function tokenReadings(sent: string): string[] {
   const bytes = sent.startsWith(hexPrefix) ? fromHex(sent.slice(hexPrefix.length)) : null;
   const text = (bytes && utf8Decode(bytes)) ?? sent;
