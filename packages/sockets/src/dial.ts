@@ -50,12 +50,12 @@ function open(url: string | URL, options: OpenOptions): WebSocket {
 
 const always: ClientOptions = {
   perMessageDeflate: false,
-  // A mask of zeros costs no pass over the bytes on either side. Masks protect web proxies from scripts in browsers
-  // (RFC 6455, section 10.3), which have a socket of their own.
+  // An all-zero mask lets both sides skip masking the payload. Masks protect web proxies from scripts in browsers (RFC
+  // 6455, section 10.3), and browsers use their own WebSocket implementation, not this one.
   generateMask: () => {},
 };
 
-/** For the host names that a node looks up. */
+/** The DNS cache for all host names that a node resolves. */
 export const nodeAddresses: AddressCache = /* @__PURE__ */ new AddressCache(resolveIsolated);
 
 /**

@@ -34,7 +34,7 @@ export interface DialFailure {
 
 export interface DialerOptions {
   readonly limits: DialerLimits;
-  /** null: connections are plaintext. */
+  /** The node's certificates, or null for plaintext connections. */
   readonly certificates: LiveCertificates | null;
   readonly random: Random;
   /** Replaces the path of each address. */
@@ -62,12 +62,12 @@ export class Dialer {
   readonly #options: DialerOptions;
   #addresses: readonly string[] = [];
   #next = 0;
-  /** Attempts since the last connection that settled. */
+  /** The number of attempts since the last connection that lasted at least `settledMs`. */
   #attempts = 0;
   /** When the first of those attempts started. */
   #failingSinceMs = 0;
   #connectedAtMs = Number.NEGATIVE_INFINITY;
-  /** By address: the timeout that earlier attempts have led to, and the failure that was last reported. */
+  /** For each address, the handshake timeout after earlier attempts, and the failure that was last reported. */
   readonly #history: Map<string, { timeoutMs: number; failure: string | null }> = new Map();
   #timer: NodeJS.Timeout | undefined;
   /** The attempt in progress. */
@@ -111,7 +111,10 @@ export class Dialer {
     this.pause();
   }
 
-  /** Lets the attempt in progress finish, because the other side may already prefer it to its own connection. */
+  /**
+   * Stops further attempts, but lets the current one finish, because the other side may already prefer it to its own
+   * connection.
+   */
   pause(): void {
     this.#isPaused = true;
     clearTimeout(this.#timer);

@@ -7,10 +7,10 @@ import { tunnelAgent, usesProxy, type ProxySettings } from './proxy.ts';
 export interface DownloadOptions {
   /** The CA certificates to trust, in PEM. The default is the trust store of Node. */
   readonly ca?: string | undefined;
-  /** Without it, the connection is direct, whatever the environment says. */
+  /** The proxy to use. Without one, the connection is direct, regardless of environment variables. */
   readonly proxy?: ProxySettings | null;
   readonly bytesMax: number;
-  /** For the lookup, the connection and the whole body. */
+  /** The total time limit for the lookup, the connection and the whole body. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
 }
@@ -34,7 +34,7 @@ export async function download(url: string, options: DownloadOptions): Promise<B
   const timeout = AbortSignal.timeout(timeoutMs);
   const end = (): void => ended.abort();
   for (const each of [signal, timeout]) each.addEventListener('abort', end);
-  // After the headers, an error also ends the body, where it is handled.
+  // An error after the headers also fails the body stream, and is handled there.
   request.on('error', () => {});
   try {
     const [response] = (await once(request, 'response')) as [IncomingMessage];

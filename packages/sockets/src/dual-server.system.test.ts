@@ -68,7 +68,7 @@ test('an HTTP/2 connection closes when its client ends it without a GOAWAY', asy
   await server.close();
 });
 
-test("Node's client gets back concurrent bodies that exceed every window, with large headers and no header table", async () => {
+test("concurrent bodies larger than the flow-control windows are echoed to Node's HTTP/2 client, with large headers and no header table", async () => {
   const session = connectHttp2(`http://127.0.0.1:${await start()}`, { settings: { headerTableSize: 0 } });
   const bodies = [0, 1, 70_000, 9_000_000].map((length) => 'abcdefg'.repeat(length).slice(0, length));
   const every = String.fromCharCode(...Array.from({ length: 223 }, (_, index) => (index === 94 ? 65 : 33 + index)));

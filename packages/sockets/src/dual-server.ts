@@ -65,12 +65,14 @@ export class DualServer {
     });
   }
 
-  /** Resolves to the port, which is a free one for 0; rejects with the operating system's error. */
+  /**
+   * Starts listening and resolves to the port. Port 0 selects a free port. Rejects with the operating system's error.
+   */
   listen(address: { readonly host: string; readonly port: number }): Promise<number> {
     return listen(this.#server, address);
   }
 
-  /** Closes the port, and tells the clients to leave. Requests that are in flight still arrive. */
+  /** Closes the port, and tells the clients to reconnect elsewhere. Requests that are in flight are still served. */
   drain(): void {
     if (this.#isDraining) return;
     this.#isDraining = true;
@@ -103,7 +105,7 @@ export class DualServer {
   }
 }
 
-/** `head` has the bytes that were read to tell the protocol. */
+/** `head` contains the bytes that were read to detect the protocol. */
 type Serve = (socket: Socket, isHttp2: boolean, head?: Buffer) => void;
 
 /** Reads until the protocol is known. */

@@ -5,7 +5,7 @@ export function dialFailure(error: Error, url: string | URL): string {
   return tlsFailure(error, url) ?? error.message;
 }
 
-/** What went wrong with TLS, said so that one knows what to do; null: it was something else. */
+/** Describes a TLS error and how to fix it. Returns null if the error is not about TLS. */
 export function tlsFailure(error: unknown, url: string | URL): string | null {
   if (!URL.canParse(String(url))) return null;
   const { code = '', message } = error as NodeJS.ErrnoException;

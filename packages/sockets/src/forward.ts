@@ -11,7 +11,7 @@ export interface IncomingUpgrade {
 
 const forwardedHeaders = /^(connection|upgrade|authorization|sec-websocket-.*)$/;
 
-/** Joins an incoming WebSocket to the server at `url`, byte for byte. A failure on either side closes both. */
+/** Proxies an incoming WebSocket to the server at `url`, byte for byte. A failure on either side closes both. */
 export function forwardUpgrade(
   { request: incoming, socket, head }: IncomingUpgrade,
   url: string,
@@ -28,7 +28,7 @@ export function forwardUpgrade(
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
     socket.write(upstreamHead);
     upstream.setNoDelay().write(head);
-    // Either end is passed on after the bytes before it, which may be a goodbye.
+    // Forward the end of the stream only after the bytes that precede it, which may contain a goodbye message.
     upstream.on('error', () => socket.destroy()).once('end', () => socket.end(() => socket.destroy()));
     socket.once('close', () => upstream.destroy());
     socket.pipe(upstream).pipe(socket, { end: false });

@@ -12,7 +12,7 @@ export class Http1Shutdown {
   readonly #server: Server;
   /** The response to the last request of each connection, until it is sent. */
   readonly #responses = new Map<Socket, ServerResponse | null>();
-  /** When a response last left its connection open for another request. */
+  /** The last time that a response left its connection open for another request. */
   #keptAliveMs = Number.NEGATIVE_INFINITY;
   #hasBegun = false;
 
@@ -38,7 +38,7 @@ export class Http1Shutdown {
   begin(): void {
     this.#hasBegun = true;
     for (const response of this.#unsent()) response.shouldKeepAlive = false;
-    // The method of an HTTP server would also close the idle connections.
+    // Call the base class's method, because `http.Server.close` would also close the idle connections.
     NetServer.prototype.close.call(this.#server);
   }
 

@@ -51,7 +51,7 @@ export class Keepalive {
   #isSuspected = false;
 
   constructor(socket: WebSocket, options: KeepaliveOptions) {
-    // ws has no public name for it.
+    // ws does not expose the underlying TCP socket publicly.
     const tcp = (socket as unknown as { readonly _socket?: Socket })._socket;
     assert(typeof tcp?.on === 'function', 'an open WebSocket has a socket');
     this.#socket = socket;

@@ -9,13 +9,19 @@ import { answerPlainText } from './tls/plain-text.ts';
 export interface ServerTls {
   readonly certificates: LiveCertificates;
   /**
-   * What callers show. `none`: nothing. `required`: a certificate of one of the authorities, or they are cut off. `asked`: whatever
-   * they have, and the caller of {@link makeServer} looks at it, so that it can say what is wrong.
+   * Whether clients must present a certificate.
+   * - `none`: the server does not request one.
+   * - `required`: the server closes the connection unless a trusted CA signed the certificate.
+   * - `asked`: the server requests one but accepts any. The caller of {@link makeServer} verifies it, so that it can
+   *   report what is wrong.
    */
   readonly callers: 'none' | 'required' | 'asked';
 }
 
-/** A server for HTTP and, by its `upgrade` event, for WebSockets. It takes connections once it listens. `tls` null: plain ones. */
+/**
+ * Creates a server for HTTP and, through its `upgrade` event, for WebSockets. It is not listening yet. If `tls` is
+ * null, connections are plaintext.
+ */
 export function makeServer(
   handler: RequestListener,
   tls: ServerTls | null = null,
@@ -40,7 +46,7 @@ export function makeServer(
  */
 export const listenBacklog = 65_535;
 
-/** Resolves to the port, which is a free one for 0; rejects with the operating system's error. */
+/** Starts listening and resolves to the port. Port 0 selects a free port. Rejects with the operating system's error. */
 export async function listen(
   server: Server,
   { host, port }: { readonly host: string; readonly port: number },
@@ -55,7 +61,7 @@ export function portOf(server: Server): number {
   return (server.address() as AddressInfo).port;
 }
 
-/** Whether nobody listens at this port of loopback. */
+/** Checks whether this port is free on the loopback interface. */
 export function isPortFree(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createPlainServer();

@@ -1,7 +1,10 @@
 import type { CallerTls } from './dial.ts';
 import { request, type AccessToken } from './request.ts';
 
-/** A node as its cluster records it. Clusters often share all three names, so its addresses and its replica ID count too. */
+/**
+ * A node as its cluster records it. Different clusters often use the same cluster, region and node names, so the node's
+ * addresses and replica ID are also needed to identify it.
+ */
 export interface KnownNode {
   readonly cluster: string;
   readonly region: string;
@@ -36,7 +39,7 @@ export interface NotLocated {
 
 /** Set by a relay that cannot reach a node, so that the caller can verify the node at its advertised address. */
 export const replicaHeader = 'skerry-replica';
-/** Stands for whichever node receives the request, which therefore never relays it. */
+/** The path prefix that addresses the receiving node itself, so that the request is never relayed. */
 export const receivingNodePath = '/nodes/-/-';
 
 const directTimeoutMs = 3_000;
@@ -48,7 +51,10 @@ export function urlUnder(endpoint: string, path: string): string {
   return `${url.origin}${url.pathname.replace(/(\/v1\/ws)?\/*$/, '')}${path}`;
 }
 
-/** Finds an address at which this very node responds. Anything may listen at an advertised address. */
+/**
+ * Finds an address at which the expected node responds. The identity is verified, because another server may be
+ * listening at an advertised address.
+ */
 export async function locateNode(node: KnownNode, options: LocateOptions): Promise<Located | NotLocated> {
   const { via = null } = options;
   if (via === null) return locateDirectly(node, options);

@@ -6,7 +6,7 @@ import { Pipelines } from './pipeline.ts';
 
 afterEach(() => void vi.unstubAllGlobals());
 
-test('requests that arrive together begin 128 per turn and in order, unless their client has gone', async () => {
+test('simultaneous requests start in order, 128 per event-loop iteration, except those whose client has disconnected', async () => {
   const turns: (() => void)[] = [];
   vi.stubGlobal('setImmediate', (run: () => void) => turns.push(run));
   const pipelines = new Pipelines({ unreadMsMax: 1_000, onCutOff: () => {} });

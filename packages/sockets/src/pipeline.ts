@@ -3,9 +3,12 @@ import type { Socket } from 'node:net';
 
 /** The limit on concurrent requests per connection. Their responses stay in memory until the caller reads them. */
 const atOnceMax = 16;
-/** Requests that wait for their turn; at so many the connection is not read until half of them had it. */
+/** When this many requests are queued, the connection stops reading until half of them have started. */
 const waitingMax = 64;
-/** Requests of all connections that begin in one turn. Thousands can arrive together, and handling them all would delay heartbeats. */
+/**
+ * The limit on requests that start in one event-loop iteration, across all connections. Thousands can arrive together,
+ * and handling them all would delay heartbeats.
+ */
 const startsPerTurn = 128;
 
 /**
@@ -20,14 +23,14 @@ class Pipeline {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    // Node resumes a connection whenever it has read a request to its end.
+    // Node resumes the socket each time it finishes reading a request, so pause it again.
     socket.on('resume', () => {
       if (this.#isPaused) socket.pause();
     });
     socket.once('close', () => this.#end());
   }
 
-  /** Resolves when the request may be carried out; never, if the caller goes away before. */
+  /** Resolves when the request may start. It never resolves if the client disconnects first. */
   async enter(response: ServerResponse): Promise<void> {
     if (this.#open.size >= atOnceMax) await this.#turn();
     this.#open.add(response);
@@ -52,7 +55,7 @@ class Pipeline {
     this.#socket.resume();
   }
 
-  /** Node tells only the response whose turn it was to be sent that the caller is gone. */
+  /** On a disconnect, Node emits `close` only on the response that was next to be sent, so emit it on the others. */
   #end(): void {
     this.#waiting = [];
     for (const response of this.#open) if (!response.closed) response.emit('close');
@@ -60,16 +63,19 @@ class Pipeline {
 }
 
 export interface PipelinesOptions {
-  /** A caller that reads nothing of what waits for it for so long is cut off. */
+  /** A client that reads none of its pending response data for this long is disconnected. */
   readonly unreadMsMax: number;
   readonly onCutOff: () => void;
 }
 
-/** What callers may have under way over HTTP, by connection. */
+/** Limits the concurrent HTTP requests of each connection, and the rate at which requests start. */
 export class Pipelines {
   readonly #options: PipelinesOptions;
   readonly #pipelines = new WeakMap<Socket, Pipeline>();
-  /** The requests that have begun in this turn, and those that wait for a later one. */
+  /**
+   * The number of requests that have started in this event-loop iteration. `#deferred` holds those that wait for a
+   * later one.
+   */
   #startedCount = 0;
   readonly #deferred: (() => void)[] = [];
 
@@ -77,11 +83,12 @@ export class Pipelines {
     this.#options = options;
   }
 
-  /** Resolves when the request may be carried out. */
+  /** Resolves when the request may start. */
   async enter(socket: Socket, response: ServerResponse): Promise<void> {
     const { unreadMsMax, onCutOff } = this.#options;
     response.setTimeout(unreadMsMax, () => {
-      // Nothing was sent or read meanwhile; but the caller may be the one who waits.
+      // The socket was idle. If nothing is waiting to be sent, the client is waiting for the server and is not at
+      // fault.
       if (socket.writableLength === 0) return;
       onCutOff();
       socket.destroy();

@@ -21,7 +21,7 @@ test.each([
   ['https://127.8.0.1', '', false],
   ['https://[::1]', '', false],
   ['https://127.0.0.1.example.com', '', true],
-])('%s with the exception "%s" uses the proxy: %s', (url, entry, expected) => {
+])('a request to %s with the NO_PROXY entry "%s" uses the proxy: %s', (url, entry, expected) => {
   expect(usesProxy(url, [entry])).toBe(expected);
 });
 
@@ -32,6 +32,6 @@ test.each([
   ['http://user:123/456@proxy', false],
   ['http://user:123#456@proxy', false],
   ['http://proxy:port', false],
-])('%s is the URL of a proxy: %s', (url, expected) => {
+])('isProxyUrl(%s) is %s', (url, expected) => {
   expect(isProxyUrl(url)).toBe(expected);
 });

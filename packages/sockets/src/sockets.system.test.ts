@@ -5,7 +5,7 @@ import { dial, dialFailure, isPortFree, listen, makeServer, request } from './in
 
 const host = '127.0.0.1';
 
-test('a server takes HTTP and WebSockets at the port that it tells', async () => {
+test('a server accepts HTTP requests and WebSockets on the port that listen returns', async () => {
   const server = makeServer((_request, response) => response.end('here'));
   const sockets = new WebSocketServer({ server });
   sockets.on('connection', (socket) => socket.on('message', (data) => socket.send(data)));
@@ -24,7 +24,7 @@ test('a server takes HTTP and WebSockets at the port that it tells', async () =>
   expect(await isPortFree(port)).toBe(true);
 });
 
-test('a port that is taken is refused with the reason of the system', async () => {
+test('listening on a port that is in use fails with EADDRINUSE', async () => {
   const first = makeServer(() => {});
   const port = await listen(first, { host, port: 0 });
   await expect(

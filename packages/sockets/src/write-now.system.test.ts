@@ -16,7 +16,7 @@ async function pair(): Promise<{ near: Socket; far: Socket }> {
   return { near, far };
 }
 
-test('bytes stay in order when the system takes only some, and between writes of the stream', async () => {
+test('writeNow keeps bytes in order across partial writes and interleaved stream writes', async () => {
   const { near, far } = await pair();
   const pieces = Array.from({ length: 600 }, (_, index) => Buffer.alloc(50_001, index));
   for (const [index, piece] of pieces.entries()) {

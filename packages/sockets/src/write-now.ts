@@ -7,9 +7,10 @@ interface SocketInternals {
 }
 
 /**
- * Like `socket.write` without a callback, but hands the bytes straight to the system if nothing is queued. The stream's own work costs half
- * as much as the system call, which counts when one change goes to thousands of sockets. Node does not document the descriptor, and has
- * none on Windows, so the stream remains the fallback. These bytes are not counted in `bytesWritten`.
+ * Like `socket.write` without a callback, but writes directly to the file descriptor if nothing is queued. The stream's
+ * overhead is half the cost of the system call, which matters when one change is sent to thousands of sockets. The
+ * descriptor is undocumented, and does not exist on Windows, so the stream remains the fallback. Bytes that are written
+ * directly are not counted in `bytesWritten`.
  */
 export function writeNow(socket: Duplex, bytes: Uint8Array): void {
   const { encrypted, _handle: handle } = socket as SocketInternals;

@@ -19,7 +19,10 @@ beforeEach(() => {
 
 afterEach(() => void vi.useRealTimers());
 
-/** What a dial has received after `afterMs`, if the newest lookup ends with `result` at once. */
+/**
+ * Returns the address or error that a dial has received after `afterMs`. If given, `result` completes the latest lookup
+ * immediately.
+ */
 async function dial(afterMs: number, result?: string | Error): Promise<unknown> {
   let received: unknown = 'nothing';
   cache.lookupWithin(waitMs)('a.test', {}, (error, address) => (received = error?.message ?? address));

@@ -59,7 +59,7 @@ test('a failed lookup and a crashed lookup process are reported, and later looku
   await eventually('after.test').toBe('open');
 });
 
-test('a node connects although every lookup takes longer than a handshake may', async () => {
+test('a node connects even if every DNS lookup exceeds the handshake timeout', async () => {
   await eventually('slow.test').toBe('open');
 });
 

@@ -8,12 +8,16 @@ import { getDefaultResultOrder, lookup } from 'node:dns/promises';
  * resolver in a child process that has a thread for each.
  */
 
-/** Per child process. Further lookups start another one. */
+/** The limit on concurrent lookups per child process. Further lookups start another process. */
 const lookupsMax = 16;
-/** A node looks up names only while it dials, so an idle child process is not worth its memory. */
+/**
+ * An idle child process exits after this long to free its memory, because a node resolves names only while it dials.
+ */
 const idleMs = 5_000;
 
-/** It kills itself because a normal exit would wait for running lookups. */
+/**
+ * The source of the child process. It kills itself on disconnect, because a normal exit would wait for running lookups.
+ */
 const program = `
   process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
   process.on('message', ({ id, host, options }) =>

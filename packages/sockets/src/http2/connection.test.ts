@@ -23,7 +23,7 @@ const ping = frame(frameType.ping, 0, Buffer.alloc(8));
 const times = <T>(count: number, make: (index: number) => T): T[] =>
   Array.from({ length: count }, (_, index) => make(index));
 
-/** A client at the level of frames, on a socket in memory. */
+/** A test client that exchanges raw HTTP/2 frames over an in-memory socket. */
 class Peer {
   readonly received: Frame[] = [];
   readonly streams: Http2Stream[] = [];
@@ -83,7 +83,7 @@ afterEach(() => {
   expect(peer.defects).toEqual([]);
 });
 
-test('the responses of one turn leave in one write', async () => {
+test('all responses of one event-loop iteration are sent in one write', async () => {
   peer = new Peer();
   await peer.send(times(100, (index) => open(2 * index + 1)));
   peer.writeCount = 0;
@@ -96,7 +96,7 @@ test('the responses of one turn leave in one write', async () => {
   expect([peer.writeCount, peer.dataBytes, peer.closedCount]).toEqual([1, 100, 100]);
 });
 
-test('a stream beyond the limit is refused, and its headers still enter the table', async () => {
+test('a stream beyond the limit is refused, but its headers still update the HPACK dynamic table', async () => {
   peer = new Peer(1);
   const [indexed, reference] = [Buffer.of(0x40, 1, 0x61, 1, 0x62), Buffer.of(0x80 + 62)];
   await peer.send([open(1), open(3, Buffer.concat([request, indexed])), frame(frameType.reset, 1, uint32s(8))]);
@@ -131,7 +131,7 @@ describe('DATA on a closed stream', () => {
   });
 });
 
-test('a shutdown accepts the streams that were in flight, and no GOAWAY names a higher stream than the one before', async () => {
+test('a graceful shutdown accepts the streams in flight, and the last stream ID in GOAWAY never increases', async () => {
   peer = new Peer();
   await peer.send([open(1)]);
   peer.connection.close();
@@ -152,7 +152,7 @@ describe('a flood', () => {
     ['PRIORITY frames', () => [frame(frameType.priority, 1, Buffer.alloc(5))]],
     ['SETTINGS frames', () => [initialWindow(1)]],
     ['PING frames', () => [ping]],
-  ])('of %s is spread over many turns', async (_, make) => {
+  ])('of %s is processed over many event-loop iterations', async (_, make) => {
     peer = new Peer();
     const last = frame(frameType.ping, 0, Buffer.from('the last'));
     await peer.send([open(1), ...times(20_000, make).flat(), last]);
@@ -165,13 +165,16 @@ describe('a flood', () => {
   test.each([
     ['PING', ping],
     ['SETTINGS', frame(frameType.settings, 0)],
-  ])('of %s frames whose responses are not read stops the reading', async (_, flooded) => {
-    peer = new Peer();
-    peer.isReading = false;
-    for (let round = 0; round < 60; round++) await peer.send(times(4_000, () => flooded));
-    expect(peer.socket.writableLength).toBeLessThan(1_200_000);
-    expect(peer.socket.readableLength).toBeGreaterThan(0);
-  });
+  ])(
+    'of %s frames makes the server stop reading if the client does not read the acknowledgements',
+    async (_, flooded) => {
+      peer = new Peer();
+      peer.isReading = false;
+      for (let round = 0; round < 60; round++) await peer.send(times(4_000, () => flooded));
+      expect(peer.socket.writableLength).toBeLessThan(1_200_000);
+      expect(peer.socket.readableLength).toBeGreaterThan(0);
+    },
+  );
 
   test.each([
     ['empty', none, 33],
@@ -194,7 +197,7 @@ describe('a flood', () => {
 });
 
 describe('flow control', () => {
-  test('holds back a stream without a window, and no other', async () => {
+  test('blocks only the stream whose window is exhausted', async () => {
     peer = new Peer();
     await peer.send([initialWindow(0), open(1), open(3), frame(frameType.windowUpdate, 3, uint32s(10))]);
     let writtenCount = 0;
@@ -215,7 +218,7 @@ describe('flow control', () => {
     expect([peer.dataBytes, peer.closedCount]).toEqual([65_535, 1]);
   });
 
-  test('adds no data to a socket that is not read, however large the windows are', async () => {
+  test('limits the data buffered for a client that does not read, however large its windows are', async () => {
     peer = new Peer();
     peer.isReading = false;
     await peer.send([initialWindow(2 ** 30), frame(frameType.windowUpdate, 0, uint32s(2 ** 30)), open(1)]);
@@ -272,7 +275,7 @@ describe("the bandwidth PING of Go's client", () => {
     expect(acknowledged(peer)).toEqual([2]);
   });
 
-  test('is acknowledged before another PING, and after five seconds', async () => {
+  test('is acknowledged when another PING arrives, or else after five seconds', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const peer = new Peer();

@@ -28,14 +28,17 @@ import { ServerStream, type Http2Stream, type StreamOwner } from './stream.ts';
 const receiveWindowBytes = 16 * 1_024 * 1_024;
 /** No DATA is added while the socket holds this many unsent bytes. */
 const unsentDataBytesMax = 256 * 1_024;
-/** Other frames respond to the client's own, so the connection stops reading while the socket holds this many. */
+/**
+ * The connection stops reading while the socket holds this many unsent bytes. That bounds the control frames, which are
+ * sent only in response to the client's frames.
+ */
 const unsentBytesMax = 1_024 * 1_024;
 /**
  * After this much work, the connection waits for the next turn of the event loop, so that no flood of frames delays other clients.
  * A frame counts 1, plus 1 for every 256 bytes, header field or affected stream.
  */
 const workPerTurnMax = 4_096;
-/** The frames of one header block. */
+/** The limit on CONTINUATION frames in one header block. */
 const continuationsMax = 32;
 /** How long a client may take to read the last frames and close its side. */
 const lingerMs = 1_000;
@@ -63,8 +66,8 @@ export interface Http2ConnectionOptions {
 }
 
 /**
- * The server side of an HTTP/2 connection (RFC 9113), without server push and priorities. The frames of one turn
- * leave in one write. The package's README explains why this replaces `node:http2`.
+ * The server side of an HTTP/2 connection (RFC 9113), without server push and priorities. All frames of one event-loop
+ * iteration are sent in one write. The package's README explains why this replaces `node:http2`.
  */
 export class Http2Connection implements StreamOwner {
   static readonly #due: Http2Connection[] = [];
@@ -92,14 +95,14 @@ export class Http2Connection implements StreamOwner {
   #owesTableUpdate = false;
   #output: Frame[] = [];
   #outputBytes = 0;
-  /** The streams that have something to send, in turn. */
+  /** The streams that have data to send, in round-robin order. */
   #scheduled: ServerStream[] = [];
   #isFlushDue = false;
   /** The DATA sent since the last acknowledgement of a PING. */
   #dataBytes = 0;
   /** Runs while the acknowledgement of {@link bandwidthPing} waits. */
   #pingTimer: NodeJS.Timeout | null = null;
-  /** Since the connection last waited for the next turn. */
+  /** The work done since the connection last yielded to the event loop. See {@link workPerTurnMax}. */
   #work = 0;
   #isYielding = false;
 
@@ -181,7 +184,7 @@ export class Http2Connection implements StreamOwner {
     this.send(frameType.goAway, 0, 0, Buffer.concat([uint32s(this.#goAwayStreamId, code), Buffer.from(reason)]));
   }
 
-  /** What the frames of a chunk cause is sent right after them, which saves a callback. */
+  /** Processes a chunk and sends the resulting frames immediately, which avoids scheduling a callback. */
   #onChunk(chunk: Buffer): void {
     this.#isFlushDue = true;
     this.#guard(() => {
@@ -275,7 +278,8 @@ export class Http2Connection implements StreamOwner {
   #onData(frame: Frame): void {
     const content = contentOf(frame);
     const stream = this.#streamOf(frame);
-    // A frame that crossed the server's reset is discarded (section 5.1). After a second reset, nginx fails the next call.
+    // Discard a frame that was in flight when the server reset the stream (section 5.1). Sending a second reset would
+    // make nginx fail its next call.
     if (stream !== undefined) stream.receive(content, frame.payload.length, (frame.flags & flag.endStream) !== 0);
     else if (frame.streamId === this.#finishedStreamId) {
       this.#finishedStreamId = 0;
@@ -366,7 +370,7 @@ export class Http2Connection implements StreamOwner {
     if (Http2Connection.#due.push(this) === 1) process.nextTick(Http2Connection.#flushDue);
   }
 
-  /** One callback flushes all connections, because one change can go to thousands. */
+  /** One callback flushes all connections, because a single change can notify thousands of watchers. */
   static #flushDue(this: void): void {
     for (const connection of Http2Connection.#due.splice(0)) connection.#guard(connection.#flush);
   }
@@ -390,7 +394,7 @@ export class Http2Connection implements StreamOwner {
     this.#writeOutput();
     this.#isFlushDue = false;
     if (this.#phase === 'draining' && this.#streams.size === 0) return this.#end();
-    // A socket that took everything at once reports no `drain`.
+    // A socket that accepted all bytes immediately emits no `drain` event, so schedule the next flush here.
     if (this.#scheduled.length > 0 && this.sendRoom > 0) setImmediate(() => this.#flushSoon());
     this.#regulateInput();
   };

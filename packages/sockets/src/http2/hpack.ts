@@ -11,12 +11,15 @@ export interface Field {
   readonly hasValidCharacters: boolean;
 }
 
-/** The size of a request's headers, as the protocol counts it, and of their compressed form. */
+/**
+ * The limit on a request's headers. It applies both to their decoded size, as the protocol counts it, and to their
+ * compressed size.
+ */
 export const headerBytesMax: number = 16_384 + tokenRoomBytes;
-/** The protocol's default. */
+/** The size of the dynamic table, which is the protocol's default. */
 const tableBytesMax = 4_096;
 
-/** Appendix A. */
+/** The static table of RFC 7541, appendix A. */
 const staticTable: readonly Field[] =
   `:authority|:method=GET|:method=POST|:path=/|:path=/index.html|:scheme=http|:scheme=https|
   :status=200|:status=204|:status=206|:status=304|:status=400|:status=404|:status=500|accept-charset|accept-encoding=gzip, deflate|

@@ -3,7 +3,10 @@ import type { Field } from './hpack.ts';
 const pseudoHeaders = new Set([':method', ':scheme', ':authority', ':path']);
 const connectionHeaders = new Set(['connection', 'keep-alive', 'proxy-connection', 'transfer-encoding', 'upgrade']);
 
-/** The headers of a request, or null if they are malformed (RFC 9113, section 8.2). Of a repeated header, the last one counts. */
+/**
+ * The headers of a request, or null if they are malformed (RFC 9113, section 8.2). If a header is repeated, the last
+ * value wins.
+ */
 export function requestHeadersOf(fields: readonly Field[]): Map<string, string> | null {
   const headers = new Map<string, string>();
   let isPastPseudoHeaders = false;

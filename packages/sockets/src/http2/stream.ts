@@ -55,7 +55,7 @@ export class ServerStream implements Http2Stream {
   isScheduled = false;
   readonly #owner: StreamOwner;
   #receiveWindow = initialWindowBytes;
-  /** The bytes that `content-length` still promises, or null without that header. */
+  /** The number of body bytes still expected according to `content-length`, or null without that header. */
   #expectedBytes: number | null;
   #isPaused = false;
   #isInputEnded = false;
@@ -128,7 +128,10 @@ export class ServerStream implements Http2Stream {
     this.receive(noBytes, 0, true);
   }
 
-  /** Sends the headers and at most one frame's worth of data. Returns true if only the connection holds back the rest. */
+  /**
+   * Sends the headers and at most one frame's worth of data. Returns true if more data remains and the stream's own
+   * window allows sending it.
+   */
   flush(): boolean {
     if (this.#phase === 'failing') this.close(errorCode.internal);
     if (this.#phase === 'closed') return false;

@@ -2,20 +2,20 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readNodeName, type NodeName } from './node-name.ts';
 
-/** Where certificates are, in PEM. */
+/** The paths of the PEM files. */
 export interface CertificateFiles {
   /** The certificates of the trusted CAs. */
   readonly ca: string;
-  /** The own one, and those between it and the authority. */
+  /** This process's own certificate, followed by any intermediate certificates. */
   readonly cert: string;
   readonly key: string;
 }
 
-/** Their text. */
+/** The PEM contents of the certificate files. */
 export interface Certificates extends CertificateFiles {
-  /** null: the certificate is not that of a node. */
+  /** The node that the certificate identifies, or null if it is not a node certificate. */
   readonly name: NodeName | null;
-  /** When the first certificate on the path from the own one to its root CA expires, in milliseconds since 1970. */
+  /** The earliest expiry in the chain from this process's certificate to its root CA, in Unix milliseconds. */
   readonly endMs: number;
 }
 
@@ -24,7 +24,7 @@ export class CertificateError extends Error {
   override readonly name = 'CertificateError';
 }
 
-/** Reads and checks them. Throws {@link CertificateError}. */
+/** Reads and validates the certificate files. Throws {@link CertificateError}. */
 export function readCertificates(files: CertificateFiles, nowMs: number = Date.now()): Certificates {
   const ca = readPem(files.ca);
   const cert = readPem(files.cert);

@@ -13,7 +13,7 @@ export interface TestedCertificates extends Certificates {
 export type CertificateCheck = (next: TestedCertificates, current: TestedCertificates | null) => string | null;
 
 export interface CertificateEvents {
-  /** New connections use these from now on. */
+  /** Called with the new certificates, which new connections use from now on. */
   readonly changed: (certificates: Certificates) => void;
   /** The changed files are unusable, so the previous certificates stay. Reported once per change or reason. */
   readonly refused: (error: Error) => void;
@@ -30,7 +30,7 @@ export class LiveCertificates {
   readonly #check: CertificateCheck;
   readonly #listeners = new Set<(certificates: Certificates) => void>();
   #current: TestedCertificates;
-  /** Of the files that `#current` was read from. */
+  /** The signature (inode, size and change time) of the files that `#current` was read from. */
   #signature = '';
   #lastRefusal = '';
   #isLoading = false;

@@ -1,6 +1,6 @@
 import { isName } from '@skerry/base';
 
-/** Who a node is, in its certificate: a URI in the subjectAltName, of the form that SPIFFE gives to services. */
+/** A node's identity. Its certificate carries it as a SPIFFE URI in the subjectAltName. */
 export interface NodeName {
   readonly cluster: string;
   readonly region: string;
@@ -15,14 +15,14 @@ export function nodeUri({ cluster, region, node }: NodeName, domain = 'skerry'):
   return `spiffe://${domain}/cluster/${cluster}/region/${region}/node/${node}`;
 }
 
-/** From `subjectaltname` as Node writes it. null: it names no node, or several. */
+/** Extracts the node's identity from Node's `subjectaltname` string. Returns null unless it names exactly one node. */
 export function readNodeName(subjectAltName: string): NodeName | null {
   const names = splitNames(subjectAltName).flatMap((name) => parseUri(name) ?? []);
   return names.length === 1 ? (names[0] ?? null) : null;
 }
 
 /**
- * Splits a `subjectaltname` into names such as `DNS:…`, `IP RoutePattern:…` or `URI:…`. Special characters in a name,
+ * Splits a `subjectaltname` into names such as `DNS:…`, `IP Address:…` or `URI:…`. Special characters in a name,
  * including commas, are inside quotes.
  */
 export function splitNames(subjectAltName: string): string[] {
@@ -35,7 +35,7 @@ function parseUri(name: string): NodeName | null {
   return [cluster, region, node].every(isName) ? { cluster, region, node } : null;
 }
 
-/** For logs and refusals. */
+/** Formats a node's identity for logs and error messages. */
 export function describeName({ cluster, region, node }: NodeName): string {
   return `${node} (region ${region}, cluster ${cluster})`;
 }

@@ -8,7 +8,7 @@ export type Proof = { readonly name: NodeName } | { readonly problem: string };
 
 const proofs = new WeakMap<WebSocket, Proof>();
 
-/** Asks the certificate of the other side, which both have shown by now. */
+/** Authenticates the peer by its certificate. The TLS handshake must have completed. */
 export function proofOf(socket: Duplex): Proof {
   if (!(socket instanceof TLSSocket)) return { problem: 'the connection is not encrypted' };
   const certificate = socket.getPeerCertificate();
@@ -21,12 +21,12 @@ export function proofOf(socket: Duplex): Proof {
   return name === null ? { problem: `peer certificate "${subject}" is not a node certificate` } : { name };
 }
 
-/** Remembers it of a WebSocket over that socket. */
+/** Authenticates the peer of `socket`, and stores the result for the WebSocket that runs over it. */
 export function setProof(webSocket: WebSocket, socket: Duplex): void {
   proofs.set(webSocket, proofOf(socket));
 }
 
-/** null: nothing is to be proven here, for the connection was made without certificates of nodes. */
+/** Returns the stored authentication result, or null if the connection was made without node certificates. */
 export function proofOfWebSocket(webSocket: WebSocket): Proof | null {
   return proofs.get(webSocket) ?? null;
 }

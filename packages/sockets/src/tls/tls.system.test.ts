@@ -53,12 +53,12 @@ async function filesFor(
 }
 
 describe('certificates', () => {
-  test('that can be used say whose they are', async () => {
+  test('identify their node, unless they are client certificates', async () => {
     expect(readCertificates(await filesFor(a)).name).toEqual(a);
     expect(readCertificates(await filesFor(null, { as: 'client' })).name).toBeNull();
   });
 
-  test('that cannot be used are refused with the file and the reason', async () => {
+  test('that are unusable are rejected with the file name and the reason', async () => {
     const files = await filesFor(a);
     const other = await filesFor(b);
     expect(() => readCertificates({ ...files, key: other.key })).toThrow(
@@ -72,7 +72,7 @@ describe('certificates', () => {
     expect(() => readCertificates(strange)).toThrow(/not signed by any CA in .*ca.pem/);
   });
 
-  test('name one node, and a name in quotes is none', () => {
+  test('identify a node only if they have exactly one valid node URI outside quoted text', () => {
     expect(readNodeName(`DNS:a, URI:${nodeUri(a)}`)).toEqual(a);
     expect(readNodeName(`URI:${nodeUri(a)}, URI:${nodeUri(b)}`)).toBeNull();
     expect(readNodeName(`DNS:"x, URI:${nodeUri(a)}, y"`)).toBeNull();
@@ -81,7 +81,7 @@ describe('certificates', () => {
 });
 
 describe('a server with TLS', () => {
-  test('takes up new files without a restart, and connections that there are go on', async () => {
+  test('reloads renewed certificates without a restart, and keeps existing connections open', async () => {
     const files = await filesFor(a, { as: 'live' });
     const next = await filesFor(a, { as: 'next', days: 20 });
     const certificates = await LiveCertificates.open(files);
@@ -100,7 +100,7 @@ describe('a server with TLS', () => {
       void changed.then(() => renewed.resolve());
     });
     const renewed = withResolvers();
-    // Renames, because the server would also refuse a file that is half written, with another message.
+    // Use renames, because a half-written file would be rejected with a different message.
     renameSync(next.cert, files.cert);
     expect(await refused).toContain('does not match the certificate');
     expect(await (await request(`https://${host}:${port}`, { tls })).text()).toBe('here');
@@ -118,7 +118,7 @@ describe('a server with TLS', () => {
     server.closeAllConnections();
   });
 
-  test('tells who speaks plain text, and who speaks TLS to a plain one is told by its own side', async () => {
+  test('explains the error to a plaintext client, and a TLS client explains a plaintext or untrusted server', async () => {
     const certificates = await LiveCertificates.open(await filesFor(a));
     const secure = makeServer((_, response) => response.end('here'), { certificates, callers: 'none' });
     const port = await listen(secure, { host, port: 0 });
@@ -134,7 +134,7 @@ describe('a server with TLS', () => {
     plain.closeAllConnections();
   });
 
-  test('lets in nobody without a certificate where callers must show one', async () => {
+  test('rejects clients without a trusted certificate when one is required', async () => {
     const certificates = await LiveCertificates.open(await filesFor(a));
     const server = makeServer((_, response) => response.end('here'), { certificates, callers: 'required' });
     const url = `https://${host}:${await listen(server, { host, port: 0 })}`;
@@ -148,7 +148,7 @@ describe('a server with TLS', () => {
   });
 });
 
-test('nodes prove to each other who they are, on both sides', async () => {
+test('nodes authenticate each other by their certificates, in both directions', async () => {
   const certificates = await LiveCertificates.open(await filesFor(a));
   const server = makeServer(() => {}, { certificates, callers: 'asked' });
   const sockets = new WebSocketServer({ noServer: true });
