@@ -6,27 +6,31 @@ import { checkMessage, encodeMessage, frameHeaderBytes, framesOf } from './frami
 import type { LinkHello } from './hello.ts';
 import type { DirectLinkLimits } from './limits.ts';
 
-/** Frames are put together up to this size: what is behind a message on a slow line waits for all of it. */
+/**
+ * Frames are batched into messages of up to this size. On a slow link, a larger message would delay everything queued
+ * behind it.
+ */
 const messageBytes = 32 * 1_024;
 
 /** The close code of a second connection between the same two nodes. */
 const duplicateCode = 'DUPLICATE';
 
 export interface LinkConnectionOptions {
-  /** Of the other side. */
+  /** The hello that the peer sent. */
   readonly hello: LinkHello;
-  /** The contact that was dialled; null: the other side dialled. */
+  /** The URL that this node dialed, or null if the peer dialed. */
   readonly url: string | null;
   readonly limits: DirectLinkLimits;
   readonly counters: LinkCounters;
   readonly onFrame: (frame: Uint8Array) => void;
-  /** Called once, when nothing comes or goes any more; `reason` is for people. */
+  /** Called once, when the connection stops sending and receiving. `reason` is a message for the log. */
   readonly onEnd: (connection: LinkConnection, reason: string) => void;
 }
 
 /**
- * A WebSocket between nodes of two regions, after the handshake. Small frames of one turn share a message. A side that has nothing
- * to send pings, and the other does not respond, because a pong behind megabytes of entries on a slow link would come too late.
+ * A WebSocket between nodes of two regions, after the handshake. Small frames that are sent together share a message. A
+ * side that has nothing to send sends pings. The other side sends no pongs, because a pong queued behind megabytes of
+ * entries on a slow link would come too late.
  */
 export class LinkConnection {
   readonly hello: LinkHello;
@@ -34,13 +38,13 @@ export class LinkConnection {
   readonly #socket: WebSocket;
   readonly #keepalive: Keepalive;
   readonly #options: LinkConnectionOptions;
-  /** The largest frame that both sides take. */
+  /** The largest frame that both sides accept. */
   readonly frameBytesMax: number;
   #frames: Uint8Array[] = [];
   #frameBytes = 0;
   #flushScheduled = false;
   #ended = false;
-  /** Either side has closed it because the two nodes have another connection, so its end is no loss. */
+  /** True if either side closed this connection as a duplicate, in which case it does not count as lost. */
   isRetired = false;
   #closed: () => void = () => {};
   /** Resolves when the socket is closed. */
@@ -63,7 +67,7 @@ export class LinkConnection {
       this.#end(reason.length > 0 ? `reported by the peer: ${reason.toString()}` : `the connection closed (${code})`);
       this.#closed();
     });
-    // What came was no WebSocket frame, or one beyond the limit, or the socket failed.
+    // The peer sent an invalid or oversized WebSocket frame, or the socket failed.
     socket.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code?.startsWith('WS_ERR_') === true) this.#options.counters.malformed++;
       this.#end(error.message);
@@ -76,12 +80,14 @@ export class LinkConnection {
     return this.#socket.readyState === WebSocket.OPEN;
   }
 
-  /** Bytes taken and not yet taken by the socket. */
+  /** The bytes that `send` has accepted and that have not been written to the network yet. */
   get unsentBytes(): number {
     return this.#frameBytes + this.#frames.length * frameHeaderBytes + this.#socket.bufferedAmount;
   }
 
-  /** False if there is no room: the frame is dropped. Its bytes must not change afterwards. */
+  /**
+   * Queues a frame, whose bytes must not change afterwards. Returns false, and drops the frame, if the buffer is full.
+   */
   send(frame: Uint8Array): boolean {
     const { unsentBytesMax } = this.#options.limits;
     if (this.#ended || this.unsentBytes + frameHeaderBytes + frame.length > unsentBytesMax) return false;
@@ -99,7 +105,7 @@ export class LinkConnection {
     return true;
   }
 
-  /** Sends what was taken, then closes; the end is reported at once. */
+  /** Sends the queued frames and then closes the connection. `onEnd` is called immediately. */
   close(code: string, detail: string): void {
     this.#flush();
     this.#end(`${code}: ${detail}`, 0);
@@ -148,7 +154,7 @@ export class LinkConnection {
     for (const frame of framesOf(data)) {
       counters.framesReceived++;
       onFrame(frame);
-      // A cut, a close or the end of the whole link may be what the frame led to.
+      // Handling the frame may have closed this connection, or the whole link.
       if (this.#ended) return;
     }
   }

@@ -1,18 +1,18 @@
-/** What a direct link counts since its start. */
+/** The counters of a direct link, since it started. */
 export interface LinkCounters {
   framesSent: number;
   framesReceived: number;
   messagesSent: number;
   bytesSent: number;
   bytesReceived: number;
-  /** Frames not sent, by reason. */
+  /** This and the next three fields count the frames that were dropped, by reason. */
   droppedUnreachable: number;
   droppedCut: number;
   droppedUnsent: number;
   droppedOversized: number;
-  /** Bytes taken from the replica that no socket had taken when their connection ended. */
+  /** The bytes that were still unsent when their connection ended. */
   bytesLost: number;
-  /** Messages that were none. */
+  /** The number of malformed messages received. */
   malformed: number;
   connectionsLost: number;
 }
@@ -34,7 +34,7 @@ export function newCounters(): LinkCounters {
   };
 }
 
-/** Flat, under the names that every link uses (see the link port) and more of its own. */
+/** Returns the counters as metrics: those that every `RegionLink` reports, and some that are specific to this link. */
 export function metricsOf(counters: LinkCounters): Record<string, number> {
   const { droppedUnreachable, droppedCut, droppedUnsent, droppedOversized } = counters;
   return {

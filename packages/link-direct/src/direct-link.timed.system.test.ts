@@ -19,14 +19,14 @@ afterEach(() => harness.close());
 const start = (region: number, options: Partial<StartOptions> = {}): Promise<TestNode> =>
   startNode(harness, region, options);
 
-/** The one of `nodes` that is connected to, and the others. */
+/** Sorts `nodes` so that the connected node comes first. */
 function chosen(nodes: readonly TestNode[]): [TestNode, ...TestNode[]] {
   const [first, ...rest] = nodes.toSorted((x, y) => Number(y.up()) - Number(x.up()));
   return [first!, ...rest];
 }
 
 describe('a direct link', () => {
-  test('sends over the connection that the other side made, where it has no contact itself', async () => {
+  test('sends over an inbound connection if it has no address for the region', async () => {
     const [a, b] = [await start(1), await start(2)];
     await connect(a, b);
     await until('accepted', () => b.up());
@@ -37,7 +37,7 @@ describe('a direct link', () => {
   });
 
   test(
-    'keeps one connection of two nodes that dial each other at once, and loses no frame',
+    'closes the duplicate connection when two nodes dial each other simultaneously, and loses no frame',
     { tags: 'slow' },
     async () => {
       const [a, b] = [await start(1), await start(2)];
@@ -61,7 +61,7 @@ describe('a direct link', () => {
     },
   );
 
-  test('sends the frames of one turn in one message', async () => {
+  test('batches frames that are sent synchronously into one message', async () => {
     const [a, b] = [await start(1), await start(2)];
     await connect(a, b);
     a.send('one', 'two', 'three');
@@ -71,7 +71,7 @@ describe('a direct link', () => {
     expect(a.link.metrics()).toMatchObject({ link_messages_sent_total: 2, link_frames_sent_total: 4 });
   });
 
-  test('puts small frames together, and large ones not: what is behind them would wait for all', async () => {
+  test('batches small frames up to a size limit, and sends a large frame in its own message', async () => {
     const [a, b] = [await start(1), await start(2)];
     await connect(a, b);
     a.send(
@@ -84,7 +84,7 @@ describe('a direct link', () => {
     expect(a.link.metrics()['link_messages_sent_total']).toBe(3);
   });
 
-  test('sends no frame that is too large for the other side', async () => {
+  test("drops a frame that exceeds the receiver's size limit, and keeps the connection", async () => {
     const [a, b] = [await start(1), await start(2, { limits: { frameBytesMax: 1_000 } })];
     await connect(a, b);
     a.send('x'.repeat(1_001), 'small');
@@ -92,7 +92,7 @@ describe('a direct link', () => {
     expect(a.link.metrics()).toMatchObject({ link_frames_dropped_oversized_total: 1, link_connections_lost_total: 0 });
   });
 
-  test('tells frames dropped for a cut from those for a region that is away', async () => {
+  test('counts frames dropped by fault injection separately from frames for an unreachable region', async () => {
     const [a, b] = [await start(1), await start(2)];
     a.know();
     a.send('nobody there');
@@ -106,7 +106,7 @@ describe('a direct link', () => {
     });
   });
 
-  test('drops what a slow reader has no room for, counts it, and loses no connection', async () => {
+  test('drops and counts frames when a slow reader fills the send buffer, and keeps the connection', async () => {
     const [a, b] = [await start(1), await start(2)];
     await connect(a, b);
     const release = harness.faults.slowReader(b);
@@ -123,8 +123,8 @@ describe('a direct link', () => {
   });
 });
 
-describe('among contacts', () => {
-  test('it goes on with the next when the one it uses is gone', async () => {
+describe('a direct link to a region with several nodes', () => {
+  test('fails over to another node when the connected one crashes', async () => {
     const contacts = [await start(2, { node: 'n1' }), await start(2, { node: 'n2' }), await start(2, { node: 'n3' })];
     const a = await start(1);
     await connect(a, ...contacts);
@@ -139,7 +139,7 @@ describe('among contacts', () => {
     await until('the frame', () => third!.events.frames.length === 1);
   });
 
-  test('it finds a connection that is half open within about a second, and uses another contact', async () => {
+  test('detects a half-open connection within about a second, and connects to another node', async () => {
     const contacts = [await start(2, { node: 'n1' }), await start(2, { node: 'n2' })];
     const a = await start(1);
     await connect(a, ...contacts);
@@ -153,16 +153,16 @@ describe('among contacts', () => {
     expect(a.notes.join('\n')).toMatch(/lost a connection to a region.*nothing was received for 1\d\d\d ms/);
   });
 
-  test('it keeps a connection on which nobody has anything to say', async () => {
+  test('keeps an idle connection open', async () => {
     const [a, b] = [await start(1), await start(2)];
     await connect(a, b);
     const sinceMs = performance.now();
-    // Two and a half times as long as a silence that is death.
+    // Wait for two and a half times `deadMs`.
     await until('time to pass', () => performance.now() - sinceMs > 2_500);
     expect([a.events.changes, b.events.changes]).toEqual([['up region-2'], ['up region-1']]);
   });
 
-  test('it moves when its contact is no longer one, and not when others come and go', async () => {
+  test('reconnects only when the connected node is removed from the address list', async () => {
     const [a, b1, b2, b3] = [
       await start(1),
       await start(2),
@@ -180,7 +180,7 @@ describe('among contacts', () => {
     await until('moved', () => b3.up() && !b1.up() && a.link.routes()[0]?.via === 'region-2/n3');
   });
 
-  test('it passes by what is no address, no link, or another region', async () => {
+  test('skips invalid addresses, unrelated servers and nodes of another region', async () => {
     const web = createServer((_request, response) => response.end('hello')).listen(0, '127.0.0.1');
     await once(web, 'listening');
     const [a, b, stranger] = [await start(1), await start(2), await start(3)];

@@ -25,11 +25,11 @@ export interface DirectLinkOptions {
   readonly node: NodeId;
   readonly partitionCount: number;
   readonly limits?: Partial<DirectLinkLimits>;
-  /** By which nodes prove who they are. Default: they need not. */
+  /** The certificates with which nodes authenticate each other. By default, nodes are not authenticated. */
   readonly certificates?: LiveCertificates | null;
   readonly random: Random;
   readonly events: LinkEvents;
-  /** What an operator may want to read in a log. */
+  /** Receives messages for the operator's log. */
   readonly note?: (fields: Readonly<Record<string, unknown>>, text: string) => void;
 }
 
@@ -48,14 +48,16 @@ export class DirectLink implements RegionLink {
   readonly #counters: LinkCounters = newCounters();
   readonly #refusals: Map<string, number> = new Map();
   readonly #regions: Map<RegionId, RemoteRegion> = new Map();
-  /** The reason with which each removed region is refused. */
+  /** The rejection reason for each removed region. */
   #removed: ReadonlyMap<RegionId, string> = new Map();
-  /** A cut outlives the region's contacts. */
+  /**
+   * The regions that fault injection has disconnected. A cut persists even if the region is removed and added again.
+   */
   readonly #cut: Set<RegionId> = new Set();
-  /** What was told of each region; it is told again when it differs from what is. */
+  /** The regions that were last reported as up. An event is emitted when the actual state differs from this. */
   readonly #toldUp: Set<RegionId> = new Set();
   #tellScheduled = false;
-  /** Why nodes were refused that did not prove who they are. */
+  /** The authentication failures that have already been logged. */
   readonly #strangers: Set<string> = new Set();
   readonly #server: WebSocketServer;
   #closed: Promise<void> | null = null;
@@ -96,7 +98,7 @@ export class DirectLink implements RegionLink {
     for (const [region, contacts] of named) this.#remote(region).setContacts(contacts);
   }
 
-  /** An upgrade that came to the peer listener for {@link linkPath}. */
+  /** Handles a WebSocket upgrade request that the peer listener received for {@link linkPath}. */
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     socket.on('error', () => socket.destroy());
     const hello = this.#admit(request);
@@ -136,12 +138,12 @@ export class DirectLink implements RegionLink {
     };
   }
 
-  /** Connections refused to others, by code. */
+  /** Returns the number of connections that this node has rejected, by code. */
   refusals(): ReadonlyMap<string, number> {
     return this.#refusals;
   }
 
-  /** Which node of each other region frames go to, as `region/node`; null: none. */
+  /** Returns the node that receives the frames for each other region, as `region/node`, or null if there is none. */
   routes(): { readonly region: RegionId; readonly via: string | null }[] {
     return [...this.#regions.values()].map(({ region, via }) => ({ region, via }));
   }
@@ -151,7 +153,7 @@ export class DirectLink implements RegionLink {
     return this.#closed;
   }
 
-  /** Ends everything without a word, as a crash would. */
+  /** Drops all connections without a close handshake, as a crash would. */
   terminate(): void {
     this.#closed ??= Promise.resolve();
     for (const remote of this.#regions.values()) remote.terminate();
@@ -188,7 +190,7 @@ export class DirectLink implements RegionLink {
     this.#refusals.set(code, (this.#refusals.get(code) ?? 0) + 1);
   }
 
-  /** Once for each: who is refused comes again. */
+  /** Logs each authentication failure only once, because a rejected node keeps retrying. */
   #tellStranger(detail: string): void {
     if (this.#strangers.has(detail) || this.#strangers.size >= strangersToldMax) return;
     this.#strangers.add(detail);
@@ -218,7 +220,10 @@ export class DirectLink implements RegionLink {
     return remote.refusal(hello.node) ?? hello;
   }
 
-  /** Never from inside a call, and only what lasts: a connection that another one replaces in one turn is no news. */
+  /**
+   * Reports up and down events in a microtask. Listeners are thus never called re-entrantly, and a connection that is
+   * replaced immediately causes no event.
+   */
   #tellSoon(): void {
     if (this.#tellScheduled) return;
     this.#tellScheduled = true;

@@ -1,9 +1,9 @@
 import { DecodeError } from '@skerry/base';
 
-/** Before each frame of a message: its length, 32 bits, big-endian. */
+/** Each frame in a message is prefixed with its length, as a 32-bit big-endian integer. */
 export const frameHeaderBytes = 4;
 
-/** One message of these frames, in order; `byteCount` is the sum of their lengths. */
+/** Encodes the frames, in order, as one message. `byteCount` is the sum of their lengths. */
 export function encodeMessage(frames: readonly Uint8Array[], byteCount: number): Buffer {
   const message = Buffer.allocUnsafe(byteCount + frames.length * frameHeaderBytes);
   let at = 0;
@@ -16,8 +16,8 @@ export function encodeMessage(frames: readonly Uint8Array[], byteCount: number):
 }
 
 /**
- * Checks that `message` is nothing but frames; throws {@link DecodeError}. Called before the first of them is
- * delivered, so that a broken message delivers none.
+ * Throws {@link DecodeError} unless `message` consists of complete frames. This runs before any frame is delivered, so
+ * that a malformed message delivers none.
  */
 export function checkMessage(message: Buffer): void {
   if (message.length === 0) throw new DecodeError('the message has no frames');
@@ -29,12 +29,12 @@ export function checkMessage(message: Buffer): void {
   if (at !== message.length) throw new DecodeError('a frame is truncated');
 }
 
-/** The frames of a checked message, one by one, as views of it: a message of many empty frames costs no memory. */
+/** Yields the frames of a validated message as views. They are produced lazily, so many empty frames cost no memory. */
 export function* framesOf(message: Buffer): Generator<Uint8Array> {
   for (let at = 0; at < message.length;) {
     const length = message.readUInt32BE(at);
     at += frameHeaderBytes;
-    // Not a Buffer, whose slice() would be a view where a Uint8Array's is a copy.
+    // Yield a plain Uint8Array, because receivers expect slice() to copy, and a Buffer's slice() returns a view.
     yield new Uint8Array(message.buffer, message.byteOffset + at, length);
     at += length;
   }

@@ -19,10 +19,10 @@ describe('the handshake', () => {
   test.each<[string, Partial<StartOptions>, (listener: TestNode) => void, string]>([
     ['another cluster', { cluster: 'other' }, know, 'WRONG_CLUSTER'],
     ['another partition count', { partitionCount: 2 }, know, 'WRONG_PARTITION_COUNT'],
-    ['a region that it was not told of', {}, () => {}, 'UNKNOWN_REGION'],
-    ['a region that it is cut off from', {}, (node) => (know(node), node.link.cut(region1)), 'CUT'],
-    ['everybody once it is closing', {}, (node) => (know(node), void node.link.close()), 'STOPPING'],
-  ])('refuses %s, and whoever dials says why', async (_, options, prepare, code) => {
+    ['an unknown region', {}, () => {}, 'UNKNOWN_REGION'],
+    ['a region that fault injection has disconnected', {}, (node) => (know(node), node.link.cut(region1)), 'CUT'],
+    ['all nodes during shutdown', {}, (node) => (know(node), void node.link.close()), 'STOPPING'],
+  ])('rejects %s, and the dialing node logs the reason', async (_, options, prepare, code) => {
     const [dialler, listener] = [await startNode(harness, 1, options), await startNode(harness, 2)];
     prepare(listener);
     dialler.know(listener);
@@ -32,7 +32,7 @@ describe('the handshake', () => {
     expect([dialler.events.changes, listener.events.changes]).toEqual([[], []]);
   });
 
-  test('refuses more nodes than it has room for, and not the one that comes again', async () => {
+  test('rejects nodes beyond acceptedMax, but accepts a node that reconnects', async () => {
     const listener = await startNode(harness, 2, { limits: { acceptedMax: 1 } });
     const [first, second] = [await startNode(harness, 1, { node: 'n1' }), await startNode(harness, 1, { node: 'n2' })];
     await connect(first, listener);
@@ -45,7 +45,7 @@ describe('the handshake', () => {
     await until('it is back', () => again.up());
   });
 
-  test('says a lasting refusal once', async () => {
+  test('logs a repeated rejection only once', async () => {
     const [dialler, listener] = [await startNode(harness, 1), await startNode(harness, 2)];
     dialler.know(listener);
     await until('refusals', () => (listener.link.refusals().get('UNKNOWN_REGION') ?? 0) >= 4);
@@ -59,18 +59,23 @@ describe('the handshake', () => {
       'region-2',
       'PROTOCOL_VERSION: received link protocol version 99, expected 5',
     ],
-    ['who looks for another region', {}, 'region-7', 'WRONG_REGION: the address belongs to region region-2'],
+    ['a request for another region', {}, 'region-7', 'WRONG_REGION: the address belongs to region region-2'],
     [
       'a node of its own region',
       { region: 'region-2' },
       'region-2',
       'WRONG_REGION: the address belongs to region region-2',
     ],
-    ['text', 'hello', 'region-2', 'MALFORMED_HELLO: the hello of the link is missing or invalid'],
-    ['a list', '[]', 'region-2', 'MALFORMED_HELLO: the hello of the link is missing or invalid'],
-    ['no name of a node', { node: '../..' }, 'region-2', 'MALFORMED_HELLO: the hello has a missing or invalid field'],
+    ['a hello that is not JSON', 'hello', 'region-2', 'MALFORMED_HELLO: the hello of the link is missing or invalid'],
+    ['a hello that is a JSON array', '[]', 'region-2', 'MALFORMED_HELLO: the hello of the link is missing or invalid'],
     [
-      'a limit of nothing',
+      'an invalid node name',
+      { node: '../..' },
+      'region-2',
+      'MALFORMED_HELLO: the hello has a missing or invalid field',
+    ],
+    [
+      'a frame size limit of zero',
       { frameBytesMax: 0 },
       'region-2',
       'MALFORMED_HELLO: the hello has a missing or invalid field',
@@ -92,7 +97,7 @@ describe('the handshake', () => {
     expect(socket.readyState).toBe(socket.OPEN);
   });
 
-  test('refuses who says no hello at all', async () => {
+  test('rejects a request without a hello header', async () => {
     const listener = await startNode(harness, 2);
     const socket = new WebSocket(new URL(linkPath, listener.url));
     socket.on('error', () => {});
@@ -101,23 +106,31 @@ describe('the handshake', () => {
   });
 });
 
-describe('a message that is none ends its connection with a reason:', () => {
+describe('a received message', () => {
   test.each<[string, (socket: WebSocket) => void, RegExp]>([
-    ['text', (socket) => socket.send('hello'), /^4000 MALFORMED_MESSAGE: messages between regions must be binary$/],
-    ['no frame', (socket) => socket.send(Buffer.alloc(0)), /^4000 MALFORMED_MESSAGE: the message has no frames$/],
-    ['half a length', (socket) => socket.send(Buffer.from([0, 0])), /^4000 MALFORMED_MESSAGE: the length of a frame/],
     [
-      'a frame cut off',
+      'text instead of binary data',
+      (socket) => socket.send('hello'),
+      /^4000 MALFORMED_MESSAGE: messages between regions must be binary$/,
+    ],
+    ['no frame', (socket) => socket.send(Buffer.alloc(0)), /^4000 MALFORMED_MESSAGE: the message has no frames$/],
+    [
+      'a truncated length prefix',
+      (socket) => socket.send(Buffer.from([0, 0])),
+      /^4000 MALFORMED_MESSAGE: the length of a frame/,
+    ],
+    [
+      'a truncated frame',
       (socket) => socket.send(Buffer.from([0, 0, 0, 2, 1])),
       /^4000 MALFORMED_MESSAGE: a frame is truncated$/,
     ],
     [
-      'a length beyond all',
+      'a length prefix that exceeds the message',
       (socket) => socket.send(Buffer.alloc(4, 255)),
       /^4000 MALFORMED_MESSAGE: a frame is truncated$/,
     ],
     ['too many bytes', (socket) => socket.send(Buffer.alloc(300_000)), /^1009 /],
-  ])('%s', async (_, say, expected) => {
+  ])('closes the connection with a reason if it has %s', async (_, say, expected) => {
     const listener = await startNode(harness, 2);
     listener.know();
     const socket = harness.dial(listener, 'region-1');
@@ -130,7 +143,7 @@ describe('a message that is none ends its connection with a reason:', () => {
     expect([listener.link.metrics()['link_malformed_total'], listener.events.frames]).toEqual([1, []]);
   });
 
-  test('an empty frame is one', async () => {
+  test('may contain an empty frame', async () => {
     const listener = await startNode(harness, 2);
     listener.know();
     const socket = harness.dial(listener, 'region-1');

@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isName, type NodeId, type RegionId } from '@skerry/base';
 
-/** Both sides must have the same one. A reader skips unknown fields of the hello, but 0.3 rejects them. */
+/** Both sides must use the same version. A reader skips unknown fields of the hello, but version 0.3 rejects them. */
 export const linkProtocolVersion = 5;
 
-/** Where the peer listener of a node takes links. */
+/** The path at which a node's peer listener accepts region links. */
 export const linkPath = '/link';
 
 /** Each side's description of itself, sent as JSON in the {@link helloHeader} of the upgrade request and response. */
@@ -14,7 +14,7 @@ export interface LinkHello {
   readonly region: RegionId;
   readonly node: NodeId;
   readonly partitionCount: number;
-  /** The largest frame that it takes. */
+  /** The largest frame that the sender of the hello accepts. */
   readonly frameBytesMax: number;
 }
 
@@ -32,9 +32,9 @@ export type LinkRefusalCode =
   | 'WRONG_CLUSTER'
   | 'WRONG_REGION'
   | 'WRONG_PARTITION_COUNT'
-  /** It has not proven to be the node that it says it is. */
+  /** The peer's certificate does not prove that it is the node that it claims to be. */
   | 'WRONG_CERTIFICATE'
-  /** This side does not know the region that calls; it may learn of it. */
+  /** This node does not know the caller's region yet. */
   | 'UNKNOWN_REGION'
   | 'REGION_REMOVED'
   | 'CUT'
@@ -48,12 +48,15 @@ export interface LinkRefusal {
   readonly detail: string;
 }
 
-/** The other side's hello, or why it is none or not one for this cluster. Which region it is of is left to the caller. */
+/**
+ * Parses the peer's hello. Returns a refusal if it is malformed or incompatible with this cluster. The caller checks
+ * the region.
+ */
 export function readHello(headers: IncomingHttpHeaders, own: LinkHello): LinkHello | LinkRefusal {
   const raw = parseObject(headers[helloHeader]);
   if (raw === null) return { code: 'MALFORMED_HELLO', detail: 'the hello of the link is missing or invalid' };
   const { linkProtocolVersion: version, cluster, region, node, partitionCount, frameBytesMax } = raw;
-  // First, since the other fields may be those of another version.
+  // Check the version first, because another version may have different fields.
   if (version !== own.linkProtocolVersion) {
     return {
       code: 'PROTOCOL_VERSION',
@@ -74,7 +77,7 @@ export function readHello(headers: IncomingHttpHeaders, own: LinkHello): LinkHel
   return { linkProtocolVersion: version, cluster, region, node, partitionCount, frameBytesMax } as LinkHello;
 }
 
-/** Why the other side refused the upgrade, as it says. */
+/** Parses the reason that the peer gave for rejecting the upgrade. */
 export function readRefusal(headers: IncomingHttpHeaders, status: number): LinkRefusal {
   const text = headers[refusalHeader];
   const at = typeof text === 'string' ? text.indexOf(': ') : -1;
@@ -106,7 +109,7 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 1;
 }
 
-/** Fit for a header, a log and a close reason. */
+/** Sanitizes a value for use in a header, a log line or a close reason. */
 function printable(value: unknown): string {
   const text = typeof value === 'string' ? value : (JSON.stringify(value) ?? 'nothing');
   return text.replaceAll(/[^\u0020-\u007e]/g, '?').slice(0, 200);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { directLinkLimits } from './limits.ts';
 
-describe('limits that do not fit together', () => {
+describe('inconsistent link limits', () => {
   test.each([
     [{ frameBytesMax: 1_000, unsentBytesMax: 1_999 }, 'unsentBytesMax must be at least twice frameBytesMax'],
     [{ pingMs: 600 }, 'deadMs must be at least twice pingMs'],

@@ -2,21 +2,24 @@ import { assert } from '@skerry/base';
 
 /** Limits of a direct link. All are positive; there is no "unlimited". */
 export interface DirectLinkLimits {
-  /** A larger frame is dropped by its sender; a larger message closes the connection that it came on. */
+  /** The sender drops a frame above this size. The receiver closes the connection if a message exceeds it. */
   readonly frameBytesMax: number;
-  /** Bytes for one region that no socket has taken yet. Frames beyond are dropped and counted, never queued. */
+  /** The size of the send buffer for one region. Frames that do not fit are dropped and counted. */
   readonly unsentBytesMax: number;
-  /** Connections accepted from the nodes of one region; more are refused with OVERLOADED. */
+  /** The limit on inbound connections from the nodes of one region. Further ones are rejected with OVERLOADED. */
   readonly acceptedMax: number;
-  /** A side that has said nothing for this long pings. */
+  /** A side sends a ping when it has sent nothing for this long. */
   readonly pingMs: number;
-  /** A connection on which nothing came for this long is dead. At least twice `pingMs`. */
+  /** A connection is considered dead when nothing was received for this long. It must be at least twice `pingMs`. */
   readonly deadMs: number;
-  /** How long one contact may take to connect and greet. It doubles each time that it expires, up to eight times this value. */
+  /**
+   * The timeout for connecting to one address and exchanging hellos. It doubles each time it expires, up to eight times
+   * this value.
+   */
   readonly handshakeMs: number;
   /**
-   * First and longest pause after all contacts of a region were tried; each is drawn at random from its upper half. During a long
-   * outage of several regions, the longest pause is multiplied by their number.
+   * The initial and maximum backoff after all addresses of a region have failed. Each delay is randomized between half
+   * and all of its nominal value. During a long outage of several regions, the maximum is multiplied by their number.
    */
   readonly redialMsMin: number;
   readonly redialMsMax: number;
@@ -33,7 +36,7 @@ export const defaultDirectLinkLimits: DirectLinkLimits = {
   redialMsMax: 500,
 };
 
-/** The defaults with these changes; throws where they do not fit together. */
+/** Applies `changes` to the defaults. Throws if the resulting limits are inconsistent. */
 export function directLinkLimits(changes: Partial<DirectLinkLimits> = {}): DirectLinkLimits {
   const limits = { ...defaultDirectLinkLimits, ...changes };
   const { frameBytesMax, unsentBytesMax, pingMs, deadMs, redialMsMin, redialMsMax } = limits;

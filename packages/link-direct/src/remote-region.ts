@@ -25,15 +25,15 @@ export interface RemoteRegionOptions {
   readonly own: LinkHello;
   readonly limits: DirectLinkLimits;
   readonly random: Random;
-  /** null: connections are plain. */
+  /** The node's certificates, or null for plaintext connections. */
   readonly certificates: LiveCertificates | null;
   readonly counters: LinkCounters;
   /** The number of regions to which this node has no connection. */
   readonly unreachableCount: () => number;
   readonly onFrame: (from: RegionId, frame: Uint8Array) => void;
-  /** {@link RemoteRegion.up} may have changed. */
+  /** Called when {@link RemoteRegion.up} may have changed. */
   readonly onChange: (region: RemoteRegion) => void;
-  /** Something for the log. */
+  /** Writes a message to the log. */
   readonly note: (fields: Readonly<Record<string, unknown>>, text: string) => void;
 }
 
@@ -46,7 +46,7 @@ export class RemoteRegion {
   readonly #options: RemoteRegionOptions;
   readonly #dialer: Dialer;
   #dialled: LinkConnection | null = null;
-  /** By the name of the node that dialled, which has one connection at a time: a second one replaces the first. */
+  /** The inbound connections, by node name. A node has one connection at a time, so a second one replaces the first. */
   readonly #accepted: Map<string, LinkConnection> = new Map();
   #sender: LinkConnection | null = null;
   #duplicateTimer: NodeJS.Timeout | undefined;
@@ -89,7 +89,7 @@ export class RemoteRegion {
     return [...(this.#dialled === null ? [] : [this.#dialled]), ...this.#accepted.values()];
   }
 
-  /** The address or the name of the node that frames go to; null: none. */
+  /** The node that frames are sent to, as `region/node`, or null if there is no connection. */
   get via(): string | null {
     return this.#sender === null ? null : `${this.#sender.hello.region}/${this.#sender.hello.node}`;
   }
@@ -112,7 +112,7 @@ export class RemoteRegion {
     else if (!this.#sender.send(frame)) counters.droppedUnsent++;
   }
 
-  /** Why a node of that region may not connect; null: it may. */
+  /** Returns the reason why this node of the remote region may not connect, or null if it may. */
   refusal(node: string): LinkRefusal | null {
     if (this.#cut) return { code: 'CUT', detail: 'disconnected by fault injection' };
     const { acceptedMax } = this.#options.limits;
@@ -202,7 +202,8 @@ export class RemoteRegion {
       note({ region: this.region, node: connection.hello.node, url: connection.url }, 'connected to a region');
     this.#sender ??= connection;
     onChange(this);
-    // If two nodes have dialed each other at the same time, the node of the region with the greater name gives way.
+    // If two nodes have dialed each other at the same time, the node whose region name sorts last closes its outbound
+    // connection.
     if (own.region < this.region || this.#dialled === null || !this.#accepted.has(this.#dialled.hello.node)) return;
     clearTimeout(this.#duplicateTimer);
     this.#duplicateTimer = setTimeout(() => this.#retireDuplicate(), duplicateKeepMs).unref();
@@ -211,7 +212,7 @@ export class RemoteRegion {
   #retireDuplicate(): void {
     const dialled = this.#dialled;
     if (dialled === null || this.#accepted.get(dialled.hello.node)?.isOpen !== true) return;
-    // Frames on the other connection would overtake a backlog.
+    // Wait until this connection's backlog is sent, because frames on the other connection would overtake it.
     if (dialled.unsentBytes > 0) this.#duplicateTimer?.refresh();
     else dialled.retire();
   }

@@ -15,7 +15,7 @@ afterEach(async () => {
   await harness.close();
 });
 
-/** Two nodes with a line of 5 Mbit/s between them; the first has dialled. */
+/** Starts two nodes with a 5 Mbit/s link between them. The first node has dialed the second. */
 async function overSlowLine(limits: TestNodeLimits = {}): Promise<[TestNode, TestNode, Line]> {
   const [a, b] = [await startNode(harness, 1, { limits }), await startNode(harness, 2, { limits })];
   const line = await Line.to(b.url, { mbitPerSecond: 5, roundTripMs: 20 });
@@ -26,12 +26,12 @@ async function overSlowLine(limits: TestNodeLimits = {}): Promise<[TestNode, Tes
 }
 
 type TestNodeLimits = NonNullable<Parameters<typeof startNode>[2]>['limits'] & object;
-/** Takes about two seconds, at 5 Mbit/s: twice as long as a silence that is death. */
+/** The frame below takes about two seconds at 5 Mbit/s, which is twice `deadMs`. */
 const large = { frameBytesMax: 2_000_000, unsentBytesMax: 4_000_000 };
 const twoSeconds = 'x'.repeat(1_250_000);
 
-describe('on a slow line', () => {
-  test('bytes that flow are life, though no message is whole for seconds', async () => {
+describe('a direct link over a slow network', () => {
+  test('stays connected while bytes arrive, even if one message takes longer than deadMs', async () => {
     const [a, b] = await overSlowLine(large);
     a.send(twoSeconds);
     await until('the frame', () => b.events.frames.length === 1, 10_000);
@@ -40,7 +40,7 @@ describe('on a slow line', () => {
     expect([a, b].map(({ link }) => link.metrics()['link_connections_lost_total'])).toEqual([0, 0]);
   });
 
-  test('a contact is reached to which two round trips take longer than a first attempt lasts', async () => {
+  test('connects even if two round trips exceed the initial handshake timeout', async () => {
     const [a, b] = [await startNode(harness, 1), await startNode(harness, 2)];
     const line = await Line.to(b.url, { roundTripMs: 700 });
     lines.push(line);
@@ -48,7 +48,7 @@ describe('on a slow line', () => {
     expect(a.link.routes()[0]?.via).toBe('region-2/n1');
   });
 
-  test('a line that is cut in the middle of a message is dead within about a second', async () => {
+  test('detects a network failure in the middle of a message within about a second', async () => {
     const [a, b, line] = await overSlowLine(large);
     a.send(twoSeconds);
     await until('half of it is through', () => line.passed.there > 500_000);

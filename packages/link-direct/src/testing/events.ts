@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { LinkEvents } from '@skerry/replica';
 
-/** Writes down what a link tells. */
+/** Records the events of a link. */
 export class RecordedEvents implements LinkEvents {
   readonly frames: string[] = [];
   readonly up: Set<RegionId> = new Set();
@@ -34,7 +34,7 @@ export class RecordedEvents implements LinkEvents {
   }
 }
 
-/** Waits for a fact, turn by turn of the event loop; fails with `what` after `timeoutMs`. */
+/** Polls until `fact` returns true. Fails with the description `what` after `timeoutMs`. */
 export async function until(what: string, fact: () => boolean, timeoutMs = 5_000): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   while (!fact()) {

@@ -25,7 +25,7 @@ export interface StartOptions extends LinkEndpointOptions {
   readonly limits?: Partial<DirectLinkLimits>;
 }
 
-/** Direct links at free ports of loopback, each behind a proxy of its own. */
+/** Runs direct links on free loopback ports, each behind its own fault-injecting proxy. */
 export class DirectHarness implements LinkHarness {
   readonly frameBytesMax: number;
   readonly unsentBytesMax: number;
@@ -90,7 +90,7 @@ export class DirectHarness implements LinkHarness {
     return endpoint;
   }
 
-  /** Dials `to` by hand, with this hello of a node of `region`; the socket is the caller's. */
+  /** Opens a raw WebSocket to `to` that claims to be a node of `region`. The caller must close the socket. */
   dial(to: LinkEndpoint, region: string, hello: object | string = {}, wanted: string = to.region): WebSocket {
     const whole = {
       linkProtocolVersion,
@@ -113,7 +113,7 @@ export class DirectHarness implements LinkHarness {
     const socket = this.dial(to, known);
     await once(socket, 'open');
     const closed = once(socket, 'close');
-    // A frame that is whole, then one that is not: neither may be delivered.
+    // Send a complete frame followed by a truncated one. Neither may be delivered.
     socket.send(Buffer.from([0, 0, 0, 1, 65, 0, 0, 0, 5, 1]));
     await closed;
   }

@@ -5,10 +5,10 @@ import type { DirectEndpoint, DirectHarness, StartOptions } from './harness.ts';
 export const region1: RegionId = regionId('region-1');
 export const region2: RegionId = regionId('region-2');
 
-/** A node of region-1 that deals with region-2, or of another region that deals with region-1. */
+/** A test node. Its remote region is region-2 if it belongs to region-1, and region-1 otherwise. */
 export interface TestNode extends DirectEndpoint {
   readonly events: RecordedEvents;
-  /** Learns of the other region, with these contacts. */
+  /** Configures the remote region with the addresses of these nodes. */
   know(...contacts: readonly { readonly url: string }[]): void;
   send(...frames: readonly string[]): void;
   up(): boolean;
@@ -33,7 +33,7 @@ export async function startNode(
   };
 }
 
-/** `a` dials one of `contacts`, which know of no contact themselves. */
+/** Makes `a` dial one of `contacts`. The contacts know its region but have no address for it, so they do not dial. */
 export async function connect(a: TestNode, ...contacts: readonly TestNode[]): Promise<void> {
   for (const contact of contacts) contact.know();
   a.know(...contacts);

@@ -2,25 +2,25 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
 interface Pipe {
-  /** The dialler's side, and its name as its hello says. */
+  /** The socket of the dialing side. `node` is the name in that side's hello. */
   readonly near: Socket;
   readonly far: Socket;
   node: string;
 }
 
 /**
- * A TCP proxy before the listener of one endpoint, for faults of the network: bytes that trickle, and connections that
- * stay open while nothing passes.
+ * A TCP proxy in front of one endpoint's listener. It injects network faults: limited bandwidth, and connections that
+ * stay open but deliver nothing.
  */
 export class Proxy {
   readonly #server: Server;
   readonly #pipes = new Set<Pipe>();
   readonly #target: number;
-  /** Nothing passes, and nobody is told. */
+  /** While true, the proxy forwards nothing but keeps the connections open. */
   #frozen = false;
-  /** Bytes per second to the listener; null: no limit. */
+  /** The rate limit toward the listener in bytes per second, or null for no limit. */
   inwardRate: number | null = null;
-  /** Nodes (`region/node`) that dialled and read what comes back no faster than {@link slowRate}. */
+  /** The dialing nodes (`region/node`) whose incoming traffic is limited to {@link slowRate}. */
   readonly slowDiallers: Set<string>;
   static readonly slowRate = 512 * 1_024;
 
@@ -50,7 +50,7 @@ export class Proxy {
     return this.#pipes.size;
   }
 
-  /** Connections made meanwhile are frozen, too. */
+  /** Stops or resumes forwarding. Connections that are opened while the proxy is frozen are frozen too. */
   freeze(frozen: boolean): void {
     this.#frozen = frozen;
     for (const { near, far } of this.#pipes) for (const socket of [near, far]) socket[frozen ? 'pause' : 'resume']();
@@ -106,7 +106,7 @@ export class Proxy {
   }
 }
 
-/** Who sent this upgrade request, as `region/node`. */
+/** Returns the sender of this upgrade request, as `region/node`. */
 function diallerOf(request: Buffer): string {
   const text = request.toString('latin1');
   const field = (name: string): string => new RegExp(`"${name}":"([^"]+)"`).exec(text)?.[1] ?? '';
