@@ -18,7 +18,7 @@ export interface ConnectorOptions {
 
 export interface ConnectorEvents {
   up(connection: NatsConnection): void;
-  /** The connection that came up last is gone. */
+  /** The connection from the last `up` call has ended. */
   down(): void;
   /** The server dropped a message, because the user may not publish to its subject. */
   publishDenied(subject: string): void;
@@ -45,7 +45,7 @@ export class Connector {
   readonly #events: ConnectorEvents;
   readonly #pause = new Pause();
   readonly #done: Promise<void>;
-  /** Of the server that is tried next. */
+  /** The index of the server to try next. */
   #index: number;
   #current: NatsConnection | null = null;
   #closed = false;

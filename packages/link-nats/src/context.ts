@@ -4,22 +4,22 @@ import type { LinkCounters } from './counters.ts';
 import type { NatsLinkLimits, NatsLinkTiming } from './limits.ts';
 import type { Names } from './names.ts';
 
-/** The part of a logger that the link uses; pino's fits. */
+/** The subset of a logger that the link uses. A pino logger satisfies it. */
 export interface LinkLogger {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;
 }
 
-/** What all parts of one link share. */
+/** The state that all components of one link share. */
 export interface LinkContext {
   readonly names: Names;
   /** The region of this node. */
   readonly region: RegionId;
-  /** Name of this node, for others to show; null: not told. */
+  /** This node's name, which other regions display, or null if it was not configured. */
   readonly node: NodeId | null;
   readonly limits: NatsLinkLimits;
   readonly timing: NatsLinkTiming;
-  /** Silent once the link is closed. */
+  /** The link's listener. No events are delivered after the link is closed. */
   readonly events: LinkEvents;
   readonly logger: LinkLogger;
   readonly counters: LinkCounters;

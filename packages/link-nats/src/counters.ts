@@ -1,4 +1,4 @@
-/** What the link did and what it dropped, since it was made. */
+/** The counters of a NATS link, since it was created. */
 export interface LinkCounters {
   connects_total: number;
   /** Attempts to connect that failed. */
@@ -7,32 +7,35 @@ export interface LinkCounters {
   permission_errors_total: number;
   frames_sent_total: number;
   frames_received_total: number;
-  /** Not sent: no connection, or the region is not known. */
+  /** Frames that were not sent because there is no connection or the region is unknown. */
   frames_dropped_unreachable_total: number;
   frames_dropped_cut_total: number;
-  /** Not sent: too much of what was sent before has not left yet. */
+  /** Frames that were not sent because the send buffer was full. */
   frames_dropped_unsent_total: number;
-  /** Not sent: the frame exceeds the limit, or must be split and no node of the target region has responded yet. */
+  /**
+   * Frames that were not sent because they exceed the size limit, or need splitting while no node of the target region
+   * has responded yet.
+   */
   frames_dropped_oversized_total: number;
-  /** Came and was not delivered: from a region that is not known or is cut off. */
+  /** Received frames that were discarded because their region is unknown or disconnected by fault injection. */
   frames_unwelcome_total: number;
-  /** Parts and headers that made no sense. */
+  /** Received frames with invalid parts or headers. */
   frames_malformed_total: number;
   pings_sent_total: number;
   pings_missed_total: number;
   log_batches_published_total: number;
-  /** Acknowledged as known already. */
+  /** Batches that the stream acknowledged as duplicates. */
   log_duplicates_total: number;
   log_publish_failures_total: number;
-  /** The queue was full. */
+  /** Batches that were dropped because the publish queue was full. */
   log_batches_dropped_total: number;
-  /** Larger than the link or the stream takes. */
+  /** Batches that exceeded the size limit of the link or the stream. */
   log_batches_refused_total: number;
   log_batches_received_total: number;
   log_malformed_total: number;
-  /** A reader looked for its position again: first subscription, loss of the consumer, stall, reconnect. */
+  /** How often a reader searched for its position: on subscribing, or after a lost consumer, a stall or a reconnect. */
   log_seeks_total: number;
-  /** Found by the audit: the log held more than came, or less than had come. */
+  /** How often the periodic audit found a reader stuck behind the end of its log, or ahead of it. */
   log_stalls_total: number;
   log_read_failures_total: number;
 }
@@ -65,7 +68,7 @@ export function newCounters(): LinkCounters {
   };
 }
 
-/** Flat, under the names that every link uses (see the link suite) and more of its own. */
+/** Returns the counters as metrics: those that every `RegionLink` reports, and some that are specific to this link. */
 export function metricsOf(counters: LinkCounters): Record<string, number> {
   const {
     frames_dropped_unreachable_total: unreachable,

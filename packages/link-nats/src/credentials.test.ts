@@ -8,6 +8,6 @@ test.each([
   ['an empty file', '', "it has no line with a user's NKey seed, which starts with SU"],
   ["an account's seed", seedOf(nkeys.createAccount()), "it has no line with a user's NKey seed, which starts with SU"],
   ['a truncated seed', seedOf(nkeys.createUser()).slice(0, -4), 'its NKey seed is incomplete or corrupt'],
-])('%s is rejected without being quoted', (_, text, message) => {
+])('%s is rejected with an error that does not quote the contents', (_, text, message) => {
   expect(() => parseCredentials(text)).toThrow(new Error(message));
 });

@@ -16,7 +16,10 @@ export function readCredentials(path: string): Authenticator {
   }
 }
 
-/** The library's parser fails on CRLF and on a missing final newline, and only once it is connected. */
+/**
+ * Parses credentials here, because the library's parser fails on CRLF and on a missing final newline, and runs only
+ * after connecting.
+ */
 export function parseCredentials(text: string): Authenticator {
   const lines = text.split('\n').map((line) => line.trim());
   const jwt = lines.find((line) => /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/.test(line));

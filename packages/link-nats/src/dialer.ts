@@ -18,7 +18,7 @@ export class NatsDialer {
     } catch (error) {
       if (!this.#suggestsOtherOrder(error)) throw error;
       this.#handshakeFirst = !this.#handshakeFirst;
-      // The server may be down, so the other servers get their turn before it costs a second timeout.
+      // The server may be down, so try the other servers before waiting for a second timeout on this one.
       if (error instanceof TimeoutError) throw error;
       return this.#attempt(options).catch((second: unknown) => {
         if (!this.#suggestsOtherOrder(second)) throw second;

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { checkLimits, defaultNatsLinkLimits, partBytesOf } from './limits.ts';
 import type { NatsConnection } from '@nats-io/transport-node';
 
-describe('the limits of a link', () => {
-  test('that it has by default are possible', () => {
+describe('the limits of a NATS link', () => {
+  test('are valid by default', () => {
     expect(() => checkLimits(defaultNatsLinkLimits)).not.toThrow();
   });
 
@@ -14,7 +14,7 @@ describe('the limits of a link', () => {
     },
   );
 
-  test('leave room for headers below what the server takes', () => {
+  test("keep each part small enough to fit in the server's max_payload with its headers", () => {
     const on = (payloadBytesMax: number): number =>
       partBytesOf({ info: { max_payload: payloadBytesMax } } as NatsConnection, defaultNatsLinkLimits);
     expect(on(8 * 1024 * 1024)).toBe(defaultNatsLinkLimits.partBytesMax);

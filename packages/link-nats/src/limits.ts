@@ -1,29 +1,31 @@
 import { assert } from '@skerry/base';
 import type { NatsConnection } from '@nats-io/transport-node';
 
-/** What a link to NATS may take. All are upper bounds; none may be zero. */
+/** The limits of a NATS link. All are upper bounds, and none may be zero. */
 export interface NatsLinkLimits {
-  /** Bytes of one frame or batch, also of one that arrives in parts. Larger ones are refused and counted. */
+  /** The maximum size of one frame or batch, even if it is split into parts. Larger ones are rejected and counted. */
   readonly bytesMax: number;
-  /** Bytes of one message; larger ones go in parts. The server's own `max_payload` bounds it too. */
+  /**
+   * The maximum size of one NATS message. Larger data is split into parts. The server's `max_payload` also limits this.
+   */
   readonly partBytesMax: number;
-  /** Bytes of frames handed to the connection and not yet taken by the server; beyond, frames are dropped. */
+  /** The limit on frame bytes that the server has not confirmed yet. Above it, frames are dropped. */
   readonly unsentBytesMax: number;
-  /** Bytes of own entries that wait for the log; beyond, batches are dropped. */
+  /** The limit on bytes of this region's entries that wait to be published. Above it, batches are dropped. */
   readonly publishQueueBytesMax: number;
-  /** Batches sent to the log and not yet acknowledged; in bytes no more than the line holds. */
+  /** The limit on published batches that are not acknowledged yet. A congestion window also limits their total size. */
   readonly publishWindowMax: number;
-  /** Messages asked of one log ahead of what has come. */
+  /** The number of messages that a reader prefetches from one log. */
   readonly readWindowMax: number;
-  /** The same in bytes, for all logs together. A server ends a connection for which it holds 64 MiB. */
+  /** The prefetch limit in bytes, for all logs together. A server closes a connection that has 64 MiB pending. */
   readonly readWindowBytesMax: number;
-  /** The stream of this region: older messages go when it grows beyond. */
+  /** The size limit of this region's stream. Above it, the oldest messages are discarded. */
   readonly streamBytesMax: number;
-  /** The stream of this region: older messages go. */
+  /** The maximum age of the messages in this region's stream. */
   readonly streamAgeMsMax: number;
   /** How long the stream detects duplicates. With null the server chooses: two minutes, or its own limit if that is lower. */
   readonly duplicateWindowMs: number | null;
-  /** Copies of this region's stream inside its NATS cluster: 1, or 3 or 5 on as many servers. */
+  /** The replication factor of this region's stream in its NATS cluster: 1, or 3 or 5 with that many servers. */
   readonly streamReplicas: number;
 }
 
@@ -44,17 +46,17 @@ export const defaultNatsLinkLimits: NatsLinkLimits = {
 };
 
 export interface NatsLinkTiming {
-  /** Between two pings of a region that sends no frames. */
+  /** The interval between pings to a region that sends no frames. */
   readonly pingMs: number;
   /** A ping counts as missed after this time. Pauses of this process do not count. */
   readonly pingTimeoutMs: number;
   /** The number of consecutive missed pings after which a region counts as down. */
   readonly pingsMissedMax: number;
-  /** Between checks that a reader has what its log holds. */
+  /** The interval between audits, which check that a reader has received everything in its log. */
   readonly auditMs: number;
-  /** Requests to the broker, its acknowledgements included. */
+  /** The timeout for requests to the NATS server, including publish acknowledgements. */
   readonly requestTimeoutMs: number;
-  /** Pauses before something is tried again: the first, and the longest. */
+  /** The initial retry backoff. It doubles up to `retryMsMax`. */
   readonly retryMsMin: number;
   readonly retryMsMax: number;
 }
@@ -69,20 +71,20 @@ export const defaultNatsLinkTiming: NatsLinkTiming = {
   retryMsMax: 3000,
 };
 
-/** Fewer messages would leave the reader waiting for each. */
+/** The minimum prefetch window. With fewer messages, the reader would wait for each one. */
 const readWindowMin = 4;
-/** Idle checks of a log are at most this many times rarer than usual. */
+/** The maximum factor by which the checks of an idle log are slowed down. */
 const idleSlowdownMax = 10;
-/** Subject and headers count as payload, too. */
+/** The space reserved for the subject and headers, which also count toward the server's payload limit. */
 const partOverheadBytes = 2048;
 
-/** What one message may hold on this connection, in bytes. */
+/** Returns the maximum number of data bytes in one message on this connection. */
 export function partBytesOf(connection: NatsConnection, limits: NatsLinkLimits): number {
   const payloadBytesMax = connection.info?.max_payload ?? Infinity;
   return Math.max(1, Math.min(limits.partBytesMax, payloadBytesMax - partOverheadBytes));
 }
 
-/** Of one log of so many, if none of its messages is larger than `messageBytes`. */
+/** Returns the prefetch window for each of `logs.count` logs whose messages are at most `logs.messageBytes` in size. */
 export function readWindowOf(
   limits: NatsLinkLimits,
   logs: { readonly count: number; readonly messageBytes: number },

@@ -37,7 +37,7 @@ export class LinkError {
     this.#context.counters.permission_errors_total++;
     if (this.#currentDenial() === null) this.#loggedDenials.clear();
     this.#denial = { message, atMs: performance.now() };
-    // Later tokens contain random ids.
+    // Deduplicate by the subject's first four tokens, because later tokens contain random IDs.
     if (isFirst(this.#loggedDenials, `${operation} ${subject.split('.', 4).join('.')}`))
       this.#context.logger.warn({ reason: message }, 'the NATS user lacks a permission (see docs/deploy.md); retrying');
   }

@@ -22,18 +22,23 @@ import { withoutCredentials, type NatsTls } from './server-address.ts';
 import { retryBackoff } from './retry.ts';
 
 export interface NatsLinkOptions {
-  /** Name of the system of regions: links of other clusters on the same NATS are not heard. */
+  /**
+   * The name of the Skerry cluster. Clusters with different names can share a NATS system without seeing each other.
+   */
   readonly cluster: string;
   /** The region of this node. */
   readonly region: RegionId;
-  /** Name of this node, for other regions to show. */
+  /** This node's name, which other regions display. */
   readonly node?: NodeId;
   /**
-   * `nats://host:port` or `tls://host:port` of servers of one NATS cluster; one is used at a time. `user:password@` or `token@`
-   * may stand before the host.
+   * The servers of one NATS cluster, as `nats://host:port` or `tls://host:port`. The link uses one at a time.
+   * `user:password@` or `token@` may precede the host.
    */
   readonly servers: readonly string[];
-  /** For `tls://`: certificates in PEM, asked for with each connection; the authorities beside those that Node knows. */
+  /**
+   * Returns the PEM certificates for `tls://`, and is called for each connection. Its CAs are trusted in addition to
+   * Node's.
+   */
   readonly tls?: () => NatsTls | null;
   /** A `.creds` file, or a file with an NKey seed. Each connection reads it again. */
   readonly credentialsFile?: string | null;
@@ -41,16 +46,19 @@ export interface NatsLinkOptions {
   readonly log?: LinkLogger;
   readonly limits?: Partial<NatsLinkLimits>;
   readonly timing?: Partial<NatsLinkTiming>;
-  /** JetStream domains of regions, where their nodes cannot tell (a region that is down from the start). */
+  /**
+   * The JetStream domains of regions, for cases where their nodes cannot report them, such as a region that is down at
+   * startup.
+   */
   readonly domains?: Readonly<Record<string, string>>;
 }
 
 const silent: LinkLogger = { info: () => {}, warn: () => {} };
 
 /**
- * The link port over NATS: frames over core NATS, and a log per origin region in one JetStream stream. It connects in
- * the background and for ever; while it is not connected, regions are down, frames are dropped, and own entries wait
- * in a bounded queue.
+ * Implements `RegionLink` over NATS. Frames use core NATS, and each region publishes its logs to its own JetStream
+ * stream. The link connects in the background and retries indefinitely. While it is disconnected, all regions are down,
+ * frames are dropped, and this region's entries wait in a bounded queue.
  */
 export class NatsLink implements RegionLink {
   readonly log: LinkLog;
@@ -133,7 +141,7 @@ export class NatsLink implements RegionLink {
     return { servers: this.#servers, connected: this.#connection !== null };
   }
 
-  /** The node that frames for the region go to; null: any node of it, or the region is down. */
+  /** Returns the node that receives the region's frames, or null if any node may receive them or the region is down. */
   via(region: RegionId): string | null {
     return this.#channel.contactOf(region);
   }
@@ -143,7 +151,7 @@ export class NatsLink implements RegionLink {
     return this.#connector.error;
   }
 
-  /** Ends it without a word, as a crash would. */
+  /** Closes the link without waiting for the close to finish, for an abrupt shutdown. */
   terminate(): void {
     this.close().catch(() => {});
   }
@@ -172,7 +180,7 @@ export class NatsLink implements RegionLink {
     if (known !== undefined) return known.reader.seek(from);
     const { region } = address;
     const domain = (): string | null => this.#domains[region] ?? this.#channel.domainOf(region);
-    // Readers start one by one, so the first already counts one log for each region.
+    // Readers start one at a time, so assume at least one log per region from the start.
     const readerCount = (): number => Math.max(this.#readers.size, this.#channel.regionCount);
     const reader = new LogReader(this.#context, { address, from, domain, readerCount });
     this.#readers.set(key, { address, reader });
@@ -216,9 +224,10 @@ export class NatsLink implements RegionLink {
     return [...this.#readers.values()].filter(({ address }) => address.region === region).map(({ reader }) => reader);
   }
 
-  /** Nothing once the link is closed, and news of regions only after the call that made them has returned. */
+  /** Wraps the listener so that it gets no events after close, and gets up and down events asynchronously. */
   #guarded(events: LinkEvents): LinkEvents {
-    // The library swallows what its callbacks throw; a broken invariant must end the process.
+    // The NATS library swallows exceptions from its callbacks. Rethrow them outside, because a broken invariant must
+    // end the process.
     const now = (tell: () => void): void => {
       if (this.#closed) return;
       try {

@@ -5,17 +5,17 @@ import { Names, originHex, token } from './names.ts';
 
 const region = fc.stringMatching(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,10}[A-Za-z0-9])?$/).map(regionId);
 
-describe('a token', () => {
+describe('the subject token for a name', () => {
   test.each([
     ['region-1', 'region-1'],
     ['eu.west', 'eu=2ewest'],
     ['a_b', 'a=5fb'],
     ['ä *>', '=c3=a4=20=2a=3e'],
-  ])('of %j is %j', (name, expected) => {
+  ])('encodes %j as %j', (name, expected) => {
     expect(token(name)).toBe(expected);
   });
 
-  test('is one subject token, and no two names share one', () => {
+  test('contains no separator or wildcard, and is different for different names', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'grapheme' }), (a, b) => {
         expect(token(a)).toMatch(/^[A-Za-z0-9=-]*$/);
@@ -25,10 +25,10 @@ describe('a token', () => {
   });
 });
 
-describe('names', () => {
+describe('subject and stream names', () => {
   const names = new Names('main');
 
-  test('are the documented ones', () => {
+  test('have the documented format', () => {
     const place = [regionId('eu.west'), partitionId(3), replicaId(0xabc)] as const;
     expect(names.stream(place[0])).toBe('SKERRY_main_eu=2ewest');
     expect(names.log(...place)).toBe('skerry.main.log.eu=2ewest.3.000000000abc');
@@ -36,7 +36,7 @@ describe('names', () => {
     expect(names.frames(place[0])).toBe('skerry.main.frame.eu=2ewest');
   });
 
-  test('of streams differ where cluster or region differ', () => {
+  test('give each combination of cluster and region its own stream', () => {
     fc.assert(
       fc.property(fc.string(), region, fc.string(), region, (cluster, one, other, two) => {
         const same = cluster === other && one === two;
@@ -45,7 +45,7 @@ describe('names', () => {
     );
   });
 
-  test('of one log are taken by the stream of its region only', () => {
+  test('place a log only in the stream of its own region', () => {
     fc.assert(
       fc.property(region, region, fc.nat(65_535), fc.maxSafeNat(), (one, two, partition, n) => {
         const subject = names.log(one, partitionId(partition), replicaId(n % 2 ** 48));
@@ -55,7 +55,7 @@ describe('names', () => {
   });
 });
 
-test('an origin is twelve hex digits', () => {
+test('originHex formats a replica ID as twelve hex digits', () => {
   expect([replicaId(0), replicaId(255), replicaId(2 ** 48 - 1)].map(originHex)).toEqual([
     '000000000000',
     '0000000000ff',

@@ -1,8 +1,9 @@
 import { utf8Encode, type PartitionId, type RegionId, type ReplicaId } from '@skerry/base';
 
 /**
- * Subjects and stream names. A name of the house becomes one subject token: letters, digits and `-` stay, every other
- * byte becomes `=hh`. So no two names meet in one token, and no name can hold a wildcard or a further token.
+ * Encodes a cluster or region name as one token of a NATS subject or stream name. Letters, digits and `-` are kept, and
+ * every other byte becomes `=hh`. Different names thus give different tokens, and no token contains a wildcard or a
+ * separator.
  */
 export function token(name: string): string {
   return [...utf8Encode(name)]
@@ -13,7 +14,7 @@ export function token(name: string): string {
     .join('');
 }
 
-/** All names of one cluster (system of regions). No two of these subjects overlap. */
+/** The subjects and stream names of one Skerry cluster. No two of these subjects overlap. */
 export class Names {
   readonly #root: string;
   readonly #cluster: string;
@@ -23,12 +24,12 @@ export class Names {
     this.#root = `skerry.${this.#cluster}`;
   }
 
-  /** Frames for any node of the region; its nodes listen in one queue group. */
+  /** The subject for frames to any node of the region. Its nodes subscribe in one queue group. */
   frames(region: RegionId): string {
     return `${this.#root}.frame.${token(region)}`;
   }
 
-  /** Asks any node of the region whether it is there. */
+  /** The subject for pings to any node of the region. */
   ping(region: RegionId): string {
     return `${this.#root}.ping.${token(region)}`;
   }
@@ -53,12 +54,12 @@ export class Names {
     );
   }
 
-  /** The stream of everything that this region committed first. */
+  /** The name of the stream that holds all entries that originated in this region. */
   stream(region: RegionId): string {
     return `SKERRY_${this.#cluster}_${token(region)}`;
   }
 
-  /** What the stream of that region takes, as a wildcard. */
+  /** The wildcard subject that the region's stream captures. */
   logs(region: RegionId): string {
     return `${this.#root}.log.${token(region)}.>`;
   }

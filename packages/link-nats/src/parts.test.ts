@@ -9,8 +9,8 @@ function numbered(length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => i);
 }
 
-describe('parts', () => {
-  test('are no larger than asked for, and make the whole again', () => {
+describe('message parts', () => {
+  test('respect the size limit, and reassemble to the original bytes', () => {
     fc.assert(
       fc.property(bytes, size, (whole, partSize) => {
         const parts = splitParts(whole, partSize);
@@ -23,7 +23,7 @@ describe('parts', () => {
     );
   });
 
-  test('that come twice, or again from the first one, make the whole', () => {
+  test('reassemble correctly if some are duplicated or the sender starts over', () => {
     const [a, b, c] = splitParts(numbered(25), 10);
     if (a === undefined || b === undefined || c === undefined) throw new Error('three parts');
     const joiner = new PartJoiner(100);
@@ -32,7 +32,7 @@ describe('parts', () => {
     expect(joiner.add('x', c)).toBe('broken');
   });
 
-  test('with one missing make nothing, and neither do parts of two things', () => {
+  test('do not reassemble if one is missing or they belong to different messages', () => {
     const [a, b, c] = splitParts(numbered(25), 10);
     const [d] = splitParts(numbered(30), 10);
     if (a === undefined || b === undefined || c === undefined || d === undefined) throw new Error('four parts');
@@ -44,11 +44,11 @@ describe('parts', () => {
 
   test.each([
     ['larger than the limit', { offset: 0, total: 101, bytes: numbered(10) }],
-    ['beyond the end', { offset: 0, total: 9, bytes: numbered(10) }],
-    ['empty, of something', { offset: 0, total: 9, bytes: numbered(0) }],
-    ['without numbers', { offset: Number.NaN, total: Number.NaN, bytes: numbered(1) }],
-    ['below zero', { offset: -1, total: 9, bytes: numbered(1) }],
-  ])('%s are refused', (_, part) => {
+    ['longer than their declared total', { offset: 0, total: 9, bytes: numbered(10) }],
+    ['empty although their total is not', { offset: 0, total: 9, bytes: numbered(0) }],
+    ['missing their offset and total', { offset: Number.NaN, total: Number.NaN, bytes: numbered(1) }],
+    ['at a negative offset', { offset: -1, total: 9, bytes: numbered(1) }],
+  ])('that are %s are rejected', (_, part) => {
     expect(new PartJoiner(100).add('x', part)).toBe('broken');
   });
 });

@@ -1,11 +1,11 @@
-/** A piece of something too large for one message: bytes `offset` on, of `total`. */
+/** One part of data that is too large for a single message. It starts at `offset` of `total` bytes. */
 export interface Part {
   readonly offset: number;
   readonly total: number;
   readonly bytes: Uint8Array;
 }
 
-/** Views of `bytes` of at most `size` bytes each; one (perhaps empty) part at least. */
+/** Splits `bytes` into views of at most `size` bytes each. It always returns at least one part, which may be empty. */
 export function splitParts(bytes: Uint8Array, size: number): Part[] {
   const parts: Part[] = [];
   let offset = 0;
@@ -31,7 +31,10 @@ export class PartJoiner {
     this.#bytesMax = bytesMax;
   }
 
-  /** The whole, once its last part is there. `'waiting'`: more is to come. `'broken'`: this part was of no use. */
+  /**
+   * Returns the complete data after its last part, `'waiting'` if more parts are needed, or `'broken'` if this part was
+   * dropped.
+   */
   add(id: string, part: Part): Uint8Array | 'waiting' | 'broken' {
     const end = part.offset + part.bytes.length;
     if (part.total > this.#bytesMax || end > part.total || (part.bytes.length === 0 && part.total > 0)) return 'broken';
@@ -45,7 +48,7 @@ export class PartJoiner {
     if (this.#bytes === null || id !== this.#id || part.offset > this.#length || part.total !== this.#bytes.length) {
       return 'broken';
     }
-    // A repetition of what is there already.
+    // This part is a duplicate.
     if (end <= this.#length) return 'waiting';
     this.#bytes.set(part.bytes, part.offset);
     this.#length = end;

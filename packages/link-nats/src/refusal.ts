@@ -9,13 +9,14 @@ const unknownAuthority: ReadonlySet<string> = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ]);
 
-/** Why there is no connection to `server`; of certificates so that one knows what to do. */
+/** Describes why connecting to `server` failed. For certificate errors, it includes the remedy. */
 export function refusalOf(error: unknown, server: string): string {
   const reason = reasonOf(error);
   const { code = '' } = error as NodeJS.ErrnoException;
   if (unknownAuthority.has(code))
     return `the certificate of the NATS server is signed by an unknown certificate authority: add the CA to tlsCa or NODE_EXTRA_CA_CERTS (${reason})`;
-  // A server that ends the connection may have its reason lost on the way.
+  // The TLS alert can be lost when the server closes the connection, so a reset is also treated as a possible
+  // rejection.
   if (/alert (bad certificate|certificate required|unknown ca|handshake failure)/.test(reason))
     return 'the NATS server does not trust the certificate of this node: check tlsCert';
   if (server.startsWith('tls:') && (code === 'ECONNRESET' || code === 'EPIPE'))

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Pause } from './retry.ts';
 
-test('a pause can be cut short, and an end without a pause does not affect the next one', async () => {
+test('Pause.end interrupts the current wait, and does not affect a later one', async () => {
   const pause = new Pause();
   pause.end();
   const waited = pause.wait(1_000_000).then(() => 'ended');

@@ -20,7 +20,7 @@ export class Pause {
     });
   }
 
-  /** Ends the wait that is under way, if any. */
+  /** Ends the current wait, if any. */
   end(): void {
     this.#wake?.();
   }

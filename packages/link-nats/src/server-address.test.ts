@@ -14,12 +14,12 @@ describe('the address of a NATS server', () => {
     ['nats://m%3Ae:a%3Ab%40c%2Fd%25e@host:4222', { servers: 'host:4222', user: 'm:e', pass: 'a:b@c/d%e' }],
     ['nats://me:100%@host:4222', { servers: 'host:4222', user: 'me', pass: '100%' }],
     ['nats://me:@host:4222', { servers: 'host:4222', user: 'me', pass: '' }],
-  ])('%s', (server, options) => {
+  ])('%s is parsed into connection options', (server, options) => {
     const { tls, ...rest } = connectionTo(server);
     expect({ ...rest, ...(tls === undefined ? {} : { tls: {} }) }).toEqual(options);
   });
 
-  test('with certificates of its own, tls:// shows them and believes its authorities beside the known ones', () => {
+  test("uses the node's certificate and adds its CA to the default ones, only for tls://", () => {
     const tls = { ca: 'our authority', cert: 'our certificate', key: 'our key' };
     const { ca, ...shown } = connectionTo('tls://host:4222', tls).tls ?? {};
     expect(shown).toMatchObject({ cert: tls.cert, key: tls.key });
@@ -27,7 +27,7 @@ describe('the address of a NATS server', () => {
     expect(connectionTo('nats://host:4222', tls).tls).toBeUndefined();
   });
 
-  test('is shown without who may enter', () => {
+  test('is displayed without its credentials', () => {
     expect(withoutCredentials('tls://me:a@b:c@host:4222')).toBe('tls://host:4222');
   });
 });

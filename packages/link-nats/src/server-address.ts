@@ -10,21 +10,22 @@ export interface NatsTls {
 }
 
 /**
- * What is to be told the library for one server: `nats://host:port` or `tls://host:port`, with `user:password@` or `token@`
- * before the host. As in any URL, what is special there is written as `%40` and the like; where it is not, it is taken as it
- * stands as far as that can be told.
+ * Converts a server address to the library's connection options. The address is `nats://host:port` or
+ * `tls://host:port`, optionally with `user:password@` or `token@` before the host. Special characters in credentials
+ * should be percent-encoded, as in any URL, but unencoded ones are accepted where they are unambiguous.
  */
 export function connectionTo(
   server: string,
   tls: NatsTls | null = null,
 ): Pick<ConnectionOptions, 'servers' | 'tls' | 'user' | 'pass' | 'token'> {
   const [, scheme = 'nats', rest = ''] = /^(?:(\w+):\/\/)?(.*)$/s.exec(server) ?? [];
-  // The host has no @, a password may have some.
+  // Split at the last @, because a password may contain one but a host cannot.
   const at = rest.lastIndexOf('@');
   const servers = rest.slice(at + 1);
   return {
     servers,
-    // The library refuses a server that offers none, and one whose certificate does not fit. Of nats:// it takes what there is.
+    // With `tls` set, the library rejects a server without TLS or with an invalid certificate. With nats://, it uses
+    // TLS only if the server offers it.
     ...(scheme === 'tls' ? { tls: { ...checkedAs(servers), ...(tls && { ...tls, ca: withKnown(tls.ca) }) } } : {}),
     ...(at < 0 ? {} : credentialsOf(rest.slice(0, at))),
   };
@@ -53,7 +54,7 @@ function withKnown(ca: string): string {
   return [ca, ...rootCertificates, ...(extra === undefined ? [] : [readFileSync(extra, 'utf8')])].join('\n');
 }
 
-/** The address as it may be shown. */
+/** Removes the credentials from an address, so that it can be logged or displayed. */
 export function withoutCredentials(server: string): string {
   return server.replace(/^(\w+:\/\/)?.*@/s, '$1');
 }
@@ -68,7 +69,7 @@ function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    // A % that begins no code.
+    // The text has a % that is not a valid escape, so use it literally.
     return text;
   }
 }

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { watchSilence } from './silence.ts';
 
-describe('a watch for silence', () => {
+describe('watchSilence', () => {
   const onSilence = vi.fn<() => void>();
 
   beforeEach(() => {
@@ -10,7 +10,7 @@ describe('a watch for silence', () => {
   });
   afterEach(() => void vi.useRealTimers());
 
-  it('reports once, when the limit has passed', () => {
+  it('calls onSilence once, after the time limit', () => {
     watchSilence({ limitMs: 1000, onSilence });
     vi.advanceTimersByTime(990);
     expect(onSilence).not.toHaveBeenCalled();
@@ -18,7 +18,7 @@ describe('a watch for silence', () => {
     expect([onSilence.mock.calls.length, vi.getTimerCount()]).toEqual([1, 0]);
   });
 
-  it('starts again when bytes arrive', () => {
+  it('restarts the wait when bytes arrive', () => {
     let bytes = 0;
     watchSilence({ limitMs: 1000, received: () => bytes, onSilence });
     for (; bytes < 10; bytes++) vi.advanceTimersByTime(900);

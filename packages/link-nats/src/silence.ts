@@ -9,10 +9,12 @@ export interface SilenceOptions {
 const stepMsMax = 250;
 
 /**
- * Waits until this process has listened for `limitMs` without receiving anything, and returns a function that cancels the wait.
+ * Waits until this process has listened for `limitMs` without receiving anything, and returns a function that cancels
+ * the wait.
  *
- * A plain timeout would blame the peer for a pause or a busy event loop of this process, because Node runs overdue timers before it
- * reads the sockets. So the wait runs in short steps, a late step counts no more than a punctual one, and the sockets are read after each.
+ * A plain timeout would blame the peer for a pause or a busy event loop of this process, because Node runs overdue
+ * timers before it reads the sockets. So the wait runs in short steps, a late step counts the same as one on time, and
+ * the sockets are read after each.
  */
 export function watchSilence({ limitMs, received = () => 0, onSilence }: SilenceOptions): () => void {
   const stepsMax = Math.ceil(limitMs / stepMsMax);

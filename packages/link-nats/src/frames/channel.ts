@@ -11,14 +11,19 @@ import { watchSilence } from '../silence.ts';
 import { needsPing, newContact, parsePong, type Contact, type Pong } from './contact.ts';
 
 const fromHeader = 'Skerry-From';
-/** Of a frame in parts: `number/offset/total`, with the sender's node so that parts of two senders never mix. */
+/**
+ * Marks a part of a split frame, as `number/offset/total`. `senderHeader` names the node, so that parts from two
+ * senders never mix.
+ */
 const partHeader = 'Skerry-Part';
 const senderHeader = 'Skerry-Node';
-/** On a ping: the region that it is sent to has been part of the sender's cluster. */
+/** Set on a ping if the target region has been part of the sender's cluster. */
 const establishedHeader = 'Skerry-Established';
-/** On the empty response to a ping: the reason why the sender's region is refused as removed. */
+/** Set on the empty response to a ping if the pinging region was removed. It contains the reason. */
 const removedHeader = 'Skerry-Removed';
-/** On a frame: the last token of the sending node's subject. It is present while that node hears the receiving region. */
+/**
+ * Set on a frame while the sending node hears the receiving region. It contains the last token of that node's subject.
+ */
 const aliveHeader = 'Skerry-Alive';
 /** A node hears a region if it has received a frame or a pong within this many ping intervals. */
 const hearingIntervals = 1.5;
@@ -26,12 +31,12 @@ const queueGroup = 'skerry';
 /** The library forgets a request after this time, which includes pauses of this process. `pingTimeoutMs` normally ends a ping long before. */
 const requestLifetimeMs = 60_000;
 
-/** What a connection has for the channel. */
+/** The channel's state for one NATS connection. */
 interface Attached {
   readonly connection: NatsConnection;
-  /** This node's JetStream domain, for those who read its region's log. */
+  /** This node's JetStream domain, which other regions need to read this region's log. */
   domain: string | null;
-  /** Handed to the connection and not yet known to have left. */
+  /** The bytes that were published on the connection and not yet confirmed by a flush. */
   unsentBytes: number;
   flushing: boolean;
 }
@@ -61,9 +66,9 @@ export class FrameChannel {
   readonly #self: string;
   readonly #contacts = new Map<RegionId, Contact>();
   readonly #cut = new Set<RegionId>();
-  /** The reason with which each removed region is refused. */
+  /** The rejection reason for each removed region. */
   #removed: ReadonlyMap<RegionId, string> = new Map();
-  /** By sender: what is being put together. Emptied with the connection. */
+  /** The frames being reassembled, by sending node. Cleared when the connection ends. */
   readonly #joiners = new Map<string, PartJoiner>();
   readonly #timer: NodeJS.Timeout;
   #attached: Attached | null = null;
@@ -99,7 +104,7 @@ export class FrameChannel {
     connection.subscribe(`${this.#self}.frame`, { callback: frame });
     connection.subscribe(`${this.#self}.ping`, { callback: ping });
     connection.subscribe(`${this.#self}.bounce.*`, { callback: guarded((message) => this.#bounced(message)) });
-    // This one is last, so that a denial of the others arrives before the first ping.
+    // Subscribe to this subject last, so that a denial of another subscription arrives before the first ping.
     connection.subscribe(names.ping(region), { queue: queueGroup, callback: ping });
     for (const other of this.#contacts.keys()) this.#ping(other);
   }
@@ -160,12 +165,12 @@ export class FrameChannel {
     return this.#cut.has(region);
   }
 
-  /** The JetStream domain that the region's node named last; null: none known. */
+  /** Returns the JetStream domain that the region last reported, or null if none is known. */
   domainOf(region: RegionId): string | null {
     return this.#contacts.get(region)?.domain ?? null;
   }
 
-  /** The node that frames for the region go to; null: any of it, or the region is down. */
+  /** Returns the node that receives the region's frames, or null if any node may receive them or the region is down. */
   contactOf(region: RegionId): string | null {
     const contact = this.#contacts.get(region);
     return contact === undefined || contact.node === null || !contact.up ? null : contact.name;
@@ -175,7 +180,7 @@ export class FrameChannel {
     return this.#contacts.size;
   }
 
-  /** Frames handed to the connection that may not have left it. */
+  /** Returns the size of the frames that were published but may not have been sent yet. */
   unsentBytes(): number {
     return this.#attached?.unsentBytes ?? 0;
   }
@@ -265,7 +270,7 @@ export class FrameChannel {
       if (joiner === undefined) this.#joiners.set(node, (joiner = new PartJoiner(limits.bytesMax)));
       frame = joiner.add(number, { offset: Number(offset), total: Number(total), bytes: message.data });
       if (frame === 'broken') counters.frames_malformed_total++;
-      // A sender that is gone leaves nothing behind.
+      // Remove the joiner when a frame is complete, so that senders that have stopped leave no state behind.
       else if (frame !== 'waiting') this.#joiners.delete(node);
     }
     if (typeof frame === 'string') return;
@@ -275,7 +280,7 @@ export class FrameChannel {
 
   #answerPing(message: Msg): void {
     const from = sender(message);
-    // A response would promise that the sender's frames are accepted.
+    // Do not respond, because a response would tell the sender that its frames are accepted.
     if (from === null || this.#cut.has(from)) return;
     const removal = this.#removed.get(from);
     if (removal !== undefined) {
@@ -290,7 +295,8 @@ export class FrameChannel {
     }
     const pong: Pong = { node: this.#self, name: this.#context.node, domain: this.#attached?.domain ?? null };
     message.respond(JSON.stringify(pong));
-    // It is there again: the ping that was lost is not waited for.
+    // If a region that is marked down pings this node, it is back. Ping it now, without waiting for an earlier ping to
+    // time out.
     if (contact.up || performance.now() - contact.pingedAtMs < this.#context.timing.pingMs / 4) return;
     contact.pinging = null;
     this.#ping(from);
@@ -346,7 +352,7 @@ export class FrameChannel {
     const { era } = contact;
     const retry = async (): Promise<void> => {
       connection.publish(subject);
-      // A denial precedes the response to the flush, and starts a new era once the library has reported it.
+      // A denial would arrive before the response to the flush. It increments `era` once the library has reported it.
       await connection.flush();
       await nextTurn();
       if (contact.era === era) contact.deniedSubject = null;
@@ -383,11 +389,12 @@ export class FrameChannel {
     const hasTimedOut = performance.now() - contact.pingedAtMs >= timing.pingMs;
     contact.node = null;
     if (contact.pingsMissed >= timing.pingsMissedMax) this.#lose(region, contact);
-    // That node is gone or hangs, and any other of its region will do. After a timeout, the next ping is already due.
+    // The contact is down or hung, so ping the whole region to find another. After a timeout, the next ping is already
+    // due.
     else if (hadNode || (contact.up && hasTimedOut)) this.#ping(region);
   }
 
-  /** Pings under way are forgotten. */
+  /** Marks the region as down, and ignores the responses to pings that are in flight. */
   #lose(region: RegionId, contact: Contact): void {
     contact.node = null;
     contact.pinging = null;
@@ -399,7 +406,7 @@ export class FrameChannel {
     this.#context.events.regionDown(region);
   }
 
-  /** Nobody listened where the frame went: the contact is gone. */
+  /** Handles a "no responders" status for a frame, which means that the contact is gone. */
   #bounced(message: Msg): void {
     if (message.headers?.code !== 503) return;
     for (const [region, contact] of this.#contacts) {
@@ -410,7 +417,7 @@ export class FrameChannel {
   }
 }
 
-/** The region that sent it, as it says. */
+/** Returns the region that the message claims to come from. */
 function sender(message: Msg): RegionId | null {
   const name = message.headers?.get(fromHeader) ?? '';
   return isName(name) ? regionId(name) : null;

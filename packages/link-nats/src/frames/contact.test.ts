@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { parsePong } from './contact.ts';
 
-describe('the answer to a ping', () => {
+describe('the response to a ping', () => {
   test('names the node and its JetStream domain', () => {
     expect(parsePong('{"node":"skerry.c.node.eu=2ewest.ab12","name":"n1","domain":"hub"}')).toEqual({
       node: 'skerry.c.node.eu=2ewest.ab12',
@@ -13,7 +13,7 @@ describe('the answer to a ping', () => {
   });
 
   test.each(['', 'null', '{}', '{"node":1}', '{"node":"a b"}', '{"node":"a.>"}', '{"node":"*"}'])(
-    'is not %j',
+    'is rejected if it is %j',
     (text) => {
       expect(parsePong(text)).toBeNull();
     },

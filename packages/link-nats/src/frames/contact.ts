@@ -1,22 +1,31 @@
 import { outageRetryMs } from '@skerry/base';
 
-/** Where frames for one other region go. */
+/** The routing and liveness state for one remote region. */
 export interface Contact {
-  /** The one node that gets them, by its own subject; null: any node, by the region's subject. */
+  /**
+   * The subject of the node that receives this region's frames. If null, frames go to the region's subject, and so to
+   * any node.
+   */
   node: string | null;
-  /** How that node is called. */
+  /** The name of that node. */
   name: string | null;
-  /** JetStream domain of that region's NATS; null: the same as here, or none. Kept when the region is lost. */
+  /**
+   * The JetStream domain of the region's NATS servers, or null if it is the local one or there is none. It is kept
+   * while the region is down.
+   */
   domain: string | null;
   /** A subject of the region that this node may not publish to. The region stays down until that changes. */
   deniedSubject: string | null;
   /** See `RegionContacts`. */
   isEstablished: boolean;
-  /** The reason with which the region has refused this one since it was last up. It was logged once. */
+  /**
+   * The reason that the region gave for rejecting this one since it was last up. It is kept so that it is logged only
+   * once.
+   */
   refusal: string | null;
   up: boolean;
   pingsMissed: number;
-  /** The ping that is waited for. */
+  /** Identifies the ping that is awaiting a response, if any. */
   pinging: symbol | null;
   pingedAtMs: number;
   /** When any node of the region was last heard, by a frame or a pong. */
@@ -25,7 +34,7 @@ export interface Contact {
   vouchedAtMs: number;
   /** When the region was added or last lost. */
   downSinceMs: number;
-  /** Where the server reports a frame for the region that nobody took. */
+  /** The reply subject on which the server reports that a frame for this region had no subscriber. */
   readonly bounceSubject: string;
   /** Incremented when the region is lost, so that responses to earlier pings are ignored. */
   era: number;
@@ -51,9 +60,12 @@ export function newContact(bounceSubject: string): Contact {
   };
 }
 
-/** A frame counts in place of pings for this many ping intervals. The excess over 1 allows for a sender of one frame per interval. */
+/**
+ * A received frame replaces pings for this many ping intervals. It is above 1 to allow for a peer that sends one frame
+ * per interval.
+ */
 const vouchIntervals = 1.1;
-/** Only a pong tells of a changed JetStream domain, so every contact is pinged at least once in this many intervals. */
+/** Only a pong reports a changed JetStream domain, so every contact is pinged at least once in this many intervals. */
 const pingIntervalsMax = 20;
 
 /** Whether a region needs a ping in the round of `nowMs`. `downCount` is the number of regions that are down. */

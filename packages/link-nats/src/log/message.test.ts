@@ -14,14 +14,14 @@ const batch = {
 };
 
 describe('the headers of a log message', () => {
-  test('say which entries of which origin it holds', () => {
+  test('identify the origin and the range of entries', () => {
     const [whole] = splitParts(batch.bytes, 100);
     if (whole === undefined) throw new Error('one part');
     const header = readLogHeader(logHeaders(batch, whole), 25, batch);
     expect(header).toEqual({ first: 10, last: 14, offset: 0, total: 25 });
   });
 
-  test('say which part it is', () => {
+  test('give the offset of each part and the total size', () => {
     const found = splitParts(batch.bytes, 10).map((part) => readLogHeader(logHeaders(batch, part), 10, batch));
     expect(found.map((header) => [header?.offset, header?.total])).toEqual([
       [0, 25],
@@ -30,7 +30,7 @@ describe('the headers of a log message', () => {
     ]);
   });
 
-  test('give every part an id of its own, which is the same for every publisher', () => {
+  test('give each part a unique, deterministic message ID', () => {
     const ids = splitParts(batch.bytes, 10).map((part) => messageId(batch, part));
     expect(new Set(ids).size).toBe(3);
     expect(ids[1]).toBe('000000000abc-2-10-14-10-10-25');
@@ -38,13 +38,13 @@ describe('the headers of a log message', () => {
 
   test.each([
     ['of another origin', { 'Skerry-Origin': '000000000abd' }],
-    ['without numbers', { 'Skerry-First': 'ten' }],
-    ['with entries backwards', { 'Skerry-Last': '9' }],
+    ['with a non-numeric entry number', { 'Skerry-First': 'ten' }],
+    ['with a reversed entry range', { 'Skerry-Last': '9' }],
     ['with entry 0', { 'Skerry-First': '0' }],
-    ['with numbers beyond all', { 'Skerry-Last': '99999999999999999999' }],
-    ['with a strange part', { 'Skerry-Part': '1' }],
+    ['with an entry number that is too large', { 'Skerry-Last': '99999999999999999999' }],
+    ['with a malformed part header', { 'Skerry-Part': '1' }],
     ['with a negative part', { 'Skerry-Part': '-1/25' }],
-  ])('%s are not taken', (_, wrong) => {
+  ])('%s are rejected', (_, wrong) => {
     const made = headers();
     const good = { 'Skerry-First': '10', 'Skerry-Last': '14', 'Skerry-Origin': '000000000abc' };
     for (const [name, value] of Object.entries({ ...good, ...wrong })) made.set(name, value);

@@ -4,7 +4,9 @@ import type { LogBatch, LogOrigin } from '@skerry/replica';
 import { originHex } from '../names.ts';
 import type { Part } from '../parts.ts';
 
-/** One message of a log: what its headers say. Entry numbers are decimal, the origin twelve hex digits. */
+/**
+ * The parsed headers of one log message. On the wire, entry numbers are decimal and the origin is twelve hex digits.
+ */
 export interface LogHeader {
   readonly first: number;
   readonly last: number;
@@ -27,13 +29,16 @@ export function logHeaders(batch: LogBatch, part: Part): MsgHdrs {
   return made;
 }
 
-/** By this the stream knows a message again. The same for an old and a new leader that publish the same range. */
+/**
+ * Returns the ID by which the stream deduplicates a message. An old and a new leader use the same ID for the same
+ * range.
+ */
 export function messageId(batch: LogBatch, part: Part): string {
   const range = `${originHex(batch.origin)}-${batch.partition}-${batch.first}-${batch.last}`;
   return `${range}-${part.offset}-${part.bytes.length}-${part.total}`;
 }
 
-/** null: not a message of that log. */
+/** Parses the headers. Returns null if they are invalid or belong to another origin's log. */
 export function readLogHeader(found: MsgHdrs | undefined, bytes: number, origin: LogOrigin): LogHeader | null {
   if (found === undefined || found.get(originName) !== originHex(origin.origin)) return null;
   const first = decimal(found.get(firstName));
@@ -49,7 +54,7 @@ function decimal(text: string): number | null {
   return /^\d{1,16}$/.test(text) && Number.isSafeInteger(value) ? value : null;
 }
 
-/** Where a log lies: one subject in the stream of its region. */
+/** Identifies a log, which is one subject in the stream of its region. */
 export interface LogAddress extends LogOrigin {
   readonly partition: PartitionId;
   readonly region: RegionId;

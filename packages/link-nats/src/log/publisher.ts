@@ -15,15 +15,18 @@ interface PartAddress {
   readonly part: Part;
 }
 
-/** What a connection has for the publisher. */
+/** The publisher's state for one NATS connection. */
 interface Attached {
   readonly connection: NatsConnection;
   readonly client: JetStreamClient;
-  /** What is on its way: on a slow line more of it would be given up before it is acknowledged, and sent again. */
+  /**
+   * Limits the bytes in flight. Without it, batches on a slow link would time out before their acknowledgement and be
+   * resent.
+   */
   readonly flow: Flow;
 }
 
-/** One batch on its way into the log. */
+/** One batch in the publish queue. */
 interface Item {
   readonly batch: LogBatch;
   state: 'waiting' | 'sent' | 'acknowledged' | 'refused';
@@ -38,18 +41,18 @@ export class LogPublisher {
   readonly #context: LinkContext;
   readonly #queue: Item[] = [];
   #queueBytes = 0;
-  /** Batches sent on any connection, which names them for the flow. */
+  /** The number of batches sent on all connections. It provides the sequence numbers for the congestion window. */
   #sentCount = 0;
   #inFlight = 0;
-  /** By log: acknowledged up to here without a gap, since this publisher began with it. */
+  /** For each log, the last entry that is acknowledged with no gap since this publisher's first batch for that log. */
   readonly #through = new Map<string, number>();
   readonly #pause = new Pause();
   readonly #backoff: Backoff;
   #attached: Attached | null = null;
-  /** The stream is there, as far as is known, and may be sent to. */
+  /** True if the stream is known to exist, so that batches may be sent. */
   #open = false;
   #opening = false;
-  /** Something was not taken, and nothing since: not at once again. */
+  /** True if the last attempt failed, so that the next one must back off. */
   #failing = false;
   #reported = '';
 
@@ -58,12 +61,12 @@ export class LogPublisher {
     this.#backoff = retryBackoff(context.timing);
   }
 
-  /** What waits for the log or its acknowledgement, in bytes. */
+  /** The total size of the batches that are waiting to be sent or acknowledged. */
   get queueBytes(): number {
     return this.#queueBytes;
   }
 
-  /** The log takes entries, as far as is known. */
+  /** True if the stream is known to accept entries. */
   get isOpen(): boolean {
     return this.#open;
   }
@@ -126,11 +129,11 @@ export class LogPublisher {
       const isMissing = await manager.streams.info(names.stream(region)).then(() => false, isStreamMissing);
       if (isMissing) await ensureStream(manager, this.#context);
     } catch {
-      // See above.
+      // Ignored, as the comment on this method explains.
     }
   }
 
-  /** Until there is a stream to publish to, or the connection is gone. */
+  /** Creates or checks the stream, and retries until that succeeds or the connection ends. */
   async #prepare(attached: Attached): Promise<void> {
     const { timing, counters, logger } = this.#context;
     this.#opening = true;
@@ -174,7 +177,7 @@ export class LogPublisher {
     } catch (error) {
       this.#failed(attached, item, error);
     }
-    // What is refused is not on its way either.
+    // A rejected batch is no longer in flight either, so it frees its share of the window.
     if (item.state !== 'sent') attached.flow.recordAck(number, performance.now());
     this.#inFlight--;
     this.#shift();
@@ -229,7 +232,7 @@ export class LogPublisher {
   #advance(batch: LogBatch): void {
     const key = addressKey(batch);
     const through = this.#through.get(key) ?? batch.first - 1;
-    // Beyond a batch that was dropped or refused nothing is claimed, until that comes again.
+    // Do not advance past a batch that was dropped or rejected until it is published again.
     if (batch.first <= through + 1 && batch.last > through) this.#through.set(key, batch.last);
   }
 
@@ -240,7 +243,7 @@ export class LogPublisher {
     }
   }
 
-  /** One line per outage and reason. */
+  /** Logs an error, unless it has the same reason as the previous one in this outage. */
   #report(error: unknown, message: string): void {
     const reason = reasonOf(error);
     if (reason !== this.#reported) this.#context.logger.warn({ reason }, message);

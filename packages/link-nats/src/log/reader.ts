@@ -14,37 +14,37 @@ import { PartJoiner } from '../parts.ts';
 import { readLogHeader, type LogAddress } from './message.ts';
 import { findStart, type Peek, type PeekableLog } from './search.ts';
 
-/** The consumer asks for messages again after it. */
+/** A pull request expires after this time, and the consumer then sends a new one. */
 const pullExpiresMs = 10_000;
-/** Sent by the server when there is nothing else; two missing mean that something is wrong. */
+/** The server sends a heartbeat at this interval while the log is idle. Two missed heartbeats indicate a failure. */
 const idleHeartbeatMs = 1000;
-/** The server forgets the consumer when its reader is away for so long. */
+/** The server deletes the consumer after its reader has been inactive for this long. */
 const inactiveMs = 30_000;
 
 export interface ReaderOptions {
   readonly address: LogAddress;
-  /** First entry wanted. */
+  /** The first entry to deliver. */
   readonly from: number;
-  /** JetStream domain that has the stream now; null: the one of the connection. */
+  /** Returns the JetStream domain that currently hosts the stream, or null for the connection's own domain. */
   domain(): string | null;
-  /** All readers on the connection, this one included. */
+  /** Returns the number of readers on the connection, including this one. */
   readerCount(): number;
 }
 
 /**
- * Reads one log from a position on. The broker keeps no cursor that counts: each time something is out of order (the
- * consumer or its heartbeats are gone, the audit finds the log ahead of or behind what came, another connection), the
- * consumer is thrown away, the place of the position in the stream is looked for again, and a new one begins there.
+ * Reads one log from a given position. It does not rely on any cursor in the NATS server. After any problem, it
+ * discards its consumer, searches the stream for its position again, and starts a new consumer there. Problems include
+ * a lost consumer, missed heartbeats, a failed audit and a new connection.
  */
 export class LogReader {
   readonly #context: LinkContext;
   readonly #options: ReaderOptions;
   readonly #pause = new Pause();
-  /** First entry not delivered yet. */
+  /** The first entry that has not been delivered yet. */
   #next: number;
   #sought: { readonly from: number; readonly atMs: number };
   #connection: NatsConnection | null = null;
-  /** Ends what reads now. */
+  /** Stops the current read. */
   #interrupt: (why: string) => void = () => {};
   #running = false;
 
@@ -69,7 +69,7 @@ export class LogReader {
     this.#pause.end();
   }
 
-  /** Tries at once, if it waits to try again. */
+  /** Ends the retry backoff, if any, so that the reader retries immediately. */
   nudge(): void {
     this.#pause.end();
   }
@@ -111,7 +111,7 @@ export class LogReader {
     this.#running = false;
   }
 
-  /** Reads until something is out of order, and says what. */
+  /** Reads until it is interrupted or finds a problem, and returns the reason. */
   async #read(connection: NatsConnection): Promise<string> {
     const { names, timing, limits, counters } = this.#context;
     const { region, partition, origin } = this.#options.address;
@@ -179,7 +179,7 @@ export class LogReader {
       counters.log_malformed_total++;
       return;
     }
-    // The search may begin early.
+    // The search may return an earlier position, so skip batches that end before the requested entry.
     if (!progress.begun && last < progress.from) return;
     progress.begun = true;
     this.#next = Math.max(this.#next, last + 1);
@@ -212,7 +212,7 @@ export class LogReader {
       const stood = progress.sequence === before;
       const behind = tail !== null && stood && tail.sequence > before;
       const ahead = tail !== null && tail.sequence < progress.sequence;
-      // Once may be a message that is just on its way.
+      // Being behind once may only mean that a message is in transit, so it takes two audits in a row.
       if (ahead || (behind && progress.behindAt === before)) {
         this.#context.counters.log_stalls_total++;
         interrupt('audit');
@@ -226,16 +226,16 @@ export class LogReader {
   }
 }
 
-/** What one consumer has brought. */
+/** The progress of one consumer. */
 interface Progress {
-  /** Stream sequence of the last message; 0: none yet. */
+  /** The stream sequence of the last received message, or 0 if there is none yet. */
   sequence: number;
   readonly joiner: PartJoiner;
-  /** The position it began for, and whether a batch that reaches it has come. */
+  /** The first entry that the consumer should deliver. `begun` is true once a batch that reaches it has arrived. */
   readonly from: number;
   begun: boolean;
   auditing?: boolean;
-  /** The last audit found the log ahead while `sequence` stood at this. */
+  /** The value of `sequence` at the last audit, if that audit found the reader behind the log. */
   behindAt?: number | null;
 }
 
@@ -269,9 +269,9 @@ interface StreamLogOptions {
   readonly address: LogAddress;
 }
 
-/** One subject of a stream, through the stream's API. */
+/** Reads single messages of one subject through the JetStream API. */
 class StreamLog implements PeekableLog {
-  /** Of those that were looked at: who writes the log may send larger ones than this side does. */
+  /** The size of the largest message seen so far. The publisher may use a larger part size than this node. */
   messageBytesMost = 0;
   readonly #manager: JetStreamManager;
   readonly #options: StreamLogOptions;
@@ -282,8 +282,9 @@ class StreamLog implements PeekableLog {
   }
 
   /**
-   * Asks how far the stream is before it asks for messages, because a request for a message of a stream that is being created
-   * crashes nats-server 2.9.10. Fails if the stream was recreated after sequence `beyond` was read, and is still empty.
+   * Returns the last message. It queries the stream's state first, because a request for a message of a stream that is
+   * being created crashes nats-server 2.9.10. Fails if the stream was recreated after sequence `beyond` was read, and
+   * is still empty.
    */
   async tail(beyond: number = 0): Promise<Peek | null> {
     const { state } = await this.#manager.streams.info(this.#options.stream);
@@ -301,7 +302,7 @@ class StreamLog implements PeekableLog {
     if (found === null) return null;
     this.messageBytesMost = Math.max(this.messageBytesMost, found.data.length);
     const header = readLogHeader(found.header, found.data.length, this.#options.address);
-    // Not written by a link: it says nothing of positions, and reading from there on does no harm.
+    // A message that no link wrote has no position, so it counts as entry 0. Starting to read there is harmless.
     return { sequence: found.seq, first: header?.first ?? 0, last: header?.last ?? 0 };
   }
 }

@@ -21,7 +21,7 @@ class ModelLog implements PeekableLog {
   }
 }
 
-/** Batches of entries one after the other, at rising stream sequences with gaps (other subjects lie between). */
+/** Generates batches of increasing entries. Their stream sequences have gaps, as if other subjects were interleaved. */
 const risingLog = fc
   .array(fc.record({ size: fc.integer({ min: 1, max: 5 }), skip: fc.nat(9), lost: fc.constantFrom(0, 0, 0, 3) }), {
     maxLength: 80,
@@ -45,25 +45,26 @@ function range(first: number, last: number): number[] {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
 
-describe('the start of a reader', () => {
-  test('in a log whose entries rise, misses nothing from the position on', async () => {
+describe('findStart', () => {
+  test('misses no entry at or after the position in an ordered log', async () => {
     await fc.assert(
       fc.asyncProperty(risingLog, fc.integer({ min: 1, max: 300 }), async (messages, position) => {
         const start = await findStart(new ModelLog(messages), position);
         const wanted = messages.filter(({ last }) => last >= position);
         expect(messages.filter(({ sequence }) => sequence >= start)).toEqual(expect.arrayContaining(wanted));
         const covers = wanted[0] !== undefined && wanted[0].first <= position;
-        // Exactly the message, unless that is not there: then a margin is left for one that stands out of order.
+        // If a message contains the position, the start is exact. Otherwise it leaves a margin for out-of-order
+        // messages.
         if (covers) expect(start).toBe(wanted[0]?.sequence);
       }),
     );
   });
 
-  test('of an empty log is its beginning', async () => {
+  test('returns the first sequence for an empty log', async () => {
     expect(await findStart(log([]), 77)).toBe(1);
   });
 
-  test('of one who has everything takes one look, and of one who nearly has it few', async () => {
+  test('needs one lookup for a reader that is caught up, and logarithmically many for one that is behind', async () => {
     const tail = log(range(1, 100_000));
     expect(await findStart(tail, 100_001)).toBe(100_001);
     expect(tail.looks).toBe(1);
@@ -75,23 +76,23 @@ describe('the start of a reader', () => {
     expect(far.looks).toBeLessThan(40);
   });
 
-  test('of one who is ahead of the log, as after a loss, is its end', async () => {
+  test('returns the end of the log for a reader that is ahead of it, as after data loss', async () => {
     expect(await findStart(log(range(1, 1000)), 5000)).toBe(1001);
   });
 
-  test('of a log that begins later than the position is its beginning', async () => {
+  test('returns the start of the log if the position has already been trimmed', async () => {
     const late = range(1, 50).map((n) => ({ sequence: 900 + n, first: n + 500, last: n + 500 }));
     expect(await findStart(new ModelLog(late), 20)).toBeLessThanOrEqual(901);
   });
 
-  test('is not misled by a late repetition at the end', async () => {
+  test('is not misled by duplicates of old entries at the end of the log', async () => {
     const repeated = log([...range(1, 300), 7, 8, 9]);
     const start = await findStart(repeated, 295);
     expect(start).toBeLessThanOrEqual(295);
     expect(start).toBeGreaterThan(295 - 2 * doubtSequences);
   });
 
-  test('in a log that was published twice is at one of the two places', async () => {
+  test('misses no entry if a range was published twice', async () => {
     const twice = log([...range(1, 200), ...range(101, 260)]);
     for (const position of [50, 101, 150, 200, 201, 260]) {
       const start = await findStart(twice, position);
@@ -100,7 +101,7 @@ describe('the start of a reader', () => {
     }
   });
 
-  test('is found in a log that is trimmed while it is searched', async () => {
+  test('returns a valid sequence if the log is trimmed during the search', async () => {
     let messages = range(1, 1000).map((n) => ({ sequence: n, first: n, last: n }));
     const trimmed: PeekableLog = {
       tail: () => Promise.resolve(messages.at(-1) ?? null),

@@ -1,31 +1,34 @@
-/** What the search sees of one message of a log: its place in the stream and the entries it carries. */
+/** The metadata of one log message: its stream sequence and the range of entries that it carries. */
 export interface Peek {
   readonly sequence: number;
   readonly first: number;
   readonly last: number;
 }
 
-/** A log as a broker offers it: messages of one subject, at rising but not dense stream sequences. */
+/** Random access to the messages of one subject. Their stream sequences increase, but may have gaps. */
 export interface PeekableLog {
   tail(): Promise<Peek | null>;
   /** The first message at or after that stream sequence. */
   at(sequence: number): Promise<Peek | null>;
 }
 
-/** How far back to begin where the order of the log is doubtful, in stream sequences. */
+/** How many stream sequences earlier to start when the log may be out of order. */
 export const doubtSequences = 256;
-/** Looks behind the tail when that is older than what is wanted: 1, 2, 4, … sequences back. */
+/** The number of probes, at 1, 2, 4, … sequences before the tail, when the tail is older than the wanted position. */
 const looksBehindTail = 8;
 
 /**
- * The stream sequence to begin reading at, so that entry `position` and those after it come. In a log whose entries
- * rise, exactly the message that has it, or the first after it. Messages repeat and stand out of order where an old
- * and a new leader published the same, or one began again after a loss; then it may be early (repetitions are
- * harmless) and, if a late repetition lies between, it may miss entries, which the reader sees as a gap.
+ * Returns the stream sequence at which to start reading in order to receive entry `position` and all later ones. In an
+ * ordered log, that is the message that contains the entry. If no message contains it, the search starts a margin
+ * before the next one.
+ *
+ * Messages can be duplicated and out of order if an old and a new leader published the same entries, or if a publisher
+ * started over after a loss. The result may then be too early, which is harmless. A late duplicate can also make it
+ * skip entries, which the reader detects as a gap.
  */
 export async function findStart(log: PeekableLog, position: number): Promise<number> {
   const tail = await log.tail();
-  // Whatever comes is new.
+  // The log is empty, so every message that arrives will be new.
   if (tail === null) return 1;
   if (tail.last === position - 1) return tail.sequence + 1;
   const bounds = await gallop(log, tail, position);
@@ -36,18 +39,21 @@ export async function findStart(log: PeekableLog, position: number): Promise<num
 }
 
 interface Bounds {
-  /** Ends before the position. */
+  /** A message that ends before the position. */
   readonly low: Peek;
-  /** Reaches the position, and is the first message at or after `bound`. */
+  /** A message that reaches the position. It is the first message at or after `bound`. */
   readonly high: Peek;
   readonly bound: number;
 }
 
-/** Most readers come back near the tail: so from there in doubling steps, until a message ends before the position. */
+/**
+ * Searches backward from the tail in doubling steps until a message ends before the position. Most readers resume near
+ * the tail.
+ */
 async function gallop(log: PeekableLog, tail: Peek, position: number): Promise<Bounds | number | 'none'> {
   let high: { peek: Peek; bound: number } | null = tail.last >= position ? { peek: tail, bound: tail.sequence } : null;
   for (let step = 1, looks = 0; ; step *= 2, looks++) {
-    // The tail is older than what is wanted, and so is what lies behind it.
+    // The tail and the messages probed before it are all older than the wanted position.
     if (high === null && looks === looksBehindTail) return 'none';
     const sequence = Math.max(1, tail.sequence - step);
     const peek = await log.at(sequence);
@@ -62,7 +68,7 @@ async function bisect(log: PeekableLog, position: number, { low, high, bound }: 
   while (aboveFrom - below > 1) {
     const middle = below + Math.floor((aboveFrom - below) / 2);
     const peek = await log.at(middle);
-    // Trimmed while it was searched: what is there now begins later.
+    // The log was trimmed during the search, so stop with the best message found so far.
     if (peek === null) break;
     if (peek.last >= position) {
       above = peek;

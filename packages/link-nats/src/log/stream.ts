@@ -10,15 +10,18 @@ import {
 import type { LinkContext } from '../context.ts';
 
 /**
- * There is less room than the stream asks for, which is set aside: on the server (10047, 10023), in the account (10002), for one
- * stream of the account (10122).
+ * The JetStream error codes for too little storage to reserve the stream's size: on the server (10047, 10023), in the
+ * account (10002), or under the account's limit per stream (10122).
  */
 const lacksRoom = [10047, 10023, 10002, 10122];
-/** A cluster found no server for the stream, and says only in words whether that was for want of room. */
+/**
+ * The error code when a cluster finds no server for the stream. Only the message text shows whether storage was the
+ * cause.
+ */
 const noPeers = 10005;
-/** The stream would not take a message of this size. */
+/** The error code for a message that exceeds the stream's size limit. */
 const messageTooLarge = 10054;
-/** Below this the stream is of no use. */
+/** The smallest useful stream size. */
 const streamBytesMin = 1024 * 1024;
 
 function apiCode(error: unknown): number | null {
@@ -39,7 +42,7 @@ export function isLackOfRoom(error: unknown): boolean {
   return code !== null && lacksRoom.includes(code);
 }
 
-/** What the stream of this node's region shall be. */
+/** Returns the desired configuration of this region's stream. */
 function streamConfig({ names, region, limits }: LinkContext) {
   return {
     name: names.stream(region),
@@ -56,8 +59,8 @@ function streamConfig({ names, region, limits }: LinkContext) {
 }
 
 /**
- * Creates the stream of this node's region, or brings it to the limits asked for. Where there is less room, it
- * gets half of it, and half of that, and so on. Fails as JetStream does.
+ * Creates this region's stream, or updates it to the configured limits. If JetStream has too little storage, it halves
+ * the size until the stream fits. Other JetStream errors are rethrown.
  */
 export async function ensureStream(manager: JetStreamManager, context: LinkContext): Promise<void> {
   const wanted = streamConfig(context);
