@@ -13,7 +13,7 @@ const recordCount = 3_000;
 const value = (i: number): Uint8Array => new TextEncoder().encode(`value ${i} `.repeat(12));
 const key = (i: number): string => `${i % 10 === 0 ? 'log' : 'kv'}/${String(i).padStart(6, '0')}`;
 
-/** Creates a sound storage with small records, a few large ones, free pages, and a tree of three levels. */
+/** Creates an undamaged storage with small records, a few large ones, free pages, and a tree of three levels. */
 async function fill(folder: string): Promise<void> {
   const storage = await openTree({ folder, events: new RecordedEvents() });
   for (let from = 0; from < recordCount; from += 500) {

@@ -5,7 +5,7 @@ import { verifyFolder } from './guard.ts';
 import { RecordedEvents, temporaryFolder } from './testing/folders.ts';
 import { openTree } from './testing/trees.ts';
 
-/** Verifies a sound directory, and sends `signal` to the first `count` processes that check it. */
+/** Verifies an undamaged directory, and sends `signal` to the first `count` processes that check it. */
 async function verifySignalled(signal: NodeJS.Signals, count: number): Promise<unknown> {
   const folder = temporaryFolder();
   await (await openTree({ folder, events: new RecordedEvents() })).close();

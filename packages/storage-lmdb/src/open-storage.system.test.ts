@@ -183,7 +183,7 @@ describe('the lock on a data directory', () => {
 });
 
 describe('retireFolder', () => {
-  it('moves the content aside, and the folder gets a new identity', async () => {
+  it('moves the contents aside, and the directory gets a new identity', async () => {
     const folder = await madeFolder();
     const before = readFileSync(join(folder, dataFileName));
     const aside = retireFolder(folder, Date.UTC(2030, 0, 2, 3, 4, 5));
