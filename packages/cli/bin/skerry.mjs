@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The command from the packages as they are compiled, one file a module. What people install is bundled; see infra/pack.
+// Runs the CLI from the compiled packages, with one file per module. The published program is a bundle; see infra/pack.
 import { holdHangUp } from '../dist/server/hang-up.js';
 import { setServerFlags } from '../dist/server-flags.js';
 
@@ -8,6 +8,6 @@ if (process.argv[2] === 'server') {
   setServerFlags();
 }
 
-// Only now: what is loaded before the flags are set is interpreted.
+// Load the program only now, because V8 interprets code that was loaded before the flags were set.
 const { main } = await import('../dist/index.js');
 await main();

@@ -17,9 +17,14 @@ async function address(listens: boolean): Promise<{ readonly url: string; [Symbo
 }
 
 test.each([
-  ['is silent', true, 3, 'skerry: timeout: no node responded within 200 ms; nothing was sent\n'],
-  ['refuses', false, 1, 'skerry: NO_ENDPOINT: No node could be reached, so the request was not sent. (ws:'],
-] as const)('--timeout ends the search for a node that %s', async (_, listens, code, message) => {
+  ['never responds', true, 3, 'skerry: timeout: no node responded within 200 ms; nothing was sent\n'],
+  [
+    'refuses the connection',
+    false,
+    1,
+    'skerry: NO_ENDPOINT: No node could be reached, so the request was not sent. (ws:',
+  ],
+] as const)('--timeout limits the attempt to connect to a node that %s', async (_, listens, code, message) => {
   await using node = await address(listens);
   const terminal = testTerminal();
   const startedMs = performance.now();

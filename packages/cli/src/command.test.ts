@@ -6,6 +6,6 @@ test('flags take durations and sizes in the same forms as settings', () => {
   expect(['100', '1MiB', '2kB'].map(parseSize)).toEqual([100, 1_048_576, 2_000]);
 });
 
-test.each(['0', '-1', '0.5', '1MiB', '', '1e99'])('"%s" is no duration', (text) => {
+test.each(['0', '-1', '0.5', '1MiB', '', '1e99'])('"%s" is rejected as a duration', (text) => {
   expect(() => parseDuration(text)).toThrow('It must be');
 });

@@ -35,24 +35,24 @@ function start(folders: readonly string[] = [kept]): string {
 
 const keptFile = (): string => join(kept, readdirSync(kept)[0] ?? '');
 
-test('what was compiled is used by the next start, and not written again', () => {
+test('the next start uses the code cache, and does not rewrite it', () => {
   expect(start()).toBe('main.cjs3');
   const { ino } = statSync(keptFile());
   expect(start()).toBe('main.cjs3');
   expect([readdirSync(kept).length, statSync(keptFile()).ino]).toEqual([1, ino]);
 });
 
-test('another source of the same length is compiled anew', () => {
+test('a changed source file of the same length is recompiled', () => {
   start();
   writeFileSync(join(folder, 'sum.cjs'), 'exports.sum = (a, b) => a - b;');
   expect(start()).toBe('main.cjs-1');
 });
 
 test.each<[string, (bytes: Buffer) => Buffer]>([
-  ['cut short', (bytes) => bytes.subarray(0, bytes.length - 100)],
+  ['that is truncated', (bytes) => bytes.subarray(0, bytes.length - 100)],
   ['that ends in zeros', (bytes) => Buffer.concat([bytes.subarray(0, bytes.length - 100), Buffer.alloc(100)])],
   ['that is empty', () => Buffer.alloc(0)],
-])('a file %s is left aside and replaced', (_, damage) => {
+])('a cache file %s is ignored and replaced', (_, damage) => {
   start();
   const sound = readFileSync(keptFile());
   writeFileSync(keptFile(), damage(sound));
@@ -60,7 +60,7 @@ test.each<[string, (bytes: Buffer) => Buffer]>([
   expect(readFileSync(keptFile()).length).toBeGreaterThan(sound.length / 2);
 });
 
-test('a flipped bit changes no result', () => {
+test("a corrupt byte in the code cache does not change the program's result", () => {
   writeFileSync(join(folder, 'sum.cjs'), "exports.sum = () => ' begins with an A';");
   start();
   const bytes = readFileSync(keptFile());
@@ -69,7 +69,7 @@ test('a flipped bit changes no result', () => {
   expect(start()).toBe('main.cjs begins with an A');
 });
 
-test('it is kept in the next folder where one cannot be written, and nowhere without harm', () => {
+test('the code cache falls back to the next directory, and the program runs even if none is writable', () => {
   const taken = join(folder, 'taken');
   writeFileSync(taken, 'a file');
   expect(start([taken])).toBe('main.cjs3');

@@ -2,15 +2,15 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { jsonText, parseJson } from './json.ts';
 
-describe('JSON that keeps its numbers', () => {
-  test('comes out as it went in', () => {
+describe('lossless JSON', () => {
+  test('preserves large integers, exponents and -0 in a round trip', () => {
     for (const text of ['-0', '9007199254740993', '-9223372036854775808', '18446744073709551615', '1e+300', '0.1', '3'])
       expect(jsonText(parseJson(`{"n":[${text}]}`))).toBe(`{"n":[${text}]}`);
     // `JSON.stringify` writes 1e20 in this form.
     expect(parseJson('100000000000000000000')).toBe(1e20);
   });
 
-  test('is what JSON.parse and JSON.stringify make of all else', () => {
+  test('matches JSON.parse and JSON.stringify for ordinary values', () => {
     fc.assert(
       fc.property(fc.jsonValue(), fc.nat({ max: 2 }), (value, indent) => {
         const text = JSON.stringify(value, null, indent);
@@ -28,7 +28,7 @@ describe('JSON that keeps its numbers', () => {
     ["{'a': 1}", 'in line 1, column 2'],
     ['{"a": 1e999}', 'the number 1e999 is too large'],
     ['['.repeat(100_000), 'nested too deep'],
-  ])('says what is wrong and where', (text, message) => {
+  ])('reports the cause of a syntax error (case %#)', (text, message) => {
     expect(() => parseJson(text)).toThrow(message);
   });
 });

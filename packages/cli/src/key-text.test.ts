@@ -16,12 +16,12 @@ test.each([
   ["$'a\\nb'", "$'$\\'a\\\\nb\\''"],
   ["$'", "$'"],
   ['', ''],
-])('the key %j is the line %s, which names it again', (key, line) => {
+])('the key %j is printed as %s, which parses back to the key', (key, line) => {
   expect(keyLine(key)).toBe(line);
   expect(keyFromArgument(line)).toBe(key);
 });
 
-test('each key has a line of its own, without line breaks, and comes back from it', () => {
+test('every key is printed without line breaks, and parses back to the same key', () => {
   const piece = fc.constantFrom('a', ' ', '\n', '\t', '\\', "'", '$', "$'", 'n', '\u0085', '\\u000a', 'é', '\u{1f600}');
   const key = fc.array(piece, { maxLength: 8 }).map((parts) => parts.join(''));
   fc.assert(

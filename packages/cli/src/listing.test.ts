@@ -12,7 +12,7 @@ function largeDatabase(): MemoryDatabase {
   return db;
 }
 
-test('a listing is printed while it is read: what is held is a page, not all of it', async () => {
+test('kv ls streams its output, and buffers less than two pages', async () => {
   const db = largeDatabase();
   const terminal = testTerminal();
   let asked = 0;
@@ -28,7 +28,7 @@ test('a listing is printed while it is read: what is held is a page, not all of 
   expect(entries.every(({ value }) => value.length === 100_000)).toBe(true);
 });
 
-test('a listing whose reader has seen enough ends at once, without a word and with exit code 0', async () => {
+test('kv ls stops silently with exit code 0 when its standard output is closed', async () => {
   const db = largeDatabase();
   const terminal = testTerminal({ onOut: () => terminal.closeOut() });
   let asked = 0;
@@ -41,7 +41,7 @@ test('a listing whose reader has seen enough ends at once, without a word and wi
   expect(asked).toBeLessThan(5);
 });
 
-test('an empty listing is an empty array, or the headings alone', async () => {
+test('an empty listing prints an empty JSON array, or only the table headings', async () => {
   const print = async (...flags: string[]) => {
     const terminal = testTerminal();
     await runCli(['kv', 'ls', ...flags], terminal, new MemoryDatabase().connect);
@@ -54,7 +54,7 @@ test('an empty listing is an empty array, or the headings alone', async () => {
   ]);
 });
 
-test('a table has as many rows as there are', () => {
+test('formatTable handles 200,000 rows', () => {
   const rows = Array.from({ length: 200_000 }, (_, at) => at);
   const text = formatTable(rows, [{ heading: 'N', cell: (row) => row }]);
   expect(text.split('\n').length).toBe(200_002);

@@ -29,7 +29,7 @@ describe('settings', () => {
     });
   });
 
-  test('find the first region of the dev cluster that runs on the data folder, and not one that has ended', () => {
+  test('default to the first region of the dev cluster in SKERRY_DATA, unless that cluster has stopped', () => {
     using folder = temporaryFolder();
     const node = {
       name: 'region-1-1',
@@ -61,7 +61,7 @@ describe('settings', () => {
     expect(() => resolveSettings({}, { SKERRY_DATA: folder.path })).toThrow('the previous one has stopped');
   });
 
-  test('never end at a cluster that nobody named', () => {
+  test('have no default endpoint if no dev cluster is running', () => {
     using folder = temporaryFolder();
     const env = { SKERRY_DATA: folder.path };
     const nobody = `no dev cluster is running in ${folder.path}; start one with: skerry dev`;
@@ -81,7 +81,7 @@ describe('settings', () => {
     }
   });
 
-  test('of the home region and of staying there come from the flag, then the environment, then the config file', () => {
+  test('take the home region and failover from the flag, then the environment, then the config file', () => {
     withConfig({ endpoints: [file], home: 'south', failover: false }, (config) => {
       const of = (flags: ConnectionFlags, env: Record<string, string> = {}) => {
         const { home, failover } = resolveSettings({ config, ...flags }, env);
@@ -99,7 +99,7 @@ describe('settings', () => {
     expect([home, failover]).toEqual([null, true]);
   });
 
-  test('of the output need no cluster', () => {
+  test('resolve the output format without a cluster', () => {
     expect(resolveOutput({}, { SKERRY_DATA: '/nonexistent', SKERRY_OUTPUT: 'json' })).toBe('json');
   });
 
@@ -117,7 +117,7 @@ describe('settings', () => {
     });
   });
 
-  test('a config file is read as Windows saves it, and says where it is no text or no JSON', () => {
+  test('a config file may have a byte-order mark, CRLF or UTF-16, and encoding and syntax errors name their line', () => {
     using folder = temporaryFolder();
     const config = join(folder.path, 'config.json');
     const endpointsOf = (content: Uint8Array): readonly string[] => {
@@ -132,7 +132,7 @@ describe('settings', () => {
     expect(() => endpointsOf(Buffer.from('{"home": "\\ud83d"}'))).toThrow('home contains an unpaired surrogate');
   });
 
-  test('a config file that is not there is refused', () => {
+  test('a missing config file is an error', () => {
     expect(() => resolveSettings({ config: '/nonexistent/x.json' }, {})).toThrow('cannot read the config file');
   });
 });

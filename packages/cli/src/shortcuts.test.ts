@@ -22,7 +22,7 @@ test('get, set, swap, ls and del work without kv', async () => {
   expect(db.values.size).toBe(0);
 });
 
-test('set goes on meaning sets where it did', async () => {
+test('skerry set add, set values and set --help still refer to the set type', async () => {
   const db = new MemoryDatabase();
   expect((await skerry(db, 'set add tags red'))[0]).toBe(0);
   expect(await skerry(db, 'set values tags')).toEqual([0, 'red\n']);

@@ -12,7 +12,7 @@ async function skerry(db: MemoryDatabase, ...args: readonly string[]): Promise<{
 const works = async (...args: readonly string[]): Promise<string | undefined> =>
   /^Try: skerry (.*)$/m.exec((await skerry(new MemoryDatabase(), ...args)).text)?.[1];
 
-test('a slip is answered by the line that works', async () => {
+test('a common mistake in a command line prints the corrected command', async () => {
   expect(await works('set', 'greeting', 'hello', 'big', "world's")).toBe(
     String.raw`kv set greeting 'hello big world'\''s'`,
   );
@@ -24,14 +24,14 @@ test('a slip is answered by the line that works', async () => {
   expect(await works('counter', 'put')).toBeUndefined();
 });
 
-test('a key of another type is answered by the line that reads it', async () => {
+test('a WRONG_TYPE error suggests the command that shows the type of the key', async () => {
   const db = new MemoryDatabase();
   db.values.set('text', Buffer.from('x'));
   await skerry(db, 'counter', 'add', 'visits', '3');
   expect((await skerry(db, 'set', 'remove', 'visits', 'x')).text).toContain('To see its type, run: skerry ls visits\n');
 });
 
-test('settings may stand before the command', async () => {
+test('common flags may precede the command', async () => {
   const db = new MemoryDatabase();
   db.values.set('k', Buffer.from('v'));
   const { code, text } = await skerry(db, '-o', 'json', '--endpoint=ws://127.0.0.1:1', 'get', 'k');
@@ -40,7 +40,7 @@ test('settings may stand before the command', async () => {
   expect((await skerry(db, '-o', 'json', 'counter', 'add', 'n', '2')).text).toContain('"total":"2"');
 });
 
-test('swap takes what is expected by --if, too', async () => {
+test('swap accepts the expected value in --if', async () => {
   const db = new MemoryDatabase();
   db.values.set('k', Buffer.from('red'));
   expect((await skerry(db, 'swap', 'k', '--if', 'blue', 'green')).code).toBe(2);

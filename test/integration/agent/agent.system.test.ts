@@ -24,7 +24,7 @@ import { startRegion } from '../versions/regions.ts';
 const accessToken = 'the-token-to-begin-with';
 let dev: DevProcess;
 let db: Client;
-/** Nothing listens there. */
+/** An address on which no server listens. */
 let deadEndpoint: string;
 
 beforeAll(async () => {
@@ -145,7 +145,7 @@ test('a failed reload is retried, changes during a reload are combined, and the 
   expect(Number(/^skerry_agent_last_contact\w+ (.*)/m.exec(text)?.[1])).toBeGreaterThan(Date.now() / 1_000 - 60);
 });
 
-test.each(['SIGTERM', 'SIGKILL'] as const)('a candidate does not outlast %s and a restart', async (signal) => {
+test.each(['SIGTERM', 'SIGKILL'] as const)('an agent reverts a candidate after %s and a restart', async (signal) => {
   const prefix = `${signal}/`;
   const host = new Host(prefix);
   await db.set(`${prefix}main`, 'A');
@@ -292,7 +292,7 @@ test('a stored version is installed once a full disk has space again, and the lo
   expect(readFileSync(join(dir, 'main'), 'utf8')).toBe('B');
 });
 
-test('an edit does not come back when a later value is rolled back', async () => {
+test('a local edit does not reappear when a later value is rolled back', async () => {
   const host = new Host('rollback/');
   await db.set('rollback/main', 'A');
   const agent = host.agent([]);

@@ -60,7 +60,7 @@ describe.skipIf(!canRunContainers)('in a PID namespace (skipped without root and
     expect(await zombiesAfterTimeouts(init)).toBe(0);
   });
 
-  test('without an init they do', async () => {
+  test('health commands that time out leave zombies without an init process', async () => {
     expect(await zombiesAfterTimeouts([])).toBeGreaterThan(2);
   });
 });

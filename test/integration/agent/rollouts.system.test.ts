@@ -85,7 +85,7 @@ describe('a bad change', () => {
     expect(output).toContain('web-1 is stuck: reload exited with 1');
   });
 
-  test('ends on all canaries without a controller, and does not block the next apply', slow, async () => {
+  test('is reverted on all canaries without a controller, and does not block the next apply', slow, async () => {
     const fleet = await fleetWith();
     const flags = ['--health', 'grep -qv new files/main || test ! -e broken'];
     const [first, second] = (await hostsOf(fleet, 2, { flags })) as [Host, Host];
@@ -129,7 +129,7 @@ describe('a good change', () => {
     expect(await exits(0, apply)).toContain('added web-1');
   });
 
-  test('is tested on a sick fleet, also on an agent without a good version', slow, async () => {
+  test('is tested on an unhealthy fleet, also on an agent without a good version', slow, async () => {
     const fleet = await fleetWith({ main: 'bad' });
     const sick = fleet.add('sick');
     const empty = fleet.add('empty', { region: 2, flags: ['--check', '! grep -qx bad "$SKERRY_DIR/main"'] });

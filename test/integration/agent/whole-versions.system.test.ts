@@ -98,7 +98,7 @@ describe('in two regions with four partitions', { timeout: 120_000 }, () => {
     expect(loaded.filter((line) => !/^(\d+)\1{4}$/.test(line))).toEqual([]);
   });
 
-  test('restarted instances keep what a lagging region lacks, until the region that had it is evicted', async () => {
+  test('restarted instances keep values that a lagging region lacks, until the region that wrote them is evicted', async () => {
     const newer = { a: '2', added: '2' };
     await commit(east, 'shop/', { a: '1', gone: '1' });
     await east.replicated({ regions: 'all', blocking: true });

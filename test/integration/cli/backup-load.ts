@@ -14,16 +14,16 @@ type Call = Parameters<typeof checkLinearizability<unknown, PartitionInput, Part
 
 export const partitionCount = 2;
 const elements = ['a', 'b', 'c', 'd'];
-/** So that both partitions have some of each kind. */
+/** The number of shared keys of each type, which is enough to put some in both partitions. */
 const copies = 4;
 
-/** A change of a key as it is made, and as the checker is told. null: it was refused. */
+/** Resolves to a completed write in the checker's form, or to null if the write was refused. */
 type Made = Promise<readonly [key: string, change: KeyChange] | null>;
 
-/** Callers that change values of all types, each one call at a time, and what they saw. */
+/** Runs callers that write values of all types, each with one call at a time, and records their history. */
 export class BackupLoad {
   readonly calls: Call[] = [];
-  /** Positions in the history: a call lies between two of them. */
+  /** The logical clock of the history. Each call has a start and an end position. */
   #now = 0;
   readonly #stopped = new AbortController();
   readonly #callers: Promise<void>[];
@@ -32,18 +32,18 @@ export class BackupLoad {
     this.#callers = Array.from({ length: callerCount }, (_, caller) => this.#run(db, caller));
   }
 
-  /** Waits for what is open. */
+  /** Stops the callers, and waits for their calls in progress. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await Promise.all(this.#callers);
   }
 
-  /** Of now: from and to of a reading are two of these. */
+  /** Returns the next position in the history. Take one before a backup and one after it, for `judge`. */
   position(): number {
     return this.#now++;
   }
 
-  /** Whether what was read of all partitions was one moment of each, between these positions. */
+  /** Returns a verdict per partition: whether `values` is a state that it had between the two positions. */
   judge(values: ReadonlyMap<string, KeyValue>, { from, to }: { readonly from: number; readonly to: number }): string[] {
     const readings = Array.from({ length: partitionCount }, (_, partition): Call => {
       const own: PartitionValues = new Map(
@@ -84,7 +84,10 @@ export class BackupLoad {
   }
 }
 
-/** Keys that all callers change, but for values side by side and lines of documents, whose order is their caller's alone. */
+/**
+ * The writes of one round. Callers share their keys, except for multi-value registers and documents, so that the
+ * order of the values in those depends on a single caller.
+ */
 function changesOf(db: Client, { caller, round }: { readonly caller: number; readonly round: number }): (() => Made)[] {
   const copy = (caller + round) % copies;
   const element = elements[(caller + round) % elements.length] ?? '';
@@ -153,7 +156,7 @@ function leased(db: Client, key: string, value: string): (() => Made)[] {
   ];
 }
 
-/** What the keys of the load hold, as the checker is told. */
+/** Reads the keys that the load wrote, and returns their values in the checker's form. */
 export async function loadedValues(db: Client): Promise<Map<string, KeyValue>> {
   const found = new Map<string, KeyValue>();
   for await (const { key, value, view } of db.entries('load/')) {

@@ -20,7 +20,7 @@ interface Saved {
   readonly to: number;
 }
 
-/** A line of a backup, as far as it matters here. */
+/** The fields of a backup line that this test reads. */
 interface Line {
   readonly skerry?: string;
   readonly key?: string;
@@ -45,7 +45,7 @@ function leftOut(saved: Saved): [string, KeyValue][] {
   });
 }
 
-test('a backup under load is one moment of each partition, with values of all types, leases and ledger', async () => {
+test('a backup under load is a linearizable snapshot of each partition, with all value types, leases and the conflict ledger', async () => {
   await using source = disposable(
     new DevProcess(await freeBasePort(), ['--regions', '2', '--nodes', '1', ...partitions]),
   );
@@ -63,7 +63,7 @@ test('a backup under load is one moment of each partition, with values of all ty
   await source.dev.skerry('chaos', 'heal');
   await until('the ledger has what lost', async () => (await db.conflicts('')).entries.length === 1, 30_000);
 
-  // Regions tell each other what they understand, partition by partition, once a second.
+  // Regions announce their supported features to each other once a second, for each partition separately.
   const isUnderstood = async (key: string): Promise<boolean> => {
     const made = db.boundedCounter(key).add();
     return made.then(
@@ -98,7 +98,7 @@ test('a backup under load is one moment of each partition, with values of all ty
   expect(load.judge(valuesOfSecond, second)).toEqual(isFine);
   expect(linesOf(first).filter(({ skerry }) => skerry === 'conflict')).toHaveLength(1);
 
-  // Torn: texts of the one, all else of the other. Each key has a value that it had.
+  // The checker must reject a mix of both backups, although each key has a value that it once had.
   const torn = new Map([...valuesOfSecond].filter(([key]) => !key.startsWith('load/text/')));
   for (const [key, value] of valuesOfFirst) if (key.startsWith('load/text/')) torn.set(key, value);
   expect(load.judge(torn, { from: first.from, to: second.to })).toEqual(Array<string>(partitionCount).fill('violated'));

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { freeBasePort } from '../../lib/ports.ts';
 import { DevProcess } from './dev-process.ts';
 
-test('a backup of a region whose nodes have some partitions each has all of them, or is refused', async () => {
+test('a backup of partitions that are spread over nodes restores every key, and fails verification if a part is missing or repeated', async () => {
   const flags = ['--regions', '1', '--nodes', '4', '--replication', '3', '--partitions', '8'];
   const dev = new DevProcess(await freeBasePort(), flags);
   try {

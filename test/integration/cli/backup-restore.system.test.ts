@@ -26,7 +26,7 @@ function watch(region: TestRegion, cursor: string): Promise<string> {
 }
 
 test(
-  'a restore into a new region keeps the lock regions, and resumes no watch of the lost one',
+  'a restore into a new region keeps the lock regions, and does not resume a watch of the lost region',
   { tags: 'slow' },
   async () => {
     const lost = await startRegion(['a'], frontEnds);

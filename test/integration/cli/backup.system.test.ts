@@ -48,18 +48,18 @@ async function readThrough(path: string): Promise<void> {
 const contents = async () => (await dev.skerry('kv', 'export', '-')).out;
 
 describe('a backup', () => {
-  test('has what is acknowledged also when the last write changed nothing', async () => {
+  test('can be saved when the last write was a no-op', async () => {
     await db.delete('not there');
     expect(await dev.skerry('backup', 'save', join(dev.folder, 'after.jsonl'))).toMatchObject({ code: 0, err: '' });
   });
 
-  test('brings back the flags of a key', async () => {
+  test('restores the Consul flags of a key', async () => {
     await db.delete('bytes');
     expect(await dev.skerry('backup', 'restore', file, '--mode', 'merge')).toMatchObject({ code: 0 });
     expect((await db.list('bytes')).entries).toMatchObject([{ flags: '18446744073709551615' }]);
   });
 
-  test('is for its owner alone, and whole, also packed', async () => {
+  test('has mode 600, and passes verification both plain and compressed with gzip', async () => {
     expect(statSync(file).mode & 0o777).toBe(0o600);
     const packed = `${file}.gz`;
     writeFileSync(packed, gzipSync(readFileSync(file)));
@@ -72,7 +72,7 @@ describe('a backup', () => {
     expect((await dev.skerry('backup', 'ls', file, '--prefix', 'a')).out).toContain(`${version}  a\n`);
   });
 
-  test('brings back what is not there, and leaves what is newer', async () => {
+  test('restores only missing keys with --mode merge, and all saved values with --mode rewind', async () => {
     const before = await contents();
     await db.delete('a');
     await db.delete('tags');
@@ -96,7 +96,7 @@ describe('a backup', () => {
     expect(await contents()).toBe(before);
   });
 
-  test('rewinds what is below a prefix, and nothing else', async () => {
+  test('rewinds only the keys under --prefix', async () => {
     await db.set('app/mode', 'slow');
     await db.set('app/new', 'x');
     await db.set('a', 'changed');
@@ -107,7 +107,7 @@ describe('a backup', () => {
     expect((await db.get('a')).value).toBe('changed');
   });
 
-  test('that is damaged or cut off is refused with the place, and changes nothing', async () => {
+  test('that is corrupt or truncated is refused with the position of the damage, and changes nothing', async () => {
     const before = await contents();
     const bytes = readFileSync(file);
     const lines = bytes.toString('latin1').split('\n');
@@ -138,7 +138,7 @@ describe('a backup', () => {
     expect(await contents()).toBe(before);
   });
 
-  test('cut off after any line is refused, and so is one of another cluster', async () => {
+  test('is refused if it is truncated after any line, or comes from another cluster', async () => {
     const text = readFileSync(file, 'utf8');
     const bad = join(dev.folder, 'cut.jsonl');
     const ends = [...text.matchAll(/\n/g)].map(({ index }) => index + 1);
@@ -159,7 +159,7 @@ describe('a backup', () => {
     expect(await dev.skerry(...merge, '--other-cluster')).toMatchObject({ code: 0 });
   });
 
-  test('does not take the place of a file, nor leaves a part of one where the disk is full', async () => {
+  test('does not replace an existing file without --overwrite, and reports a full disk', async () => {
     expect(await dev.skerry('backup', 'save', file)).toMatchObject({
       code: 1,
       err: expect.stringContaining('--overwrite'),
@@ -171,36 +171,32 @@ describe('a backup', () => {
     });
   });
 
-  test(
-    'is one moment: of two keys that are written one after the other none is ahead by more',
-    { tags: 'slow' },
-    async () => {
-      let goesOn = true;
-      const writing = (async () => {
-        for (let i = 0; goesOn; i++) {
-          await db.set('moment/first', String(i));
-          await db.set('moment/second', String(i));
-        }
-      })();
-      const seen = new Set();
-      for (let round = 0; round < 5; round++) {
-        const { value: acknowledged } = await db.get('moment/second');
-        const { out } = await dev.skerry('backup', 'save', '-', '--prefix', 'moment/');
-        const values = out
-          .split('\n')
-          .flatMap((line) => (line.includes('"key"') ? [Number(JSON.parse(line).value)] : []));
-        const [first = 0, second = -1] = values;
-        expect([0, 1]).toContain(first - second);
-        expect(second).toBeGreaterThanOrEqual(Number(acknowledged ?? -1));
-        seen.add(first);
+  test('is a consistent snapshot of two keys that are written alternately', { tags: 'slow' }, async () => {
+    let goesOn = true;
+    const writing = (async () => {
+      for (let i = 0; goesOn; i++) {
+        await db.set('moment/first', String(i));
+        await db.set('moment/second', String(i));
       }
-      goesOn = false;
-      await writing;
-      expect(seen.size).toBeGreaterThan(1);
-    },
-  );
+    })();
+    const seen = new Set();
+    for (let round = 0; round < 5; round++) {
+      const { value: acknowledged } = await db.get('moment/second');
+      const { out } = await dev.skerry('backup', 'save', '-', '--prefix', 'moment/');
+      const values = out
+        .split('\n')
+        .flatMap((line) => (line.includes('"key"') ? [Number(JSON.parse(line).value)] : []));
+      const [first = 0, second = -1] = values;
+      expect([0, 1]).toContain(first - second);
+      expect(second).toBeGreaterThanOrEqual(Number(acknowledged ?? -1));
+      seen.add(first);
+    }
+    goesOn = false;
+    await writing;
+    expect(seen.size).toBeGreaterThan(1);
+  });
 
-  test('is restored as new into an empty region alone', async () => {
+  test('can be restored with --as new only into an empty region', async () => {
     expect(await dev.skerry('backup', 'restore', file, '--as', 'new')).toMatchObject({
       code: 1,
       err: expect.stringContaining('this region has keys'),

@@ -20,9 +20,9 @@ afterEach(async () => {
 
 const patience = { timeout: 20_000, interval: 50 };
 
-/** Each command is a process of its own, which takes its time on a busy machine. */
+/** The timeout is long because each command starts a process, which is slow on a busy machine. */
 describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
-  test('prints one line when ready, answers commands with their exit codes, and stops every node when told to', async () => {
+  test('prints one line when ready, serves commands, and stops every node on SIGTERM', async () => {
     const dev = await startCluster();
     expect(dev.out.trimEnd().split('\n')).toHaveLength(1);
     expect(JSON.parse(dev.out)).toMatchObject({
@@ -54,36 +54,40 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
     expect(dev.err).toBe('');
   });
 
-  test('goes on without a majority, and promotes what was written then', { tags: 'slow' }, async () => {
-    const dev = await startCluster();
-    await dev.skerry('kv', 'set', 'a', 'before');
-    expect(await dev.skerry('chaos', 'kill', 'region-1-2', 'region-1-3')).toEqual({
-      code: 0,
-      out: 'killed region-1-2\nkilled region-1-3\n',
-      err: '',
-    });
-    expect(await dev.skerry('kv', 'get', 'a', '--local')).toMatchObject({ code: 0, out: 'before\n' });
-    const write = await dev.skerry('kv', 'set', 'a', 'alone', '--local');
-    const receipt = /receipt (\S+)/.exec(write.out)?.[1] ?? '';
-    expect(await dev.skerry('kv', 'set', 'b', 'never', '--no-wait')).toEqual({
-      code: 3,
-      out: '',
-      err: 'timeout, not applied: the write had no effect and is safe to retry\n',
-    });
-    expect(await dev.skerry('receipt', 'wait', receipt, '--no-wait')).toMatchObject({ code: 3 });
+  test(
+    'accepts quorum-less writes without a majority, and promotes them when the majority returns',
+    { tags: 'slow' },
+    async () => {
+      const dev = await startCluster();
+      await dev.skerry('kv', 'set', 'a', 'before');
+      expect(await dev.skerry('chaos', 'kill', 'region-1-2', 'region-1-3')).toEqual({
+        code: 0,
+        out: 'killed region-1-2\nkilled region-1-3\n',
+        err: '',
+      });
+      expect(await dev.skerry('kv', 'get', 'a', '--local')).toMatchObject({ code: 0, out: 'before\n' });
+      const write = await dev.skerry('kv', 'set', 'a', 'alone', '--local');
+      const receipt = /receipt (\S+)/.exec(write.out)?.[1] ?? '';
+      expect(await dev.skerry('kv', 'set', 'b', 'never', '--no-wait')).toEqual({
+        code: 3,
+        out: '',
+        err: 'timeout, not applied: the write had no effect and is safe to retry\n',
+      });
+      expect(await dev.skerry('receipt', 'wait', receipt, '--no-wait')).toMatchObject({ code: 3 });
 
-    // The command returns only when the nodes are back, so each of them responds immediately.
-    expect(await dev.skerry('chaos', 'restart', 'region-1-2', 'region-1-3')).toMatchObject({ code: 0 });
-    expect(await dev.skerry('kv', 'get', 'b', '--no-wait')).toMatchObject({ code: 2 });
-    expect(await dev.skerry('receipt', 'wait', receipt)).toMatchObject({
-      code: 0,
-      out: expect.stringMatching(/^promoted/) as string,
-    });
-    for (const { client } of dev.nodes()) {
-      expect(await dev.skerry('kv', 'get', 'a', '--endpoint', client)).toMatchObject({ out: 'alone\n' });
-      expect(await dev.skerry('kv', 'get', 'b', '--endpoint', client)).toMatchObject({ code: 2 });
-    }
-  });
+      // The command returns only when the nodes are back, so each of them responds immediately.
+      expect(await dev.skerry('chaos', 'restart', 'region-1-2', 'region-1-3')).toMatchObject({ code: 0 });
+      expect(await dev.skerry('kv', 'get', 'b', '--no-wait')).toMatchObject({ code: 2 });
+      expect(await dev.skerry('receipt', 'wait', receipt)).toMatchObject({
+        code: 0,
+        out: expect.stringMatching(/^promoted/) as string,
+      });
+      for (const { client } of dev.nodes()) {
+        expect(await dev.skerry('kv', 'get', 'a', '--endpoint', client)).toMatchObject({ out: 'alone\n' });
+        expect(await dev.skerry('kv', 'get', 'b', '--endpoint', client)).toMatchObject({ code: 2 });
+      }
+    },
+  );
 
   test('cuts and heals connections, pauses and resumes nodes', { tags: 'slow' }, async () => {
     const dev = await startCluster();
@@ -101,7 +105,7 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
   });
 
   test(
-    'a node with corrupt data refuses to start, says what and where and how, and one command rebuilds it',
+    'a node with corrupt data refuses to start, logs the file and the remedy, and chaos rebuild repairs it',
     { tags: 'slow' },
     async () => {
       const dev = await startCluster();
@@ -128,7 +132,7 @@ describe('skerry dev with real nodes', { timeout: 180_000 }, () => {
         out: 'kept\n',
       });
       expect(readdirSync(dev.folder).some((name) => name.startsWith('region-1-2.corrupt-'))).toBe(true);
-      // It counts again: without it there would be no majority now.
+      // The rebuilt node must be a voter again, because the next write needs it for a majority.
       await dev.skerry('chaos', 'kill', 'region-1-3');
       expect(await dev.skerry('kv', 'set', 'a', 'after', '--timeout', '10000')).toMatchObject({ code: 0 });
     },
@@ -147,7 +151,7 @@ function logOf(dev: DevProcess, node: string): string {
   return readFileSync(join(dev.folder, `${node}.log`), 'utf8');
 }
 
-/** Overwrites every page but LMDB's two first, behind its header. */
+/** Overwrites the body of every page except LMDB's two meta pages, and keeps the page headers. */
 function spoil(path: string): void {
   const file = openSync(path, 'r+');
   const { size } = fstatSync(file);

@@ -30,16 +30,16 @@ async function expectKeys(): Promise<void> {
   for (const key of keys) expect(out).toContain(`of ${key}`);
 }
 
-describe('a region of a dev cluster that places partitions', { timeout: 120_000 }, () => {
+describe('a dev cluster with --replication', { timeout: 120_000 }, () => {
   test.each(['for the first time', 'and again under the same name'])(
-    'gets a node, which takes a share of them, and gives it up: %s',
+    'moves partitions to an added node, and back when that node is removed: %s',
     async () => {
       expect(await dev.skerry('chaos', 'add-node', 'region-1')).toEqual({
         code: 0,
         out: 'added region-1-3\n',
         err: '',
       });
-      // Partition 0 is on all; of the others each is on two of three nodes.
+      // Every node hosts partition 0. Each other partition has replicas on two of the three nodes.
       await vi.waitFor(
         async () => {
           const shares = await sharesOf();

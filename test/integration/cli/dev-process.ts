@@ -14,12 +14,12 @@ export interface CommandResult {
   readonly err: string;
 }
 
-/** A dev cluster as a process, one region of three unless told otherwise, and commands run against it as processes. */
+/** Runs `skerry dev` and commands against it as child processes. By default, the cluster is one region of three nodes. */
 export class DevProcess {
   readonly folder: string = createTestDirectory('dev');
   readonly process: ChildProcess;
   readonly ended: Promise<number | null>;
-  /** Beside the environment of this process, for {@link skerry}. */
+  /** Variables that {@link skerry} adds to the environment of this process. */
   commandEnv: Readonly<Record<string, string>> = {};
   #out = '';
   #err = '';
@@ -47,7 +47,7 @@ export class DevProcess {
     return this.#err;
   }
 
-  /** Rejects with what the process said if it ends instead. */
+  /** Waits for the ready line. Rejects with the error output of the process if it exits first. */
   async ready(): Promise<void> {
     const line = new Promise<void>((resolve) => {
       this.process.stdout?.on('data', () => {

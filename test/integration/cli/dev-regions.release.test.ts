@@ -22,7 +22,7 @@ afterEach(async () => {
 
 const patience = { timeout: 20_000, interval: 50 };
 
-/** A command at a node of region `r`. */
+/** Runs a command against the first node of region `r`. */
 function at(dev: DevProcess, r: number, ...words: string[]): Promise<CommandResult> {
   const node = dev.nodes().find(({ name }) => name === `region-${r}-1`);
   return dev.skerry(...words, '--endpoint', node?.client ?? '');
@@ -33,7 +33,7 @@ async function untilRead(dev: DevProcess, r: number, key: string, value: string)
 }
 
 describe('skerry dev with several regions', { timeout: 180_000 }, () => {
-  test('joins regions of different size, is ready when they are linked, cuts and heals them', async () => {
+  test('links regions of different sizes before it is ready, and cuts and heals their link', async () => {
     const dev = await startCluster('--nodes', '3,1');
     const report = JSON.parse(dev.out) as { regions: { nodes: { admin: string }[] }[] };
     expect(report.regions.map(({ nodes }) => nodes.length)).toEqual([3, 1]);
@@ -59,7 +59,7 @@ describe('skerry dev with several regions', { timeout: 180_000 }, () => {
     expect(await dev.skerry('chaos', 'cut', 'region-1', 'region-1')).toMatchObject({ code: 1 });
   });
 
-  test('a region goes on when another one is stopped as a whole, which catches up when it is started', async () => {
+  test('commands fail over while a region is stopped, and that region catches up after its restart', async () => {
     const dev = await startCluster('--nodes', '1,1,1');
     await at(dev, 2, 'kv', 'set', 'a', 'before');
     await untilRead(dev, 1, 'a', 'before');
@@ -101,7 +101,7 @@ describe('skerry dev with several regions', { timeout: 180_000 }, () => {
     await untilRead(dev, 1, 'a', 'meanwhile');
   });
 
-  test('lists how far the regions are apart, as seen from each, lets one go that is away, with its locks, and has it back', async () => {
+  test('evicting a stopped region frees its locks, region ls --all shows the eviction, and the region rejoins after its restart', async () => {
     const dev = await startCluster('--nodes', '1,1,1');
     await at(dev, 1, 'kv', 'set', 'a', 'one');
     await untilRead(dev, 3, 'a', 'one');
@@ -134,7 +134,7 @@ describe('skerry dev with several regions', { timeout: 180_000 }, () => {
     await vi.waitFor(() => expect([held.held, held.lost.aborted]).toEqual([false, true]), patience);
     expect(await backUp()).toMatchObject({ code: 2 });
     expect(await at(dev, 1, 'region', 'evict', 'region-3')).toMatchObject({ code: 0, out: 'done\n' });
-    // The other regions learn of it.
+    // The eviction spreads to the other regions.
     await vi.waitFor(async () => expect(await seen()).toEqual(states('evicted')), patience);
     await vi.waitFor(async () => expect(await backUp()).toMatchObject({ code: 0 }), patience);
     await at(dev, 1, 'kv', 'set', 'a', 'two');

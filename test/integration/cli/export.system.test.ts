@@ -16,7 +16,7 @@ beforeAll(async () => {
 
 afterAll(() => dev.stop());
 
-test('an export in lines brings back every key of each type after all was deleted, and merges what was not', async () => {
+test('importing a JSON Lines export restores deleted keys of several types, and merges into an existing document', async () => {
   const db = await connect({ endpoints: [dev.nodes()[0]?.client ?? ''] });
   const note = db.document<{ lines: string[]; n?: number }>('note');
   await Promise.all([
@@ -47,7 +47,7 @@ test('an export in lines brings back every key of each type after all was delete
   expect(readFileSync(second, 'utf8')).toBe(readFileSync(first, 'utf8'));
   expect(readFileSync(second, 'utf8')).toContain('"consulFlags":"18446744073709551615"');
 
-  // Its history came along, so what was written since stays.
+  // The export includes the document's history, so an import merges with later edits.
   await note.change((draft) => void draft.lines.push('eggs'));
   expect(await dev.skerry('kv', 'import', first)).toMatchObject({ code: 0 });
   expect((await note.get()).value).toEqual({ lines: ['bread', 'milk', 'eggs'] });
@@ -57,13 +57,13 @@ test('an export in lines brings back every key of each type after all was delete
 test.each([
   ['set', 'k', '-'],
   ['import', '-'],
-])('Ctrl-C ends kv %s while it waits for more of its standard input', { tags: 'slow' }, async (...words) => {
+])('Ctrl-C stops kv %s while it waits for standard input', { tags: 'slow' }, async (...words) => {
   const child = spawn(process.execPath, [entry, 'kv', ...words], {
     env: { ...process.env, SKERRY_DATA: dev.folder },
     stdio: ['pipe', 'ignore', 'ignore'],
   });
   const ended = once(child, 'exit');
-  // More than a pipe holds: once that is written, it reads.
+  // This exceeds the buffer of a pipe, so the write completes only once the command is reading.
   await new Promise((resolve) => child.stdin.write(Buffer.alloc(1_024 * 1_024, '\n'), resolve));
   child.kill('SIGINT');
   expect(await ended).toEqual([1, null]);

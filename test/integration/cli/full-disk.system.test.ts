@@ -4,17 +4,20 @@ import { expect, test } from 'vitest';
 import { entry } from './dev-process.ts';
 
 // Only Linux has a device that is always full.
-test.runIf(process.platform === 'linux')('output that finds no room on the disk is a failure, told in a line', () => {
-  const full = openSync('/dev/full', 'w');
-  const { status, stderr } = spawnSync(process.execPath, [entry, '--help'], {
-    encoding: 'utf8',
-    stdio: ['ignore', full, 'pipe'],
-  });
-  const both = spawnSync(process.execPath, [entry, '--help'], { stdio: ['ignore', full, full] });
-  closeSync(full);
-  expect([status, stderr]).toEqual([
-    1,
-    'skerry: cannot write standard output: ENOSPC: no space left on device, write\n',
-  ]);
-  expect(both.status).toBe(1);
-});
+test.runIf(process.platform === 'linux')(
+  'a command exits with 1 and a one-line error if its standard output is on a full disk',
+  () => {
+    const full = openSync('/dev/full', 'w');
+    const { status, stderr } = spawnSync(process.execPath, [entry, '--help'], {
+      encoding: 'utf8',
+      stdio: ['ignore', full, 'pipe'],
+    });
+    const both = spawnSync(process.execPath, [entry, '--help'], { stdio: ['ignore', full, full] });
+    closeSync(full);
+    expect([status, stderr]).toEqual([
+      1,
+      'skerry: cannot write standard output: ENOSPC: no space left on device, write\n',
+    ]);
+    expect(both.status).toBe(1);
+  },
+);

@@ -6,7 +6,7 @@ import type { CommandResult } from './dev-process.ts';
 
 type Settings = Readonly<Record<string, unknown>>;
 
-/** Real nodes in this process, on free ports, until the test ends. `own`: the settings of single nodes. */
+/** Runs real nodes in this process, on free ports, until the test ends. `own` has the settings of individual nodes. */
 export async function startRegion(
   names: readonly string[],
   settings: Settings = {},

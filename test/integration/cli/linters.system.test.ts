@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../packages/server/src/index.ts';
 
-/** Files for other programs, checked by those programs. */
+/** The directory of the deployment files. Each test checks a file with the program that consumes it. */
 const infra = fileURLToPath(new URL('../../../infra/', import.meta.url));
 const chart = `${infra}helm/skerry`;
 const has = (program: string): boolean => spawnSync('which', [program]).status === 0;
@@ -14,11 +14,11 @@ function run(program: string, ...args: string[]): { readonly code: number | null
 }
 
 describe.skipIf(!has('promtool'))('alert rules (skipped without promtool)', () => {
-  test('are well formed', () => {
+  test('pass promtool check rules', () => {
     expect(run('promtool', 'check', 'rules', `${infra}monitoring/alerts.yaml`)).toMatchObject({ code: 0 });
   });
 
-  test('fire when they should', () => {
+  test('fire as alerts.test.yaml expects', () => {
     expect(run('promtool', 'test', 'rules', `${infra}monitoring/alerts.test.yaml`)).toMatchObject({ code: 0 });
   });
 });
@@ -27,11 +27,11 @@ describe.skipIf(!has('helm'))('the chart (skipped without helm)', () => {
   const template = (...values: string[]) =>
     run('helm', 'template', 'north', chart, ...values.flatMap((value) => ['--set', value]));
 
-  test('is sound', () => {
+  test('passes helm lint --strict', () => {
     expect(run('helm', 'lint', '--strict', chart)).toMatchObject({ code: 0 });
   });
 
-  test('makes nodes that know each other and other regions, with TLS', () => {
+  test('renders the TLS addresses of the peers and of other regions', () => {
     const { code, said } = template('tls.secret=certs', 'qualifiedNames=true', 'regions.south={wss://s:7111}');
     expect(code, said).toBe(0);
     expect(said).toContain('north-2=wss://north-2.north-nodes.default.svc.cluster.local:7111');
@@ -52,7 +52,7 @@ describe.skipIf(!has('helm'))('the chart (skipped without helm)', () => {
     expect(said).toContain('{ name: secret-0, secret: { secretName: "nats"');
   });
 
-  test('keeps the short names on request, and gives a 0.2 image only a probe that it knows', () => {
+  test('keeps the short host names on request, and gives a 0.2 image only a probe that it supports', () => {
     const { code, said } = template('qualifiedNames=false', 'image.tag=0.2.0');
     expect(code, said).toBe(0);
     expect(said).toContain('ws://$(SKERRY_NODE).north-nodes:7110');
@@ -78,7 +78,7 @@ describe.skipIf(!has('helm'))('the chart (skipped without helm)', () => {
     [['regions.south={http://s:7111}'], '/regions/south'],
     [['regions.north={ws://n:7111}'], 'north is the name of this region'],
     [['tls.secret=certs', 'regions.south={ws://s:7111}'], 'ws://s:7111 is not a TLS address'],
-    // What the chart says itself.
+    // The chart sets this variable itself.
     [['env.SKERRY_NODE=x'], "propertyName 'SKERRY_NODE'"],
     [['nope=1'], "'nope' not allowed"],
   ])('refuses %s before anything is installed', (values, why) => {
@@ -92,7 +92,7 @@ describe.skipIf(!has('docker-compose'))('containers (skipped without docker-comp
   test.each([
     ['compose.yaml', 3],
     ['compose-regions.yaml', 3],
-  ])('%s runs nodes whose settings can be used', (file, count) => {
+  ])('%s gives every node a valid configuration and a restart policy', (file, count) => {
     const { code, said } = run('docker-compose', '-f', `${infra}containers/${file}`, 'config', '--format', 'json');
     expect(code, said).toBe(0);
     const { services } = JSON.parse(said) as {
@@ -102,12 +102,12 @@ describe.skipIf(!has('docker-compose'))('containers (skipped without docker-comp
     expect(nodes).toHaveLength(count);
     // Docker does not apply `on-failure` after a reboot.
     expect(new Set(nodes.map(({ restart }) => restart))).toEqual(new Set(['unless-stopped']));
-    // What the image sets itself.
+    // The image sets these variables itself.
     const image = { SKERRY_HOST: '0.0.0.0', SKERRY_DATA_FOLDER: '/data' };
     for (const { environment } of nodes) loadConfig({ environment: { ...image, ...environment } });
   });
 });
 
-test.skipIf(!has('systemd-analyze'))('the unit is sound (skipped without systemd-analyze)', () => {
+test.skipIf(!has('systemd-analyze'))('the systemd unit is valid (skipped without systemd-analyze)', () => {
   expect(run('systemd-analyze', 'verify', `${infra}systemd/skerry.service`)).toEqual({ code: 0, said: '' });
 });

@@ -25,31 +25,35 @@ const look = `
   try { stat = readFileSync('/proc/' + readFileSync(process.argv[1], 'utf8').trim() + '/stat', 'utf8'); } catch {}
   console.log(stat.includes(') Z') ? 'alone' : 'beside another');`;
 
-test('the next holder of a lock is alone if skerry is killed as the command starts', { timeout: 60_000 }, async () => {
-  const file = join(dev.folder, 'early');
-  const work = `echo $$ > '${file}'; kill -9 $PPID; exec sleep 20`;
-  const holder = spawn(process.execPath, [entry, 'lock', 'early', '--ttl', '2000', '--', 'sh', '-c', work], {
-    env: { ...process.env, SKERRY_DATA: dev.folder },
-    stdio: 'ignore',
-  });
-  await once(holder, 'exit');
-  expect(await dev.skerry('lock', 'early', '--', process.execPath, '-e', look, file)).toMatchObject({
-    code: 0,
-    out: 'alone\n',
-  });
-});
+test(
+  'a locked command has exited before the next holder runs, even if skerry is killed as the command starts',
+  { timeout: 60_000 },
+  async () => {
+    const file = join(dev.folder, 'early');
+    const work = `echo $$ > '${file}'; kill -9 $PPID; exec sleep 20`;
+    const holder = spawn(process.execPath, [entry, 'lock', 'early', '--ttl', '2000', '--', 'sh', '-c', work], {
+      env: { ...process.env, SKERRY_DATA: dev.folder },
+      stdio: 'ignore',
+    });
+    await once(holder, 'exit');
+    expect(await dev.skerry('lock', 'early', '--', process.execPath, '-e', look, file)).toMatchObject({
+      code: 0,
+      out: 'alone\n',
+    });
+  },
+);
 
 test.each(casesInCi([3, 4], ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGKILL'] as const))(
-  'the next holder of a lock is alone after %s, though a shell stands before the command',
+  'a locked command that runs under a shell has exited before the next holder runs, after skerry gets %s',
   { timeout: 60_000 },
   async (signal) => {
     const file = join(dev.folder, signal);
-    // The shell hears of no signal before the one that it waits for has ended.
+    // A shell does not forward signals to the child that it waits for.
     const work = `'${process.execPath}' -e 'setInterval(() => {}, 1000); require("node:fs").writeFileSync(process.argv[1], String(process.pid))' '${file}'; true`;
     const holder = spawn(
       process.execPath,
       [entry, 'lock', signal, '--ttl', '3000', '--', 'sh', '-c', work],
-      // Its output is nobody's: what is left running must not keep this test waiting.
+      // Discard the output, so that a surviving process cannot hold a pipe open and block the test.
       { env: { ...process.env, SKERRY_DATA: dev.folder }, stdio: 'ignore' },
     );
     const ended = once(holder, 'exit');

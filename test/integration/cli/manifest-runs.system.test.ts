@@ -164,7 +164,7 @@ test('a secret file that is renamed out of its pattern stays hidden, and the unu
   expect(planned.out).not.toContain('hunter2');
 });
 
-test('a right that only the last target lacks refuses the run before any write', async () => {
+test('a missing permission for only the last target refuses the run before any write', async () => {
   const repository = new Repository('rights', 'rollout: { stages: [1], bake: 100ms }');
   const tokenFor = (name: string, allow: ('read' | 'write')[]) =>
     region.secure.token(name, [
@@ -206,7 +206,7 @@ test('of two pipelines that run at the same time, the newer commit wins in eithe
   expect(await valuesUnder('race/')).toEqual({ 'prod/web/a': '4', 'staging/web/a': '4' });
 });
 
-test('a hotfix between the plan and the turn of its target is not overwritten, whatever was decided about drift', async () => {
+test('a hotfix made after the plan but before its target is applied is not overwritten, whatever was decided about drift', async () => {
   const repository = new Repository('late-fix');
   repository.commit({ 's/web/a': '1' });
   await repository.run('apply');
@@ -220,7 +220,7 @@ test('a hotfix between the plan and the turn of its target is not overwritten, w
   expect(await valuesUnder('late-fix/prod/')).toEqual({ 'web/a': 'hotfix' });
 });
 
-test('ancestry orders commits against their times, and times order the commits of two branches', async () => {
+test('commits are ordered by ancestry even if their timestamps disagree, and by timestamp across branches', async () => {
   const repository = new Repository('order');
   const base = repository.commit({ 's/web/a': '1' }, 2025);
   repository.commit({}, 2024);

@@ -14,7 +14,7 @@ beforeAll(async () => {
 
 afterAll(() => dev.stop());
 
-/** A command line whose words are separated by spaces, which has to end with 0. */
+/** Runs a command line, split at spaces, and expects exit code 0. */
 async function skerry(line: string, ...more: readonly string[]): Promise<string> {
   const { code, out, err } = await dev.skerry(...line.split(' '), ...more);
   expect({ line, code, err }).toMatchObject({ line, code: 0 });
@@ -29,9 +29,9 @@ async function inBoth(line: string): Promise<string[]> {
   return [await skerry(line), await skerry(line, ...second)];
 }
 
-/** Each command is a process of its own, which takes its time on a busy machine. */
-describe('two regions that were apart', { timeout: 180_000 }, () => {
-  test('merge values of all types, are found equal, and tell what lost and why', async () => {
+/** The timeout is long because each command starts a process, which is slow on a busy machine. */
+describe('after a network partition between two regions', { timeout: 180_000 }, () => {
+  test('values of several types merge and converge, and the conflict ledger explains the discarded writes', async () => {
     await skerry('set add hosts alpha');
     await skerry('set add hosts beta');
     await skerry('counter add visits 10');
@@ -106,7 +106,7 @@ describe('two regions that were apart', { timeout: 180_000 }, () => {
     }
   });
 
-  test('give back what lost, and say what cannot be given back', async () => {
+  test('conflicts restore repeats a discarded write, or explains why it cannot', async () => {
     await skerry('doc set list {"n":1}');
     await skerry('check convergence');
     await skerry('chaos cut region-1 region-2');
@@ -132,7 +132,7 @@ describe('two regions that were apart', { timeout: 180_000 }, () => {
     expect(await skerry('kv get a', ...second)).toBe('one\n');
   });
 
-  test('are watched for what loses from now on', async () => {
+  test('conflicts watch prints the discarded writes under its prefix', async () => {
     const lines = dev.skerry('conflicts', 'watch', 'w/', '--count', '2', '--from-start');
     await skerry('chaos cut region-1 region-2');
     for (const key of ['w/1', 'other', 'w/2']) {

@@ -18,13 +18,13 @@ beforeAll(async () => {
 
 afterAll(() => dev.stop());
 
-test('alerts and dashboard ask for metrics that a node or an agent has', async () => {
+test('the alerts and the dashboard query only metrics that a node or an agent exports', async () => {
   await dev.skerry('kv', 'set', 'k', 'v');
   const scrape = async (): Promise<string> => (await fetch(`${dev.nodes()[0]?.admin ?? ''}/metrics`)).text();
   // A scrape does not wait long for the counts of instances.
   await expect.poll(scrape, { timeout: 30_000 }).toMatch(/^skerry_instances/m);
   const known = new Set(Array.from((await scrape()).matchAll(/^(skerry_\w+)/gm), ([, name]) => name));
-  // Those that come with the first of their kind.
+  // A node exports this metric only after its first conflict.
   known.add('skerry_conflicts_recorded_total');
   // Exported only with TLS.
   known.add('skerry_certificate_expiry_timestamp_seconds');

@@ -38,7 +38,7 @@ async function untilAnnounced(endpoint: string, env = {}): Promise<void> {
 }
 
 test(
-  'a cluster with the same names at the advertised addresses is never taken for this one',
+  'another cluster with the same names at the advertised addresses is never mistaken for the connected cluster',
   { tags: 'slow' },
   async () => {
     const twin = await startRegion(['b']);
@@ -78,7 +78,7 @@ test('a command behind a tunnel does not move to the loopback address that its n
 test('commands reach every node through a proxy with a path, and only with a token', async () => {
   const bootstrapToken = 'a-token-for-this-test-only-0123456789';
   const env = { SKERRY_ACCESS_TOKEN: bootstrapToken };
-  // Only the proxy leads to a.
+  // Node a is reachable only through the proxy.
   const nowhere = { advertiseAdminUrl: 'http://127.0.0.1:1', advertiseClientUrl: 'ws://127.0.0.1:1' };
   const region = await startRegion(['a', 'b'], { bootstrapToken }, { a: nowhere });
   const endpoint = await proxyWithPath(region.node('a').ports[0] ?? 0);

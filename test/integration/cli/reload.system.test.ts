@@ -23,7 +23,7 @@ afterEach(async () => {
   removeTestDirectory(folder);
 });
 
-test('a node takes up its settings on SIGHUP, and goes on with those from before where the file is broken', async () => {
+test('a node reloads its settings on SIGHUP, and keeps the previous settings if the file is invalid', async () => {
   const file = join(folder, 'node.yaml');
   const settings = (more: string): void =>
     writeFileSync(

@@ -116,45 +116,51 @@ test.concurrent(
 describe.concurrent('the example repository:', () => {
   const inTurn = { concurrent: false };
 
-  test('each command works with its least rights, and writes nothing with less', inTurn, async ({ empty: site }) => {
-    const { checkout } = site;
-    const noCluster = { env: { SKERRY_ENDPOINTS: undefined } };
-    expectExit(await skerry('', ['plan', '--offline', '--file', checkout.manifest], noCluster), 0);
-    const stagingReader = site.token(rights.plan, ['staging/']);
-    expect(expectExit(await site.runOn(checkout, 'plan', stagingReader), 1)).toContain('"read" on all of "prod/');
-    expectExit(await site.runOn(checkout, 'plan --only staging/**', stagingReader), 0);
-    expect(expectExit(await site.plan('-o markdown'), 0)).toContain('eu.payments.example.com');
-    expectExit(await site.plan('--check'), 2);
+  test(
+    'each command works with its minimal permissions, and writes nothing with fewer',
+    inTurn,
+    async ({ empty: site }) => {
+      const { checkout } = site;
+      const noCluster = { env: { SKERRY_ENDPOINTS: undefined } };
+      expectExit(await skerry('', ['plan', '--offline', '--file', checkout.manifest], noCluster), 0);
+      const stagingReader = site.token(rights.plan, ['staging/']);
+      expect(expectExit(await site.runOn(checkout, 'plan', stagingReader), 1)).toContain('"read" on all of "prod/');
+      expectExit(await site.runOn(checkout, 'plan --only staging/**', stagingReader), 0);
+      expect(expectExit(await site.plan('-o markdown'), 0)).toContain('eu.payments.example.com');
+      expectExit(await site.plan('--check'), 2);
 
-    expect(expectExit(await site.apply(rights.plan), 1)).toContain('"write"');
-    expect(expectExit(await site.apply(rights.staged), 1)).toContain('"schema"');
-    expect(await site.versions()).toEqual({});
-    expectExit(await site.apply(rights.schemas), 0);
-    expectExit(await site.plan('--check'), 0);
+      expect(expectExit(await site.apply(rights.plan), 1)).toContain('"write"');
+      expect(expectExit(await site.apply(rights.staged), 1)).toContain('"schema"');
+      expect(await site.versions()).toEqual({});
+      expectExit(await site.apply(rights.schemas), 0);
+      expectExit(await site.plan('--check'), 0);
 
-    // Staging has no instance, so it would be written directly if the missing right were found late.
-    const mailer = await site.instance('prod/mailer/');
-    const faster = checkout.edit(mailerApp, '600', '900');
-    checkout.write('services/mailer/base/default/footer.txt', 'Thank you\n');
-    await checkout.commit('send faster');
-    const versions = await site.versions();
-    expect(expectExit(await site.apply(rights.direct), 1)).toContain('"watch"');
-    expect(await site.versions()).toEqual(versions);
-    expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({
-      'staging/mailer/': 'applied no-instances',
-      'prod/mailer/': 'promoted',
-    });
-    expect(mailer.runs('app.yaml')).toBe(faster);
-    const [last] = (await site.db.history('prod/mailer/default/app.yaml')).entries;
-    expect(last?.message).toBe(await checkout.git('log', '-1', '--format=%h %s'));
+      // Staging has no instance, so it would be written directly if the missing right were found late.
+      const mailer = await site.instance('prod/mailer/');
+      const faster = checkout.edit(mailerApp, '600', '900');
+      checkout.write('services/mailer/base/default/footer.txt', 'Thank you\n');
+      await checkout.commit('send faster');
+      const versions = await site.versions();
+      expect(expectExit(await site.apply(rights.direct), 1)).toContain('"watch"');
+      expect(await site.versions()).toEqual(versions);
+      expect(outcomesOf(await site.apply(rights.staged, '-o json'), 0)).toEqual({
+        'staging/mailer/': 'applied no-instances',
+        'prod/mailer/': 'promoted',
+      });
+      expect(mailer.runs('app.yaml')).toBe(faster);
+      const [last] = (await site.db.history('prod/mailer/default/app.yaml')).entries;
+      expect(last?.message).toBe(await checkout.git('log', '-1', '--format=%h %s'));
 
-    const urgent = checkout.edit(mailerApp, '900', '300');
-    await checkout.commit('slow down');
-    expect(outcomesOf(await site.runOn(checkout, 'apply --no-stages -o json', site.token(rights.direct)), 0)).toEqual({
-      'prod/mailer/': 'applied',
-    });
-    await untilRunning([mailer], 'app.yaml', urgent);
-  });
+      const urgent = checkout.edit(mailerApp, '900', '300');
+      await checkout.commit('slow down');
+      expect(outcomesOf(await site.runOn(checkout, 'apply --no-stages -o json', site.token(rights.direct)), 0)).toEqual(
+        {
+          'prod/mailer/': 'applied',
+        },
+      );
+      await untilRunning([mailer], 'app.yaml', urgent);
+    },
+  );
 
   test(
     'instances run their own layers, and applying the same commit again writes nothing',

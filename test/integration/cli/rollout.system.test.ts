@@ -188,7 +188,7 @@ test('the status of a rollout hides a plain file whose encrypted twin was applie
   expect(out).not.toContain('hunter');
 });
 
-test('a hotfix refuses even a forced promotion, and an abort ends the rollout', async () => {
+test('a hotfix during a rollout blocks even a forced promotion, and an abort ends the rollout', async () => {
   const prefix = 'shop/fixed/';
   const { applying, running } = await fleetOf(prefix);
   expect((await run(...applying('new', '--stages 1 --bake 30ms --hold'))).code).toBe(0);
@@ -322,7 +322,7 @@ test(
 );
 
 test(
-  'a stage that adds no instance gives its gate the start of the stage that has baked',
+  'the gate of a stage that adds no instance receives the start time of the stage that has baked',
   { tags: 'slow' },
   async () => {
     const prefix = 'shop/small/';
@@ -347,7 +347,7 @@ test(
   },
 );
 
-test('an apply aborts a rollout that its controller has left, once it has failed or in an emergency', async () => {
+test('apply aborts a rollout without a controller once it has failed, or with --abort-open', async () => {
   const prefix = 'shop/cancelled/';
   const applying = applier(prefix);
   await run(...applying({ t: '1' }));
@@ -415,7 +415,7 @@ test.each([
   expect(result).toMatchObject({ code: 1, err: expect.stringContaining(reason) });
 });
 
-test('following the status needs the right to watch, instead of showing an empty prefix', async () => {
+test('rollout status fails without the permission to watch, instead of showing an empty prefix', async () => {
   const accessToken = await region.secure.token('reader', [{ prefix: 'shop/', allow: ['read'] }]);
   const reader = await connect({ endpoints: [env.SKERRY_ENDPOINTS], accessToken });
   onTestFinished(() => reader.close());

@@ -22,7 +22,7 @@ async function clientOf(region: number, options: Partial<ConnectOptions> = {}): 
   return db;
 }
 
-test('the client waits for regions by default, for receipts and in a barrier', async () => {
+test('the client can wait for regions as a default option, for a receipt, and in a barrier', async () => {
   const [db, far] = [await clientOf(1, { regions: 'all' }), await clientOf(3)];
   expect(await db.counter('hits').add(2)).toMatchObject({ valid: true, replicatedTo: everywhere });
   expect((await far.counter('hits').get()).value).toBe(2n);

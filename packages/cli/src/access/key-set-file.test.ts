@@ -23,7 +23,7 @@ test.each([
   expect(() => parseKeySet(text)).toThrow(message);
 });
 
-test.each(['', '\ufeff'])('a key set is read after the prefix %j', (prefix) => {
+test.each(['', '\ufeff'])('a JWKS file that starts with %j is accepted', (prefix) => {
   expect(parseKeySet(prefix + JSON.stringify({ keys: [key] }))).toEqual({ keys: [key] });
 });
 

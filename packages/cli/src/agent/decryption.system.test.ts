@@ -37,7 +37,7 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
   const chunkBytes = 65_536;
 
   test.each([0, 1, 48, chunkBytes, 2 * chunkBytes + 1])(
-    'an age file of %i bytes arrives as age decrypts it',
+    'the agent decrypts an age file of %i bytes to the same bytes as age',
     async (size) => {
       const plaintext = randomBytes(size);
       const armored = ageEncrypt(plaintext, [other, own], { armor: true });
@@ -55,14 +55,14 @@ describe.skipIf(!hasSops)('decryption (skipped without age and sops)', () => {
     ['db.sops.env', '# note\nPASSWORD=a=b "c"\\nd\n'],
     ['db.sops.ini', '[db]\npassword = secret\n'],
     ["-$(it's) a.sops.$(x)", Buffer.from(Array.from({ length: 200_000 }, (_, index) => index % 256))],
-  ])('%s arrives as sops decrypts it', async (name, plaintext) => {
+  ])('the agent decrypts %s to the same bytes as sops', async (name, plaintext) => {
     const file = sopsEncrypt(name, plaintext, { to: [other, own] });
     expect((await decrypt(name, file)).equals(sopsDecrypt(name, file, own))).toBe(true);
     if (name.endsWith('yaml'))
       expect(await decrypt(name, withCrlf(file))).toEqual(sopsDecrypt(name, withCrlf(file), own));
   });
 
-  test('an age file that is cut short is refused, also at the end of its header or of a chunk', async () => {
+  test('a truncated age file is refused, also if it stops at the end of its header or of a chunk', async () => {
     const file = ageEncrypt(randomBytes(chunkBytes + 10), [own]);
     const payload = file.length - (16 + chunkBytes + 16 + 10 + 16);
     const armored = ageEncrypt('secret', [own], { armor: true });

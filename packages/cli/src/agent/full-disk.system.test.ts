@@ -44,7 +44,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     return { host, space };
   }
 
-  test('a return needs no space, even if the memory has changed, and its files are newer', async () => {
+  test('reverting a candidate needs no disk space even if the saved key versions changed, and gives the files a later mtime', async () => {
     const { host, space } = await hostOnCandidate();
     const { mtimeMs } = host.stat('main');
     space.isFull = true;
@@ -53,7 +53,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.stat('main').mtimeMs).toBeGreaterThan(mtimeMs);
   });
 
-  test('a return to a hotfix that was kept needs no space', async () => {
+  test('reverting to a hotfix that arrived during the rollout needs no disk space', async () => {
     const { host, space } = await hostOnCandidate();
     await host.installer.keep(versionOf(B));
     space.isFull = true;
@@ -71,23 +71,26 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, C, A, B]);
   });
 
-  test.for(['return', 'restart'])('a %s leaves a candidate on a full ext4 disk', async (way, { skip }) => {
-    const root = mountExt4() ?? skip('it needs mkfs.ext4 and the right to mount a loop device');
-    const host = new AgentHost(root, layout);
-    onTestFinished(() => host.stop());
-    // The link for this name is too long for an inode, so it needs a block.
-    const stored = { ...A, ['long'.repeat(20)]: 'A' };
-    await host.start();
-    await host.install(stored);
-    await host.install(C, candidate);
-    if (way === 'restart') host.stop();
-    fill(root);
-    await (way === 'restart' ? host.start() : host.installer.activate(versionOf(stored, { memory: 'newer' })));
-    expect([host.loaded, await host.installer.verify()]).toEqual([[stored, C, stored], null]);
-  });
+  test.for(['return', 'restart'])(
+    'a %s switches from a candidate to the stored version on a full ext4 disk',
+    async (way, { skip }) => {
+      const root = mountExt4() ?? skip('it needs mkfs.ext4 and the right to mount a loop device');
+      const host = new AgentHost(root, layout);
+      onTestFinished(() => host.stop());
+      // The link for this name is too long for an inode, so it needs a block.
+      const stored = { ...A, ['long'.repeat(20)]: 'A' };
+      await host.start();
+      await host.install(stored);
+      await host.install(C, candidate);
+      if (way === 'restart') host.stop();
+      fill(root);
+      await (way === 'restart' ? host.start() : host.installer.activate(versionOf(stored, { memory: 'newer' })));
+      expect([host.loaded, await host.installer.verify()]).toEqual([[stored, C, stored], null]);
+    },
+  );
 });
 
-test('a volume returns without a new hidden entry if its directory cannot grow', async () => {
+test('the volume layout reverts a candidate without adding a hidden entry if its directory cannot grow', async () => {
   let isFull = false;
   const disk = observedDisk((operation, [, to]) => {
     const isNewEntry =

@@ -26,7 +26,7 @@ test('a reload is complete when its shell exits, although a process that it star
   expect(await reasonOf(runHook('sleep 3 &', { ...options, timeoutMs: 2_000, mayDetach: true }))).toBe('passed');
 });
 
-test('the reason stays short however much a command prints', async () => {
+test('the failure reason stays short however much a command prints', async () => {
   expect(await reasonOf(runHook('head -c 5000000 /dev/zero | tr "\\0" x; false', options))).toMatch(
     /^check exited with 1: x{600}$/,
   );

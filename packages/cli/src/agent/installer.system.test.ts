@@ -31,21 +31,24 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(Object.values(textsIn(host.statePath))).not.toContain('C');
   });
 
-  test.each(['a withdrawal', 'a crash'])('without a stored version, a candidate does not outlast %s', async (end) => {
-    const host = hostOf(layout);
-    await host.start();
-    await host.install(B, candidate);
-    await host.install(C, candidate);
-    expect(host.content()).toEqual(C);
-    await (end === 'a crash' ? host.start({ reloader: null }) : host.installer.withdraw());
-    const left = Object.values({ ...textsIn(host.root), ...textsIn(host.statePath) });
-    expect([host.read('main'), left.filter((text) => text === 'B' || text === 'C')]).toEqual([null, []]);
-    expect(readdirSync(layout === 'link' ? host.root : host.dir)).toEqual([basename(host.statePath)]);
-    await host.install(A);
-    expect(host.content()).toEqual(A);
-  });
+  test.each(['a withdrawal', 'a crash'])(
+    'without a stored version, the files of a candidate are removed after %s',
+    async (end) => {
+      const host = hostOf(layout);
+      await host.start();
+      await host.install(B, candidate);
+      await host.install(C, candidate);
+      expect(host.content()).toEqual(C);
+      await (end === 'a crash' ? host.start({ reloader: null }) : host.installer.withdraw());
+      const left = Object.values({ ...textsIn(host.root), ...textsIn(host.statePath) });
+      expect([host.read('main'), left.filter((text) => text === 'B' || text === 'C')]).toEqual([null, []]);
+      expect(readdirSync(layout === 'link' ? host.root : host.dir)).toEqual([basename(host.statePath)]);
+      await host.install(A);
+      expect(host.content()).toEqual(A);
+    },
+  );
 
-  test('a candidate that becomes the first stored version outlasts a crash', async () => {
+  test('a candidate that is promoted to the first stored version survives a crash', async () => {
     const host = hostOf(layout);
     await host.start();
     await host.install(B, candidate);
@@ -92,7 +95,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([B]);
   });
 
-  test('old versions are removed, except the stored one and, behind a link, the one before the current', async () => {
+  test('old versions are removed, except the stored version and, in the link layout, the previous version', async () => {
     const host = hostOf(layout);
     await host.start();
     await host.install(A);
@@ -102,7 +105,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(kept.toSorted()).toEqual(layout === 'link' ? ['A', 'D', 'E'] : ['A']);
   });
 
-  test('the memory is saved with stored values, also under a candidate, and an empty one does not erase it', async () => {
+  test('the key versions are saved with the stored values, also while a candidate runs, and an empty update does not erase them', async () => {
     const host = hostOf(layout);
     await host.start();
     await host.installer.activate(versionOf(A, { memory: 'first' }));
@@ -116,7 +119,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect([(await host.start()).memory, host.content()]).toEqual(['hotfix', B]);
   });
 
-  test('the files and the memory of another prefix, other layers or another home region are not a start', async () => {
+  test('an agent does not start from state that was saved for another prefix, other layers or another home region', async () => {
     const host = hostOf(layout, { layers: ['default', '{region}'] });
     await host.start({ home: 'north' });
     await host.install(A, { memory: 'north' });
@@ -163,7 +166,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     await expect(hostOf(layout, {}, host.root).start()).rejects.toThrow('another agent manages');
   });
 
-  test('a directory keeps its layout by default, and is refused with the other one', async () => {
+  test('a directory keeps its layout by default, and a request for the other layout is refused', async () => {
     const host = hostOf(layout);
     await host.start();
     await host.install(A);
@@ -187,7 +190,7 @@ test.each([
   '',
   '..data',
   '..a/b',
-])('the key %j is reported, and the previous version stays', async (path) => {
+])('the key %j is reported as an invalid file name, and the previous version stays', async (path) => {
   const host = hostOf('volume');
   await host.start();
   await host.install(A);

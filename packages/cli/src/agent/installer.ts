@@ -28,7 +28,7 @@ export interface InstallerOptions extends Pick<HookOptions, 'env'> {
   readonly onRepair: (message: string) => void;
 }
 
-/** What an earlier process left. `initial` is absent if its files are damaged beyond repair. */
+/** The state that an earlier agent process left on the disk. `initial` is absent if its files are damaged beyond repair. */
 export type Inheritance = Pick<FollowPrefixOptions, 'initial' | 'initialPlaintext' | 'memory'>;
 
 /** The steps that `followPrefix` runs, one at a time, to put a version into use. A step fails by throwing the reason. */

@@ -3,7 +3,7 @@ import { forEachInSlices, statOrNull, unlessDiskFull, type Disk } from './disk.t
 import { isDirectoryPath } from './file-set.ts';
 import type { VersionTree } from './version-tree.ts';
 
-/** What a reader sees before a switch. */
+/** The files as a reader sees them before a switch. */
 export interface Shown {
   /** The directory through which the reader opens the files. */
   readonly root: string;

@@ -8,7 +8,7 @@ const noHardLinks = observedDisk((operation) => {
   if (operation === 'link') throw diskError('EPERM');
 });
 
-test('a watcher of a volume sees the steps of a ConfigMap update at each switch and return, and nothing before', async () => {
+test('a file watcher on a volume sees the events of a ConfigMap update at each switch and revert, and none earlier', async () => {
   const host = hostOf('volume');
   await host.start();
   await host.install(A);
@@ -48,7 +48,7 @@ test('a watcher of a volume sees the steps of a ConfigMap update at each switch 
   expect(readlinkSync(join(host.dir, 'sub'))).toBe('..data/sub');
 });
 
-test('a changed file of a volume is really deleted, which a watcher of that one file waits for', async () => {
+test('the old copy of a changed file in a volume is deleted, so that a watcher of that single file gets an event', async () => {
   const host = hostOf('volume');
   await host.start();
   await host.install(A);
@@ -62,7 +62,7 @@ test('a changed file of a volume is really deleted, which a watcher of that one 
 
 describe.each(layouts)('with the layout %s', (layout) => {
   test.each([true, false])(
-    'a changed file gets a time in a later second, and an unchanged one keeps its time (hard links: %s)',
+    'a changed file gets an mtime in a later second, and an unchanged file keeps its mtime (hard links: %s)',
     async (hasHardLinks) => {
       const host = hostOf(layout, { disk: hasHardLinks ? observedDisk(() => {}) : noHardLinks });
       await host.start();
@@ -94,7 +94,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     },
   );
 
-  test('a repaired file gets a later time than both the original and an edit with another time', async () => {
+  test('a repaired file gets a later mtime than both the original and the edited file', async () => {
     const host = hostOf(layout);
     await host.start();
     await host.install(A);

@@ -6,7 +6,7 @@ import { digestOf, type FileSet } from './file-set.ts';
 /** The stored values of a version and, if some are encrypted, the files that they become. */
 export type Content = Pick<PrefixVersion, 'values' | 'decrypted'>;
 
-/** What lets a restarted agent use the decrypted files of the recorded version without decrypting them again. */
+/** The data that lets a restarted agent use the decrypted files of the recorded version without decrypting them again. */
 export interface RecordedSecrets {
   /**
    * Random, and private to the state directory. It is part of every digest of plaintext, because the name of a version's directory

@@ -37,7 +37,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     return host;
   }
 
-  test.each(damageNames)('%s is found, and repaired with a reload', async (name) => {
+  test.each(damageNames)('%s is detected and repaired, and the application is reloaded', async (name) => {
     const host = await hostWithA();
     // The check that matters trusts the metadata, which it does only for files that are old enough.
     await expect.poll(() => fingerprintOf(statOrNull(host.statePath)!), { interval: 5 }).not.toBeNull();
@@ -50,7 +50,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect([(await host.start()).memory, host.loaded.length]).toEqual(['of A', 2]);
   });
 
-  test('a deleted parent is created again under a candidate, together with the version to return to', async () => {
+  test('a parent directory that is deleted while a candidate runs is re-created, together with the fallback version', async () => {
     const host = await hostWithA();
     await host.install(C, candidate);
     removeTestDirectory(host.root);
@@ -60,14 +60,14 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, C, C, A]);
   });
 
-  test('an edit does not come back with a rollback, and is not linked into the next version', async () => {
+  test('a local edit does not reappear after a rollback, and is not hard-linked into the next version', async () => {
     const host = await hostWithA();
     for (const path of ['main', 'common']) editQuietly(join(host.dir, path));
     for (const texts of [B, A]) await host.install(texts);
     expect(host.loaded).toEqual([A, B, A]);
   });
 
-  test('an edit of a file that the candidate shares is not part of the return', async () => {
+  test('reverting a candidate discards a local edit of a file that both versions share', async () => {
     const host = await hostWithA();
     await host.install(C, candidate);
     editQuietly(join(host.dir, 'common'));
@@ -75,7 +75,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, C, A]);
   });
 
-  test('the version to return to is repaired without disturbing the candidate', async () => {
+  test('the fallback version is repaired without disturbing the running candidate', async () => {
     const host = await hostWithA();
     await host.install(C, candidate);
     editQuietly(inReturnVersion(host, 'main'));
@@ -85,7 +85,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, C, A]);
   });
 
-  test('files that others added stay through a repair and a return', async () => {
+  test('files that other programs added survive a repair and a revert', async () => {
     const host = await hostWithA();
     mkdirSync(join(host.dir, 'sub/cache'));
     for (const path of ['pid', 'sub/cache/entry']) writeFileSync(join(host.dir, path), 'added');
@@ -124,7 +124,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect([host.content(), host.log]).toEqual([B, expect.arrayContaining([`${host.dir}/main was edited`])]);
   });
 
-  test('without a spare copy, a restart on edited files offers only the memory, and reloads when the stored values arrive', async () => {
+  test('without a spare copy, an agent that restarts on edited files recovers only the key versions, and reloads when the stored values arrive', async () => {
     const host = await hostWithA();
     unlinkSync(join(host.statePath, 'spare-copy'));
     damages['an edit'](host);
@@ -135,7 +135,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(host.loaded).toEqual([A, A]);
   });
 
-  test('without a spare copy, a restart leaves a candidate for an edited version without a reload, but not for a partial one', async () => {
+  test('without a spare copy, a restart reverts a candidate to an edited version without a reload, but not to a version with missing files', async () => {
     const [edited, partial] = [await hostWithA(), await hostWithA()];
     for (const host of [edited, partial]) {
       await host.install(C, candidate);
@@ -148,7 +148,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect([edited.content(), partial.content()]).toEqual([{ ...A, common: '####' }, C]);
   });
 
-  test('an agent whose lock was deleted and taken by another one changes nothing', async () => {
+  test('an agent changes nothing after its lock was deleted and another agent acquired it', async () => {
     const host = await hostWithA();
     writeFileSync(join(host.statePath, 'LOCK'), JSON.stringify({ pid: process.ppid, boot: '', started: '' }));
     expect(await host.installer.verify()).toContain('the lock');

@@ -51,7 +51,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     return host;
   }
 
-  test('plaintext exists only in the running version and the one to return to', async () => {
+  test('plaintext exists only in the running version and the fallback version', async () => {
     const host = hostOf(layout, { decrypts, check: '! grep -q hunter4 "$SKERRY_DIR/db"' });
     await host.start();
     await host.install({ main: 'A', db: 'hunter0' });
@@ -100,7 +100,7 @@ describe.each(layouts)('with the layout %s', (layout) => {
     expect(new Set([...digests, digestOf(secret('hunter1')[1]?.decrypted ?? new Map())]).size).toBe(3);
   });
 
-  test('an agent with other flags for decryption waits for Skerry, unless no file is concerned', async () => {
+  test('an agent that restarts with other decryption flags waits for Skerry, unless the flags affect none of its files', async () => {
     const host = await started();
     expect((await host.start({ decrypts: ['age'] })).initial).toBeDefined();
     expect((await host.start({ decrypts: [] })).initial).toBeUndefined();
@@ -141,7 +141,7 @@ describe('the output of a command', () => {
     await expect(running).rejects.toThrow(/^health check exited with 1$/);
   });
 
-  test('is logged once on request, and still stays out of the reason', async () => {
+  test('is logged once on request, and is still omitted from the failure reason', async () => {
     const logged: string[] = [];
     const output = new CommandOutput((_, message) => logged.push(message));
     const host = hostOf('volume', { decrypts, output, check: 'cat "$SKERRY_DIR/db"; exit 1' });

@@ -44,7 +44,7 @@ export class RecordFile {
   readonly #options: RecordOptions;
   /** The file that holds the record, and its content. */
   #saved: { readonly path: string; readonly content: Buffer; readonly record: StoredRecord } | null = null;
-  /** The last save did not get to its end. */
+  /** Whether the last save was left incomplete. */
   #isUnfinished = false;
 
   constructor(statePath: string, options: RecordOptions) {

@@ -33,12 +33,12 @@ const sampleSize = 250;
 
 /** The directory of one version. The agent never changes the content of its files; a repair writes another directory. */
 export class VersionTree {
-  /** It ends with the digest of the files and a random suffix. */
+  /** The name ends with the digest of the files and a random suffix. */
   readonly name: string;
   /** The absolute path. The volume layout moves a directory when it switches to it. */
   root: string;
   readonly #context: TreeContext;
-  /** What the directory should hold. Null for a directory of an earlier process, until these files turn up. */
+  /** The expected files. For a directory of an earlier process, this is null until the agent receives them. */
   #files: FileSet | null = null;
   #directories: readonly string[] = [];
   /** The directories, followed by the files. */

@@ -22,7 +22,7 @@ export interface DirectoryOptions extends PermissionOptions {
   readonly onCleanupError: (error: Error) => void;
 }
 
-/** What the record says about stored values, besides their files. */
+/** The metadata that the record keeps about the stored values, in addition to their files. */
 export type Origin = Pick<StoredRecord, 'prefix' | 'layers' | 'home' | 'memory'>;
 type Provenance = Origin & Pick<StoredRecord, 'secrets'>;
 
@@ -219,7 +219,7 @@ export class VersionedDirectory {
     return `${damage.path === '' ? active.root : join(this.path, damage.path)} ${damage.kind}`;
   }
 
-  /** Restores what a return needs, without touching the active version. Returns the damage of the version to return to, if any. */
+  /** Repairs the fallback version without touching the active one. Returns the fallback's damage, if any. */
   async maintainReturn(): Promise<string | null> {
     this.state.ensureLock();
     const [active, stored] = [this.#active, this.#stored];

@@ -6,7 +6,7 @@ const role = (...allows: string[][]): object => ({
   limit: { requestsPerSecond: 5 },
 });
 
-test('a role loses the actions of one release at a time, and keeps its limit', () => {
+test('a role that is converted for older clusters drops the actions of one release at a time, and keeps its rate limit', () => {
   const record = role(['read', 'report', 'schema'], ['schema']);
   expect(olderFormsOf({ kind: 'role', id: 'a', record })).toEqual([
     { record: role(['read', 'report']), omitted: ['the action "schema" on "0/", "1/"'], needs: '0.5' },
@@ -18,13 +18,13 @@ test('a role loses the actions of one release at a time, and keeps its limit', (
   ]);
 });
 
-test('nothing remains of a role that has only newer actions', () => {
+test('a role that has only newer actions has no form for an older cluster', () => {
   expect(olderFormsOf({ kind: 'role', id: 'a', record: role(['report']) })).toMatchObject([
     { record: null, needs: '0.4' },
   ]);
 });
 
-test('an issuer loses only the login settings of 0.5', () => {
+test('an issuer that is converted for an older cluster drops only the login settings of 0.5', () => {
   const older = { url: 'https://login.example.com', audience: 'skerry', clientId: 'cli', nameClaim: 'email' };
   const record = { ...older, clientSecret: 'public', promptConsent: false };
   expect(olderFormsOf({ kind: 'issuer', id: 'a', record })).toEqual([

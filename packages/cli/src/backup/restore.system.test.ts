@@ -49,21 +49,21 @@ function meanwhile(db: MemoryDatabase, happens: () => void): void {
   };
 }
 
-test('merge keeps what somebody makes of the key, as another type, while it is being restored', async () => {
+test('a merge restore keeps a key that another client concurrently creates with a different type', async () => {
   const db = new MemoryDatabase();
   meanwhile(db, () => db.values.set('k', Buffer.from('theirs')));
   expect(await restored([counter], { db })).toEqual({ written: 0, kept: 1, held: 0, deleted: 0 });
   expect(db.values.get('k')?.toString()).toBe('theirs');
 });
 
-test('merge adds nothing to a counter that another restoration makes at the same time', async () => {
+test('a merge restore adds nothing to a counter that a concurrent restore creates', async () => {
   const db = new MemoryDatabase();
   meanwhile(db, () => db.views.set('k', { type: 'counter', total: 3n }));
   expect(await restored([counter], { db })).toMatchObject({ written: 0, kept: 1 });
   expect(db.views.get('k')).toEqual({ type: 'counter', total: 3n });
 });
 
-test('a set that has been begun is made whole when the user interrupts, and nothing else is begun', async () => {
+test('an interrupted restore completes the sets that it has started, and starts no others', async () => {
   const db = new MemoryDatabase();
   const abort = new AbortController();
   const elements = Array.from({ length: 20 }, (_, index) => String(index).padStart(3, '0'));
@@ -86,7 +86,7 @@ test('a set that has been begun is made whole when the user interrupts, and noth
   for (const view of made) expect(view).toMatchObject({ elements: { length: elements.length } });
 });
 
-test('rewind writes what has changed since, and not again what has not', async () => {
+test('a rewind restore writes only the keys that changed since the backup, and deletes newer keys', async () => {
   const db = new MemoryDatabase();
   for (const [key, version] of [
     ['same', '1'],
@@ -105,7 +105,7 @@ test('rewind writes what has changed since, and not again what has not', async (
   ]);
 });
 
-test('into a new region texts go together, and one by one where somebody has made one of them', async () => {
+test('a restore into a new region writes registers in a batch, and one by one if one of them was created concurrently', async () => {
   const lines = ['a', 'b', 'c'].map((key) => ({ key, value: 'then', version: '1' }));
   const db = new MemoryDatabase();
   expect(await restored([...lines, counter], { db, isNew: true })).toMatchObject({ written: 4 });
@@ -126,7 +126,7 @@ test('into a new region texts go together, and one by one where somebody has mad
 });
 
 test.each([{ mode: 'merge' }, { mode: 'rewind' }, { isNew: true }] as const)(
-  'flags are restored with %o',
+  'Consul flags are restored with %o',
   async (how) => {
     const db = new MemoryDatabase();
     const flags = '18446744073709551615';

@@ -17,7 +17,7 @@ function status(voters: readonly string[][], peers = ['n2', 'n3', 'n4']): NodeSt
   return { node: 'n1', peers, partitions } as unknown as NodeStatus;
 }
 
-it('asks one node for all that it has, and as few others as it can for the rest', () => {
+it('a backup reads all partitions that the connected node hosts, and the rest from as few other nodes as possible', () => {
   const all = status([
     ['n1', 'n2'],
     ['n1', 'n3'],
@@ -30,7 +30,7 @@ it('asks one node for all that it has, and as few others as it can for the rest'
   expect(nextPart(all, new Set([0, 1, 2, 4]))).toEqual({ node: 'n3', partitions: [3] });
 });
 
-it('asks nobody who cannot be reached, and says what nobody has', () => {
+it('a backup skips unreachable nodes, and names a partition that has no reachable replica', () => {
   const all = [['n1'], ['n2', 'n4']];
   expect(nextPart(status(all, ['n4']), new Set([0]))).toEqual({ node: 'n4', partitions: [1] });
   expect(() => nextPart(status(all, ['n3']), new Set([0]))).toThrow('no replica of partition 1 is reachable');
@@ -70,12 +70,12 @@ async function askedOf(statuses: readonly number[], voters: readonly string[][][
   }
 }
 
-it('looks again for a partition that has just moved, and for a node that has just started', async () => {
+it('a backup retries if a partition has just moved or a node has just started', async () => {
   const before = [['n1'], ['n1']];
   const after = [['n1'], ['n2']];
   expect(await askedOf([400, 507], [before, after])).toEqual(['all', '0', '0', '1']);
 });
 
-it('does not ask again who may not ask', async () => {
+it('a backup does not retry after HTTP 403', async () => {
   await expect(askedOf([403], [[['n1']]])).rejects.toThrow('n1 returned HTTP 403: because');
 });

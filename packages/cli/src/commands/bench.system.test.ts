@@ -23,7 +23,7 @@ afterEach(() => {
 test.each([
   { typed: ['--quick', '-o', 'json', '--only', 'skerry'], told: ['--quick', '-o', 'json', '--only', 'skerry'] },
   { typed: ['--', '--help'], told: ['--help'] },
-])('hands $typed to the benchmarks, and ends with their exit code', async ({ typed, told }) => {
+])('skerry bench passes $typed to the benchmark runner, and exits with its code', async ({ typed, told }) => {
   const program = join(folder, 'run.mjs');
   const said = join(folder, 'said.json');
   const writeArguments = `writeFileSync(${JSON.stringify(said)}, JSON.stringify(process.argv.slice(2)))`;
@@ -33,7 +33,7 @@ test.each([
   expect(context.exit).toBe(3);
 });
 
-test('says where benchmarks are to be had when they are not there', async () => {
+test('skerry bench explains that it needs a clone of the repository if the runner is missing', async () => {
   const command = benchCommand(context, join(folder, 'nothing.mjs'));
   await expect(command.parseAsync(['--quick'], { from: 'user' })).rejects.toThrow(/in a clone of the repository/);
 });

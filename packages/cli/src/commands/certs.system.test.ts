@@ -20,7 +20,7 @@ async function certs(...args: string[]): Promise<{ code: number; out: string; er
   return { code, out: terminal.printed(), err: terminal.errors() };
 }
 
-test('makes what a small installation needs, keys for their owner alone, and says for whom and until when', async () => {
+test('certs create writes CA, node and client keys with mode 600, and certs show prints subjects and expiry dates', async () => {
   const made = await certs(
     'create',
     folder,
@@ -40,7 +40,7 @@ test('makes what a small installation needs, keys for their owner alone, and say
   expect(out).toMatch(/ca\.pem +Skerry authority +Skerry authority/);
 });
 
-test('the same again renews by the same authority', async () => {
+test('running certs create again renews the node certificate and keeps the CA', async () => {
   const create = ['create', folder, '--node', 'north/a'];
   await certs(...create);
   const [ca, a] = ['ca.pem', 'a.pem'].map((name) => readFileSync(join(folder, name), 'utf8'));
@@ -84,7 +84,7 @@ test.each([
   [['create', 'FOLDER', '--client', 'ca'], 'is used twice or is reserved'],
   [['create', 'FOLDER', '--client', 'x', '--days', '9999'], 'Use a smaller --days'],
   [['show', 'nowhere.pem'], 'cannot read nowhere.pem'],
-])('%j is refused with what to do', async (args, why) => {
+])('certs %j exits with 1 and explains the error', async (args, why) => {
   const { code, err } = await certs(...args.map((word) => (word === 'FOLDER' ? folder : word)));
   expect(code).toBe(1);
   expect(err).toContain(why);

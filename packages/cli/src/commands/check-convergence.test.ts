@@ -52,19 +52,19 @@ async function check(...args: readonly string[]): Promise<TestTerminal & { code:
 }
 
 describe('check convergence', () => {
-  test('ends with 0 when all nodes of all regions have the same keys, versions and values', async () => {
+  test('exits with 0 when all nodes of all regions have the same keys, versions and values', async () => {
     const run = await check();
     expect([run.code, run.printed(), run.errors()]).toEqual([0, 'equal: 2 keys on 3 nodes of 2 regions\n', '']);
     expect([...nodes.values()].every(({ closed }) => closed)).toBe(true);
   });
 
-  test('does not pass while a region has a member that the first node has not heard of', async () => {
+  test('fails while a region has a member whose address the connected node does not know', async () => {
     node('region-2-1').voters = ['region-2-1', 'region-2-2'];
     const run = await check('--timeout', '1');
     expect([run.code, run.errors()]).toEqual([1, 'not compared: region-2-2: its address is not known yet\n']);
   });
 
-  test('ends with 1 and prints what each node has where they differ, and nothing of what is equal', async () => {
+  test("exits with 1 and prints each node's value for the differing keys only", async () => {
     node('region-2-1').values.set('a', Buffer.from('2'));
     node('region-1-2').values.delete('b');
     node('region-2-1').values.set('c', Buffer.from('3'));
@@ -98,12 +98,12 @@ describe('check convergence', () => {
     });
   });
 
-  test('a version alone differs, too', async () => {
+  test('fails if only the version of a key differs', async () => {
     node('region-2-1').versions.set('a', '2');
     expect(await check('--timeout', '1')).toMatchObject({ code: 1 });
   });
 
-  test('waits until they are equal, looking again at what differed only', async () => {
+  test('waits until the nodes converge, and rereads only the keys that differed', async () => {
     node('region-2-1').values.set('a', Buffer.from('2'));
     let lists = 0;
     node('region-1-1').onList = () => {
@@ -114,7 +114,7 @@ describe('check convergence', () => {
     expect(lists).toBe(3);
   });
 
-  test('waits for quorum-less writes to be promoted, and says which node holds them', async () => {
+  test('waits for pending quorum-less writes, and names the node that holds them', async () => {
     node('region-2-1').pendingCount = 4;
     const late = await check('--timeout', '1');
     expect([late.code, late.errors(), late.printed()]).toEqual([
@@ -138,7 +138,7 @@ describe('check convergence', () => {
     expect(await check('--timeout', '1')).toMatchObject({ code: 1 });
   });
 
-  test('a node that is away, or goes while it is read, is not equal to the others', async () => {
+  test('fails if a node is unreachable or disconnects while it is read', async () => {
     const lost = node('region-1-2');
     lost.list = () => Promise.reject(new SkerryError({ code: 'CONNECTION_LOST' }));
     const going = await check('--timeout', '1');
@@ -152,7 +152,7 @@ describe('check convergence', () => {
     expect(away.errors()).toMatch(/^not compared: region-1-2: NO_ENDPOINT/);
   });
 
-  test('a region of which no node is known is not equal, one that is evicted does not count', async () => {
+  test('fails for a region without known nodes, and skips an evicted region', async () => {
     states = { ...states, 'region-3': 'down' };
     const run = await check('--timeout', '1');
     expect([run.code, run.errors()]).toEqual([1, 'not compared: region-3: no known nodes yet\n']);
@@ -161,7 +161,7 @@ describe('check convergence', () => {
     expect((await check()).errors()).toBe('not compared: region-3 is evicted\n');
   });
 
-  test('takes the regions named only', async () => {
+  test('compares only the regions in --region', async () => {
     node('region-2-1').values.set('a', Buffer.from('2'));
     expect((await check('--region', 'region-1')).printed()).toBe('equal: 2 keys on 2 nodes of 1 region\n');
     expect((await check('--region', 'region-9', '--timeout', '1')).errors()).toBe(

@@ -57,7 +57,7 @@ function partition(quorum: boolean): object {
   return { partition: 0, role: 'leader', term: 3, leader: 'a', commit: 9, applied: 8, pending: 1, quorum };
 }
 
-test('every command tells its flags', { tags: 'slow' }, async () => {
+test('--help succeeds for every command', { tags: 'slow' }, async () => {
   const context = { terminal: testTerminal(), connect: () => Promise.reject(new Error('never')), exit: 0 as const };
   const namesOf = (command: Command, path: readonly string[]): string[][] => [
     [...path],
@@ -71,7 +71,7 @@ test('every command tells its flags', { tags: 'slow' }, async () => {
   expect(failed).toEqual([]);
 });
 
-test('no command connects anywhere when no cluster is named', async () => {
+test('no command connects without an endpoint or a running dev cluster', async () => {
   const context = { terminal: testTerminal(), connect: () => Promise.reject(new Error('never')), exit: 0 };
   const pathsOf = (command: Command, path: readonly string[]): string[][] => [
     ...(command.options.some(({ long }) => long === '--endpoint') ? [[...path, ...argumentsOf(command)]] : []),
@@ -98,7 +98,7 @@ test('no command connects anywhere when no cluster is named', async () => {
   // The test loads all commands, which is slow on a busy machine.
 }, 120_000);
 
-test('an answer of another region than home is told on standard error, once, and the rest is as ever', async () => {
+test('a failover causes one warning on standard error, and changes neither the output nor the exit code', async () => {
   const terminal = testTerminal({ env: { SKERRY_FAILOVER: 'true' } });
   const db = new MemoryDatabase();
   db.values.set('k', Buffer.from('v'));
@@ -116,7 +116,7 @@ test('an answer of another region than home is told on standard error, once, and
 });
 
 describe('status', () => {
-  test('has a row per node and partition, also for a node that is away', async () => {
+  test('prints a row per node and partition, and a row for an unreachable node', async () => {
     const up = await admin({ storageFull: false, partitions: [partition(true)] });
     const run = await skerry(['status'], { members: [member('a', up), member('b', 'http://127.0.0.1:1')] });
     expect(run.printed().split('\n').slice(1, 3)).toEqual([
@@ -127,7 +127,7 @@ describe('status', () => {
   });
 
   test.each([{ cluster: 'other' }, { region: 'other' }, { node: 'other' }, { clientUrl: 'ws://other' }])(
-    'does not show a responder with %j as the member',
+    'does not mistake a server that reports %j for the member',
     async (other) => {
       const url = await admin({ storageFull: false, partitions: [partition(true)], ...other });
       const run = await skerry(['status'], { members: [member('a', url)] });
@@ -135,7 +135,7 @@ describe('status', () => {
     },
   );
 
-  test('ends with 2 when no node has a quorum', async () => {
+  test('exits with 2 when no node has a quorum', async () => {
     const alone = await admin({ storageFull: false, partitions: [partition(false)] });
     expect((await skerry(['status'], { members: [member('a', alone)] })).code).toBe(2);
     expect((await skerry(['status'], { members: [] })).code).toBe(2);
@@ -158,7 +158,7 @@ describe('member', () => {
     [['add', 'c', ...urls, '--learner'], { add: [{ ...spec, learner: true }], remove: [] }],
     [['remove', 'b'], { add: [], remove: ['b'] }],
     [['replace', 'b', 'c', ...urls], { add: [spec], remove: ['b'] }],
-  ])('%j asks for one change', async (args, change) => {
+  ])('%j requests a single membership change', async (args, change) => {
     const run = await skerry(['member', ...args]);
     expect([run.code, run.printed()]).toEqual([0, 'done\n']);
     expect(run.db.calls.at(-1)?.slice(0, 2)).toEqual(['changeMembers', change]);
@@ -192,26 +192,26 @@ describe('receipt and resolve', () => {
     [{ state: 'rejected' as const, reason: 'WRONG_TYPE', version: null, timeout: false }, 2, 'rejected\tWRONG_TYPE\n'],
     [{ state: 'unknown' as const, version: null, timeout: false }, 2, 'unknown\n'],
     [{ state: 'accepted' as const, version: null, timeout: true }, 3, ''],
-  ])('a receipt that is %j', async (receipt, code, printed) => {
+  ])('receipt wait maps the receipt %j to its output and exit code', async (receipt, code, printed) => {
     const run = await skerry(['receipt', 'wait', 'r1:0:000000000001-1'], { receipt });
     expect([run.code, run.printed()]).toEqual([code, printed]);
     expect(run.db.calls.at(-1)).toEqual(['receipt', 'r1:0:000000000001-1', { blocking: true, waitUntilKnown: true }]);
   });
 
-  test('resolve prints what became of the write', async () => {
+  test('resolve prints the outcome of the write', async () => {
     const write = { valid: true, timeout: false, value: null, version: '9', outcome: 'applied' as const };
     expect((await skerry(['resolve', 't1'], { write })).printed()).toBe('applied\tversion 9\n');
   });
 });
 
-describe('errors of the table', () => {
+describe('a SkerryError', () => {
   test.each([
     [{ code: 'TIMEOUT' as const }, 3],
     [{ code: 'TICKET_UNKNOWN' as const }, 2],
     [{ code: 'MEMBER_EXISTS' as const }, 2],
     [{ code: 'NO_ENDPOINT' as const }, 1],
     [{ code: 'CONNECTION_LOST' as const, ticket: 't1' }, 1],
-  ])('%j becomes an exit code and one line', async (options, code) => {
+  ])('with %j is printed with its code, and sets the matching exit code', async (options, code) => {
     const terminal = testTerminal();
     expect(await runCli(['kv', 'get', 'a'], terminal, () => Promise.reject(new SkerryError(options)))).toBe(code);
     expect(terminal.errors()).toMatch(new RegExp(`^skerry: ${options.code}: .*\\n`));
@@ -232,7 +232,7 @@ describe('check history', () => {
     return path;
   }
 
-  test('prints FILE and verdict, and ends with 2 if one is violated', async () => {
+  test('prints a verdict for each file, and exits with 2 if a history is not linearizable', async () => {
     using folder = temporaryFolder();
     const good = historyFile(folder.path, 'good', 'x');
     const bad = historyFile(folder.path, 'bad', '');
@@ -244,7 +244,7 @@ describe('check history', () => {
     );
   });
 
-  test('says unknown of what is no history, and why, and goes on with the other files', async () => {
+  test('reports an invalid or missing file as unknown with the reason, and continues with the other files', async () => {
     using folder = temporaryFolder();
     const file = (name: string, text: string): string => {
       writeFileSync(join(folder.path, name), text);
@@ -287,7 +287,7 @@ describe('check history', () => {
 });
 
 describe('log last', () => {
-  test('prints what no call printed before, byte for byte, and leaves a line that is being written', async () => {
+  test('prints new records byte for byte, and holds back an incomplete last line', async () => {
     using folder = temporaryFolder();
     const file = join(folder.path, 'log');
     const db = new MemoryDatabase();
@@ -304,7 +304,7 @@ describe('log last', () => {
     expect(out).toEqual([first, Buffer.from('half ünd\n')]);
   });
 
-  test('prints the records as JSON, and fails for a file that is not there', async () => {
+  test('prints the records as JSON, and fails for a missing file', async () => {
     const terminal = testTerminal({ input: 'a\nb\n' });
     await runCli(['log', 'last', 's', '-', '-o', 'json'], terminal, new MemoryDatabase().connect);
     expect(JSON.parse(terminal.printed())).toEqual({ server: 's', records: ['a', 'b'] });
@@ -319,14 +319,14 @@ describe('server', () => {
   // A node lets its process exit despite an IPC channel, but this process needs the channel until the runner stops it.
   afterEach(() => process.channel?.ref());
 
-  test('lists every problem of its configuration and ends with 78', async () => {
+  test('lists every problem of its configuration and exits with 78', async () => {
     const run = await skerry(['server', '--node', 'a/b', '--client-port', 'x']);
     expect(run.code).toBe(78);
     expect(run.errors()).toContain('  region: is required\n');
     expect(run.errors()).toContain('  clientPort: must be a number');
   });
 
-  test('refuses a path in a configuration file that is no text, and reads past a byte-order mark', async () => {
+  test('rejects a configuration file that is not UTF-8, and accepts a byte-order mark', async () => {
     using folder = temporaryFolder();
     const config = join(folder.path, 'node.json');
     writeFileSync(config, Buffer.from('{"dataFolder": "/data/z\u00fcrich"}', 'latin1'));
@@ -337,7 +337,7 @@ describe('server', () => {
     expect([marked.code, marked.errors()]).toEqual([78, expect.stringContaining('  region: Invalid input') as string]);
   });
 
-  test('refuses a flag that it does not know', async () => {
+  test('rejects an unknown flag', async () => {
     const run = await skerry(['server', '--colour', 'red']);
     expect([run.code, run.errors().split('\n')[0]]).toEqual([1, "error: unknown option '--colour'"]);
   });
@@ -362,7 +362,7 @@ describe('server', () => {
     expect(readdirSync(folder.path)).toEqual(before);
   });
 
-  test('refuses to rebuild when it is told of nobody who has the data', async () => {
+  test('refuses --rebuild without the address of a running node', async () => {
     const words = 'server --node a --region r --data-folder /nonexistent/a --bootstrap a --rebuild';
     const run = await skerry(words.split(' '), {}, { SKERRY_ENDPOINTS: undefined });
     expect([run.code, run.errors()]).toEqual([

@@ -71,7 +71,7 @@ describe('conflicts ls', () => {
 });
 
 describe('conflicts explain', () => {
-  test('tells what lost, to what, where and when both were written, and why, the oldest first', async () => {
+  test('prints each discarded write, the winning write, their regions and times, and the reason, oldest first', async () => {
     const db = new MemoryDatabase();
     db.values.set('a', Buffer.from('new'));
     db.ledger.add(overwrote);
@@ -107,13 +107,13 @@ Now: new
     [{ reason: 'otherType', loser: register('x') }, "the key's value at that time"],
     [{ reason: 'rejected', loser: register('x') }, "the key's value at that time"],
     [{ reason: 'overwrote', loser: register('x'), winnerRegion: region('region-2') }, 'a delete, written'],
-  ])('%j lost to %s', async (record, to) => {
+  ])('describes the winner of the conflict %j as %s', async (record, to) => {
     const db = new MemoryDatabase();
     db.ledger.add(record);
     expect((await skerry(db, 'explain', 'k')).printed()).toContain(`  to:   ${to}`);
   });
 
-  test('calls a change of a document that, and shows a document that is there as another type', async () => {
+  test('describes a discarded document change by its operations, and prints a document that lost to another type in full', async () => {
     const db = new MemoryDatabase();
     const loser = { type: 'document' as const, chunks: [], operations: 2, read: () => Promise.resolve({ n: 1 }) };
     db.ledger.add({ loser, reason: 'documentDeleted' });
@@ -130,7 +130,7 @@ Now: new
     expect((await skerry(db, 'ls')).printed()).toContain('documentDeleted  a document change (2 operations)');
   });
 
-  test('ends with 2 where nothing of the key was discarded', async () => {
+  test('exits with 2 if the key has no discarded write', async () => {
     const db = new MemoryDatabase();
     db.ledger.add({ key: 'ab' });
     const run = await skerry(db, 'explain', 'a');
@@ -153,7 +153,7 @@ describe('conflicts restore', () => {
       { type: 'document', chunks: [Buffer.of(1)], operations: 1, read: () => Promise.resolve({ a: 1 }) },
       ['update', 'k', { type: 'document', changes: Buffer.of(1) }],
     ],
-  ])('what lost is written again by a write of its type (%#)', async (loser, call) => {
+  ])('repeats a discarded write with the operation of its type (case %#)', async (loser, call) => {
     const db = new MemoryDatabase();
     db.ledger.add();
     db.ledger.add({ loser });
@@ -162,7 +162,7 @@ describe('conflicts restore', () => {
     expect(db.calls.at(-1)?.slice(0, call.length)).toEqual(call);
   });
 
-  test('of a key it is the newest that lost', async () => {
+  test('given a key, restores its newest discarded write', async () => {
     const db = new MemoryDatabase();
     for (const [key, text] of [
       ['k', 'older'],
@@ -173,7 +173,7 @@ describe('conflicts restore', () => {
     expect((await skerry(db, 'restore', 'k')).printed()).toBe('restored\tk\tnewer\n');
   });
 
-  test('elements are added one by one, without a majority if asked to, and to another key', async () => {
+  test('adds each element of a discarded set, and honors --local and --as', async () => {
     const db = new MemoryDatabase();
     db.ledger.add({ loser: { type: 'set', elements: [Buffer.from('a'), Buffer.from('b')] } });
     const run = await skerry(db, 'restore', '0:0', '--as', 'other', '--local');
@@ -195,7 +195,7 @@ describe('conflicts restore', () => {
     [{ loser: { type: 'flag', enabled: true }, key: 'typed' }, ['0:0'], 2, 'is no longer a flag'],
     [{}, ['0:1'], 2, 'the conflict ledger of region-1 has no record 0:1'],
     [{}, ['17'], 2, 'has no record for key 17'],
-  ])('what cannot be says why (%#)', async (record, args, code, why) => {
+  ])('explains why a record cannot be restored (case %#)', async (record, args, code, why) => {
     const db = new MemoryDatabase();
     db.views.set('typed', { type: 'counter', total: 1n });
     db.ledger.add(record);
@@ -204,7 +204,7 @@ describe('conflicts restore', () => {
     expect(run.errors()).toContain(why);
   });
 
-  test('a change of a document whose base is gone is not', async () => {
+  test('refuses a document change that depends on deleted changes', async () => {
     const db = new MemoryDatabase();
     db.ledger.add({
       loser: { type: 'document', chunks: [Buffer.of(1)], operations: 1, read: () => Promise.resolve({}) },
@@ -217,7 +217,7 @@ describe('conflicts restore', () => {
     ]);
   });
 
-  test('a timeout ends with 3', async () => {
+  test('exits with 3 after a timeout', async () => {
     const db = new MemoryDatabase({
       write: { valid: false, timeout: true, value: null, version: null, outcome: 'notApplied' },
     });
@@ -227,7 +227,7 @@ describe('conflicts restore', () => {
 });
 
 describe('conflicts watch', () => {
-  test('prints those that come, and with --from-start first those that are there', async () => {
+  test('prints new conflicts, and with --from-start the existing ones first', async () => {
     const db = new MemoryDatabase();
     db.ledger.add(overwrote);
     let pages = 0;

@@ -21,7 +21,7 @@ async function importFolder(
 }
 
 describe('kv import', () => {
-  test('sets a key for each text file and lists what it skipped with why', async () => {
+  test('sets a key for each text file, and lists each skipped file with the reason', async () => {
     using folder = temporaryFolder();
     mkdirSync(join(folder.path, 'sub'));
     writeFileSync(join(folder.path, 'hosts'), 'one');
@@ -46,7 +46,7 @@ describe('kv import', () => {
     expect(db.values.get('etc/image')).toEqual(Buffer.of(0xff, 0xfe));
   });
 
-  test('ends with 0 where it skipped only what was not asked for', async () => {
+  test('exits with 0 if it skipped only external or broken links and files above an explicit --max-bytes', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'large'), 'x'.repeat(100));
     symlinkSync('/etc/hostname', join(folder.path, 'out'));
@@ -61,7 +61,7 @@ describe('kv import', () => {
     expect(await importFolder(new MemoryDatabase(), folder.path)).toMatchObject({ code: 4, imported: 1 });
   });
 
-  test('warns if the prefix runs into the file names, and so does an export', async () => {
+  test('warns if the prefix is joined to the file names without a separator, as does kv export', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'app.yaml'), 'x');
     const db = new MemoryDatabase();
@@ -86,7 +86,7 @@ describe('kv import', () => {
   });
 
   // Root may read everything.
-  test.skipIf(process.getuid?.() === 0)('skips what it may not read', async () => {
+  test.skipIf(process.getuid?.() === 0)('skips a file that it has no permission to read', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'secret'), 'x');
     chmodSync(join(folder.path, 'secret'), 0);
@@ -95,12 +95,12 @@ describe('kv import', () => {
     });
   });
 
-  test('says in words why something cannot be read', () => {
+  test('describes EACCES as "permission denied", and other read errors by their code', () => {
     expect(readProblem(Object.assign(new Error('x'), { code: 'EACCES' }))).toBe('unreadable (permission denied)');
     expect(readProblem(Object.assign(new Error('x'), { code: 'EIO' }))).toBe('unreadable (EIO)');
   });
 
-  test('keeps many files under way, and no more than it may', async () => {
+  test('writes files concurrently, up to --concurrency', async () => {
     using folder = temporaryFolder();
     for (let i = 0; i < 20; i++) writeFileSync(join(folder.path, `f${i}`), 'x');
     const db = new MemoryDatabase();
@@ -109,7 +109,7 @@ describe('kv import', () => {
     expect(db.openMax).toBeLessThanOrEqual(4);
   });
 
-  test('ends with 3 at a timeout, and with 1 when the folder is not there', async () => {
+  test('exits with 3 after a timeout, and with 1 if the directory does not exist', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'a'), 'x');
     const db = new MemoryDatabase({
@@ -125,7 +125,7 @@ describe('kv import', () => {
 });
 
 describe('kv export', () => {
-  test('writes a file for each key below the prefix, and none elsewhere or over another', async () => {
+  test('writes a file for each key under the prefix, but never outside the directory or over an existing file', async () => {
     using folder = temporaryFolder();
     writeFileSync(join(folder.path, 'kept'), 'old');
     const db = new MemoryDatabase();
@@ -144,12 +144,12 @@ describe('kv export', () => {
     expect(terminal.printed()).toBe('exported 1 key, 5 bytes; skipped 4\n');
   });
 
-  test.each(['', '/a', 'a//b', 'a/', './a', '..', 'a/../b', 'a\0'])('%j is no path below a folder', (path) => {
+  test.each(['', '/a', 'a//b', 'a/', './a', '..', 'a/../b', 'a\0'])('rejects %j as a relative file path', (path) => {
     expect(pathProblem(path)).not.toBeNull();
   });
 });
 
-test('after a failure nothing more is started, and the failure is thrown when all that ran has ended', async () => {
+test('forEachLimited stops starting work after a failure, and rejects with that failure', async () => {
   const started: number[] = [];
   const work = async (item: number): Promise<void> => {
     started.push(item);

@@ -41,8 +41,8 @@ function difficult(): MemoryDatabase {
   return db;
 }
 
-describe('an export in lines', () => {
-  test('loses nothing: every key, of each type, comes back, also over what was there', async () => {
+describe('a JSON Lines export', () => {
+  test('restores keys of every type when imported, also over existing values', async () => {
     const from = difficult();
     const dump = await kv(from, ['export', '-']);
     expect([dump.code, dump.errors()]).toEqual([0, 'exported 11 keys, 48 bytes; skipped 0\n']);
@@ -53,7 +53,7 @@ describe('an export in lines', () => {
     expect((await kv(to, ['export', '-'])).printed()).toBe(dump.printed());
   });
 
-  test('is a file for its owner alone, which is there once it is whole', async () => {
+  test('has mode 600, and replaces an existing file only with --overwrite and only when complete', async () => {
     const file = join(folder, 'all.jsonl');
     expect(await kv(difficult(), ['export', file, '--format', 'jsonl'])).toMatchObject({ code: 0 });
     expect(statSync(file).mode & 0o777).toBe(0o600);
@@ -70,7 +70,7 @@ describe('an export in lines', () => {
     expect(to.values.get('copy/a//b')?.toString()).toBe('of a//b');
   });
 
-  test('says why it cannot be written, with the name that was given', async () => {
+  test('names the given path and the cause if it cannot be written', async () => {
     const file = join(folder, 'a-file');
     writeFileSync(file, '');
     const errorsOf = async (...args: string[]): Promise<string> =>
@@ -86,7 +86,7 @@ describe('an export in lines', () => {
     expect(await errorsOf(below)).toBe(`skerry: cannot write ${below}: a component of its path is not a directory`);
   });
 
-  test('is a folder unless that is said, whatever its name', async () => {
+  test("needs --format jsonl, even if the target's name ends in .jsonl", async () => {
     const target = join(folder, 'named.jsonl');
     const run = await kv(databaseWith('k'), ['export', target]);
     expect([run.code, run.errors()]).toEqual([
@@ -96,7 +96,7 @@ describe('an export in lines', () => {
     expect(readFileSync(join(target, 'k'), 'utf8')).toBe('x');
   });
 
-  test('puts many elements into a set at a time', { tags: 'slow' }, async () => {
+  test('is imported with concurrent but bounded writes for the elements of a large set', { tags: 'slow' }, async () => {
     const db = new MemoryDatabase();
     const elements = Array.from({ length: 2_000 }, (_, i) => String(10_000 + i));
     const line = JSON.stringify({ key: 's', type: 'set', elements });
@@ -106,7 +106,7 @@ describe('an export in lines', () => {
     expect(db.openMax).toBeLessThanOrEqual(512);
   });
 
-  test('brings back no lock, which nobody would let go of', async () => {
+  test('is imported without its lock and election keys, which no client would release', async () => {
     const from = databaseWith('skerry/lock/backup');
     for (const key of ['skerry/election/main', 'skerry/last-log/web']) from.values.set(key, Buffer.from('x'));
     const target = join(folder, 'holds');
@@ -119,14 +119,14 @@ describe('an export in lines', () => {
     }
   });
 
-  test('takes the later of two lines for one key', async () => {
+  test('is imported with the last value if several lines have the same key', async () => {
     const lines = Array.from({ length: 200 }, (_, i) => `{"key":"k","value":"${i}"}`).join('\n');
     const db = new MemoryDatabase();
     expect(await kv(db, ['import', '-'], lines)).toMatchObject({ code: 0 });
     expect(db.values.get('k')?.toString()).toBe('199');
   });
 
-  test('says where it was cut off, or is none', async () => {
+  test('fails to import if it is truncated, malformed or empty, and the error says where', async () => {
     const whole = (await kv(difficult(), ['export', '-'])).printed();
     const cut = whole.split('\n').slice(0, 4).join('\n');
     const run = await kv(new MemoryDatabase(), ['import', '-'], cut);
@@ -154,8 +154,8 @@ describe.each(['xz', 'zstd', 'bzip2'])('an export compressed with %s', (program)
   });
 });
 
-describe('a folder', () => {
-  test('of a mounted ConfigMap has the names of its keys, and links within it are followed', async () => {
+describe('import and export of a directory', () => {
+  test('an import of a mounted ConfigMap uses its key names, and follows only links inside the directory', async () => {
     const mount = join(folder, 'mount');
     mkdirSync(join(mount, '..2026_12_22'), { recursive: true });
     writeFileSync(join(mount, '..2026_12_22', 'mode'), 'fast');
@@ -174,7 +174,7 @@ describe('a folder', () => {
     );
   });
 
-  test('whose folders link to each other is gone through once for each link', async () => {
+  test('an import of directories that link to each other follows each link once', async () => {
     const source = join(folder, 'packages');
     const names = ['a', 'b', 'c', 'd'];
     for (const name of names) mkdirSync(join(source, name), { recursive: true });
@@ -189,7 +189,7 @@ describe('a folder', () => {
     expect(db.values.get('a/b/file')?.toString()).toBe('b');
   });
 
-  test('gives no history and nothing excluded, and counts by reason what it skips', async () => {
+  test('an import omits version control data and excluded files, and counts skipped files by reason', async () => {
     const source = join(folder, 'source');
     mkdirSync(join(source, '.git'), { recursive: true });
     mkdirSync(join(source, 'cache'));
@@ -210,7 +210,7 @@ describe('a folder', () => {
     expect(db.values.has('.git/config')).toBe(true);
   });
 
-  test('is written for its owner alone, and through no link', async () => {
+  test('an export creates files that only their owner can read, and never writes through a symbolic link', async () => {
     const target = join(folder, 'target');
     const elsewhere = join(folder, 'elsewhere');
     mkdirSync(target);
@@ -229,7 +229,7 @@ describe('a folder', () => {
     ]);
   });
 
-  test('that has all already is no loss', async () => {
+  test('an export over identical files exits with 0, and over a different file with 4', async () => {
     const target = join(folder, 'again');
     const db = new MemoryDatabase();
     db.values.set('k', Buffer.from('same'));

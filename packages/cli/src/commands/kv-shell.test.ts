@@ -20,10 +20,10 @@ function databaseOf(...keys: readonly string[]): MemoryDatabase {
   return db;
 }
 
-describe('a loop of a shell over the keys', () => {
+describe('passing the output of kv ls --keys-only to kv del', () => {
   const keys = ['a\nb', 'b', ' c', 'd\\ne', "$'a\\nb'"];
 
-  test('deletes exactly those, whatever is in their names', async () => {
+  test('deletes exactly the listed keys, even if they contain newlines, spaces or quotes', async () => {
     const db = databaseOf(...keys, 'other');
     const lines = (await skerry(db, ['kv', 'ls', '--keys-only'])).printed().split('\n').slice(0, -1);
     expect(lines).toHaveLength(6);
@@ -31,7 +31,7 @@ describe('a loop of a shell over the keys', () => {
     expect([...db.values.keys()]).toEqual(['other']);
   });
 
-  test('takes them whole behind -0', async () => {
+  test('works with -0, which prints newlines in keys unescaped', async () => {
     const db = databaseOf(...keys, 'other');
     const parts = (await skerry(db, ['kv', 'ls', '--keys-only', '-0'])).printed().split('\0').slice(0, -1);
     expect(parts).toContain('a\nb');
@@ -41,7 +41,7 @@ describe('a loop of a shell over the keys', () => {
 });
 
 describe('kv del --prefix', () => {
-  test('counts, asks, and deletes keys of all types', async () => {
+  test('asks for confirmation with the number of keys, and deletes keys of all types', async () => {
     const db = databaseOf('old/a', 'old/b', 'new');
     db.views.set('old/c', { type: 'counter', total: 1n });
     const run = await skerry(db, ['kv', 'del', 'old/', '--prefix'], { reply: 'y' });
@@ -54,13 +54,13 @@ describe('kv del --prefix', () => {
   });
 
   test.each([
-    ['an answer that is no yes', '', 'refused: nothing was deleted'],
+    ['the user does not confirm', '', 'refused: nothing was deleted'],
     [
-      'no terminal to ask at',
+      'there is no terminal to ask on',
       null,
       'refused: deleting 2 keys that start with old/ needs confirmation, but there is no terminal. Use --yes to confirm. Nothing was deleted',
     ],
-  ])('deletes nothing at %s', async (_, reply, message) => {
+  ])('deletes nothing if %s', async (_, reply, message) => {
     const db = databaseOf('old/a', 'old/b');
     const run = await skerry(db, ['kv', 'del', 'old/', '--prefix'], { reply });
     expect([run.code, run.printed(), run.errors().replace(/^.*\? \[y\/N\] /, '')]).toEqual([
@@ -71,12 +71,12 @@ describe('kv del --prefix', () => {
     expect(db.values.size).toBe(2);
   });
 
-  test('does not ask with --yes, and says in JSON how many there were', async () => {
+  test('does not ask with --yes, and reports the number of deleted keys in JSON', async () => {
     const run = await skerry(databaseOf('old/a'), ['kv', 'del', 'old/', '--prefix', '--yes', '-o', 'json']);
     expect(JSON.parse(run.printed())).toEqual({ deleted: 1, timeout: false, region: 'region-1' });
   });
 
-  test('deletes every key only where that is said expressly', async () => {
+  test('refuses an empty prefix without --all', async () => {
     const db = databaseOf('a');
     const run = await skerry(db, ['kv', 'del', '', '--prefix', '--yes']);
     expect([run.code, run.errors()]).toEqual([
@@ -88,7 +88,7 @@ describe('kv del --prefix', () => {
     expect(db.values.size).toBe(0);
   });
 
-  test('ends with 3 at a timeout and says how far it came', async () => {
+  test('exits with 3 after a timeout, and reports how many keys it deleted', async () => {
     const db = new MemoryDatabase({ write: { valid: false, timeout: true, value: null, version: null } });
     db.values.set('a', Buffer.from('x'));
     const run = await skerry(db, ['kv', 'del', 'a', '--prefix', '--yes', '--timeout', '100']);
@@ -100,7 +100,7 @@ describe('kv del --prefix', () => {
 });
 
 describe('kv swap', () => {
-  test('reads standard input for -, on either side', async () => {
+  test('reads either the new or the old value from standard input, but not both', async () => {
     const db = new MemoryDatabase();
     await skerry(db, ['kv', 'swap', 'k', '-', '--absent'], { input: 'fast\n' });
     expect(db.values.get('k')?.toString()).toBe('fast\n');
@@ -123,7 +123,7 @@ describe('kv swap', () => {
       'The value is …"aaaaaaaaaaaaaaab"; expected …"aaaaaaaaaaaaaaaa".',
     ],
     ['fast', ['slow', '--absent'], 'The key already exists: "fast".'],
-  ])('shows what differs: %j', async (value, args, message) => {
+  ])('shows how the stored value %j differs from the expected value', async (value, args, message) => {
     const db = new MemoryDatabase();
     db.values.set('k', Buffer.from(value));
     const run = await skerry(db, ['kv', 'swap', 'k', ...args]);
@@ -139,19 +139,19 @@ test.each([
   [['kv', 'set', 'k', '-x'], 'Put -- before a value that begins with a dash: … -- -x\n'],
   [['set', 'add', 'k', '--x'], 'Put -- before a value that begins with a dash: … -- --x\n'],
   [['kv', 'get', '-k'], 'Put -- before a key that begins with a dash: … -- -k\n'],
-])('%j names --', async (args, hint) => {
+])('%j suggests -- before an argument that begins with a dash', async (args, hint) => {
   const run = await skerry(new MemoryDatabase(), args);
   expect(run.code).toBe(1);
   expect(run.errors()).toContain(hint);
   expect(run.errors().match(/begins with a dash/g)).toHaveLength(1);
 });
 
-test('an unknown flag of a command without values is no value', async () => {
+test('an unknown flag causes no hint about -- if the command takes no value', async () => {
   const run = await skerry(new MemoryDatabase(), ['kv', 'ls', '--colour']);
   expect(run.errors()).toBe("error: unknown option '--colour'\n(add --help for usage)\n");
 });
 
-test('a file that is no value is refused before it fills the memory', async () => {
+test('kv set stops reading standard input at 256 MiB', async () => {
   const terminal = testTerminal();
   let chunks = 0;
   const endless = {
@@ -166,7 +166,7 @@ test('a file that is no value is refused before it fills the memory', async () =
   expect(chunks).toBe(16);
 });
 
-test('--timeout is for connecting and the call together', async () => {
+test('--timeout covers connecting and the call together', async () => {
   const db = databaseOf('k');
   const given: unknown[] = [];
   const connect: CliContext['connect'] = async (_endpoints, _signal, options) => {

@@ -27,12 +27,12 @@ describe('kv get', () => {
     expect(db.closed).toBe(true);
   });
 
-  test('ends with 2 and prints nothing to standard output when there is no such key', async () => {
+  test('exits with 2 and prints nothing to standard output if the key does not exist', async () => {
     const run = await skerry(new MemoryDatabase(), ['get', 'a']);
     expect([run.code, run.printed(), run.errors()]).toEqual([2, '', 'not found\n']);
   });
 
-  test('prints the whole response as JSON, null for no key', async () => {
+  test('prints the whole response as JSON, with a null value for a missing key', async () => {
     const db = new MemoryDatabase();
     expect(await skerry(db, ['get', 'a', '-o', 'json']).then((run) => [run.code, JSON.parse(run.printed())])).toEqual([
       2,
@@ -45,14 +45,14 @@ describe('kv get', () => {
     });
   });
 
-  test('prints bytes only when asked to', async () => {
+  test('prints a binary value only with --bytes', async () => {
     const db = new MemoryDatabase();
     db.values.set('a', Buffer.of(0xff));
     expect(await skerry(db, ['get', 'a'])).toMatchObject({ code: 1 });
     expect(await skerry(db, ['get', 'a', '--bytes'])).toMatchObject({ code: 0 });
   });
 
-  test('passes on which guarantee was asked for', async () => {
+  test('passes the consistency and timeout flags to the client', async () => {
     const db = new MemoryDatabase();
     await skerry(db, ['get', 'a']);
     await skerry(db, ['get', 'a', '--local', '--views', '2', '--no-wait']);
@@ -98,13 +98,13 @@ describe('kv set, swap and del', () => {
       'undecided: the write may have been applied, or may be applied later. To get the outcome, run: skerry receipt wait r1',
     ],
     ['not applied', { outcome: 'notApplied' as const }, 'not applied: the write had no effect and is safe to retry'],
-  ])('a timeout that left the write %s ends with 3 and says so', async (_, more, message) => {
+  ])('a timeout that left the write %s exits with 3 and explains the next step', async (_, more, message) => {
     const db = new MemoryDatabase({ write: { valid: false, timeout: true, value: null, version: null, ...more } });
     const run = await skerry(db, ['set', 'a', '1', '--no-wait']);
     expect([run.code, run.printed(), run.errors()]).toEqual([3, '', `timeout, ${message}\n`]);
   });
 
-  test('swap takes NEW OLD, NEW --absent and OLD --delete, and ends with 2 on a mismatch', async () => {
+  test('swap takes NEW OLD, NEW --absent and OLD --delete, and exits with 2 on a mismatch', async () => {
     const db = new MemoryDatabase();
     const codes: number[] = [];
     for (const args of [
@@ -121,7 +121,7 @@ describe('kv set, swap and del', () => {
     expect(db.values.has('color')).toBe(false);
   });
 
-  test('del deletes, also what is not there, and says which it was', async () => {
+  test('del succeeds for an existing and for a missing key, and reports whether the key existed', async () => {
     const db = new MemoryDatabase();
     db.values.set('a', Buffer.from('1'));
     const [first, second] = [await skerry(db, ['del', 'a']), await skerry(db, ['del', 'a'])];
@@ -140,7 +140,7 @@ describe('kv set, swap and del', () => {
   });
 });
 
-describe('wrong usage ends with 1, says what is wrong and calls nothing', () => {
+describe('a usage error exits with 1, explains the mistake and sends no request', () => {
   test.each([
     [['get'], "missing required argument 'key'"],
     [['get', 'a', 'b'], 'too many arguments'],
@@ -156,7 +156,7 @@ describe('wrong usage ends with 1, says what is wrong and calls nothing', () => 
     [['get', 'a', '--endpoint', 'localhost'], 'localhost is not an endpoint'],
     [['get', 'a', '--endpoint', 'http://a:7112'], 'http://a:7112 is not an endpoint; use ws://a:7112'],
     [['frob'], "unknown command 'frob'"],
-  ])('%j', async (args, message) => {
+  ])('kv %j', async (args, message) => {
     const db = new MemoryDatabase();
     const run = await skerry(db, args);
     expect([run.code, run.printed()]).toEqual([1, '']);
@@ -166,7 +166,7 @@ describe('wrong usage ends with 1, says what is wrong and calls nothing', () => 
 });
 
 describe('kv ls', () => {
-  test('prints keys with the beginning of their values, across pages, escaping what would drive the terminal', async () => {
+  test('prints keys and values across pages, and escapes terminal control characters', async () => {
     const db = new MemoryDatabase();
     db.values.set('p/\u001b[2J', Buffer.from('x\ny')).set('q', Buffer.from('no'));
     expect((await skerry(db, ['ls', 'p/'])).printed()).toBe(
@@ -184,7 +184,7 @@ describe('kv ls', () => {
 describe('values of other types', () => {
   const elements = [Buffer.from('a'), Buffer.from('b')];
 
-  test('stand in a listing as their types show them', async () => {
+  test('are formatted according to their type in kv ls', async () => {
     const db = new MemoryDatabase();
     db.views
       .set('c', { type: 'counter', total: 5n })
@@ -203,7 +203,7 @@ describe('values of other types', () => {
     ]);
   });
 
-  test('are led by their type in a watch', async () => {
+  test('are prefixed with their type in kv watch', async () => {
     const view = { type: 'set' as const, elements };
     const watch = [{ cursor: 'c1', reset: false, events: [{ key: 's', value: null, view, version: '1' }] }];
     expect((await skerry(new MemoryDatabase({ watch }), ['watch', 's'])).printed()).toBe('s\tset {"a", "b"}\n');
@@ -220,7 +220,7 @@ describe('values of other types', () => {
 describe('kv watch', () => {
   const watch = [batch('c1', ['a', '1'], ['b', null]), batch('c2', ['a', '2'])];
 
-  test('says as JSON whose changes they are, and whether they may be older than what was seen', async () => {
+  test('includes the region and the behind flag in JSON', async () => {
     const old = [{ ...batch('c1', ['a', '1']), behind: true as const }];
     const { printed } = await skerry(new MemoryDatabase({ watch: old }), ['watch', 'a', '-o', 'json']);
     expect(JSON.parse(printed())).toMatchObject({ key: 'a', value: '1', region: 'region-1', behind: true });

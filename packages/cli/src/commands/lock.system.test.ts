@@ -27,7 +27,7 @@ const write = "require('node:fs').writeFileSync(process.argv[1], process.env.SKE
 /** A script that exits only on a signal. It writes its file once its signal handler is installed. */
 const wait = `process.on('SIGTERM', () => process.exit(7)); setInterval(() => {}, 1000); ${write}`;
 
-test('runs the command with the token while the lock is held, and lets go of it', async () => {
+test('skerry lock runs the command with the fencing token, and releases the lock afterwards', async () => {
   const db = new MemoryDatabase();
   const file = join(folder, 'token');
   expect((await skerry(db, ['backup', '--ttl', '2000', ...node(write, file)])).code).toBe(0);
@@ -42,22 +42,22 @@ test('runs the command with the token while the lock is held, and lets go of it'
 });
 
 test.each([
-  ['its exit code', 'process.exit(42)', 42],
-  ['128 and the number of the signal that ended it', "process.kill(process.pid, 'SIGKILL')", 137],
-])('ends with %s', async (_, script, code) => {
+  ['the exit code of the command', 'process.exit(42)', 42],
+  ['128 plus the number of the signal that killed the command', "process.kill(process.pid, 'SIGKILL')", 137],
+])('skerry lock exits with %s', async (_, script, code) => {
   const db = new MemoryDatabase();
   expect((await skerry(db, ['backup', ...node(script, '')])).code).toBe(code);
   expect(db.locks.size).toBe(0);
 });
 
-test('ends with 127 and lets go when there is no such command', async () => {
+test('skerry lock exits with 127 and releases the lock if the command does not exist', async () => {
   const db = new MemoryDatabase();
   const run = await skerry(db, ['backup', '--', join(folder, 'nothing')]);
   expect([run.code, run.errors()]).toEqual([127, `skerry: cannot run ${join(folder, 'nothing')}: command not found\n`]);
   expect(db.locks.size).toBe(0);
 });
 
-test('ends with 2 at --no-wait and with 3 at --timeout when another holder has it, and runs nothing', async () => {
+test('if the lock is held, skerry lock runs nothing, and exits with 2 for --no-wait and with 3 for --timeout', async () => {
   const db = new MemoryDatabase();
   db.locks.set('backup', new AbortController());
   const file = join(folder, 'never');
@@ -67,7 +67,7 @@ test('ends with 2 at --no-wait and with 3 at --timeout when another holder has i
   expect(db.locks.size).toBe(1);
 });
 
-test('ends the command, and with 1, when the lock is lost', async () => {
+test('skerry lock stops the command and exits with 1 when the lock is lost', async () => {
   const db = new MemoryDatabase();
   const file = join(folder, 'lost');
   const running = skerry(db, ['backup', ...node(wait, file)]);
@@ -77,7 +77,7 @@ test('ends the command, and with 1, when the lock is lost', async () => {
   expect([run.code, run.errors()]).toEqual([1, 'skerry: the lock was lost before the command finished\n']);
 });
 
-test('ends the command and lets go when it is interrupted', async () => {
+test('skerry lock stops the command and releases the lock when it is interrupted', async () => {
   const db = new MemoryDatabase();
   const file = join(folder, 'interrupted');
   const terminal = testTerminal();
@@ -98,7 +98,7 @@ function family(file: string): string[] {
   return ['--', 'sh', '-c', `(${run('orphan', 1)} &) ; ${run('child', 150)} & wait`];
 }
 
-test('ends all processes of the command, with a shell in between, and lets go only when none is left', async () => {
+test('skerry lock stops the children and orphans of a shell command, and releases the lock only after all have exited', async () => {
   const db = new MemoryDatabase();
   const file = join(folder, 'family');
   const terminal = testTerminal();
@@ -111,7 +111,7 @@ test('ends all processes of the command, with a shell in between, and lets go on
   expect(atRelease.split('\n').toSorted()).toEqual(['', 'child ended', 'child runs', 'orphan ended', 'orphan runs']);
 });
 
-test('ends the command before the lock runs out, when the region does not answer', async () => {
+test('skerry lock stops the command before the lock expires if the region does not respond', async () => {
   const db = new MemoryDatabase();
   const file = join(folder, 'endangered');
   const running = skerry(db, ['backup', ...node(wait, file)]);
@@ -124,7 +124,7 @@ test('ends the command before the lock runs out, when the region does not answer
   ]);
 });
 
-test.each([[['backup']], [['backup', '--ttl', '0', '--', 'true']]])('refuses %j', async (args) => {
+test.each([[['backup']], [['backup', '--ttl', '0', '--', 'true']]])('skerry lock %j is a usage error', async (args) => {
   const run = await skerry(new MemoryDatabase(), args);
   expect(run.code).toBe(1);
 });

@@ -54,7 +54,7 @@ function nodes(...adminUrls: string[]): RegionStatus['nodes'] {
 }
 
 describe('region ls', () => {
-  test('shows per other region what is not applied here, for how long, and what is not applied there', async () => {
+  test('shows the replication lag and the unconfirmed writes for each other region', async () => {
     const twoPartitions = [
       { partition: 0, head: 9, applied: 7, lagMs: 1_250, unacknowledged: 4 },
       // More entries are applied than the last heartbeat announced.
@@ -87,7 +87,7 @@ describe('region ls', () => {
     );
   });
 
-  test('--all asks each region by the first of its nodes that answers', async () => {
+  test('--all queries each region through its first reachable node', async () => {
     const seenThere = [region('region-1', 'up', { clockOffsetMs: 3 }), region('region-2', 'self')];
     const run = await skerry(['ls', '--all'], {
       regions: [
@@ -109,7 +109,7 @@ describe('region ls', () => {
     ]);
   });
 
-  test('-o json prints what the node says, with --all once per region', async () => {
+  test("-o json prints the node's response, and with --all one response per region", async () => {
     const own = region('region-1', 'self');
     const other = region('region-2', 'up', { nodes: nodes(await admin([own])) });
     const plain = await skerry(['ls', '-o', 'json'], { regions: [own, other] });
@@ -222,7 +222,7 @@ describe('region add, evict and remove', () => {
       ['rm', 'region-4'],
       ['removeRegion', 'region-4'],
     ],
-  ])('%j asks for it', async (args, call) => {
+  ])('%j sends the matching request', async (args, call) => {
     const run = await skerry(args);
     expect([run.code, run.printed()]).toEqual([0, 'done\n']);
     expect(run.db.calls.at(-1)?.slice(0, call.length)).toEqual(call);
@@ -242,7 +242,7 @@ describe('region add, evict and remove', () => {
     expect(run.errors().includes('the reason')).toBe(printed !== 'done');
   });
 
-  test('add is done without a vote only if the region is a non-voter', async () => {
+  test('add prints "done" for a region that does not vote yet only if it is a non-voter', async () => {
     const add = (status: RegionStatus): ReturnType<typeof skerry> =>
       skerry(['add', 'region-4', '--peer', 'ws://a:1'], {
         regions: [status],
@@ -322,7 +322,7 @@ describe('region wait', () => {
     return skerry(['wait', '--timeout', '700'], { regions });
   };
 
-  test('returns when everything is up, without an evicted region', async () => {
+  test('returns when all nodes and regions are up, and ignores an evicted region', async () => {
     const run = await wait([region('gone', 'evicted')], { links: [{ region: 'gone', up: false }] });
     expect([run.code, run.printed()]).toEqual([0, 'done\n']);
   });

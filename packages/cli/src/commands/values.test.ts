@@ -19,7 +19,7 @@ async function printed(db: MemoryDatabase, ...args: readonly string[]): Promise<
 }
 
 describe('counter', () => {
-  test('adds one, or an amount that may be negative, and prints a total that may be larger than a number holds', async () => {
+  test('adds 1 by default, accepts negative amounts, and prints totals above 2^53 exactly', async () => {
     const db = new MemoryDatabase();
     expect(await printed(db, 'counter', 'get', 'c')).toEqual([2, '']);
     expect(await printed(db, 'counter', 'add', 'c')).toEqual([0, 'applied\tversion 8\t1\n']);
@@ -36,7 +36,7 @@ describe('counter', () => {
     expect(await printed(db, 'counter', 'reset', 'c')).toEqual([0, 'applied\tversion 8\t0\n']);
   });
 
-  test('without a majority it prints a receipt, and --no-consistent says the same as --local', async () => {
+  test('prints a receipt for a quorum-less add, with either --local or --no-consistent', async () => {
     const write = { valid: true, timeout: false, value: null, version: null, receipt: 'r1' };
     for (const flag of ['--local', '--no-consistent']) {
       const db = new MemoryDatabase({ write });
@@ -48,7 +48,7 @@ describe('counter', () => {
     }
   });
 
-  test('a timeout ends with 3 and says what became of the write', async () => {
+  test('exits with 3 after a timeout, and reports the outcome of the write', async () => {
     const db = new MemoryDatabase({
       write: { valid: false, timeout: true, value: null, version: null, outcome: 'notApplied' },
     });
@@ -61,7 +61,7 @@ describe('counter', () => {
 });
 
 describe('bounded', () => {
-  test('takes what is there, and ends with 2 where there is less', async () => {
+  test('take subtracts from the available amount, and exits with 2 if that is too small', async () => {
     const db = new MemoryDatabase();
     expect(await printed(db, 'bounded', 'add', 'c', '3')).toEqual([0, 'applied\tversion 8\t3\n']);
     expect(await printed(db, 'bounded', 'take', 'c')).toEqual([0, 'applied\tversion 8\t2\n']);
@@ -75,7 +75,7 @@ describe('bounded', () => {
 });
 
 describe('set', () => {
-  test('keeps elements, prints them one per line, and tells by its exit code whether it has one', async () => {
+  test('adds, removes and lists elements, and "has" reports membership in its exit code', async () => {
     const db = new MemoryDatabase();
     await skerry(db, ['set', 'add', 's', 'red']);
     await skerry(db, ['set', 'add', 's', '-'], 'blue\u001b[2J');
@@ -86,7 +86,7 @@ describe('set', () => {
     expect(await printed(db, 'set', 'has', 'none', 'red')).toEqual([2, 'false\n']);
   });
 
-  test('stands in JSON as text, or as base64 as a whole where an element is not', async () => {
+  test('prints all elements as base64 in JSON if one of them is not UTF-8', async () => {
     const db = new MemoryDatabase();
     db.views.set('s', { type: 'set', elements: [Buffer.from('a'), Buffer.of(0xff)] });
     expect(JSON.parse((await printed(db, 'set', 'values', 's', '-o', 'json'))[1])).toMatchObject({
@@ -95,7 +95,7 @@ describe('set', () => {
   });
 });
 
-test('flag is enabled and disabled', async () => {
+test('flag enable and flag disable change what flag get prints', async () => {
   const db = new MemoryDatabase();
   expect(await printed(db, 'flag', 'enable', 'f')).toEqual([0, 'applied\tversion 8\tenabled\n']);
   expect(await printed(db, 'flag', 'disable', 'f')).toEqual([0, 'applied\tversion 8\tdisabled\n']);
@@ -103,7 +103,7 @@ test('flag is enabled and disabled', async () => {
   expect(await printed(db, 'flag', 'get', 'none')).toEqual([2, '']);
 });
 
-test('multi shows all values with a context, which the next set names to replace them', async () => {
+test('multi get prints all values with a context, and multi set --context replaces them', async () => {
   const db = new MemoryDatabase();
   await skerry(db, ['multi', 'set', 'm', 'anna']);
   await skerry(db, ['multi', 'set', 'm', 'ben']);
@@ -122,7 +122,7 @@ test('a key of another type is refused with exit code 2', async () => {
   expect([run.code, run.errors()]).toEqual([2, expect.stringContaining('WRONG_TYPE') as string]);
 });
 
-describe('wrong usage ends with 1 and calls nothing', () => {
+describe('a usage error exits with 1 and sends no request', () => {
   test.each([
     [['counter', 'add', 'c', '1.5'], 'It must be an integer.'],
     [['counter', 'add', 'c', '1', '--copies', '2'], '--copies requires --local'],
@@ -135,7 +135,7 @@ describe('wrong usage ends with 1 and calls nothing', () => {
     [['doc', 'edit', 'd'], 'no edits given'],
     [['doc', 'edit', 'd', 'title'], 'title is not a valid edit'],
     [['doc', 'edit', 'd', 'n:=x'], 'n:=x: '],
-  ])('%j', async (args, message) => {
+  ])('skerry %j', async (args, message) => {
     const db = new MemoryDatabase();
     const run = await skerry(db, args);
     expect([run.code, run.printed()]).toEqual([1, '']);
@@ -155,13 +155,13 @@ describe('doc', () => {
     expect(await skerry(db, ['doc', 'set', 'd', '--file', '/nonexistent'])).toMatchObject({ code: 1 });
   });
 
-  test('an edit that leads nowhere ends with 1 and says why', async () => {
+  test('an edit of a path that does not exist exits with 1 and explains why', async () => {
     const db = new MemoryDatabase();
     const run = await skerry(db, ['doc', 'edit', 'd', 'a[0]=x']);
     expect([run.code, run.errors()]).toEqual([1, 'skerry: a[0] does not exist; use a[] to append\n']);
   });
 
-  test('watch prints a line per state, and stops where the key becomes another type', async () => {
+  test('watch prints a line per state, and exits with 2 when the key changes its type', async () => {
     const read = (): Promise<unknown> => Promise.resolve({ n: 1 });
     const view = { type: 'document' as const, chunks: [], operations: 1, read };
     const events = [
@@ -179,7 +179,7 @@ describe('doc', () => {
     expect([run.code, run.errors()]).toEqual([2, 'skerry: d is now a register, not a document\n']);
   });
 
-  test('numbers are printed as they are, wherever a document is shown', async () => {
+  test('large numbers and -0 are printed exactly by doc set, doc get and kv ls', async () => {
     const numbers = '{"big":9007199254740993,"huge":1e+300,"minus":-0}';
     const db = new MemoryDatabase();
     expect((await skerry(db, ['doc', 'set', 'd', '-'], `\uFEFF${numbers}\r\n`)).printed()).toContain(numbers);
@@ -188,7 +188,7 @@ describe('doc', () => {
     expect((await printed(db, 'kv', 'ls', '-o', 'json'))[1]).toContain(numbers);
   });
 
-  test('one that cannot be loaded hides no other key', async () => {
+  test('a document that cannot be loaded does not hide other keys from kv ls and kv watch', async () => {
     const read = (): Promise<unknown> => Promise.reject(new Error('too long a history'));
     const view = { type: 'document' as const, chunks: [], operations: 1, read };
     const events = [
@@ -206,7 +206,7 @@ describe('doc', () => {
     }
   });
 
-  test('text in another encoding is refused with its place', async () => {
+  test('input that is not UTF-8 is rejected with its line number', async () => {
     const terminal = testTerminal({ input: Buffer.from('{"a":\n"caf\u00e9"}', 'latin1') });
     expect(await runCli(['doc', 'set', 'd', '-'], terminal, new MemoryDatabase().connect)).toBe(1);
     expect(terminal.errors()).toContain('standard input: line 2 has the byte 0xE9');

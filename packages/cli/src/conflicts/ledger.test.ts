@@ -9,7 +9,7 @@ async function take(follower: LedgerFollower): Promise<string[]> {
   return (await follower.take(options)).records.map(({ id }) => id);
 }
 
-test('the whole ledger is read page by page, and one record by its id', async () => {
+test('ledgerOf reads the whole conflict ledger page by page, and recordOf finds a record by its ID', async () => {
   const db = new MemoryDatabase();
   db.ledger.pageMax = 2;
   for (let i = 0; i < 7; i++) db.ledger.add({ timeMs: i }, i % 2);
@@ -21,10 +21,10 @@ test('the whole ledger is read page by page, and one record by its id', async ()
   expect(await recordOf(db, '7:0', options)).toBeNull();
 });
 
-describe('following the ledger', () => {
+describe('LedgerFollower', () => {
   const add = fc.record({ partition: fc.nat({ max: 2 }), timeMs: fc.nat({ max: 5 }) });
 
-  test('brings each record once, whatever clocks and page sizes, also those that come while pages are read', async () => {
+  test('returns each new record once, for any timestamps and page size, even if it arrives between pages', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.record({
@@ -59,13 +59,13 @@ describe('following the ledger', () => {
     );
   });
 
-  test('from the start brings what is there, the oldest first, of the prefix asked for', async () => {
+  test('returns the existing records of its prefix, oldest first, unless it has skipped them', async () => {
     const db = new MemoryDatabase();
     for (const key of ['a/1', 'b/1', 'a/2']) db.ledger.add({ key });
     expect(await take(new LedgerFollower(db, 'a/'))).toEqual(['0:0', '0:2']);
   });
 
-  test('begins anew in another region, whose numbers are others', async () => {
+  test('restarts at the end of the ledger after a failover, because record IDs differ between regions', async () => {
     const db = new MemoryDatabase();
     db.ledger.add();
     const follower = new LedgerFollower(db, '');

@@ -36,7 +36,7 @@ describe('comparing nodes page by page', () => {
     );
   });
 
-  test('holds a page or two of each node in memory, and no more', async () => {
+  test('fetches at most one page ahead from each node', async () => {
     const db = new MemoryDatabase();
     for (let i = 0; i < 50; i++) db.values.set(`k${i}`, text('x'));
     db.pageMax = 5;
@@ -48,7 +48,7 @@ describe('comparing nodes page by page', () => {
     expect(asked).toBe(2);
   });
 
-  test('fails as the node fails, and says which reader it was', async () => {
+  test("rejects with the error of a failing node, and marks that node's reader", async () => {
     const dbs = [new MemoryDatabase(), new MemoryDatabase()];
     for (const db of dbs) for (const key of ['a', 'b', 'c']) db.values.set(key, text('x'));
     dbs[1]!.pageMax = 1;
@@ -65,7 +65,7 @@ describe('comparing nodes page by page', () => {
   });
 });
 
-test('one entry is that of the key, not that of a longer one', async () => {
+test('readEntry returns the exact key, and not a longer key with that prefix', async () => {
   const db = new MemoryDatabase();
   db.values.set('ab', text('x'));
   expect(await readEntry(db, 'a', signal)).toBeNull();
@@ -73,7 +73,7 @@ test('one entry is that of the key, not that of a longer one', async () => {
   expect(await readEntry(db, 'a', signal)).toMatchObject({ key: 'a', value: text('y') });
 });
 
-describe('two entries are the same', () => {
+describe('sameEntry', () => {
   const read = (): Promise<unknown> => Promise.resolve({});
   const views: readonly NonNullable<Entry['view']>[] = [
     { type: 'counter', total: 1n },
@@ -95,7 +95,7 @@ describe('two entries are the same', () => {
     ...views.map((view) => ({ key: 'k', value: null, view, version: '1' })),
   ];
 
-  test('if version and value are, of whatever type, and only then', () => {
+  test('is true exactly if the versions and the values are equal, for values of several types', () => {
     for (const a of entries)
       for (const b of entries) expect([a, b, sameEntry(a, structuredCopy(b))]).toEqual([a, b, a === b]);
   });

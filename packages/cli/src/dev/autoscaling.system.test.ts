@@ -4,7 +4,7 @@ import { temporaryFolder, until } from '../testing/fake-node.ts';
 import { autoscale } from './autoscaling.ts';
 import { Fleet } from './fleet.ts';
 
-test('nodes come with the load and go with it, and those that the cluster began with stay', async () => {
+test('autoscaling adds a node under high load, and removes that node, not an initial one, under low load', async () => {
   using folder = temporaryFolder();
   const fleet = new Fleet({
     sizes: [1],

@@ -61,7 +61,7 @@ describe('skerry dev', () => {
     expect(terminal.errors()).toBe('');
   });
 
-  test('refuses a folder whose nodes know each other by other ports, and names these', async () => {
+  test('refuses a data directory that was created with another --base-port, and names that port', async () => {
     using folder = temporaryFolder();
     const first = testTerminal();
     const run = runDev(options(folder.path), first, parts(fakePrograms.obedient));
@@ -75,7 +75,7 @@ describe('skerry dev', () => {
     );
   });
 
-  test('keeps its folder, logs and state for their owner alone, those of an earlier run too', async () => {
+  test('restricts its data directory, logs and state file to their owner, including those of an earlier run', async () => {
     using folder = temporaryFolder();
     chmodSync(folder.path, 0o755);
     writeFileSync(join(folder.path, 'region-1-1.log'), 'an earlier run', { mode: 0o644 });
@@ -94,7 +94,7 @@ describe('skerry dev', () => {
     await run;
   });
 
-  test('does not start a second cluster on a folder that is in use', async () => {
+  test('does not start a second cluster in a data directory that is in use', async () => {
     using folder = temporaryFolder();
     const first = testTerminal();
     const run = runDev(options(folder.path), first, parts(fakePrograms.obedient));
@@ -139,7 +139,7 @@ describe('skerry dev', () => {
 
   // Needs /proc.
   test.runIf(process.platform === 'linux')(
-    'ends the paused nodes that a killed supervisor left behind, and no other process',
+    'kills the paused nodes that a killed supervisor left behind, and no other process',
     async () => {
       using folder = temporaryFolder();
       const idle = 'setInterval(() => {}, 1e6)';
@@ -201,7 +201,7 @@ describe('skerry dev', () => {
     await run;
   });
 
-  test('gets one more node, keeps it for the next start, and lets it go when it is no member', async () => {
+  test('adds nodes, keeps them across a restart, and removes an added node only if it is not a member', async () => {
     using folder = temporaryFolder();
     const members = new Set(['region-1-1', 'region-1-2']);
     const launched: string[] = [];
@@ -255,7 +255,7 @@ describe('skerry dev', () => {
     await endAgain();
   });
 
-  test('stops a region as a whole and starts it again', async () => {
+  test('stops all nodes of a region and starts them again', async () => {
     using folder = temporaryFolder();
     const terminal = testTerminal();
     const run = runDev({ ...options(folder.path), sizes: [2, 1] }, terminal, parts(fakePrograms.obedient));
@@ -292,7 +292,7 @@ describe('skerry dev --link nats', () => {
     return folder;
   }
 
-  test('says what is missing where there is no nats-server', async () => {
+  test('explains the error if nats-server cannot be found', async () => {
     expect(() => findNatsServer({ PATH: '/nonexistent' }, [])).toThrow(
       '--link nats needs nats-server, which is not on PATH: install it',
     );
@@ -303,7 +303,7 @@ describe('skerry dev --link nats', () => {
     );
   });
 
-  test('finds it on PATH, then where systems put it, unless one is named', () => {
+  test('finds nats-server on PATH or in the system directories, unless SKERRY_NATS_SERVER is set', () => {
     using folder = temporaryFolder();
     const file = join(fakeNats(folder.path, ''), 'nats-server');
     expect(findNatsServer({ PATH: `/nonexistent:${folder.path}` }, [])).toBe(file);
@@ -311,7 +311,7 @@ describe('skerry dev --link nats', () => {
     expect(findNatsServer({ PATH: folder.path, SKERRY_NATS_SERVER: process.execPath })).toBe(process.execPath);
   });
 
-  test('runs one for all regions, and stops it with them', async () => {
+  test('runs one nats-server for all regions, and stops it with the cluster', async () => {
     using folder = temporaryFolder();
     const PATH = fakeNats(folder.path, "process.on('SIGTERM', () => process.exit(0)); setInterval(() => {}, 1e6);");
     const terminal = testTerminal({ env: { PATH } });
@@ -326,7 +326,7 @@ describe('skerry dev --link nats', () => {
     expect(isAlive(nats!.pid!)).toBe(false);
   });
 
-  test('fails with the end of its log when it cannot start', async () => {
+  test('fails with the end of the log of nats-server if that cannot start', async () => {
     using folder = temporaryFolder();
     const PATH = fakeNats(folder.path, "console.error('no such luck'); process.exit(1);");
     const terminal = testTerminal({ env: { PATH } });
@@ -338,7 +338,7 @@ describe('skerry dev --link nats', () => {
   });
 });
 
-describe('the sizes of the regions', () => {
+describe('invalid region sizes', () => {
   test.each([
     [['--regions', '2', '--nodes', '5,3,1'], 'skerry: --nodes has 3 counts for 2 regions\n'],
     [['--nodes', '5,3,x'], "error: option '--nodes <counts>' argument '5,3,x' is invalid."],

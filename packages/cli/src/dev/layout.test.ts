@@ -6,7 +6,7 @@ import { planDevCluster, readyReport, addableNodes, type DevOptions } from './la
 const options: DevOptions = { sizes: [3, 3, 3], link: 'direct', partitions: 1, dataDir: '/data', basePort: 7_000 };
 
 describe('the layout of a dev cluster', () => {
-  test('puts node n of region r at base + 100r + 10n, peers one above, administration two above', () => {
+  test('gives node n of region r the client port base + 100r + 10n, followed by its peer and admin ports', () => {
     const nodes = planDevCluster(options).flatMap((region) => region.nodes);
     expect(nodes).toHaveLength(9);
     expect(nodes[0]).toEqual({
@@ -21,7 +21,7 @@ describe('the layout of a dev cluster', () => {
     expect(nodes.at(-1)).toMatchObject({ name: 'region-3-3', clientPort: 7_330, peerPort: 7_331, adminPort: 7_332 });
   });
 
-  test('gives no port to two nodes, up to nine nodes per region', () => {
+  test('assigns no port twice, with up to nine nodes per region', () => {
     const nodes = planDevCluster({ ...options, sizes: Array.from({ length: 20 }, () => 9) }).flatMap(
       (region) => region.nodes,
     );
@@ -37,9 +37,9 @@ describe('the layout of a dev cluster', () => {
       '--nodes must be an integer from 1 to 9',
     ],
     ['a front end with several partitions', { etcd: true, partitions: 2 }, 'require one partition, not 2'],
-    ['a Consul port beyond the last', { basePort: 65_202, consul: true }, 'would listen on port 65536'],
-    ['half a partition', { partitions: 0.5 }, '--partitions'],
-    ['ports beyond the last', { basePort: 65_400 }, 'the last node would listen on port 65732'],
+    ['a Consul port above 65535', { basePort: 65_202, consul: true }, 'would listen on port 65536'],
+    ['a fractional number of partitions', { partitions: 0.5 }, '--partitions'],
+    ['ports above 65535', { basePort: 65_400 }, 'the last node would listen on port 65732'],
   ])('refuses %s', (_, change, message) => {
     expect(() => planDevCluster({ ...options, ...change })).toThrow(message);
   });
@@ -70,7 +70,7 @@ describe('the layout of a dev cluster', () => {
   const flag = (flags: readonly string[], name: string): string | undefined =>
     flags.includes(name) ? flags[flags.indexOf(name) + 1] : undefined;
 
-  test('tells each node its voters, where its peers are, and where the other regions are', () => {
+  test('passes each node its voters, its peers and the addresses of the other regions', () => {
     const regions = planDevCluster({ ...options, sizes: [3, 1, 2] });
     const flags = serverArguments(regions[0]!.nodes[1]!, regions, options);
     expect(flag(flags, '--bootstrap')).toBe('region-1-1,region-1-2,region-1-3');
@@ -84,7 +84,7 @@ describe('the layout of a dev cluster', () => {
     expect(flag(serverArguments(regions[1]!.nodes[0]!, regions, options), '--peers')).toBeUndefined();
   });
 
-  test('starts a node that was added as one that joins, wherever it stands, and has room for nine', () => {
+  test('starts added nodes with --join, whatever their number, and offers the free slots up to node 9', () => {
     const placed = { ...options, sizes: [2], partitions: 16, replication: 3 };
     const [region] = planDevCluster(placed, ['region-1-4', 'region-1-2', 'region-2-1']);
     expect(region!.nodes.map(({ name, isAdded }) => [name, isAdded])).toEqual([
@@ -108,7 +108,7 @@ describe('the layout of a dev cluster', () => {
     ]);
   });
 
-  test('tells nodes where NATS is, and one region alone of no other', () => {
+  test('passes the NATS address to the nodes, and omits --regions if there is only one region', () => {
     const regions = planDevCluster(options);
     const flags = serverArguments(regions[0]!.nodes[0]!, regions, { ...options, link: 'nats' });
     expect([flag(flags, '--link'), flag(flags, '--nats-servers')]).toEqual(['nats', 'nats://127.0.0.1:7003']);
@@ -116,7 +116,7 @@ describe('the layout of a dev cluster', () => {
     expect(flag(serverArguments(alone[0]!.nodes[0]!, alone, options), '--regions')).toBeUndefined();
   });
 
-  test('makes flags that a server takes', () => {
+  test('generates flags that are a valid server configuration', () => {
     const regions = planDevCluster(options);
     const flags = serverArguments(regions[0]!.nodes[0]!, regions, { ...options, link: 'nats' });
     const fields = new Map(describeConfig().map(({ flag: name, field }) => [name, field]));

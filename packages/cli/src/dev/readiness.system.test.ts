@@ -22,7 +22,7 @@ async function wait(onLook: (count: number, logFile: string) => boolean): Promis
   return count;
 }
 
-test('nodes are waited for as long as they get on', async () => {
+test("waitUntilReady waits beyond its timeout while a node's log keeps growing", async () => {
   const count = await wait((looks, logFile) => {
     appendFileSync(logFile, 'a line\n');
     return looks > 10;
@@ -30,7 +30,7 @@ test('nodes are waited for as long as they get on', async () => {
   expect(count).toBe(11);
 });
 
-test('and no longer: neither where nothing happens, nor where it never ends', async () => {
+test('waitUntilReady times out if the log is idle, and at a later limit if the log grows forever', async () => {
   await expect(wait(() => false)).rejects.toThrow(/^not ready after [2-9]\d\d ms: region-1-1/);
   const endless = wait((_, logFile) => {
     appendFileSync(logFile, 'a line\n');

@@ -32,32 +32,38 @@ const lost = [{ leader: null, quorum: false, learners: [] }];
 const learning = [{ leader: 'r1-2', quorum: true, learners: ['r1-1'] }];
 const apart = [{ region: 'r2', up: false }];
 
-describe('a node of a dev cluster works again', () => {
+describe('a restarted node of a dev cluster', () => {
   test.each<[string, States, Partial<NodeAnswer>, Record<string, Partial<NodeAnswer>>, string | null]>([
-    ['when all is there', {}, {}, {}, null],
-    ['not before it is ready', {}, { notReady: 'it is rebuilt' }, {}, 'r1-1 is not ready: it is rebuilt'],
-    ['when an older node does not tell whether it is ready', {}, { notReady: undefined }, {}, null],
-    ['not before it is connected', {}, { connectedPeers: ['r1-2'] }, {}, 'r1-1 is not connected to r1-3'],
-    ['not before there is a leader', {}, { partitions: lost }, {}, 'r1-1 has no leader'],
-    ['not before it votes', {}, { partitions: learning }, {}, 'r1-1 is not a voter yet'],
-    ['not before it is linked', {}, { links: apart }, {}, 'r1-1 has no link to r2'],
+    ['has recovered when it is ready, connected and linked', {}, {}, {}, null],
+    ['has not recovered before it is ready', {}, { notReady: 'it is rebuilt' }, {}, 'r1-1 is not ready: it is rebuilt'],
+    ['has recovered if its release does not report readiness', {}, { notReady: undefined }, {}, null],
     [
-      'without a leader where the others were killed',
+      'has not recovered before it is connected to its peers',
+      {},
+      { connectedPeers: ['r1-2'] },
+      {},
+      'r1-1 is not connected to r1-3',
+    ],
+    ['has not recovered before it has a leader', {}, { partitions: lost }, {}, 'r1-1 has no leader'],
+    ['has not recovered before it is a voter', {}, { partitions: learning }, {}, 'r1-1 is not a voter yet'],
+    ['has not recovered before it has a link to the other regions', {}, { links: apart }, {}, 'r1-1 has no link to r2'],
+    [
+      'needs no leader if its peers are stopped or paused',
       { 'r1-2': 'stopped', 'r1-3': 'paused' },
       { partitions: lost, connectedPeers: [] },
       {},
       null,
     ],
     [
-      'without who is cut off, though it has forgotten that',
+      'needs no connection to a peer that has cut it, even if only the peer records the cut',
       {},
       { connectedPeers: ['r1-2'] },
       { 'r1-3': { cut: ['r1-1'] } },
       null,
     ],
-    ['without a region that is cut off', {}, { links: apart, cutRegions: ['r2'] }, {}, null],
+    ['needs no link to a region whose link was cut', {}, { links: apart, cutRegions: ['r2'] }, {}, null],
     [
-      'without a region that has gone',
+      'needs no link to a stopped region',
       { 'r2-1': 'stopped', 'r2-2': 'stopped', 'r2-3': 'stopped' },
       { links: apart },
       {},
@@ -70,7 +76,7 @@ describe('a node of a dev cluster works again', () => {
     expect(recoveryProblem(state, 'r1-1', answers)).toBe(missing);
   });
 
-  test('not before it answers', () => {
+  test('has not recovered before it responds', () => {
     expect(recoveryProblem(cluster(), 'r1-1', new Map([['r1-1', null]]))).toBe('r1-1 is not responding');
   });
 });

@@ -57,7 +57,7 @@ describe('the supervisor of a dev cluster', () => {
     expect(pids.every((pid) => pid !== null && isAlive(pid))).toBe(true);
   });
 
-  test('kills one node, which stays away until it is restarted', async () => {
+  test('kills one node, which stays down until it is restarted', async () => {
     const { supervisor, nodes, crashes } = startNodes(fakePrograms.obedient);
     const [first, second] = nodes as [DevNode, DevNode];
     const { pid } = supervisor.state(first.name);
@@ -72,7 +72,7 @@ describe('the supervisor of a dev cluster', () => {
   });
 
   // Needs /proc.
-  test.runIf(process.platform === 'linux')('pauses a node and lets it go on', async () => {
+  test.runIf(process.platform === 'linux')('pauses and resumes a node', async () => {
     const { supervisor, nodes } = startNodes(fakePrograms.obedient);
     const [node] = nodes as [DevNode];
     const { pid } = supervisor.state(node.name);
@@ -102,14 +102,14 @@ describe('the supervisor of a dev cluster', () => {
     expect(readFileSync(nodes[0]!.logFile, 'utf8')).toContain('no');
   });
 
-  test('reports a node that ends by itself and does not start it again', async () => {
+  test('reports a node that crashes, and does not restart it', async () => {
     const { supervisor, nodes, crashes } = startNodes(fakePrograms.broken);
     await until(() => crashes.length === 2);
     expect(crashes.toSorted()).toEqual(['region-1-1 65', 'region-1-2 65']);
     expect(supervisor.state(nodes[0]!.name)).toEqual({ state: 'crashed', pid: null });
   });
 
-  test('names the nodes there are when asked for another one', async () => {
+  test('lists the existing nodes when given an unknown node name', async () => {
     const { supervisor } = startNodes(fakePrograms.obedient);
     await expect(supervisor.act('kill', 'region-9-9')).rejects.toThrow(
       'unknown node region-9-9; the nodes are region-1-1, region-1-2',

@@ -28,12 +28,12 @@ function counted(value: unknown, writes: string[], path = ''): unknown {
   });
 }
 
-describe('making a document read as given JSON', () => {
+describe('applyJson', () => {
   // A real draft rejects this name, and the plain object in these tests would treat it as its prototype.
   const json = fc.jsonValue({ maxDepth: 3 }).filter((value) => !JSON.stringify(value).includes('"__proto__":'));
   const object = fc.dictionary(fc.constantFrom('a', 'b', 'c'), json, { maxKeys: 3 });
 
-  test('leads from any object to any other', () => {
+  test('turns any object into any other object', () => {
     fc.assert(
       fc.property(object, object, (from, wanted) => {
         const draft = structuredClone(from) as JsonObject;
@@ -56,7 +56,7 @@ describe('making a document read as given JSON', () => {
     expect(writes).toEqual(expected);
   });
 
-  test('leaves the items alone that stand behind one put in or taken out', () => {
+  test('does not rewrite the list items that follow an inserted or removed item', () => {
     for (const [from, wanted] of [
       [
         [1, 2],
@@ -76,7 +76,7 @@ describe('making a document read as given JSON', () => {
     }
   });
 
-  test('compares numbers by what they are', () => {
+  test('treats a number and a bigint of equal value as unchanged, but not 0 and -0', () => {
     const writes: string[] = [];
     const draft = counted({ a: 2 ** 53, b: 2n ** 60n, c: 0, d: 5n }, writes) as JsonObject;
     const wanted = { a: 2n ** 53n, b: 2n ** 60n, c: -0, d: 5 };
@@ -84,7 +84,7 @@ describe('making a document read as given JSON', () => {
     expect(writes).toEqual(['/c']);
   });
 
-  test('changes a text within itself, wherever it stands', () => {
+  test('edits a string in place, at any depth', () => {
     const draft = { t: 'old bread', l: ['x', { t: 'a' }] };
     const made = plainEdit((target, text) => applyJson(target, { t: 'rye bread', l: ['x', { t: 'b' }] }, text), draft);
     expect(made).toEqual([
@@ -95,7 +95,7 @@ describe('making a document read as given JSON', () => {
 });
 
 describe('edits of a document', () => {
-  test('assign text and JSON, append, replace characters, and make what is missing on the way', () => {
+  test('assign text and JSON, append, replace characters, and create missing parents', () => {
     expect(edited({}, 'title=a=b', 'n:=[1]', 'n[]:=2', 'n[]=x', 'a.b.c=1', '["x.y"]:=null')).toEqual({
       title: 'a=b',
       n: [1, 2, 'x'],
@@ -129,11 +129,11 @@ describe('edits of a document', () => {
     ['[0]=1', '[0]=1 is not a valid edit'],
     ['=1', '=1 is not a valid edit'],
     ['t[0:1]:=1', 'a character range takes text'],
-  ])('%s leads nowhere', (edit, message) => {
+  ])('reject %s with the reason', (edit, message) => {
     expect(() => edited({ t: 'hello', n: 1, l: [] }, edit)).toThrow(message);
   });
 
-  test('a deletion of what is not there leads nowhere', () => {
+  test('reject the deletion of a missing or malformed path', () => {
     expect(() => plainEdit((target, text) => applyEdit(target, parseDelete('x.y'), text), { x: {} })).toThrow(
       'x.y does not exist',
     );

@@ -6,7 +6,7 @@ import { decodeBase64, fromBase64, toText } from './records.ts';
 /** Each encoding is named after the flag that selects it. etcd encodes keys and values, and Consul only values. */
 export type EntryEncoding = 'base64' | 'base64-values' | 'plain';
 
-/** The flags that settle what the content of a file leaves open. */
+/** The flags that specify an encoding when the content of a file is ambiguous. */
 export interface EntryOptions {
   /** Applies to every entry that is not in Skerry's own format. Absent: the content decides. */
   readonly encoding?: EntryEncoding | undefined;

@@ -144,7 +144,7 @@ describe('kv import', () => {
     [etcdOf(etcdEntries(port), '"more":true,'), 4, 'run etcdctl without --limit'],
     [etcdOf([...etcdEntries(port), { key: '/w==', value: '' }]), 4, 'its key is not UTF-8'],
     [`{"key":"app/port","value":"8080"}\n${etcd(port)}`, 1, 'line 2: a Consul or etcd export starts here'],
-  ])('reports what it could not take from %s', async (input, code, message) => {
+  ])('reports the entries that it could not import from %s', async (input, code, message) => {
     expect(await imported(input)).toEqual([code, ['app/port=8080'], expect.stringContaining(message)]);
   });
 
@@ -163,12 +163,12 @@ describe('kv import', () => {
     ['app/port\n8080\n', 1, "etcdctl get --prefix '' -w json"],
     ['PK\x03\x04', 1, 'unzip -p FILE'],
     [gzipSync(consul(port)).subarray(0, -9), 1, 'the gzip data is truncated or corrupt'],
-  ])('writes nothing for input %#, and says why', async (input, code, message) => {
+  ])('writes nothing for invalid input, and explains why (case %#)', async (input, code, message) => {
     expect(await imported(input)).toEqual([code, [], expect.stringContaining(message)]);
   });
 });
 
-describe('a dump that a filter has cut down', () => {
+describe('a dump that a filter such as jq has reduced', () => {
   const pairs = { 'app/port': '8080', 'app/mode': 'fast lane', 'app/on': 'true' };
   const stored = Object.entries(pairs).map(([key, value]) => `${key}=${value}`);
   const cut = (entryOf: (key: string, value: string) => object): object[] =>
@@ -218,7 +218,7 @@ describe('a dump that a filter has cut down', () => {
     expect(await imported(oneByOne(entries))).toEqual([1, [], expect.stringContaining('Use --base64 to')]);
   });
 
-  test('is not suspected because of words that are valid base64', async () => {
+  test('is not mistaken for base64 because some of its words are valid base64', async () => {
     const input = '{"key":"port","value":"8080"}\n{"key":"test","value":"true"}\n';
     expect(await imported(input)).toEqual([0, ['port=8080', 'test=true'], '']);
   });
@@ -262,7 +262,7 @@ test.each([
   ['old', 'app', expect.stringContaining('For old/app, use --prefix old/')],
   ['old', '/app', ''],
   ['old:', 'app', ''],
-])('--prefix %s with the key %s warns only if they run together', async (prefix, key, errors) => {
+])('--prefix %s with the key %s warns only if they are joined without a separator', async (prefix, key, errors) => {
   expect(await imported(`{"key":"${key}","value":"1"}`, '--prefix', prefix)).toEqual([
     0,
     [`${prefix}${key}=1`],

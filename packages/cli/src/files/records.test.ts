@@ -19,7 +19,7 @@ const stored: fc.Arbitrary<ExportedValue> = fc.oneof(
   fc.record({ type: fc.constant('document' as const), changes: bytes }),
 );
 
-test('a line has one key with all of its value, whatever that is, and gives it back', () => {
+test('formatLine writes a key with a value of any type as one line, which parses back to the same value', () => {
   fc.assert(
     fc.property(fc.string(), stored, (key, value) => {
       const line: ExportLine = { kind: 'key', key, stored: value };
@@ -30,7 +30,7 @@ test('a line has one key with all of its value, whatever that is, and gives it b
   );
 });
 
-describe('a line that cannot be meant says why', () => {
+describe('an invalid line of an export is rejected with the reason', () => {
   test.each([
     ['{"key":"a","value":5}', '"value" must be a string: quote it, as in "5", or encode JSON values with jq\'s tojson'],
     ['{"key":"a","value":"x","ttl":1}', 'a register has no field "ttl"'],
@@ -48,7 +48,7 @@ describe('a line that cannot be meant says why', () => {
   });
 });
 
-describe('lines as people save them', () => {
+describe('the lines of an import file', () => {
   const text = '{"key":"é"}\n\n{"key":"\u{1f600}"}\n';
   const utf16 = (order: 'le' | 'be'): Buffer => {
     const encoded = Buffer.from(`\ufeff${text}`, 'utf16le');
@@ -65,14 +65,14 @@ describe('lines as people save them', () => {
   }
 
   test.each([
-    ['UTF-8', Buffer.from(text)],
-    ['without the last line end', Buffer.from(text.trimEnd())],
+    ['in UTF-8', Buffer.from(text)],
+    ['without a final newline', Buffer.from(text.trimEnd())],
     ['with a byte-order mark', Buffer.from(`\ufeff${text}`)],
     ['with CRLF', Buffer.from(text.replaceAll('\n', '\r\n'))],
-    ['with CR alone, but for their numbers', Buffer.from(text.replaceAll('\n', '\r'))],
-    ['UTF-16, as PowerShell writes', utf16('le')],
-    ['UTF-16 the other way round', utf16('be')],
-  ])('%s', async (name, all) => {
+    ['with CR alone as the line ending', Buffer.from(text.replaceAll('\n', '\r'))],
+    ['in UTF-16LE, as PowerShell writes it', utf16('le')],
+    ['in UTF-16BE', utf16('be')],
+  ])('are read correctly from a file %s', async (name, all) => {
     for (const chunkBytes of [1, 2, 3, 7, 1_000]) {
       const lines = await read(all, chunkBytes);
       expect(lines.map(([, each]) => each)).toEqual(['{"key":"é"}', '{"key":"\u{1f600}"}']);
@@ -80,7 +80,7 @@ describe('lines as people save them', () => {
     }
   });
 
-  test('Latin-1 is refused with its line', async () => {
+  test('are rejected with the line number if the file is in Latin-1', async () => {
     await expect(read(Buffer.from('{"key":"a"}\n{"key":"é"}', 'latin1'), 100)).rejects.toThrow('line 2: not UTF-8');
   });
 });

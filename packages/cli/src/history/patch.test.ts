@@ -15,11 +15,11 @@ test.each<[Value, Value, string[]]>([
   ['a', 'a\n', ['@@ -1,1 +1,1 @@', '-a', '\\ No newline at end of file', '+a']],
   ['a', '\ta\u001b[2J\r', ['-a', '+\ta\\u001b[2J\\r']],
   ['a', Buffer.of(0xff, 0), ['Binary values differ: 1 bytes, then 2 bytes']],
-])('the diff of %j and %j', (from, to, expected) => {
+])('the diff of %j and %j has the expected lines', (from, to, expected) => {
   expect(linesOf(from, to)).toEqual(['--- k (then)', '+++ k (now)', ...expected]);
 });
 
-test('an absent key is told from an empty value', () => {
+test('a diff distinguishes a missing key from an empty value', () => {
   expect(linesOf(null, '')).toEqual(['--- k (then, absent)', '+++ k (now)']);
   expect(linesOf('x', null)).toEqual(['--- k (then)', '+++ k (now, absent)', '-x']);
 });

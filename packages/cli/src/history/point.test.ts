@@ -14,7 +14,7 @@ test.each([
   ['1h30m', '2026-12-25T10:30:00.000Z'],
   ['500ms', '2026-12-25T11:59:59.500Z'],
   ['99999999999d', '1970-01-01T00:00:00.000Z'],
-])('%s is %s', (text, expected) => {
+])('the point in time %s is parsed as %s', (text, expected) => {
   vi.useFakeTimers({ now: new Date('2026-12-25T12:00Z') });
   expect(parseTime(text).toISOString()).toBe(expected);
 });

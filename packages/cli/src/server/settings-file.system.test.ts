@@ -20,7 +20,7 @@ limits:
   valueBytesMax: 1_000
 `;
 
-test('settings in YAML are those in JSON, with whatever line ends and mark an editor writes', async () => {
+test('a YAML settings file gives the same settings as JSON, also with CRLF or a byte-order mark', async () => {
   const settings = { node: 'a', bootstrap: ['a', 'b'], peers: [{ node: 'b', peerUrl: 'ws://10.0.0.2:7111' }] };
   for (const text of [yaml, `\uFEFF${yaml}`, yaml.replaceAll('\n', '\r\n')])
     expect(await read('node.yaml', text)).toMatchObject(settings);
@@ -28,7 +28,7 @@ test('settings in YAML are those in JSON, with whatever line ends and mark an ed
   expect(await read('node.json', JSON.stringify(settings))).toEqual(settings);
 });
 
-test('what is no settings file says why, with the line', async () => {
+test('an invalid YAML settings file is rejected with the cause, and a syntax error with its line', async () => {
   const bombs = [
     'a: &a [1,2,3]',
     ...'bcdefghi'.split('').map((name, i) => `${name}: &${name} [${`*${'abcdefgh'[i]},`.repeat(9)}]`),
@@ -48,7 +48,7 @@ test('a name in YAML that looks like a number keeps its spelling', async () => {
   expect(await read('node.yaml', 'node: 01\nzone: 1.10\n')).toEqual({ node: '01', zone: '1.10' });
 });
 
-test.each(['node.json', 'node.yaml'])('%s may have 1 MiB and no more', async (name) => {
+test.each(['node.json', 'node.yaml'])('the settings file %s is limited to 1 MiB', async (name) => {
   expect(await read(name, '{}'.padEnd(2 ** 20))).toEqual({});
   await expect(read(name, '{}'.padEnd(2 ** 20 + 1))).rejects.toThrow('larger than the limit of 1048576 bytes');
 });

@@ -30,7 +30,7 @@ export function editQuietly(path: string): void {
   utimesSync(path, atimeMs / 1_000, mtimeMs / 1_000);
 }
 
-/** What people and programs do to the directory of an agent that has the files `main`, `common` and `sub/extra`. */
+/** The ways in which users and programs damage the directory of an agent that has the files `main`, `common` and `sub/extra`. */
 export const damages = {
   'an edit': ({ dir }) => writeFileSync(join(dir, 'main'), editMark.repeat(3)),
   'an edit that keeps the size and the time': ({ dir }) => editQuietly(join(dir, 'common')),

@@ -37,7 +37,7 @@ class Trial {
   #stored = A;
   #candidate: Texts | null = null;
   readonly #versions: Texts[] = [A];
-  /** What the follower takes to be active, or null after a failure. */
+  /** The version that the follower considers active, or null after a failure. */
   #active: Texts | null = null;
   #isRunning = false;
   #fault: Fault | null = null;
@@ -153,7 +153,7 @@ class Trial {
     return { target: targetOrNull(linkPath), texts, seconds };
   }
 
-  /** What is visible changes only with the link, and then to a whole version in which each changed file is newer. */
+  /** The visible files change only with the link, and then to a whole version in which each changed file is newer. */
   #look(): void {
     const [before, now] = [this.#view, this.#currentView()];
     this.#view = now;

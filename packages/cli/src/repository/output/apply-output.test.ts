@@ -54,7 +54,7 @@ test.each(['json', 'markdown'])('with the format %s, progress goes to standard e
   expect(printed([step('a/', 'gate')], format)).toEqual({ out: '', err: 'a/: running the gate\n' });
 });
 
-test('text from the cluster starts no line, and is no command to a terminal or to GitHub Actions', () => {
+test('text from the cluster cannot start a line, or inject a command into a terminal or GitHub Actions', () => {
   const text = '\n::error::x\r\u001b[2J##[error]';
   const hostile = [abortedResult('a/', '::error::x', text), targetResult('::error::/', 'failed', { message: text })];
   const { out } = printed([{ prefix: 'a/', kind: 'resumed', id: text }, ...hostile.map(ended)]);
@@ -89,7 +89,7 @@ function liveView(size = { columns: 60, rows: 24 }) {
   return { progress: new ApplyProgress({ terminal, output: 'table' }), write, screen };
 }
 
-test('on a terminal, each running target has one line below the lasting ones, until the end', () => {
+test('on a terminal, each running target has one live line below the permanent output, until the run ends', () => {
   const { progress, screen } = liveView();
   for (const event of [step('a/', 'stage'), step('b/', 'stage'), step('c/', 'stage'), step('a/', 'tally', 1)])
     progress.take(event);

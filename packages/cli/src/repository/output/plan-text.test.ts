@@ -147,7 +147,7 @@ test('a file that is a secret of one target is hidden in the others too', () => 
   expect(JSON.stringify(repositoryPlanJson(plan, {}))).not.toContain('level');
 });
 
-test('no line of a plan is a command to GitHub Actions', () => {
+test('no line of a plan can be read as a workflow command of GitHub Actions', () => {
   const context = '::error::x\n##[error]y\n::1 localhost\n';
   const plan = repositoryPlan([targetPlan('a/', [{ path: 'f', from: `${context}1\n`, to: `${context}2\n` }])]);
   for (const format of ['table', 'markdown'])
