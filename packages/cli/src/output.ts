@@ -88,3 +88,8 @@ export function jsonValue(bytes: Uint8Array | null): { value: string | null } | 
     return { valueBase64: Buffer.from(bytes).toString('base64') };
   }
 }
+
+/** Formats a count with its noun, such as `1 key` or `3 keys`. */
+export function countOf(count: number, what: string): string {
+  return `${count} ${what}${count === 1 ? '' : 's'}`;
+}

@@ -2,8 +2,7 @@ import { validateEntriesMax, violationText } from '@skerry/protocol';
 import type { Database } from '../database.ts';
 import { CliError, exitCode, isTypedError } from '../exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
-import { countOf } from '../files/report.ts';
-import { visible } from '../output.ts';
+import { countOf, visible } from '../output.ts';
 import type { BackupKey } from './read.ts';
 
 const listedMax = 20;

@@ -28,8 +28,8 @@ import {
 import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import { fileOutput, terminalOutput, type Output } from '../files/output-file.ts';
-import { countOf, Spinner } from '../files/report.ts';
-import { formatJson, visible, type OutputFormat } from '../output.ts';
+import { Spinner } from '../output/spinner.ts';
+import { countOf, formatJson, visible, type OutputFormat } from '../output.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
 import { SchemaApi } from '../schemas/schema-api.ts';
 import { resolveOutput, type ConnectionFlags } from '../settings.ts';

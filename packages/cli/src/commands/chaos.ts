@@ -9,7 +9,7 @@ import { isRunning, untilSettled } from '../dev/settled.ts';
 import { readRunningDevState, requireRunningDevState, type DevNodeState, type DevState } from '../dev/state-file.ts';
 import { nodeActions, type NodeAction } from '../dev/supervisor.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { Spinner } from '../files/report.ts';
+import { Spinner } from '../output/spinner.ts';
 import { formatJson, visible } from '../output.ts';
 import { withLogin } from '../login/login-token.ts';
 import { credentialsFor, credentialsIn, dataDirOf, resolveOutput } from '../settings.ts';

@@ -11,8 +11,8 @@ import {
 import { checkConvergence, type DifferingKey, type Verdict } from '../convergence/check.ts';
 import { sameEntry } from '../convergence/entries.ts';
 import { CliError, exitCode } from '../exit-code.ts';
-import { countOf, Spinner } from '../files/report.ts';
-import { formatJson, formatTable, shorten, visible } from '../output.ts';
+import { Spinner } from '../output/spinner.ts';
+import { countOf, formatJson, formatTable, shorten, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 import { shownJsonOrError, shownOf, shownTextOrError } from '../shown.ts';
 

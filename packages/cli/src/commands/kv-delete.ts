@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { printDelete } from '../print-responses.ts';
 import { callOptions, onSession, withConnection, withDeadline, type CliContext, type Session } from '../command.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { Spinner } from '../files/report.ts';
+import { Spinner } from '../output/spinner.ts';
 import { formatJson, visible } from '../output.ts';
 import { prefixHint } from '../suggestions.ts';
 import { isLocal, withMessage, withWriteFlags, writeOptions, type WriteFlags } from './call-flags.ts';

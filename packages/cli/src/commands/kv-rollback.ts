@@ -14,14 +14,13 @@ import {
 } from '../command.ts';
 import type { HistoryCalls } from '../database.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
-import { countOf } from '../files/report.ts';
 import { groupOptions } from '../help.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import { requireHistory } from '../history/missing.ts';
 import { differenceJson } from '../history/difference-json.ts';
 import { parsePoint, pointText, type Point } from '../history/point.ts';
 import { printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
-import { formatJson, visible } from '../output.ts';
+import { countOf, formatJson, visible } from '../output.ts';
 import { isYes, type Terminal } from '../terminal.ts';
 import { schemaOption, withMessage, withSkipSchema, type CallFlags, type SchemaFlags } from './call-flags.ts';
 

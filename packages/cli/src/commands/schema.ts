@@ -11,9 +11,9 @@ import {
 import { Command, Option } from 'commander';
 import { onRun, withConnection, type CliContext } from '../command.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
-import { countOf, Spinner } from '../files/report.ts';
+import { Spinner } from '../output/spinner.ts';
 import { ApiError, settingsOf } from '../http-api.ts';
-import { formatJson, formatTable, visible, type OutputFormat } from '../output.ts';
+import { countOf, formatJson, formatTable, visible, type OutputFormat } from '../output.ts';
 import { SchemaApi } from '../schemas/schema-api.ts';
 import { readSchemaFile } from '../schemas/schema-file.ts';
 import { warningsOf } from '../schemas/warnings.ts';

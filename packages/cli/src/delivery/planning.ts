@@ -12,9 +12,10 @@ import {
 } from '../command.ts';
 import { CliError, exitCode } from '../exit-code.ts';
 import { excludeOption } from '../files/exclude.ts';
-import { countOf, executableWarning, Spinner } from '../files/report.ts';
+import { executableWarning } from '../files/report.ts';
+import { Spinner } from '../output/spinner.ts';
 import { keyFromArgument } from '../key-text.ts';
-import { visible } from '../output.ts';
+import { countOf, visible } from '../output.ts';
 import type { ConnectionFlags } from '../settings.ts';
 
 export interface PlanFlags extends ConnectionFlags, DeadlineFlags {

@@ -9,8 +9,8 @@ import {
 } from '@skerry/delivery';
 import { callOptions, type CliContext, type Session } from '../command.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { countOf, Spinner } from '../files/report.ts';
-import { formatJson, visible } from '../output.ts';
+import { Spinner } from '../output/spinner.ts';
+import { countOf, formatJson, visible } from '../output.ts';
 import { describeFailure } from '../print-responses.ts';
 import { applyInStages, changesKeys } from '../rollout/apply.ts';
 import { settingsOf, type StageFlags } from '../rollout/flags.ts';

@@ -5,7 +5,7 @@ import { filesOf } from '../certs/files.ts';
 import { readCredentials, type Credentials, type CredentialSettings } from '../credentials.ts';
 import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
 import { readSecret } from '../secret-variables.ts';
-import { Spinner } from '../files/report.ts';
+import { Spinner } from '../output/spinner.ts';
 import { formatJson, formatTable } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import { fetchLoadFromMetrics, autoscale, chaosOf } from './autoscaling.ts';

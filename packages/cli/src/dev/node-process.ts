@@ -1,9 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync, renameSync, statSync } from 'node:fs';
+import type { NodeState } from './state-file.ts';
 
 /** `stopped`: not started, or stopped on request. `crashed`: exited unexpectedly. */
-export type NodeState = 'running' | 'paused' | 'stopped' | 'crashed';
-
 export interface NodeExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;

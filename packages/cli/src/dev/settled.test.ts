@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeState } from './node-process.ts';
 import { recoveryProblem, type NodeAnswer } from './settled.ts';
-import type { DevState } from './state-file.ts';
+import type { DevState, NodeState } from './state-file.ts';
 
 type States = Readonly<Record<string, NodeState>>;
 

@@ -2,7 +2,8 @@ import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import type { CertificateFiles } from '@skerry/sockets';
 import { CliError } from '../exit-code.ts';
-import type { NodeState } from './node-process.ts';
+
+export type NodeState = 'running' | 'paused' | 'stopped' | 'crashed';
 
 /**
  * The state of a running dev cluster, which other `skerry` commands read from `<data>/dev.json`. Only its owner can

@@ -11,7 +11,9 @@ import { LineError } from './lines.ts';
 import { joinChecker } from './prefix-join.ts';
 import { storedBytes, type ExportedKey } from './records.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
-import { countOf, Spinner, type TransferReport } from './report.ts';
+import { type TransferReport } from './report.ts';
+import { Spinner } from '../output/spinner.ts';
+import { countOf } from '../output.ts';
 
 export interface FileImport extends EntryOptions {
   readonly call: ApplyOptions;

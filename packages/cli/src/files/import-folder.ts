@@ -8,7 +8,9 @@ import { ByteSemaphore } from './byte-semaphore.ts';
 import { lockKeySkipReason } from './lock-keys.ts';
 import { joinChecker } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
-import { countOf, executableWarning, Spinner, type TransferReport, type Skipped } from './report.ts';
+import { executableWarning, type TransferReport, type Skipped } from './report.ts';
+import { Spinner } from '../output/spinner.ts';
+import { countOf } from '../output.ts';
 
 export interface FolderImport extends WalkOptions {
   readonly call: WriteOptions;

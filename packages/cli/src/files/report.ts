@@ -1,7 +1,6 @@
 import type { Skipped } from '@skerry/delivery';
 import { exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson, visible } from '../output.ts';
-import type { OutputFormat } from '../output.ts';
+import { countOf, formatJson, visible, type OutputFormat } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 
 export type { Skipped };
@@ -135,37 +134,9 @@ function counted(what: string, all: readonly Skipped[]): string {
     .join('');
 }
 
-export function countOf(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
-}
-
 /** The warning for executable files whose content is stored without their mode. */
 export function executableWarning(paths: readonly string[]): string {
   const [first] = paths.toSorted();
   const subject = paths.length === 1 ? `${first} is` : `${first} and ${countOf(paths.length - 1, 'other file')} are`;
   return `${subject} executable, but Skerry stores no file modes; use --executable with skerry agent`;
-}
-
-const spinnerEveryMs = 100;
-
-/** A progress line on standard error. Prints nothing unless that is a terminal. */
-export class Spinner {
-  readonly #terminal: Terminal;
-  #shownMs = Number.NEGATIVE_INFINITY;
-
-  constructor(terminal: Terminal) {
-    this.#terminal = terminal;
-  }
-
-  show(text: string): void {
-    const nowMs = performance.now();
-    if (!this.#terminal.errIsTty || nowMs - this.#shownMs < spinnerEveryMs) return;
-    this.#shownMs = nowMs;
-    this.#terminal.err(`\r${visible(text)}\u001b[K`);
-  }
-
-  /** Clears the line. */
-  end(): void {
-    if (this.#shownMs > Number.NEGATIVE_INFINITY) this.#terminal.err('\r\u001b[K');
-  }
 }

@@ -1,5 +1,4 @@
-import { countOf } from '../files/report.ts';
-import { visible } from '../output.ts';
+import { countOf, visible } from '../output.ts';
 import { briefMarkdown, withoutLogCommands, type Markup } from './markup.ts';
 import { blockPart, fixedPart, type ListOptions, type Part } from './parts.ts';
 

@@ -7,8 +7,9 @@ import {
 } from '@skerry/delivery';
 import { callOptions, type Session } from '../command.ts';
 import { clientOf, warnOfFailover } from '../delivery/planning.ts';
-import { countOf, executableWarning, Spinner } from '../files/report.ts';
-import { visible } from '../output.ts';
+import { executableWarning } from '../files/report.ts';
+import { Spinner } from '../output/spinner.ts';
+import { countOf, visible } from '../output.ts';
 import type { Terminal } from '../terminal.ts';
 import type { SourceFlags } from './flags.ts';
 

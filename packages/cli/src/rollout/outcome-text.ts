@@ -8,8 +8,7 @@ import {
   type RolloutSummary,
   type Tally,
 } from '@skerry/delivery';
-import { countOf } from '../files/report.ts';
-import { visible } from '../output.ts';
+import { countOf, visible } from '../output.ts';
 
 const namesShownMax = 10;
 

@@ -9,7 +9,7 @@ import {
 import type { Session } from '../command.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
-import { Spinner } from '../files/report.ts';
+import { Spinner } from '../output/spinner.ts';
 import { shellGate } from './gate.ts';
 import { outcomeText, shellWord, tallyText } from './outcome-text.ts';
 import { progressLines } from './progress-text.ts';

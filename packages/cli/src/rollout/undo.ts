@@ -4,8 +4,7 @@ import { confirm } from '../delivery/confirm.ts';
 import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { clientOf } from '../delivery/planning.ts';
 import { exitCode, type ExitCode } from '../exit-code.ts';
-import { countOf } from '../files/report.ts';
-import { formatJson, visible } from '../output.ts';
+import { countOf, formatJson, visible } from '../output.ts';
 import { changesJson, changesText } from './changes-text.ts';
 import { namesText } from './outcome-text.ts';
 

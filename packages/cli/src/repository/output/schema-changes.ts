@@ -1,7 +1,7 @@
 import type { TargetPlan } from '@skerry/delivery';
 import type { PrefixSchema } from '@skerry/protocol';
 import { diffPart, digestOf, originParts, type Origin } from '../../delivery/plan-chapters.ts';
-import { countOf } from '../../files/report.ts';
+import { countOf } from '../../output.ts';
 import { patchOf } from '../../history/patch.ts';
 import type { Markup } from '../../report/markup.ts';
 import { fixedPart, type Part } from '../../report/parts.ts';
