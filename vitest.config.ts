@@ -86,7 +86,7 @@ const sharing = [
   // The tests in `http` stay isolated, because Fastify's injected requests leave timers that would fire in a later file.
   'packages/server/src/{*,!(http)/**/*}.system.test.ts',
   // `commands` runs `skerry server` in its process. That and `login` leave signal handlers.
-  'packages/cli/src/{*,{agent,backup,dev,server}/*,commands/!(commands)}.system.test.ts',
+  'packages/cli/src/{{agent,backup,client,cluster,dev,server,session,startup}/*,commands/!(commands)}.system.test.ts',
   'test/integration/{agent,chart,cli,deploy,faults,http,link-nats,monitoring,region,schemas,secure,versions}/!(login).system.test.ts',
   'packages/{link-direct,storage-lmdb}/src/**/!(folder-lock).system.test.ts',
 ];

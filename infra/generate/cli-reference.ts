@@ -1,5 +1,5 @@
-import { withConnection, withDeadline, withWaitRegions } from '../../packages/cli/src/command.ts';
-import { sharedGroups } from '../../packages/cli/src/help.ts';
+import { withConnection, withDeadline, withWaitRegions } from '../../packages/cli/src/session/command.ts';
+import { sharedGroups } from '../../packages/cli/src/session/help.ts';
 import { buildProgram } from '../../packages/cli/src/program.ts';
 import { testTerminal } from '../../packages/cli/src/testing/test-terminal.ts';
 

@@ -1,10 +1,10 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { commandNamed } from './command-named.ts';
-import { CompiledCode } from './compiled-code.ts';
+import { commandNamed } from './arguments/command-named.ts';
 import type * as Program from './index.ts';
 import { holdHangUp } from './server/hang-up.ts';
-import { setServerFlags } from './server-flags.ts';
+import { CompiledCode } from './startup/compiled-code.ts';
+import { setServerFlags } from './startup/server-flags.ts';
 
 /** The delay before a node saves its code cache. By then it has run all its common code paths. */
 const serverSaveCacheAfterMs = 15_000;

@@ -1,14 +1,14 @@
 import type { SkerryError } from '@skerry/client';
 import { Command, CommanderError } from 'commander';
-import { commandNamed, splitSettings } from './command-named.ts';
-import type { CliContext } from './command.ts';
-import { CliError, exitCode, isTypedError, type ExitCode } from './exit-code.ts';
-import { layOutHelp } from './help.ts';
-import { inputEncodingProblem } from './input-encoding.ts';
-import { visible } from './output.ts';
-import { expandShortcut } from './shortcuts.ts';
-import { suggestionLine, setWarning, wrongTypeHint } from './suggestions.ts';
-import { processTerminal, type Terminal } from './terminal.ts';
+import { commandNamed, splitSettings } from './arguments/command-named.ts';
+import { inputEncodingProblem } from './arguments/input-encoding.ts';
+import { expandShortcut } from './arguments/shortcuts.ts';
+import { suggestionLine, setWarning, wrongTypeHint } from './arguments/suggestions.ts';
+import { CliError, exitCode, isTypedError, type ExitCode } from './base/exit-code.ts';
+import { processTerminal, type Terminal } from './base/terminal.ts';
+import { visible } from './output/format.ts';
+import type { CliContext } from './session/command.ts';
+import { layOutHelp } from './session/help.ts';
 import { cliTypes } from './types/registry.ts';
 
 interface CommandEntry {
@@ -257,7 +257,7 @@ function insertFlagsAfterCommand(program: Command, words: readonly string[], set
 }
 
 const connectToNodes: CliContext['connect'] = async (endpoints, signal, options) => {
-  const { connectDatabase } = await import('./client-database.ts');
+  const { connectDatabase } = await import('./client/client-database.ts');
   return connectDatabase(endpoints, signal, options);
 };
 

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { connect, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectDatabase } from '../../../packages/cli/src/client-database.ts';
+import { connectDatabase } from '../../../packages/cli/src/client/client-database.ts';
 import { until } from '../../../packages/server/src/testing/until.ts';
 import { endpointOf, skerry, startRegion } from './in-process.ts';
 

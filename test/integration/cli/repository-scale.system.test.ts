@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Client } from '@skerry/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connectDatabase } from '../../../packages/cli/src/client-database.ts';
+import { connectDatabase } from '../../../packages/cli/src/client/client-database.ts';
 import { runCli } from '../../../packages/cli/src/program.ts';
 import { testTerminal } from '../../../packages/cli/src/testing/test-terminal.ts';
 import { HttpRegion } from '../../../packages/server/src/testing/http-region.ts';

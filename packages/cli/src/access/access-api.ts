@@ -1,5 +1,5 @@
-import type { CliContext } from '../command.ts';
-import { callApi, type Api, type ApiRequest } from '../http-api.ts';
+import type { CliContext } from '../session/command.ts';
+import { callApi, type Api, type ApiRequest } from '../session/http-api.ts';
 
 export interface Rule {
   readonly prefix: string;

@@ -1,4 +1,4 @@
-import { formatTable, visible } from '../output.ts';
+import { formatTable, visible } from '../output/format.ts';
 import type { Binding, Issuer, Limit, Login, Role, Rule, Token } from './access-api.ts';
 
 export function ruleTable(rules: readonly Rule[]): string {

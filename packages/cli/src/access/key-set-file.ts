@@ -1,7 +1,7 @@
 import { readText } from '@skerry/base';
-import { readBinaryFile, settingsBytesMax, settingsIn } from '../files/text-file.ts';
-import { parseJson } from '../json.ts';
-import { visible } from '../output.ts';
+import { parseJson } from '../base/json.ts';
+import { readBinaryFile, settingsBytesMax, settingsIn } from '../base/text-file.ts';
+import { visible } from '../output/format.ts';
 
 const remedy =
   '--jwks-file takes a JSON Web Key Set, {"keys": [...]}: save the document at the provider\'s jwks_uri (for Kubernetes: kubectl get --raw /openid/v1/jwks), or omit the flag so that the nodes fetch it';

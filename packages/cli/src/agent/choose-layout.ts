@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
 import { lstatOrNull, statOrNull, targetOrNull } from './disk.ts';
 import type { LayoutName } from './file-set.ts';
 import type { Layout } from './layout.ts';

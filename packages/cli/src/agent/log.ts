@@ -1,5 +1,5 @@
-import { formatJson, visible, type OutputFormat } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { formatJson, visible, type OutputFormat } from '../output/format.ts';
 
 type AgentEvent = 'started' | 'switched' | 'reloaded' | 'state' | 'connected' | 'output' | 'problem' | 'stopped';
 

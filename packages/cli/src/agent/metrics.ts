@@ -1,7 +1,7 @@
 import type { InstanceStatus } from '@skerry/config';
 import { listen, makeServer } from '@skerry/sockets';
 import { Counter, Gauge, Registry } from 'prom-client';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
 import { agentMetricHelp } from './metric-help.ts';
 
 export interface AgentStatus {

@@ -9,7 +9,7 @@ import {
   type PrefixVersion,
   type RolloutOptions,
 } from '@skerry/config';
-import { CliError, exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
 import { CommandOutput } from './command-output.ts';
 import { decrypterOf, formatsOf, type DecryptionOptions } from './decryption.ts';
 import { probeHealth } from './hooks.ts';

@@ -1,6 +1,6 @@
 import type { EncryptedValue } from '@skerry/config';
 import { sopsTypeOf } from '@skerry/protocol';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
 import { runFilter, runHook, type HookOptions, type OutputPolicy } from './hooks.ts';
 
 export interface SopsOptions extends Pick<HookOptions, 'env'>, Pick<OutputPolicy, 'onOutput'> {

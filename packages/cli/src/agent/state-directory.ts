@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { lockFileName, lockFolder, requireUnlocked, StorageOpenError } from '@skerry/storage-lmdb';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
 import { contentOrNull, lstatOrNull, statOrNull, unlessDiskFull } from './disk.ts';
 import type { Layout } from './layout.ts';
 import type { TreeContext } from './version-tree.ts';

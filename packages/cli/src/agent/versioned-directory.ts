@@ -1,5 +1,5 @@
 import { basename, join, resolve } from 'node:path';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
 import { chooseLayout } from './choose-layout.ts';
 import { contentOrNull, lstatOrNull, namesIn, removeTree, systemDisk, type Disk } from './disk.ts';
 import { digestOf, type FileSet, type LayoutName } from './file-set.ts';

@@ -1,7 +1,7 @@
 import { callAccess, type AccessRules, type Binding, type Token } from '../access/access-api.ts';
-import type { CliContext } from '../command.ts';
-import { ApiError, type Api } from '../http-api.ts';
-import { visible } from '../output.ts';
+import { visible } from '../output/format.ts';
+import type { CliContext } from '../session/command.ts';
+import { ApiError, type Api } from '../session/http-api.ts';
 import { needsUpgrade, onceFinalized, needsLaterVersion, type Finalized } from './finalization.ts';
 import { olderFormsOf } from './older-forms.ts';
 import type { BackupAccess } from './read.ts';

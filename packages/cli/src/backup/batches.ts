@@ -1,6 +1,6 @@
 import { partitionOf } from '@skerry/protocol';
-import type { Database } from '../database.ts';
-import { isTypedError } from '../exit-code.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import type { Database } from '../cluster/database.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
 import type { BackupKey } from './read.ts';
 

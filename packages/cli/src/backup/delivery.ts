@@ -1,12 +1,12 @@
 import { equalBytes } from '@skerry/base';
 import { recordKey, schemaKeys } from '@skerry/protocol';
-import type { Session } from '../command.ts';
-import { CliError, exitCode, isTypedError } from '../exit-code.ts';
+import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
+import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
-import { ApiError } from '../http-api.ts';
-import { countOf, visible } from '../output.ts';
 import type { SchemaApi } from '../schemas/schema-api.ts';
+import type { Session } from '../session/command.ts';
+import { ApiError } from '../session/http-api.ts';
 import { needsUpgrade, onceFinalized, needsLaterVersion } from './finalization.ts';
 import type { BackupRecord, BackupSchema } from './read.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { isTypedError } from '../exit-code.ts';
-import { ApiError } from '../http-api.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import { ApiError } from '../session/http-api.ts';
 
 /** A new region finalizes by itself, about a second after it is ready. */
 const finalizeMsMax = 5_000;

@@ -3,8 +3,8 @@ import { createReadStream, statSync } from 'node:fs';
 import { open, unlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { cannotWrite } from '../files/output-file.ts';
-import type { Terminal } from '../terminal.ts';
+import { cannotWrite } from '../base/output-file.ts';
+import type { Terminal } from '../base/terminal.ts';
 import type { BackupInput } from './read.ts';
 
 const chunkBytes = 1_024 * 1_024;

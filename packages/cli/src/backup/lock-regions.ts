@@ -1,8 +1,8 @@
-import type { Session } from '../command.ts';
-import { isTypedError } from '../exit-code.ts';
+import { isTypedError } from '../base/exit-code.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
-import { visible } from '../output.ts';
+import { visible } from '../output/format.ts';
 import { assignCommand, type LockAssignment } from '../regions/lock-rules.ts';
+import type { Session } from '../session/command.ts';
 
 /**
  * Restores the saved lock-region rules of the prefixes that have none, and returns how many. It never changes a rule,

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { RegionId } from '@skerry/base';
 import { valueTypes, type HttpEntry, type HttpSchemaResponse, type HttpView } from '@skerry/protocol';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
 import { decompressed } from '../files/decompress.ts';
-import { storedRegister, type ExportedValue } from '../files/records.ts';
 import type { LockAssignment } from '../regions/lock-rules.ts';
+import { storedRegister, type ExportedValue } from '../types/records.ts';
 
 /** The header line of a backup. */
 export interface BackupHeader {

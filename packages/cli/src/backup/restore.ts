@@ -1,13 +1,13 @@
 import { setMaxListeners } from 'node:events';
 import { forEachLimited } from '@skerry/base';
-import type { Database } from '../database.ts';
-import { CliError, exitCode, isTypedError } from '../exit-code.ts';
+import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import type { Database } from '../cluster/database.ts';
 import { applyStored, elementGate, type ApplyOptions } from '../files/apply-record.ts';
 import { lockKeySkipReason } from '../files/lock-keys.ts';
-import type { ExportedKey } from '../files/records.ts';
+import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
-import { countOf, visible } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import type { ExportedKey } from '../types/records.ts';
 import { cliType } from '../types/registry.ts';
 import { batchesOf, writeTogether } from './batches.ts';
 import { readBackup, type BackupInput, type BackupKey } from './read.ts';

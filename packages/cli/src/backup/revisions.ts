@@ -1,7 +1,7 @@
-import { AdminRefusal, type AdminConnection } from '../admin.ts';
-import type { Session } from '../command.ts';
-import { visible } from '../output.ts';
+import { AdminRefusal, type AdminConnection } from '../cluster/admin.ts';
+import { visible } from '../output/format.ts';
 import { requestOwnRegion } from '../regions/own-region.ts';
+import type { Session } from '../session/command.ts';
 
 /**
  * Makes an empty region skip the revisions of the backup's region, from which etcd and Consul clients would otherwise

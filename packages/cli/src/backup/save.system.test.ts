@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { NodeStatus } from '@skerry/protocol';
 import { expect, it } from 'vitest';
-import type { Database } from '../database.ts';
+import type { Database } from '../cluster/database.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { backupChunks, nextPart } from './save.ts';
 

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { NodeId } from '@skerry/base';
 import { consistentCut, type CutPoint, type NodeStatus, type PartitionHistory } from '@skerry/protocol';
-import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../admin.ts';
-import type { Session } from '../command.ts';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
+import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
+import type { Session } from '../session/command.ts';
 
 interface BackupScope {
   readonly prefix: string;

@@ -1,8 +1,8 @@
 import { validateEntriesMax, violationText } from '@skerry/protocol';
-import type { Database } from '../database.ts';
-import { CliError, exitCode, isTypedError } from '../exit-code.ts';
+import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import type { Database } from '../cluster/database.ts';
 import type { ApplyOptions } from '../files/apply-record.ts';
-import { countOf, visible } from '../output.ts';
+import { countOf, visible } from '../output/format.ts';
 import type { BackupKey } from './read.ts';
 
 const listedMax = 20;

@@ -3,13 +3,13 @@ import { Command, Option } from 'commander';
 import { callAccess, type Binding, type Issuer, type Login, type Rule } from '../access/access-api.ts';
 import { bindingTable, issuerTable, loginLine, ruleTable } from '../access/access-text.ts';
 import { readKeySetFile } from '../access/key-set-file.ts';
-import { collect, onRun, parseDuration, withConnection, type CliContext } from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { readTextFile, settingsBytesMax } from '../files/text-file.ts';
-import { groupOptions } from '../help.ts';
-import { ApiError, settingsOf } from '../http-api.ts';
-import { formatJson, formatTable, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { readTextFile, settingsBytesMax } from '../base/text-file.ts';
+import { formatJson, formatTable, visible } from '../output/format.ts';
+import { collect, onRun, parseDuration, withConnection, type CliContext } from '../session/command.ts';
+import { groupOptions } from '../session/help.ts';
+import { ApiError, settingsOf } from '../session/http-api.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface IssuerFlags extends ConnectionFlags {
   readonly url: string;

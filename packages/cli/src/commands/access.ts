@@ -17,11 +17,11 @@ import {
   ruleTable,
   tokenTable,
 } from '../access/access-text.ts';
-import { collect, onRun, parseCount, parseSize, withConnection, type CliContext } from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { settingsOf } from '../http-api.ts';
-import { formatJson, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { formatJson, visible } from '../output/format.ts';
+import { collect, onRun, parseCount, parseSize, withConnection, type CliContext } from '../session/command.ts';
+import { settingsOf } from '../session/http-api.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 import { explainCommand, setBindingCommand, setIssuerCommand } from './access-jwt.ts';
 
 interface RoleFlags extends ConnectionFlags, Limit {

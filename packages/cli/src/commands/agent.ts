@@ -5,12 +5,20 @@ import type { LayoutName } from '../agent/file-set.ts';
 import { isUrl } from '../agent/hooks.ts';
 import { layersProblem, splitLayers } from '../agent/layers.ts';
 import { logTo } from '../agent/log.ts';
-import { onRun, parseCount, parseDuration, routeOf, withConnection, parseDelay, type CliContext } from '../command.ts';
-import { CredentialFileError } from '../credentials.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { CredentialFileError } from '../cluster/credentials.ts';
 import { clientOf, parsePrefix } from '../delivery/planning.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { groupOptions } from '../help.ts';
-import { resolveOutput, resolveHome, resolveSettings, type ConnectionFlags } from '../settings.ts';
+import {
+  onRun,
+  parseCount,
+  parseDuration,
+  routeOf,
+  withConnection,
+  parseDelay,
+  type CliContext,
+} from '../session/command.ts';
+import { groupOptions } from '../session/help.ts';
+import { resolveOutput, resolveHome, resolveSettings, type ConnectionFlags } from '../session/settings.ts';
 
 interface AgentFlags extends ConnectionFlags {
   readonly prefix: string;

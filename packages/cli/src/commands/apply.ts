@@ -1,14 +1,14 @@
 import { Command, Option } from 'commander';
-import { onRun, runSession, type CliContext } from '../command.ts';
+import { CliError } from '../base/exit-code.ts';
 import { withPlanFlags } from '../delivery/planning.ts';
-import { applyDirectory, forgetPrefix } from '../delivery/write-directory.ts';
-import { CliError } from '../exit-code.ts';
-import { groupOptions } from '../help.ts';
 import { applyManifest, type RepositoryApplyFlags } from '../repository/apply.ts';
 import { requireDirectory, singlePrefix, withManifest, withRepositoryApply } from '../repository/flags.ts';
 import { removeTarget } from '../repository/remove.ts';
+import { applyDirectory, forgetPrefix } from '../repository/write-directory.ts';
 import { settingsOf, withStages } from '../rollout/flags.ts';
-import { withMessage } from './call-flags.ts';
+import { withMessage } from '../session/call-flags.ts';
+import { onRun, runSession, type CliContext } from '../session/command.ts';
+import { groupOptions } from '../session/help.ts';
 
 interface ApplyFlags extends RepositoryApplyFlags {
   readonly forget?: boolean;

@@ -11,9 +11,18 @@ import {
   type BackupInput,
   type BackupSchema,
 } from '../backup/read.ts';
-import { backupChunks } from '../backup/save.ts';
 import { restore, type RestoreMode, type RestoreCounts } from '../backup/restore.ts';
 import { skipEarlierRevisions } from '../backup/revisions.ts';
+import { backupChunks } from '../backup/save.ts';
+import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { fileOutput, terminalOutput, type Output } from '../base/output-file.ts';
+import type { Terminal } from '../base/terminal.ts';
+import type { ApplyOptions } from '../files/apply-record.ts';
+import { countOf, formatJson, visible, type OutputFormat } from '../output/format.ts';
+import { Spinner } from '../output/spinner.ts';
+import type { LockAssignment } from '../regions/lock-rules.ts';
+import { SchemaApi } from '../schemas/schema-api.ts';
+import { schemaOption, withSkipSchema, type SchemaFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -24,17 +33,8 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
-import type { ApplyOptions } from '../files/apply-record.ts';
-import { fileOutput, terminalOutput, type Output } from '../files/output-file.ts';
-import { Spinner } from '../output/spinner.ts';
-import { countOf, formatJson, visible, type OutputFormat } from '../output.ts';
-import type { LockAssignment } from '../regions/lock-rules.ts';
-import { SchemaApi } from '../schemas/schema-api.ts';
-import { resolveOutput, type ConnectionFlags } from '../settings.ts';
-import type { Terminal } from '../terminal.ts';
-import { schemaOption, withSkipSchema, type SchemaFlags } from './call-flags.ts';
+} from '../session/command.ts';
+import { resolveOutput, type ConnectionFlags } from '../session/settings.ts';
 
 export function backupCommand(context: CliContext): Command {
   const backup = new Command('backup').addHelpText(

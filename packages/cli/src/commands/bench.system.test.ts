@@ -2,8 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createTestDirectory, removeTestDirectory } from '../../../../test/lib/directories.mjs';
-import type { CliContext } from '../command.ts';
-import { exitCode } from '../exit-code.ts';
+import { exitCode } from '../base/exit-code.ts';
+import type { CliContext } from '../session/command.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
 import { benchCommand } from './bench.ts';
 

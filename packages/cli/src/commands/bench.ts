@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
-import { runChildCommand } from '../child-command.ts';
-import { onRun, type CliContext } from '../command.ts';
-import { CliError } from '../exit-code.ts';
-import { visible } from '../output.ts';
+import { runChildCommand } from '../base/child-command.ts';
+import { CliError } from '../base/exit-code.ts';
+import { visible } from '../output/format.ts';
+import { onRun, type CliContext } from '../session/command.ts';
 
 /**
  * The script that runs every npm script of the repository. This file is in `packages/cli/src/commands` or

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { isName } from '@skerry/base';
 import { dateOf, parseAll, splitNames } from '@skerry/sockets';
 import { Command } from 'commander';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { loopback, makeCertificates, type NodeCertificateRequest } from '../certs/folder.ts';
-import { collect, onRun, parseCount, withOutput, type CliContext } from '../command.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson, formatTable, type OutputFormat } from '../output.ts';
-import { resolveOutput } from '../settings.ts';
+import { formatJson, formatTable, type OutputFormat } from '../output/format.ts';
+import { collect, onRun, parseCount, withOutput, type CliContext } from '../session/command.ts';
+import { resolveOutput } from '../session/settings.ts';
 
 export function certsCommand(context: CliContext): Command {
   return new Command('certs').addCommand(createCommand(context)).addCommand(showCommand(context));

@@ -1,19 +1,19 @@
 import { nodeId } from '@skerry/base';
 import { request } from '@skerry/sockets';
 import { Command } from 'commander';
-import { onRun, withOutput, type CliContext } from '../command.ts';
-import { readCredentials, type Credentials } from '../credentials.ts';
-import type { CallOptions, Database } from '../database.ts';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { readCredentials, type Credentials } from '../cluster/credentials.ts';
+import type { CallOptions, Database } from '../cluster/database.ts';
+import { readRunningDevState, requireRunningDevState, type DevNodeState, type DevState } from '../cluster/dev-state.ts';
 import { sendControlRequest } from '../dev/control.ts';
 import { isRunning, untilSettled } from '../dev/settled.ts';
-import { readRunningDevState, requireRunningDevState, type DevNodeState, type DevState } from '../dev/state-file.ts';
 import { nodeActions, type NodeAction } from '../dev/supervisor.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { Spinner } from '../output/spinner.ts';
-import { formatJson, visible } from '../output.ts';
 import { withLogin } from '../login/login-token.ts';
-import { credentialsFor, credentialsIn, dataDirOf, resolveOutput } from '../settings.ts';
-import type { OutputFormat } from '../output.ts';
+import { formatJson, visible } from '../output/format.ts';
+import type { OutputFormat } from '../output/format.ts';
+import { Spinner } from '../output/spinner.ts';
+import { onRun, withOutput, type CliContext } from '../session/command.ts';
+import { credentialsFor, credentialsIn, dataDirOf, resolveOutput } from '../session/settings.ts';
 
 interface ChaosFlags {
   readonly data?: string;

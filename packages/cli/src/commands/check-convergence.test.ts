@@ -1,7 +1,7 @@
 import { SkerryError } from '@skerry/client';
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { CliContext } from '../command.ts';
 import { runCli } from '../program.ts';
+import type { CliContext } from '../session/command.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal } from '../testing/test-terminal.ts';
 

@@ -1,4 +1,10 @@
 import { Command, Option } from 'commander';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { checkConvergence, type DifferingKey, type Verdict } from '../convergence/check.ts';
+import { sameEntry } from '../convergence/entries.ts';
+import { countOf, formatJson, formatTable, shorten, visible } from '../output/format.ts';
+import { shownJsonOrError, shownOf, shownTextOrError } from '../output/shown.ts';
+import { Spinner } from '../output/spinner.ts';
 import {
   collectList,
   onSession,
@@ -7,14 +13,8 @@ import {
   withConnection,
   type CliContext,
   type Session,
-} from '../command.ts';
-import { checkConvergence, type DifferingKey, type Verdict } from '../convergence/check.ts';
-import { sameEntry } from '../convergence/entries.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { Spinner } from '../output/spinner.ts';
-import { countOf, formatJson, formatTable, shorten, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { shownJsonOrError, shownOf, shownTextOrError } from '../shown.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface ConvergenceFlags extends ConnectionFlags {
   readonly region?: readonly string[];

@@ -1,12 +1,12 @@
 import { checkHistory, HistoryError, type HistoryVerdict } from '@skerry/checkers';
 import { Command } from 'commander';
+import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import { readTextFile } from '../base/text-file.ts';
+import { formatJson, visible } from '../output/format.ts';
+import type { OutputFormat } from '../output/format.ts';
+import { onRun, parseDuration, withOutput, type CliContext } from '../session/command.ts';
+import { resolveOutput } from '../session/settings.ts';
 import { convergenceCommand } from './check-convergence.ts';
-import { onRun, parseDuration, withOutput, type CliContext } from '../command.ts';
-import { exitCode, type ExitCode } from '../exit-code.ts';
-import { readTextFile } from '../files/text-file.ts';
-import { formatJson, visible } from '../output.ts';
-import { resolveOutput } from '../settings.ts';
-import type { OutputFormat } from '../output.ts';
 
 interface CheckFlags {
   readonly time: number;

@@ -1,6 +1,6 @@
 import { SkerryError } from '@skerry/client';
 import { describe, expect, test } from 'vitest';
-import type { ConflictRecord } from '../database.ts';
+import type { ConflictRecord } from '../cluster/database.ts';
 import { runCli } from '../program.ts';
 import { ciphertextPattern, sopsFile } from '../testing/encrypted-files.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';

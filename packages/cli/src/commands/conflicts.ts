@@ -1,6 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { describeFailure } from '../print-responses.ts';
+import { CliError, exitCode, isTypedError } from '../base/exit-code.ts';
+import type { ConflictRecord } from '../cluster/database.ts';
+import { changeText, explainConflict, valueText } from '../conflicts/explanation.ts';
+import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';
+import { restorationOf, restore } from '../conflicts/restore.ts';
+import { lockKeySkipReason } from '../files/lock-keys.ts';
+import { formatJson, shorten, visible, type Column } from '../output/format.ts';
+import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
+import { shownJsonOrError, shownOf, type Shown } from '../output/shown.ts';
+import {
+  withSkipSchema,
+  withWriteFlags,
+  writeOptions,
+  type CallFlags,
+  type WriteFlags,
+} from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -10,18 +25,9 @@ import {
   withDeadline,
   type CliContext,
   type Session,
-} from '../command.ts';
-import { LedgerFollower, ledgerOf, newestOf, recordOf } from '../conflicts/ledger.ts';
-import { restorationOf, restore } from '../conflicts/restore.ts';
-import { lockKeySkipReason } from '../files/lock-keys.ts';
-import { changeText, explainConflict, valueText } from '../conflicts/explanation.ts';
-import type { ConflictRecord } from '../database.ts';
-import { CliError, exitCode, isTypedError } from '../exit-code.ts';
-import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
-import { formatJson, shorten, visible, type Column } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { shownJsonOrError, shownOf, type Shown } from '../shown.ts';
-import { withSkipSchema, withWriteFlags, writeOptions, type CallFlags, type WriteFlags } from './call-flags.ts';
+} from '../session/command.ts';
+import { describeFailure } from '../session/print-responses.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 export function conflictsCommand(context: CliContext): Command {
   const conflicts = new Command('conflicts').addHelpText(

@@ -1,11 +1,11 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { onRun, parseCount, withOutput, type CliContext } from '../command.ts';
+import { CliError } from '../base/exit-code.ts';
 import { runDev } from '../dev/dev.ts';
 import { parseBounds, type Bounds } from '../dev/scaler.ts';
-import { CliError } from '../exit-code.ts';
-import { groupOptions } from '../help.ts';
-import { dataDirOf, resolveOutput } from '../settings.ts';
-import type { OutputFormat } from '../output.ts';
+import type { OutputFormat } from '../output/format.ts';
+import { onRun, parseCount, withOutput, type CliContext } from '../session/command.ts';
+import { groupOptions } from '../session/help.ts';
+import { dataDirOf, resolveOutput } from '../session/settings.ts';
 
 interface DevFlags {
   readonly regions?: number;

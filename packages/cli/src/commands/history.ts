@@ -1,10 +1,17 @@
 import { Command } from 'commander';
-import { callOptions, onSession, withConnection, withDeadline, type CliContext, type Session } from '../command.ts';
-import type { HistoryCalls } from '../database.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import type { HistoryCalls } from '../cluster/database.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
-import { formatJson, formatTable } from '../output.ts';
-import type { CallFlags } from './call-flags.ts';
+import { formatJson, formatTable } from '../output/format.ts';
+import type { CallFlags } from '../session/call-flags.ts';
+import {
+  callOptions,
+  onSession,
+  withConnection,
+  withDeadline,
+  type CliContext,
+  type Session,
+} from '../session/command.ts';
 
 export function historyCommand(context: CliContext): Command {
   const history = new Command('history').addHelpText(

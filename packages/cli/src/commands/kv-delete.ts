@@ -1,11 +1,18 @@
 import { Command } from 'commander';
-import { printDelete } from '../print-responses.ts';
-import { callOptions, onSession, withConnection, withDeadline, type CliContext, type Session } from '../command.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
+import { prefixHint } from '../arguments/suggestions.ts';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { formatJson, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
-import { formatJson, visible } from '../output.ts';
-import { prefixHint } from '../suggestions.ts';
-import { isLocal, withMessage, withWriteFlags, writeOptions, type WriteFlags } from './call-flags.ts';
+import { isLocal, withMessage, withWriteFlags, writeOptions, type WriteFlags } from '../session/call-flags.ts';
+import {
+  callOptions,
+  onSession,
+  withConnection,
+  withDeadline,
+  type CliContext,
+  type Session,
+} from '../session/command.ts';
+import { printDelete } from '../session/print-responses.ts';
 import { pages } from './kv-list.ts';
 
 interface DeleteFlags extends WriteFlags {

@@ -1,4 +1,12 @@
 import { Command, Option } from 'commander';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { fileOutput, terminalOutput } from '../base/output-file.ts';
+import { ExportFolder } from '../files/export-folder.ts';
+import { joinChecker } from '../files/prefix-join.ts';
+import { TransferReport } from '../files/report.ts';
+import { countOf, visible } from '../output/format.ts';
+import { Spinner } from '../output/spinner.ts';
+import { isLocal, withLocal, type LocalFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -7,17 +15,9 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { ExportFolder } from '../files/export-folder.ts';
-import { fileOutput, terminalOutput } from '../files/output-file.ts';
-import { joinChecker } from '../files/prefix-join.ts';
-import { formatLine, storedBytes, storedOf } from '../files/records.ts';
-import { TransferReport } from '../files/report.ts';
-import { Spinner } from '../output/spinner.ts';
-import { countOf, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { isLocal, withLocal, type LocalFlags } from './call-flags.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
+import { formatLine, storedBytes, storedOf } from '../types/records.ts';
 import { pages } from './kv-list.ts';
 
 /** The number of keys and values per request. */

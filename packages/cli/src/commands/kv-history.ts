@@ -1,6 +1,15 @@
 import { equalBytes } from '@skerry/base';
 import type { Change } from '@skerry/client';
 import { Command, Option } from 'commander';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { differenceJson } from '../history/difference-json.ts';
+import { reportIfHomeIsDown } from '../history/home.ts';
+import { noHistoryText, requireHistory } from '../history/missing.ts';
+import { parsePoint, parseTime, pointText, type Point } from '../history/point.ts';
+import { hiddenKeys, printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
+import { formatJson, jsonValue, shorten, visible, type Column } from '../output/format.ts';
+import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
+import { isLocal, withLocal, type CallFlags, type LocalFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -9,16 +18,7 @@ import {
   withDeadline,
   type CliContext,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { reportIfHomeIsDown } from '../history/home.ts';
-import { noHistoryText, requireHistory } from '../history/missing.ts';
-import { differenceJson } from '../history/difference-json.ts';
-import { parsePoint, parseTime, pointText, type Point } from '../history/point.ts';
-import { hiddenKeys, printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
-import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
-import { formatJson, jsonValue, shorten, visible, type Column } from '../output.ts';
-import { isLocal, withLocal, type CallFlags, type LocalFlags } from './call-flags.ts';
+} from '../session/command.ts';
 
 type Row = Change<Uint8Array> & { readonly isHidden?: boolean };
 

@@ -2,6 +2,13 @@ import { createReadStream, statSync, type Stats } from 'node:fs';
 import { readProblem } from '@skerry/base';
 import { excluding } from '@skerry/delivery';
 import { Command, Option } from 'commander';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { EntryEncoding } from '../files/entry-encoding.ts';
+import { excludeOption } from '../files/exclude.ts';
+import { importFile } from '../files/import-file.ts';
+import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
+import { TransferReport } from '../files/report.ts';
+import { isLocal, schemaOption, withSkipSchema, type SchemaFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -13,16 +20,9 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import type { EntryEncoding } from '../files/entry-encoding.ts';
-import { excludeOption } from '../files/exclude.ts';
-import { importFolder, maxBytesDefault } from '../files/import-folder.ts';
-import { importFile } from '../files/import-file.ts';
-import { TransferReport } from '../files/report.ts';
-import { groupOptions, sharedGroups } from '../help.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { isLocal, schemaOption, withSkipSchema, type SchemaFlags } from './call-flags.ts';
+} from '../session/command.ts';
+import { groupOptions, sharedGroups } from '../session/help.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface ImportFlags extends ConnectionFlags, DeadlineFlags, SchemaFlags {
   readonly prefix: string;

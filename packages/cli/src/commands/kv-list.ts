@@ -1,4 +1,11 @@
 import { Command } from 'commander';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Database, ListOptions, ListPage } from '../cluster/database.ts';
+import { jsonValue, shorten, type Column } from '../output/format.ts';
+import { keyArgument, keyLine } from '../output/key-text.ts';
+import { firstOf, jsonParts, printListing, tableParts } from '../output/listing.ts';
+import { shownJsonOrError, shownOf, shownText } from '../output/shown.ts';
+import { isLocal, withLocal, type LocalFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -7,15 +14,8 @@ import {
   withDeadline,
   type CliContext,
   type DeadlineFlags,
-} from '../command.ts';
-import type { Database, ListOptions, ListPage } from '../database.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { keyArgument, keyLine } from '../key-text.ts';
-import { firstOf, jsonParts, printListing, tableParts } from '../listing.ts';
-import { jsonValue, shorten, type Column } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { shownJsonOrError, shownOf, shownText } from '../shown.ts';
-import { isLocal, withLocal, type LocalFlags } from './call-flags.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 /** The number of keys per request. */
 const pageLimit = 500;

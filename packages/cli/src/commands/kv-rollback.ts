@@ -1,6 +1,15 @@
 import type { SkippedKey } from '@skerry/client';
 import { Command, Option } from 'commander';
-import { describeFailure } from '../print-responses.ts';
+import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
+import { isYes, type Terminal } from '../base/terminal.ts';
+import type { HistoryCalls } from '../cluster/database.ts';
+import { differenceJson } from '../history/difference-json.ts';
+import { reportIfHomeIsDown } from '../history/home.ts';
+import { requireHistory } from '../history/missing.ts';
+import { parsePoint, pointText, type Point } from '../history/point.ts';
+import { printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
+import { countOf, formatJson, visible } from '../output/format.ts';
+import { schemaOption, withMessage, withSkipSchema, type CallFlags, type SchemaFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onLongSession,
@@ -11,18 +20,9 @@ import {
   withWaitRegions,
   type CliContext,
   type Session,
-} from '../command.ts';
-import type { HistoryCalls } from '../database.ts';
-import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
-import { groupOptions } from '../help.ts';
-import { reportIfHomeIsDown } from '../history/home.ts';
-import { requireHistory } from '../history/missing.ts';
-import { differenceJson } from '../history/difference-json.ts';
-import { parsePoint, pointText, type Point } from '../history/point.ts';
-import { printPatches, withShowSecrets, type SecretFlags } from '../history/secrets.ts';
-import { countOf, formatJson, visible } from '../output.ts';
-import { isYes, type Terminal } from '../terminal.ts';
-import { schemaOption, withMessage, withSkipSchema, type CallFlags, type SchemaFlags } from './call-flags.ts';
+} from '../session/command.ts';
+import { groupOptions } from '../session/help.ts';
+import { describeFailure } from '../session/print-responses.ts';
 
 interface RollbackFlags extends CallFlags, SchemaFlags, SecretFlags {
   readonly prefix?: boolean;

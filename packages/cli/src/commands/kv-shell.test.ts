@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { CliContext } from '../command.ts';
 import { runCli } from '../program.ts';
+import type { CliContext } from '../session/command.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { testTerminal, type TestTerminal, type TestTerminalOptions } from '../testing/test-terminal.ts';
 

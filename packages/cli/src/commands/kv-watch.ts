@@ -1,9 +1,9 @@
 import { Command } from 'commander';
-import { onSession, parseCount, withConnection, type CliContext } from '../command.ts';
-import { exitCode } from '../exit-code.ts';
-import { formatJson, jsonValue, shorten, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../shown.ts';
+import { exitCode } from '../base/exit-code.ts';
+import { formatJson, jsonValue, shorten, visible } from '../output/format.ts';
+import { shownJsonOrError, shownOf, shownTextOrError, type Shown } from '../output/shown.ts';
+import { onSession, parseCount, withConnection, type CliContext } from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface WatchFlags extends ConnectionFlags {
   readonly prefix?: boolean;

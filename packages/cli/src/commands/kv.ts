@@ -1,15 +1,5 @@
 import { Command } from 'commander';
-import { printSwap, printValue, printWrite } from '../print-responses.ts';
-import {
-  callOptions,
-  onSession,
-  parseCount,
-  withConnection,
-  withDeadline,
-  withWaitRegions,
-  type CliContext,
-} from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
 import { reportIfHomeIsDown } from '../history/home.ts';
 import {
   bytesOf,
@@ -26,7 +16,17 @@ import {
   type ReadFlags,
   type SchemaFlags,
   type WriteFlags,
-} from './call-flags.ts';
+} from '../session/call-flags.ts';
+import {
+  callOptions,
+  onSession,
+  parseCount,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type CliContext,
+} from '../session/command.ts';
+import { printSwap, printValue, printWrite } from '../session/print-responses.ts';
 import { deleteCommand } from './kv-delete.ts';
 import { exportCommand } from './kv-export.ts';
 import { diffCommand, historyCommand } from './kv-history.ts';

@@ -2,6 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isName, regionId, type RegionId } from '@skerry/base';
 import type { LockRegionRule } from '@skerry/protocol';
 import { Command } from 'commander';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { reportIfHomeIsDown } from '../history/home.ts';
+import { formatJson, formatTable, visible } from '../output/format.ts';
+import type { CallFlags } from '../session/call-flags.ts';
 import {
   callOptions,
   onSession,
@@ -10,12 +14,8 @@ import {
   withDeadline,
   type CliContext,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { reportIfHomeIsDown } from '../history/home.ts';
-import { formatJson, formatTable, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import type { CallFlags } from './call-flags.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 const pollMs = 100;
 const timeoutMsDefault = 10_000;

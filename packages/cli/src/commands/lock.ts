@@ -2,12 +2,18 @@ import { hostname } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Hold, Waiting } from '@skerry/recipes';
 import { Command } from 'commander';
-import { onSessionUntilTimeout, parseDuration, withConnection, type CliContext, type Session } from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { setTimer } from '../base/timeout-signal.ts';
 import { runLockedCommand } from '../lock/locked-command.ts';
-import { visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { setTimer } from '../timeout-signal.ts';
+import { visible } from '../output/format.ts';
+import {
+  onSessionUntilTimeout,
+  parseDuration,
+  withConnection,
+  type CliContext,
+  type Session,
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 const tokenName = 'SKERRY_LOCK_TOKEN';
 /** The grace period between SIGTERM and SIGKILL. */

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { readProblem } from '@skerry/base';
 import { Command } from 'commander';
-import { onSession, withConnection, type CliContext } from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { formatJson, jsonValue } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { formatJson, jsonValue } from '../output/format.ts';
+import { onSession, withConnection, type CliContext } from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 export function logCommand(context: CliContext): Command {
   const log = new Command('log');

@@ -2,16 +2,16 @@ import { unverifiedClaims } from '@skerry/base';
 import { loginPath, type LoginIssuer, type LoginOptions, type LoginTokens } from '@skerry/protocol';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { Self } from '../access/access-api.ts';
-import { onRun, parseCount, withConnection, type CliContext } from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { ApiError, callApi, settingsOf, type Api } from '../http-api.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { accessTokenIn } from '../cluster/secret-variables.ts';
 import { loginInBrowser } from '../login/browser-login.ts';
 import { loginDirectory, LoginFile } from '../login/login-store.ts';
-import { retrying } from '../login/provider-requests.ts';
 import { Provider } from '../login/provider.ts';
-import { formatJson, visible } from '../output.ts';
-import { accessTokenIn } from '../secret-variables.ts';
-import type { ConnectionFlags } from '../settings.ts';
+import { retrying } from '../login/provider-requests.ts';
+import { formatJson, visible } from '../output/format.ts';
+import { onRun, parseCount, withConnection, type CliContext } from '../session/command.ts';
+import { ApiError, callApi, settingsOf, type Api } from '../session/http-api.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface LoginFlags extends ConnectionFlags {
   readonly issuer?: string;

@@ -1,6 +1,8 @@
 import { isName, nodeId, type NodeId } from '@skerry/base';
 import type { Member, MemberSpec, NodeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { formatJson, formatTable } from '../output/format.ts';
 import {
   callOptions,
   onSession,
@@ -10,10 +12,8 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson, formatTable } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 type CallFlags = ConnectionFlags & DeadlineFlags;
 

@@ -1,5 +1,7 @@
 import type { NodeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
+import { exitCode } from '../base/exit-code.ts';
+import { formatJson, formatTable } from '../output/format.ts';
 import {
   callOptions,
   onSession,
@@ -9,10 +11,8 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { exitCode } from '../exit-code.ts';
-import { formatJson, formatTable } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 const progressEveryMs = 2_000;
 

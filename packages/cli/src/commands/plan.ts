@@ -1,13 +1,13 @@
 import { DeliveryError, prepare, checkWay, type Plan } from '@skerry/delivery';
 import { Command } from 'commander';
-import { callOptions, onRun, runSession, type CliContext, type Session } from '../command.ts';
+import { exitCode } from '../base/exit-code.ts';
 import { hasChanges, planJson, planText } from '../delivery/plan-output.ts';
 import { clientOf, planDirectory, withPlanFlags, type PlanFlags } from '../delivery/planning.ts';
-import { exitCode } from '../exit-code.ts';
-import { groupOptions } from '../help.ts';
-import { formatJson, visible } from '../output.ts';
+import { formatJson, visible } from '../output/format.ts';
 import { requireDirectory, singlePrefix, withManifest } from '../repository/flags.ts';
 import { planManifest, type RepositoryPlanFlags } from '../repository/plan.ts';
+import { callOptions, onRun, runSession, type CliContext, type Session } from '../session/command.ts';
+import { groupOptions } from '../session/help.ts';
 
 export function planCommand(context: CliContext): Command {
   const command = withPlanFlags(

@@ -3,7 +3,19 @@ import { isName, regionId, type RegionId } from '@skerry/base';
 import type { Voters } from '@skerry/client';
 import { withLagKnown, type RegionStatus } from '@skerry/protocol';
 import { Argument, Command } from 'commander';
-import { locate, type AdminConnection } from '../admin.ts';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import { timeoutSignal } from '../base/timeout-signal.ts';
+import { locate, type AdminConnection } from '../cluster/admin.ts';
+import { formatJson, visible } from '../output/format.ts';
+import { evictionPreview } from '../regions/eviction.ts';
+import { lockPrefixesOf, reassignmentText } from '../regions/lock-rules.ts';
+import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
+import { readinessProblems } from '../regions/not-up.ts';
+import { requestOwnRegion } from '../regions/own-region.ts';
+import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
+import { fewRegionsMax, regionSummary } from '../regions/summary.ts';
+import { regionTable, type View, viewTable } from '../regions/table.ts';
+import { forceWarning, reportVoterChange, votersOf, type VoterChange } from '../regions/voters.ts';
 import {
   callOptions,
   collectList,
@@ -16,20 +28,8 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson, visible } from '../output.ts';
-import { evictionPreview } from '../regions/eviction.ts';
-import { lockPrefixesOf, reassignmentText } from '../regions/lock-rules.ts';
-import { warnOfMissingLockRegion } from '../regions/lock-warning.ts';
-import { readinessProblems } from '../regions/not-up.ts';
-import { requestOwnRegion } from '../regions/own-region.ts';
-import { warnOfUnnamedRegions } from '../regions/settings-warning.ts';
-import { fewRegionsMax, regionSummary } from '../regions/summary.ts';
-import { regionTable, type View, viewTable } from '../regions/table.ts';
-import { forceWarning, reportVoterChange, votersOf, type VoterChange } from '../regions/voters.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { timeoutSignal } from '../timeout-signal.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 const pollMs = 500;
 const forceHelp = 'change the voting regions without a majority of them; use it only if that majority is lost for good';

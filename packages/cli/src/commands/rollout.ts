@@ -7,6 +7,15 @@ import {
   type RolloutOutcome,
 } from '@skerry/delivery';
 import { Command, Option } from 'commander';
+import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import { asCliError, clientOf } from '../delivery/planning.ts';
+import { tokenName } from '../delivery/token-name.ts';
+import { formatJson } from '../output/format.ts';
+import { gateOption, untestedOption } from '../rollout/flags.ts';
+import { namesText } from '../rollout/outcome-text.ts';
+import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
+import { statusJson, statusText, summariesText } from '../rollout/status-text.ts';
+import { undo } from '../rollout/undo.ts';
 import {
   callOptions,
   onLongSession,
@@ -15,17 +24,8 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { asCliError, clientOf } from '../delivery/planning.ts';
-import { tokenName } from '../delivery/token-name.ts';
-import { exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson } from '../output.ts';
-import { gateOption, untestedOption } from '../rollout/flags.ts';
-import { namesText } from '../rollout/outcome-text.ts';
-import { control, printProgress, reasonOf, reportOutcome } from '../rollout/run.ts';
-import { statusJson, statusText, summariesText } from '../rollout/status-text.ts';
-import { undo } from '../rollout/undo.ts';
-import type { ConnectionFlags } from '../settings.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface RolloutFlags extends ConnectionFlags, DeadlineFlags {
   readonly showSecrets?: boolean;

@@ -9,16 +9,16 @@ import {
   type ValueFormat,
 } from '@skerry/protocol';
 import { Command, Option } from 'commander';
-import { onRun, withConnection, type CliContext } from '../command.ts';
-import { exitCode, type ExitCode } from '../exit-code.ts';
+import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { countOf, formatJson, formatTable, visible, type OutputFormat } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
-import { ApiError, settingsOf } from '../http-api.ts';
-import { countOf, formatJson, formatTable, visible, type OutputFormat } from '../output.ts';
 import { SchemaApi } from '../schemas/schema-api.ts';
 import { readSchemaFile } from '../schemas/schema-file.ts';
 import { warningsOf } from '../schemas/warnings.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import type { Terminal } from '../terminal.ts';
+import { onRun, withConnection, type CliContext } from '../session/command.ts';
+import { ApiError, settingsOf } from '../session/http-api.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface SchemaSession {
   readonly schemas: SchemaApi;

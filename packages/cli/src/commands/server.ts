@@ -8,18 +8,18 @@ import {
   type ServerConfig,
 } from '@skerry/server';
 import { Command } from 'commander';
-import { onRun, type CliContext } from '../command.ts';
-import { readCredentials } from '../credentials.ts';
-import { readRunningDevState } from '../dev/state-file.ts';
-import { CliError } from '../exit-code.ts';
-import { groupOptions, sharedGroups } from '../help.ts';
-import { visible } from '../output.ts';
-import { accessTokenIn, readSecret, secretSettings } from '../secret-variables.ts';
-import type { RebuildPeers } from '../server/rebuild.ts';
-import { readServerSettings } from '../server/settings-file.ts';
+import { CliError } from '../base/exit-code.ts';
+import { readCredentials } from '../cluster/credentials.ts';
+import { readRunningDevState } from '../cluster/dev-state.ts';
+import { accessTokenIn, readSecret, secretSettings } from '../cluster/secret-variables.ts';
+import { visible } from '../output/format.ts';
 import { configTable, hidden, withoutCredentials } from '../server/print-config.ts';
+import type { RebuildPeers } from '../server/rebuild.ts';
 import { compact, downgrade, runServer } from '../server/run-server.ts';
-import { dataDirOf } from '../settings.ts';
+import { readServerSettings } from '../server/settings-file.ts';
+import { onRun, type CliContext } from '../session/command.ts';
+import { groupOptions, sharedGroups } from '../session/help.ts';
+import { dataDirOf } from '../session/settings.ts';
 
 interface ServerFlags {
   readonly config?: string;

@@ -1,11 +1,11 @@
 import type { Member, NodeStatus, RegionStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { locate } from '../admin.ts';
-import { onSession, withConnection, type CliContext } from '../command.ts';
-import { exitCode } from '../exit-code.ts';
-import { formatJson, formatTable, visible } from '../output.ts';
+import { exitCode } from '../base/exit-code.ts';
+import { locate } from '../cluster/admin.ts';
+import { formatJson, formatTable, visible } from '../output/format.ts';
 import { conditionsOf, fewRegionsMax, regionSummary } from '../regions/summary.ts';
-import type { ConnectionFlags } from '../settings.ts';
+import { onSession, withConnection, type CliContext } from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 interface DetailedNodeStatus extends NodeStatus {
   readonly exposed?: string | null;

@@ -2,7 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { regionId } from '@skerry/base';
 import type { RegionUpgrade, UpgradeStatus } from '@skerry/protocol';
 import { Command } from 'commander';
-import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../admin.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { timeoutSignal } from '../base/timeout-signal.ts';
+import { AdminRefusal, locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
+import { formatJson, formatTable, visible } from '../output/format.ts';
 import {
   callOptions,
   onSession,
@@ -11,11 +14,8 @@ import {
   type CliContext,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { formatJson, formatTable, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
-import { timeoutSignal } from '../timeout-signal.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 /** How long `finalize` waits to report that the other regions have followed. They follow by themselves after that too. */
 const spreadMsMax = 10_000;

@@ -1,8 +1,15 @@
 import { Command } from 'commander';
-import { printReceipt, printWrite } from '../print-responses.ts';
-import { callOptions, onSession, withConnection, withDeadline, withWaitRegions, type CliContext } from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import type { CallFlags } from './call-flags.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { CallFlags } from '../session/call-flags.ts';
+import {
+  callOptions,
+  onSession,
+  withConnection,
+  withDeadline,
+  withWaitRegions,
+  type CliContext,
+} from '../session/command.ts';
+import { printReceipt, printWrite } from '../session/print-responses.ts';
 
 export function receiptCommand(context: CliContext): Command {
   const receipt = new Command('receipt').addHelpText(

@@ -1,6 +1,6 @@
 import { encryptedValueText } from '@skerry/delivery';
-import type { ConflictRecord } from '../database.ts';
-import { shownTextOrError, type Shown } from '../shown.ts';
+import type { ConflictRecord } from '../cluster/database.ts';
+import { shownTextOrError, type Shown } from '../output/shown.ts';
 
 /** A conflict record in plain words: one line each for the losing write, the winning write and the reason. */
 export interface ConflictExplanation {

@@ -1,4 +1,4 @@
-import type { CallOptions, ConflictRecord, Database } from '../database.ts';
+import type { CallOptions, ConflictRecord, Database } from '../cluster/database.ts';
 
 /** The number of records per request. A node returns fewer if they are large. */
 const pageLimit = 500;

@@ -1,5 +1,5 @@
-import type { CallOptions, Change, ConflictRecord, Database } from '../database.ts';
-import { shownType } from '../shown.ts';
+import type { CallOptions, Change, ConflictRecord, Database } from '../cluster/database.ts';
+import { shownType } from '../output/shown.ts';
 import { cliType } from '../types/registry.ts';
 
 /** The new writes that reinstate a discarded write, or the reason why that is impossible. */

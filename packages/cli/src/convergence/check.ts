@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { forEachLimited } from '@skerry/base';
-import type { NodeAddresses } from '../admin.ts';
-import type { CliContext } from '../command.ts';
-import type { Database } from '../database.ts';
+import type { NodeAddresses } from '../cluster/admin.ts';
+import type { Database } from '../cluster/database.ts';
+import type { CliContext } from '../session/command.ts';
 import { callTimeoutMs, compareReaders, EntryReader, readEntry, sameEntry, type Entry } from './entries.ts';
 import { findNodes, missingNode, NodeConnections, type MissingNode } from './nodes.ts';
 

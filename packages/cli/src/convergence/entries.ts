@@ -1,7 +1,7 @@
 import { compareText } from '@skerry/base';
 import type { View } from '@skerry/client';
-import type { Database, ListPage } from '../database.ts';
-import { CliError, exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Database, ListPage } from '../cluster/database.ts';
 
 export type Entry = ListPage['entries'][number];
 

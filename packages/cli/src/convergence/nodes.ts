@@ -1,7 +1,7 @@
-import type { NodeAddresses } from '../admin.ts';
-import type { CliContext } from '../command.ts';
-import type { Database } from '../database.ts';
-import { isTypedError } from '../exit-code.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import type { NodeAddresses } from '../cluster/admin.ts';
+import type { Database } from '../cluster/database.ts';
+import type { CliContext } from '../session/command.ts';
 import { callTimeoutMs } from './entries.ts';
 
 /** A node or an entire region that could not be compared, and the reason. */

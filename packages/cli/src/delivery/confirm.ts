@@ -1,5 +1,5 @@
-import { CliError, exitCode } from '../exit-code.ts';
-import { isYes, type Terminal } from '../terminal.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { isYes, type Terminal } from '../base/terminal.ts';
 
 /** Without a terminal, the command proceeds. Resolves to true if somebody has confirmed. */
 export async function confirm(terminal: Terminal, question: string): Promise<boolean> {

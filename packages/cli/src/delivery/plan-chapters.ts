@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { hasPlaintext, type Action, type Plan, type PlanEntry, type Problem } from '@skerry/delivery';
-import { countOf, visible } from '../output.ts';
+import { countOf, visible } from '../output/format.ts';
 import type { Markup } from '../report/markup.ts';
 import { blockPart, fixedPart, namesPart, paragraphsPart, type Part } from '../report/parts.ts';
 import { groupsOf, listChapter, type Chapter, type Section } from '../report/report.ts';

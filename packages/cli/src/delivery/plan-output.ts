@@ -1,6 +1,6 @@
 import { markEncrypted, planWarnings, type Attribution, type Plan, type PlanEntry } from '@skerry/delivery';
 import { reviewJson } from '../history/patch.ts';
-import { visible } from '../output.ts';
+import { visible } from '../output/format.ts';
 import { briefMarkdown, markdown, plain, type Markup } from '../report/markup.ts';
 import { fixedPart } from '../report/parts.ts';
 import { commentBytesMax, reportText } from '../report/report.ts';

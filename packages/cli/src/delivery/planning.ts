@@ -2,6 +2,12 @@ import type { Client } from '@skerry/client';
 import { DeliveryError, excluding, findClashes, plan, readDirectory, type Plan } from '@skerry/delivery';
 import { prefixProblem } from '@skerry/protocol';
 import { InvalidArgumentError, type Command } from 'commander';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { excludeOption } from '../files/exclude.ts';
+import { executableWarning } from '../files/report.ts';
+import { countOf, visible } from '../output/format.ts';
+import { keyFromArgument } from '../output/key-text.ts';
+import { Spinner } from '../output/spinner.ts';
 import {
   callOptions,
   withConnection,
@@ -9,14 +15,8 @@ import {
   withWaitRegions,
   type DeadlineFlags,
   type Session,
-} from '../command.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { excludeOption } from '../files/exclude.ts';
-import { executableWarning } from '../files/report.ts';
-import { Spinner } from '../output/spinner.ts';
-import { keyFromArgument } from '../key-text.ts';
-import { countOf, visible } from '../output.ts';
-import type { ConnectionFlags } from '../settings.ts';
+} from '../session/command.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
 
 export interface PlanFlags extends ConnectionFlags, DeadlineFlags {
   readonly prefix: string;

@@ -1,5 +1,5 @@
 import { request, urlUnder } from '@skerry/sockets';
-import type { CliContext, Session } from '../command.ts';
+import type { CliContext, Session } from '../session/command.ts';
 
 const timeoutMs = 2_000;
 

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { request } from '@skerry/sockets';
-import type { Credentials } from '../credentials.ts';
+import type { Credentials } from '../cluster/credentials.ts';
 import type { Fleet } from './fleet.ts';
 import { adminUrl, type DevNode } from './layout.ts';
 import { Scaler, type Bounds } from './scaler.ts';

@@ -1,8 +1,8 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
 import { listen, makeServer, request } from '@skerry/sockets';
-import { CliError, exitCode } from '../exit-code.ts';
-import type { DevState } from './state-file.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { DevState } from '../cluster/dev-state.ts';
 import { nodeActions, type NodeAction } from './supervisor.ts';
 
 /**

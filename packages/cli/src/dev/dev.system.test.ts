@@ -5,13 +5,13 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { freeBasePort } from '../../../../test/lib/ports.ts';
+import { processStartTime, isAlive, readDevState, writeDevState, type DevState } from '../cluster/dev-state.ts';
+import { runCli } from '../program.ts';
 import { fakeCommand, fakePrograms, temporaryFolder, until } from '../testing/fake-node.ts';
 import { testTerminal } from '../testing/test-terminal.ts';
-import { runCli } from '../program.ts';
 import { sendControlRequest, type ControlAnswer, type ControlRequest } from './control.ts';
 import { runDev, serverArguments, type DevParts } from './dev.ts';
 import { findNatsServer } from './nats.ts';
-import { processStartTime, isAlive, readDevState, writeDevState, type DevState } from './state-file.ts';
 
 const basePort = await freeBasePort();
 

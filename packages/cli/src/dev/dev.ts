@@ -1,16 +1,27 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { keepPrivate } from '@skerry/storage-lmdb';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
 import { filesOf } from '../certs/files.ts';
-import { readCredentials, type Credentials, type CredentialSettings } from '../credentials.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { readSecret } from '../secret-variables.ts';
+import { readCredentials, type Credentials, type CredentialSettings } from '../cluster/credentials.ts';
+import {
+  processStartTime,
+  isRunning,
+  readDevState,
+  removeDevState,
+  writeDevState,
+  type DevState,
+} from '../cluster/dev-state.ts';
+import { readSecret } from '../cluster/secret-variables.ts';
+import { formatJson, formatTable } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
-import { formatJson, formatTable } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
 import { fetchLoadFromMetrics, autoscale, chaosOf } from './autoscaling.ts';
+import { saveBasePort, requireSamePorts } from './base-port.ts';
 import { startControl } from './control.ts';
+import { firstCommands } from './first-commands.ts';
 import { Fleet } from './fleet.ts';
+import { FleetResizer } from './fleet-resizer.ts';
 import {
   adminUrl,
   certificateFolder,
@@ -26,24 +37,13 @@ import {
 } from './layout.ts';
 import { killLeftovers } from './leftovers.ts';
 import { assignDefaultLockRegion } from './lock-region.ts';
-import type { Bounds } from './scaler.ts';
-import { firstCommands } from './first-commands.ts';
-import { FleetResizer } from './fleet-resizer.ts';
-import { saveBasePort, requireSamePorts } from './base-port.ts';
 import { fetchMembersFromStatus, type MembersQuery } from './membership.ts';
-import { consoleUrl, openInBrowser } from './open.ts';
 import { DevNats, findNatsServer } from './nats.ts';
 import type { NodeExit } from './node-process.ts';
+import { consoleUrl, openInBrowser } from './open.ts';
 import { requireFreePorts } from './ports.ts';
 import { isReadyByStatus, waitUntilReady } from './readiness.ts';
-import {
-  processStartTime,
-  isRunning,
-  readDevState,
-  removeDevState,
-  writeDevState,
-  type DevState,
-} from './state-file.ts';
+import type { Bounds } from './scaler.ts';
 import { Supervisor, type SupervisorOptions } from './supervisor.ts';
 
 /** The parts that tests replace: the node program, and the readiness and membership queries. */

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { defaultDataDir } from '../settings.ts';
+import { defaultDataDir } from '../session/settings.ts';
 
 /**
  * Suggests the first commands to run once the cluster in `dataDir` is ready, in a form that works from the current

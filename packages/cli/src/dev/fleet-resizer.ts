@@ -1,4 +1,4 @@
-import type { Credentials } from '../credentials.ts';
+import type { Credentials } from '../cluster/credentials.ts';
 import type { ControlAnswer } from './control.ts';
 import type { Fleet } from './fleet.ts';
 import { adminUrl, clientUrl, peerUrl, type DevNode } from './layout.ts';

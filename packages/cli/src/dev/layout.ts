@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { CertificateFiles } from '@skerry/sockets';
+import { CliError } from '../base/exit-code.ts';
 import { filesOf } from '../certs/files.ts';
-import { CliError } from '../exit-code.ts';
 
 export type LinkKind = 'direct' | 'nats';
 

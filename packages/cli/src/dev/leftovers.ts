@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isAlive, type DevNodeState, type DevState } from './state-file.ts';
+import { isAlive, type DevNodeState, type DevState } from '../cluster/dev-state.ts';
 
 /**
  * Kills the nodes that a killed supervisor left behind, and returns their names. A running node notices the

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Credentials } from '../credentials.ts';
-import { isTypedError } from '../exit-code.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import type { Credentials } from '../cluster/credentials.ts';
 import { clientUrl, type DevRegion } from './layout.ts';
 
 const pollMs = 50;
@@ -14,7 +14,7 @@ export async function assignDefaultLockRegion(
   { name, nodes }: DevRegion,
   { credentials, signal }: { readonly credentials: Credentials; readonly signal: AbortSignal },
 ): Promise<string | null> {
-  const { connectDatabase } = await import('../client-database.ts');
+  const { connectDatabase } = await import('../client/client-database.ts');
   const db = await connectDatabase(nodes.map(clientUrl), signal, { ...credentials, timeoutMs: waitMsMax });
   const call = { blocking: false, timeoutMs: waitMsMax, signal };
   const endMs = performance.now() + waitMsMax;

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { request } from '@skerry/sockets';
-import type { Credentials } from '../credentials.ts';
-import { CliError, exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Credentials } from '../cluster/credentials.ts';
 import { adminUrl, type DevNode } from './layout.ts';
 
 /** Returns the members of a node's region as that node knows them, or null if it does not respond. */

@@ -1,10 +1,10 @@
 import { accessSync, constants, mkdirSync, statSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
+import type { DevState } from '../cluster/dev-state.ts';
 import { natsPort, type DevOptions } from './layout.ts';
 import { NodeProcess } from './node-process.ts';
 import { logTail } from './readiness.ts';
-import type { DevState } from './state-file.ts';
 
 const program = 'nats-server';
 

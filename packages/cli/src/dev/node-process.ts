@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, openSync, renameSync, statSync } from 'node:fs';
-import type { NodeState } from './state-file.ts';
+import type { NodeState } from '../cluster/dev-state.ts';
 
 /** `stopped`: not started, or stopped on request. `crashed`: exited unexpectedly. */
 export interface NodeExit {

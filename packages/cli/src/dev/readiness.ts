@@ -1,8 +1,8 @@
 import { readFileSync, statSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { request } from '@skerry/sockets';
-import type { Credentials } from '../credentials.ts';
-import { CliError, exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Credentials } from '../cluster/credentials.ts';
 import { adminUrl, type DevNode, type DevRegion } from './layout.ts';
 
 export interface ReadinessOptions {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { DevState, NodeState } from '../cluster/dev-state.ts';
 import { recoveryProblem, type NodeAnswer } from './settled.ts';
-import type { DevState, NodeState } from './state-file.ts';
 
 type States = Readonly<Record<string, NodeState>>;
 

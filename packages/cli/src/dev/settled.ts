@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { request } from '@skerry/sockets';
-import type { Credentials } from '../credentials.ts';
-import { CliError } from '../exit-code.ts';
-import type { DevNodeState, DevState } from './state-file.ts';
+import { CliError } from '../base/exit-code.ts';
+import type { Credentials } from '../cluster/credentials.ts';
+import type { DevNodeState, DevState } from '../cluster/dev-state.ts';
 
 /** The part of a node's `/status` that is used here. */
 export interface NodeAnswer {

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, describe, expect, test } from 'vitest';
+import { isAlive } from '../cluster/dev-state.ts';
 import { fakeCommand, fakePrograms, temporaryFolder, until } from '../testing/fake-node.ts';
 import { planDevCluster, type DevNode } from './layout.ts';
-import { isAlive } from './state-file.ts';
 import { Supervisor } from './supervisor.ts';
 
 const running: { supervisor: Supervisor; folder: ReturnType<typeof temporaryFolder> }[] = [];

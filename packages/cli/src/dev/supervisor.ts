@@ -1,7 +1,7 @@
-import { CliError, exitCode } from '../exit-code.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { NodeState } from '../cluster/dev-state.ts';
 import type { DevNode } from './layout.ts';
 import { NodeProcess, type NodeExit } from './node-process.ts';
-import type { NodeState } from './state-file.ts';
 
 /**
  * The actions on the nodes of a dev cluster. `kill` sends SIGKILL. `restart` also starts a killed or crashed node.

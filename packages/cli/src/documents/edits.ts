@@ -1,6 +1,6 @@
 import type { TextEdits } from '@skerry/client';
-import { CliError } from '../exit-code.ts';
-import { parseJson } from '../json.ts';
+import { CliError } from '../base/exit-code.ts';
+import { parseJson } from '../base/json.ts';
 
 type Step = string | number;
 

@@ -1,8 +1,8 @@
 import { forEachLimited } from '@skerry/base';
-import type { Database, ReadOptions, WriteOptions } from '../database.ts';
+import type { Database, ReadOptions, WriteOptions } from '../cluster/database.ts';
+import type { ExportedKey } from '../types/records.ts';
 import { cliType } from '../types/registry.ts';
 import { ByteSemaphore } from './byte-semaphore.ts';
-import type { ExportedKey } from './records.ts';
 
 /** The options shared by all calls of one import. */
 export type ApplyOptions = ReadOptions & WriteOptions;

@@ -1,5 +1,5 @@
 import { utf8Decode } from '@skerry/base';
-import { decodeBase64, fromBase64, toText } from './records.ts';
+import { decodeBase64, fromBase64, toText } from '../types/records.ts';
 
 /* An entry with only `key` and `value` may be plain text, or come from etcd or Consul and be base64. */
 

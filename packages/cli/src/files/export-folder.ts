@@ -2,11 +2,11 @@ import { mkdirSync, realpathSync } from 'node:fs';
 import { lstat, readFile, realpath, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { isManifestPath } from '@skerry/delivery';
-import type { ListPage } from '../database.ts';
-import { CliError } from '../exit-code.ts';
-import { jsonText } from '../json.ts';
-import { shownJson, shownText, type Shown } from '../shown.ts';
-import { cannotWrite } from './output-file.ts';
+import { CliError } from '../base/exit-code.ts';
+import { jsonText } from '../base/json.ts';
+import { cannotWrite } from '../base/output-file.ts';
+import type { ListPage } from '../cluster/database.ts';
+import { shownJson, shownText, type Shown } from '../output/shown.ts';
 import type { TransferReport, Skipped } from './report.ts';
 import { SyncManifest } from './sync-manifest.ts';
 

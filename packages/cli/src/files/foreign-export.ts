@@ -1,4 +1,5 @@
-import { parseJson } from '../json.ts';
+import { parseJson } from '../base/json.ts';
+import { toFlags } from '../types/records.ts';
 import {
   decodeEntry,
   emptyValuesAdvice,
@@ -7,7 +8,6 @@ import {
   type EntryEncoding,
   type EntryOptions,
 } from './entry-encoding.ts';
-import { toFlags } from './records.ts';
 
 /** A key of a Consul or etcd export. */
 export interface ForeignKey {

@@ -1,19 +1,19 @@
 import { forEachLimited } from '@skerry/base';
-import type { Database } from '../database.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import type { Terminal } from '../terminal.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import type { Database } from '../cluster/database.ts';
+import { countOf } from '../output/format.ts';
+import { Spinner } from '../output/spinner.ts';
+import { storedBytes, type ExportedKey } from '../types/records.ts';
 import { applyStored, elementGate, type ApplyOptions } from './apply-record.ts';
 import { CorruptDataError } from './decompress.ts';
 import type { EntryOptions } from './entry-encoding.ts';
-import { lockKeySkipReason } from './lock-keys.ts';
 import { keysIn } from './import-source.ts';
 import { LineError } from './lines.ts';
+import { lockKeySkipReason } from './lock-keys.ts';
 import { joinChecker } from './prefix-join.ts';
-import { storedBytes, type ExportedKey } from './records.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { type TransferReport } from './report.ts';
-import { Spinner } from '../output/spinner.ts';
-import { countOf } from '../output.ts';
 
 export interface FileImport extends EntryOptions {
   readonly call: ApplyOptions;

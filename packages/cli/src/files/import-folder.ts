@@ -1,16 +1,16 @@
 import { readFile, stat } from 'node:fs/promises';
 import { forEachLimited, readProblem, utf8Decode } from '@skerry/base';
 import { walkFolder, type FoundFile, type WalkOptions } from '@skerry/delivery';
-import type { Database, WriteOptions } from '../database.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import type { Terminal } from '../terminal.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import type { Database, WriteOptions } from '../cluster/database.ts';
+import { countOf } from '../output/format.ts';
+import { Spinner } from '../output/spinner.ts';
 import { ByteSemaphore } from './byte-semaphore.ts';
 import { lockKeySkipReason } from './lock-keys.ts';
 import { joinChecker } from './prefix-join.ts';
 import { mayHaveApplied, refusalOf } from './refusal.ts';
 import { executableWarning, type TransferReport, type Skipped } from './report.ts';
-import { Spinner } from '../output/spinner.ts';
-import { countOf } from '../output.ts';
 
 export interface FolderImport extends WalkOptions {
   readonly call: WriteOptions;

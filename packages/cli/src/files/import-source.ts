@@ -1,11 +1,11 @@
 import { readText, utf8Decode } from '@skerry/base';
-import { CliError } from '../exit-code.ts';
-import { parseJson } from '../json.ts';
+import { CliError } from '../base/exit-code.ts';
+import { parseJson } from '../base/json.ts';
+import { lineOf, storedRegister, type ExportedKey } from '../types/records.ts';
 import { decompressed, peek } from './decompress.ts';
 import { decodeEntry, emptyValuesAdvice, EncodingEvidence, type Entry, type EntryOptions } from './entry-encoding.ts';
 import { isForeignExport, parseForeignExport, type ForeignExport, type ForeignKey } from './foreign-export.ts';
 import { asUtf8, LineError, linesOf, type Line } from './lines.ts';
-import { lineOf, storedRegister, type ExportedKey } from './records.ts';
 import type { TransferReport } from './report.ts';
 
 type Chunks = AsyncIterable<Uint8Array>;

@@ -1,5 +1,5 @@
-import { visible } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { visible } from '../output/format.ts';
 
 /** Separators other than a slash are deliberate, as in `app:`, `app.` or `app-`. */
 const separatorAtEnd = /[^\p{Letter}\p{Number}\p{Mark}]$/u;

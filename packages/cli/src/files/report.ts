@@ -1,7 +1,7 @@
 import type { Skipped } from '@skerry/delivery';
-import { exitCode, type ExitCode } from '../exit-code.ts';
-import { countOf, formatJson, visible, type OutputFormat } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import { exitCode, type ExitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { countOf, formatJson, visible, type OutputFormat } from '../output/format.ts';
 
 export type { Skipped };
 

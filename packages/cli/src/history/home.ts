@@ -1,4 +1,4 @@
-import type { Session } from '../command.ts';
+import type { Session } from '../session/command.ts';
 
 /**
  * History calls never fail over, so without this message a command would wait silently for a home region that is down.

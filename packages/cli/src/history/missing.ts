@@ -1,7 +1,7 @@
-import { callOptions, type Session } from '../command.ts';
-import type { CallFlags } from '../commands/call-flags.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { visible } from '../output.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { visible } from '../output/format.ts';
+import type { CallFlags } from '../session/call-flags.ts';
+import { callOptions, type Session } from '../session/command.ts';
 
 export function noHistoryText(key: string): string {
   const hint = key.endsWith('/') ? 'add --prefix for the keys under it' : 'history covers only registers';

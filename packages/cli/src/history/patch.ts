@@ -8,7 +8,7 @@ import {
   type ValueChange,
 } from '@skerry/delivery';
 import { structuredPatch } from 'diff';
-import { visible } from '../output.ts';
+import { visible } from '../output/format.ts';
 import { differenceJson } from './difference-json.ts';
 
 /** The time of a diff grows with the square of the changed lines. Beyond this, all old and all new lines are shown. */

@@ -1,8 +1,8 @@
 import type { Difference } from '@skerry/client';
 import { plainTwinsOf } from '@skerry/delivery';
 import type { Command } from 'commander';
-import { callOptions, type DeadlineFlags, type Session } from '../command.ts';
-import { isTypedError } from '../exit-code.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import { callOptions, type DeadlineFlags, type Session } from '../session/command.ts';
 import type { Labels } from './patch.ts';
 
 export interface SecretFlags extends DeadlineFlags {

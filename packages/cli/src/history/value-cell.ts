@@ -1,6 +1,6 @@
 import type { Change } from '@skerry/client';
 import { encryptedValueText } from '@skerry/delivery';
-import { jsonValue, shorten } from '../output.ts';
+import { jsonValue, shorten } from '../output/format.ts';
 
 const lengthMax = 60;
 

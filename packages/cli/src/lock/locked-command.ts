@@ -1,4 +1,4 @@
-import { startChildCommand, type StartOptions } from '../child-command.ts';
+import { startChildCommand, type StartOptions } from '../base/child-command.ts';
 import { CommandTree, terminateTree } from './command-tree.ts';
 import { startGuard } from './guard.ts';
 import { listProcesses } from './processes.ts';

@@ -3,8 +3,8 @@ import { on } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { LoginTokens } from '@skerry/protocol';
 import { listen, makeServer } from '@skerry/sockets';
-import { CliError, exitCode } from '../exit-code.ts';
-import type { Terminal } from '../terminal.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
 import type { Provider } from './provider.ts';
 
 const host = '127.0.0.1';

@@ -4,7 +4,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { LoginIssuer, LoginTokens } from '@skerry/protocol';
-import { cannotWrite, fileOutput } from '../files/output-file.ts';
+import { cannotWrite, fileOutput } from '../base/output-file.ts';
 
 export interface StoredLogin extends LoginTokens {
   readonly cluster: string;

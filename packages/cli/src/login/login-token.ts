@@ -1,6 +1,6 @@
-import type { Credentials } from '../credentials.ts';
-import { CliError, isTypedError } from '../exit-code.ts';
-import type { Terminal } from '../terminal.ts';
+import { CliError, isTypedError } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import type { Credentials } from '../cluster/credentials.ts';
 import { LoginFile, type StoredLogin } from './login-store.ts';
 
 export type LoginContext = Pick<Terminal, 'env'> & Partial<Pick<Terminal, 'interrupted'>>;

@@ -1,5 +1,5 @@
-import { visible } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { visible } from './format.ts';
 
 const spinnerEveryMs = 100;
 

@@ -1,6 +1,6 @@
 import type { RegionStatus } from '@skerry/protocol';
-import type { AdminConnection } from '../admin.ts';
-import { visible } from '../output.ts';
+import type { AdminConnection } from '../cluster/admin.ts';
+import { visible } from '../output/format.ts';
 import { behind } from './figures.ts';
 import { requestOwnRegion } from './own-region.ts';
 

@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
-import type { Session } from '../command.ts';
-import { isTypedError } from '../exit-code.ts';
-import { visible } from '../output.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import { visible } from '../output/format.ts';
+import type { Session } from '../session/command.ts';
 
 /** A prefix, and its lock region or `any`. */
 export interface LockAssignment {

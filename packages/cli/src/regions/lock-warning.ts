@@ -1,5 +1,5 @@
-import type { Session } from '../command.ts';
-import { isTypedError } from '../exit-code.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import type { Session } from '../session/command.ts';
 
 /** After `region add`: warns that keys without a rule get no locks through the etcd and Consul APIs. */
 export async function warnOfMissingLockRegion({ db, terminal }: Session): Promise<void> {

@@ -1,5 +1,5 @@
 import type { NodeStatus, RegionStatus } from '@skerry/protocol';
-import { locate, type AdminConnection } from '../admin.ts';
+import { locate, type AdminConnection } from '../cluster/admin.ts';
 
 /** The part of a node's `/status` that is read here. */
 interface DetailedNodeStatus extends Partial<NodeStatus> {

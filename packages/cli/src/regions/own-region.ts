@@ -1,6 +1,6 @@
 import type { RegionStatus } from '@skerry/protocol';
-import { locate, requestAdmin, type AdminConnection } from '../admin.ts';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
+import { locate, requestAdmin, type AdminConnection } from '../cluster/admin.ts';
 
 /** Sends an admin request to the first node of the connected region that responds, and returns the JSON body. */
 export async function requestOwnRegion(

@@ -1,6 +1,6 @@
-import { locate, type AdminConnection } from '../admin.ts';
-import type { Session } from '../command.ts';
-import { isTypedError } from '../exit-code.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import { locate, type AdminConnection } from '../cluster/admin.ts';
+import type { Session } from '../session/command.ts';
 
 /** After `region add`: warns about the nodes of the connected region whose settings list no other region. */
 export async function warnOfUnnamedRegions(

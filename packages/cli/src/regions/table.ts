@@ -1,7 +1,7 @@
 import type { RegionId } from '@skerry/base';
 import type { Voters } from '@skerry/client';
 import type { RegionStatus } from '@skerry/protocol';
-import { formatTable } from '../output.ts';
+import { formatTable } from '../output/format.ts';
 import { behind, lagMs, seconds, unconfirmedWrites } from './figures.ts';
 import { conditions, conditionsOf, regionsWith, shortList, upCount } from './summary.ts';
 import { voterCell } from './voters.ts';

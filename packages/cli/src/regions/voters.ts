@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Voters } from '@skerry/client';
-import type { Session } from '../command.ts';
-import { isTypedError } from '../exit-code.ts';
-import { visible } from '../output.ts';
+import { isTypedError } from '../base/exit-code.ts';
+import { visible } from '../output/format.ts';
+import type { Session } from '../session/command.ts';
 
 const pollMs = 200;
 /** How long a command waits for the voters to follow. The change continues in the background. */

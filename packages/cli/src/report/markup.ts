@@ -1,4 +1,4 @@
-import { formatTable, visible } from '../output.ts';
+import { formatTable, visible } from '../output/format.ts';
 
 /** The markup of an output format. All text from files, keys and the cluster passes through `quote` or `block`. */
 export interface Markup {

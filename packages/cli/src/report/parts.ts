@@ -1,4 +1,4 @@
-import { countOf } from '../output.ts';
+import { countOf } from '../output/format.ts';
 import { clip, withoutLogCommands, type Markup } from './markup.ts';
 
 /** A piece of a report that can be shortened. Each of its forms is complete markup, and says what it leaves out. */

@@ -1,4 +1,4 @@
-import { countOf, visible } from '../output.ts';
+import { countOf, visible } from '../output/format.ts';
 import { briefMarkdown, withoutLogCommands, type Markup } from './markup.ts';
 import { blockPart, fixedPart, type ListOptions, type Part } from './parts.ts';
 

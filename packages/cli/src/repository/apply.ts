@@ -9,17 +9,16 @@ import {
   type RepositoryPlan,
   type TargetResult,
 } from '@skerry/delivery';
-import { callOptions, runSession, type CliContext, type Session } from '../command.ts';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { asCliError, clientOf } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
-import type { WriteFlags } from '../delivery/write-directory.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { countOf, formatJson } from '../output.ts';
+import { countOf, formatJson } from '../output/format.ts';
 import { choicesOf, type StageFlags } from '../rollout/flags.ts';
 import { shellGate } from '../rollout/gate.ts';
 import { reasonOf } from '../rollout/run.ts';
-import { resolveOutput } from '../settings.ts';
+import { callOptions, runSession, type CliContext, type Session } from '../session/command.ts';
+import { resolveOutput } from '../session/settings.ts';
 import type { SourceFlags } from './flags.ts';
 import { loadRepository, planTargets } from './load.ts';
 import { ApplyProgress } from './output/apply-progress.ts';
@@ -27,6 +26,7 @@ import { applySummaryText } from './output/apply-summary.ts';
 import { repositoryPlanJson } from './output/plan-json.ts';
 import { repositoryPlanText } from './output/plan-text.ts';
 import { refusalJson } from './plan.ts';
+import type { WriteFlags } from './write-directory.ts';
 
 export interface RepositoryApplyFlags extends SourceFlags, WriteFlags, StageFlags {
   readonly parallel?: number;

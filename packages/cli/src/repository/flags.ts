@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
-import { collect, parseCount } from '../command.ts';
+import { CliError } from '../base/exit-code.ts';
 import { parsePrefix, type PlanFlags } from '../delivery/planning.ts';
-import { CliError } from '../exit-code.ts';
-import { keyFromArgument } from '../key-text.ts';
+import { keyFromArgument } from '../output/key-text.ts';
+import { collect, parseCount } from '../session/command.ts';
 
 /** The flags of `plan` and `apply`, before it is known whether they name a directory or a repository. */
 export interface SourceFlags extends Omit<PlanFlags, 'prefix'> {

@@ -5,12 +5,12 @@ import {
   type RepositoryOptions,
   type RepositoryPlan,
 } from '@skerry/delivery';
-import { callOptions, type Session } from '../command.ts';
+import type { Terminal } from '../base/terminal.ts';
 import { clientOf, warnOfFailover } from '../delivery/planning.ts';
 import { executableWarning } from '../files/report.ts';
+import { countOf, visible } from '../output/format.ts';
 import { Spinner } from '../output/spinner.ts';
-import { countOf, visible } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import { callOptions, type Session } from '../session/command.ts';
 import type { SourceFlags } from './flags.ts';
 
 /** The files are read before the command connects, so that a mistake shows at once. The plan then applies the cluster's own limit. */

@@ -1,9 +1,9 @@
 import { checkRepository, DeliveryError, type RepositoryPlan } from '@skerry/delivery';
-import { runSession, type CliContext } from '../command.ts';
+import { CliError, exitCode, type ExitCode } from '../base/exit-code.ts';
 import { asCliError } from '../delivery/planning.ts';
-import { CliError, exitCode, type ExitCode } from '../exit-code.ts';
-import { formatJson } from '../output.ts';
-import { resolveOutput } from '../settings.ts';
+import { formatJson } from '../output/format.ts';
+import { runSession, type CliContext } from '../session/command.ts';
+import { resolveOutput } from '../session/settings.ts';
 import type { SourceFlags } from './flags.ts';
 import { loadRepository, planTargets } from './load.ts';
 import { repositoryCheckJson, repositoryPlanJson } from './output/plan-json.ts';

@@ -1,16 +1,16 @@
 import { planRemoval, prepare, removePrefix, type ApplyResult } from '@skerry/delivery';
-import { callOptions, runSession, type CliContext } from '../command.ts';
+import { CliError, exitCode } from '../base/exit-code.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { planJson } from '../delivery/plan-output.ts';
 import { asCliError, clientOf, throwAsCliError } from '../delivery/planning.ts';
 import { tokenName } from '../delivery/token-name.ts';
-import { printFailure, printPlan } from '../delivery/write-directory.ts';
-import { CliError, exitCode } from '../exit-code.ts';
-import { countOf, formatJson, visible } from '../output.ts';
+import { countOf, formatJson, visible } from '../output/format.ts';
 import { namesText, takeoverText } from '../rollout/outcome-text.ts';
 import { printProgress, reasonOf } from '../rollout/run.ts';
+import { callOptions, runSession, type CliContext } from '../session/command.ts';
 import type { RepositoryApplyFlags } from './apply.ts';
 import { loadRepository } from './load.ts';
+import { printFailure, printPlan } from './write-directory.ts';
 
 /** Deletes what the repository once applied to a prefix. */
 export async function removeTarget(context: CliContext, prefix: string, flags: RepositoryApplyFlags): Promise<number> {

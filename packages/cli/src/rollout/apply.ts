@@ -7,12 +7,12 @@ import {
   type RolloutOutcome,
   type StartOptions,
 } from '@skerry/delivery';
-import type { Session } from '../command.ts';
+import { isTypedError, type ExitCode } from '../base/exit-code.ts';
 import { confirm } from '../delivery/confirm.ts';
 import { planJson } from '../delivery/plan-output.ts';
 import { asCliError, clientOf, type PlanFlags } from '../delivery/planning.ts';
-import { isTypedError, type ExitCode } from '../exit-code.ts';
-import { countOf, formatJson, visible } from '../output.ts';
+import { countOf, formatJson, visible } from '../output/format.ts';
+import type { Session } from '../session/command.ts';
 import type { StageFlags } from './flags.ts';
 import { gapLines, shellWord } from './outcome-text.ts';
 import { control, printProgress, reasonOf, reportOutcome } from './run.ts';

@@ -1,7 +1,7 @@
 import { describeEncrypted, hasPlaintext, plainTwinsOf, type ChangeStatus } from '@skerry/delivery';
 import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { patchOf, reviewJson, type Labels } from '../history/patch.ts';
-import { visible } from '../output.ts';
+import { visible } from '../output/format.ts';
 
 /* The changes of a rollout, or of its undo. */
 

@@ -9,8 +9,8 @@ import {
   type Stage,
 } from '@skerry/delivery';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { parseDuration, type DeadlineFlags } from '../command.ts';
-import { CliError } from '../exit-code.ts';
+import { CliError } from '../base/exit-code.ts';
+import { parseDuration, type DeadlineFlags } from '../session/command.ts';
 
 export interface StageFlags extends Pick<DeadlineFlags, 'waitRegions'> {
   /** False for `--no-stages`. */

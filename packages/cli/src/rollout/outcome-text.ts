@@ -8,7 +8,7 @@ import {
   type RolloutSummary,
   type Tally,
 } from '@skerry/delivery';
-import { countOf, visible } from '../output.ts';
+import { countOf, visible } from '../output/format.ts';
 
 const namesShownMax = 10;
 

@@ -1,5 +1,5 @@
 import type { RolloutProgress } from '@skerry/delivery';
-import { countOf } from '../output.ts';
+import { countOf } from '../output/format.ts';
 import { listLine, namesText, tallyText } from './outcome-text.ts';
 
 export function stagePosition({ stage, stageCount }: RolloutProgress): string {

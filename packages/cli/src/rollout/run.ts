@@ -6,10 +6,10 @@ import {
   type RolloutOutcome,
   type RolloutProgress,
 } from '@skerry/delivery';
-import type { Session } from '../command.ts';
+import { CliError, exitCode, isTypedError, type ExitCode } from '../base/exit-code.ts';
 import { clientOf } from '../delivery/planning.ts';
-import { CliError, exitCode, isTypedError, type ExitCode } from '../exit-code.ts';
 import { Spinner } from '../output/spinner.ts';
+import type { Session } from '../session/command.ts';
 import { shellGate } from './gate.ts';
 import { outcomeText, shellWord, tallyText } from './outcome-text.ts';
 import { progressLines } from './progress-text.ts';

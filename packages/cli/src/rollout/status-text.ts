@@ -1,6 +1,6 @@
 import type { InstanceGroup, OpenRollout, RolloutStatus, RolloutSummary } from '@skerry/delivery';
 import type { OutputOptions } from '../delivery/plan-wording.ts';
-import { formatTable, shorten, visible } from '../output.ts';
+import { formatTable, shorten, visible } from '../output/format.ts';
 import { changesJson, changesText } from './changes-text.ts';
 import { failureText, gapLines, listLine, namesText, shellWord, tallyText } from './outcome-text.ts';
 

@@ -1,10 +1,10 @@
 import { planUndo, undoRollout, type RolloutOptions, type UndoPlan } from '@skerry/delivery';
-import type { Session } from '../command.ts';
+import { exitCode, type ExitCode } from '../base/exit-code.ts';
 import { confirm } from '../delivery/confirm.ts';
 import type { OutputOptions } from '../delivery/plan-wording.ts';
 import { clientOf } from '../delivery/planning.ts';
-import { exitCode, type ExitCode } from '../exit-code.ts';
-import { countOf, formatJson, visible } from '../output.ts';
+import { countOf, formatJson, visible } from '../output/format.ts';
+import type { Session } from '../session/command.ts';
 import { changesJson, changesText } from './changes-text.ts';
 import { namesText } from './outcome-text.ts';
 

@@ -7,9 +7,9 @@ import {
   type HttpSchemaSummary,
   type HttpViolationsResponse,
 } from '@skerry/protocol';
-import { CliError } from '../exit-code.ts';
-import { ApiError, callApi, type Api, type ApiRequest } from '../http-api.ts';
-import type { Terminal } from '../terminal.ts';
+import { CliError } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { ApiError, callApi, type Api, type ApiRequest } from '../session/http-api.ts';
 
 /** The node responds only after it has validated stored values, each of which can take up to its time limit. */
 const checkTimeoutMs = 600_000;

@@ -1,8 +1,8 @@
 import { readText } from '@skerry/base';
-import { readAtMost } from '../commands/call-flags.ts';
-import { CliError } from '../exit-code.ts';
-import { readTextFile } from '../files/text-file.ts';
-import type { Terminal } from '../terminal.ts';
+import { CliError } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { readTextFile } from '../base/text-file.ts';
+import { readAtMost } from '../session/call-flags.ts';
 
 /** The node has a lower limit of its own. This one keeps the wrong file from filling the memory. */
 const bytesMax = 16 * 1_024 * 1_024;

@@ -1,6 +1,6 @@
 import { describeConfig, type ServerConfig } from '@skerry/server';
-import { formatTable } from '../output.ts';
-import { secretSettings } from '../secret-variables.ts';
+import { secretSettings } from '../cluster/secret-variables.ts';
+import { formatTable } from '../output/format.ts';
 
 /** The sources of settings, in order of precedence. */
 export interface ConfigOrigins {

@@ -1,11 +1,11 @@
 import { exitCodes, startServer, type RunningServer, type ServerConfig, type RecoveryMode } from '@skerry/server';
 import { compactFolder, downgradeFolder, formatWithoutJournal, type Downgrade } from '@skerry/storage-lmdb';
-import { visible } from '../output.ts';
-import type { Terminal } from '../terminal.ts';
+import { CliError } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import { visible } from '../output/format.ts';
 import { onHangUp } from './hang-up.ts';
 import { rebuildNode, setDataAside, type RebuildPeers } from './rebuild.ts';
 import { stopSignal } from './stop-signal.ts';
-import { CliError } from '../exit-code.ts';
 
 export interface RunServerOptions {
   readonly terminal: Terminal;

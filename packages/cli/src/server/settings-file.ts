@@ -1,4 +1,4 @@
-import { readSettingsFile, readTextFile, settingsBytesMax, settingsIn } from '../files/text-file.ts';
+import { readSettingsFile, readTextFile, settingsBytesMax, settingsIn } from '../base/text-file.ts';
 
 /** The limit on uses of a YAML anchor, which protects against files crafted to exhaust memory. */
 const aliasesMax = 100;

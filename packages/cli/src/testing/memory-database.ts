@@ -3,7 +3,6 @@ import { compareText } from '@skerry/base';
 import { SkerryError } from '@skerry/client';
 import type { Member, RegionStatus } from '@skerry/protocol';
 import type { Hold } from '@skerry/recipes';
-import type { CliContext } from '../command.ts';
 import type {
   CallOptions,
   Change,
@@ -16,8 +15,9 @@ import type {
   TypedValueType,
   ViewResult,
   WatchBatch,
-} from '../database.ts';
-import { shownType, type Shown } from '../shown.ts';
+} from '../cluster/database.ts';
+import { shownType, type Shown } from '../output/shown.ts';
+import type { CliContext } from '../session/command.ts';
 import { MemoryLedger } from './memory-ledger.ts';
 import { changed } from './memory-values.ts';
 

@@ -1,5 +1,5 @@
 import type { ConflictPage } from '@skerry/client';
-import type { ConflictRecord } from '../database.ts';
+import type { ConflictRecord } from '../cluster/database.ts';
 
 /** An in-memory conflict ledger that pages like a node's. */
 export class MemoryLedger {

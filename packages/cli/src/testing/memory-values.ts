@@ -1,6 +1,6 @@
 import { SkerryError } from '@skerry/client';
-import type { Change, DocumentEdit } from '../database.ts';
-import type { Shown } from '../shown.ts';
+import type { Change, DocumentEdit } from '../cluster/database.ts';
+import type { Shown } from '../output/shown.ts';
 
 /** Plain JSON for a document. */
 export class MemoryDocument {

@@ -1,9 +1,9 @@
 import type { Left } from '@skerry/client';
 import { Command } from 'commander';
-import { withConnection, withDeadline, withWaitRegions, type CliContext } from '../command.ts';
-import { onUpdate, parseAmount, readCommand, viewResult } from '../commands/typed.ts';
-import type { Shown } from '../shown.ts';
+import type { Shown } from '../output/shown.ts';
+import { withConnection, withDeadline, withWaitRegions, type CliContext } from '../session/command.ts';
 import type { CliTypeOf } from './type.ts';
+import { onUpdate, parseAmount, readCommand, viewResult } from './typed.ts';
 
 export const bounded: CliTypeOf<'boundedCounter'> = {
   command,

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
-import type { CliContext } from '../command.ts';
-import { onUpdate, parseAmount, readCommand, viewResult, withUpdateFlags } from '../commands/typed.ts';
-import type { Shown } from '../shown.ts';
+import type { Shown } from '../output/shown.ts';
+import type { CliContext } from '../session/command.ts';
 import type { ChangeOf, CliTypeOf } from './type.ts';
+import { onUpdate, parseAmount, readCommand, viewResult, withUpdateFlags } from './typed.ts';
 
 export const counter: CliTypeOf<'counter'> = {
   command,

@@ -1,7 +1,7 @@
-import { docCommand } from '../commands/doc.ts';
-import { viewResult } from '../commands/typed.ts';
-import type { Shown } from '../shown.ts';
+import type { Shown } from '../output/shown.ts';
+import { docCommand } from './document-command.ts';
 import type { CliTypeOf } from './type.ts';
+import { viewResult } from './typed.ts';
 
 export const document: CliTypeOf<'document'> = {
   command: docCommand,

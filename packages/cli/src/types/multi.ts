@@ -1,11 +1,11 @@
 import type { MultiResponse } from '@skerry/client';
 import { Command } from 'commander';
-import type { CliContext } from '../command.ts';
-import { bytesOf } from '../commands/call-flags.ts';
-import { onUpdate, readCommand, withUpdateFlags } from '../commands/typed.ts';
-import type { ViewResult } from '../database.ts';
+import type { ViewResult } from '../cluster/database.ts';
+import { bytesOf } from '../session/call-flags.ts';
+import type { CliContext } from '../session/command.ts';
 import { without } from './bytes.ts';
 import type { CliTypeOf } from './type.ts';
+import { onUpdate, readCommand, withUpdateFlags } from './typed.ts';
 
 const bytes = { as: 'bytes' as const };
 

@@ -1,5 +1,5 @@
-import type { Change, TypedValueType } from '../database.ts';
-import type { ExportedValue } from '../files/records.ts';
+import type { Change, TypedValueType } from '../cluster/database.ts';
+import type { ExportedValue } from './records.ts';
 import type { CliType } from './type.ts';
 
 type AnyType = CliType<Change, ExportedValue>;

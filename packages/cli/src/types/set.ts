@@ -1,12 +1,12 @@
 import { Command } from 'commander';
-import { onSession, withConnection, withDeadline, type CliContext } from '../command.ts';
-import { printView } from '../print-responses.ts';
-import { bytesOf, readOptions, withReadFlags, type ReadFlags } from '../commands/call-flags.ts';
-import { onRead, onUpdate, viewResult, withUpdateFlags } from '../commands/typed.ts';
-import { exitCode } from '../exit-code.ts';
-import { formatJson } from '../output.ts';
+import { exitCode } from '../base/exit-code.ts';
+import { formatJson } from '../output/format.ts';
+import { bytesOf, readOptions, withReadFlags, type ReadFlags } from '../session/call-flags.ts';
+import { onSession, withConnection, withDeadline, type CliContext } from '../session/command.ts';
+import { printView } from '../session/print-responses.ts';
 import { without } from './bytes.ts';
 import type { ChangeOf, CliTypeOf } from './type.ts';
+import { onRead, onUpdate, viewResult, withUpdateFlags } from './typed.ts';
 
 const bytes = { as: 'bytes' as const };
 

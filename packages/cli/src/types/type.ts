@@ -1,9 +1,9 @@
 import type { Client } from '@skerry/client';
 import type { Command } from 'commander';
-import type { CliContext } from '../command.ts';
-import type { Change, ReadOptions, TypedValueType, ViewResult, WriteOptions } from '../database.ts';
-import type { ExportedValue } from '../files/records.ts';
-import type { Shown } from '../shown.ts';
+import type { Change, ReadOptions, TypedValueType, ViewResult, WriteOptions } from '../cluster/database.ts';
+import type { Shown } from '../output/shown.ts';
+import type { CliContext } from '../session/command.ts';
+import type { ExportedValue } from './records.ts';
 
 export type ChangeOf<Type extends TypedValueType> = Extract<Change, { readonly type: Type }>;
 type StoredOf<Type extends TypedValueType> = Extract<ExportedValue, { readonly type: Type }>;

@@ -1,6 +1,6 @@
 import type { RolloutProgress, TargetEvent, TargetResult } from '@skerry/delivery';
 import { expect, test } from 'vitest';
-import type { OutputFormat } from '../../output.ts';
+import type { OutputFormat } from '../../output/format.ts';
 import { abortedResult, rolloutOutcome, targetResult, times } from '../../testing/repository-plans.ts';
 import { testTerminal } from '../../testing/test-terminal.ts';
 import { ApplyProgress } from './apply-progress.ts';

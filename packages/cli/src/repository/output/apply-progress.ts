@@ -1,9 +1,9 @@
 import type { RolloutProgress, TargetEvent, TargetResult } from '@skerry/delivery';
-import type { Session } from '../../command.ts';
-import { visible } from '../../output.ts';
+import { visible } from '../../output/format.ts';
 import { withoutLogCommands } from '../../report/markup.ts';
 import { gapLines, outcomeLines, takeoverText, tallyText } from '../../rollout/outcome-text.ts';
 import { progressLines, stagePosition } from '../../rollout/progress-text.ts';
+import type { Session } from '../../session/command.ts';
 import { LiveLines } from './live-lines.ts';
 import { outcomeOf, stateText, writtenText } from './result-text.ts';
 

@@ -1,6 +1,6 @@
 import type { RolloutOutcome, TargetResult, TargetState } from '@skerry/delivery';
 import { phrasesOf } from '../../delivery/plan-wording.ts';
-import { countOf, visible } from '../../output.ts';
+import { countOf, visible } from '../../output/format.ts';
 import { markupOf, type Markup } from '../../report/markup.ts';
 import { fixedPart, tablePart } from '../../report/parts.ts';
 import { groupsOf, listChapter, reportText, type Chapter } from '../../report/report.ts';

@@ -1,4 +1,4 @@
-import type { Terminal } from '../../terminal.ts';
+import type { Terminal } from '../../base/terminal.ts';
 
 const sizeDefault = { columns: 80, rows: 24 };
 

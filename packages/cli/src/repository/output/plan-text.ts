@@ -15,7 +15,7 @@ import {
   phrasesOf,
   type OutputOptions,
 } from '../../delivery/plan-wording.ts';
-import { countOf, visible } from '../../output.ts';
+import { countOf, visible } from '../../output/format.ts';
 import { briefMarkdown, markupOf, type Markup } from '../../report/markup.ts';
 import { blockPart, boundedPart, fixedPart, tablePart, type Part } from '../../report/parts.ts';
 import { listChapter, reportText, type Chapter } from '../../report/report.ts';

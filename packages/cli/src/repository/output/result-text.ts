@@ -1,5 +1,5 @@
 import type { RolloutOutcome, TargetResult } from '@skerry/delivery';
-import { countOf } from '../../output.ts';
+import { countOf } from '../../output/format.ts';
 
 export function stateText({ state }: Pick<TargetResult, 'state'>): string {
   return state === 'not-started' ? 'not started' : state;

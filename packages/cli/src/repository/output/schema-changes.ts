@@ -1,8 +1,8 @@
 import type { TargetPlan } from '@skerry/delivery';
 import type { PrefixSchema } from '@skerry/protocol';
 import { diffPart, digestOf, originParts, type Origin } from '../../delivery/plan-chapters.ts';
-import { countOf } from '../../output.ts';
 import { patchOf } from '../../history/patch.ts';
+import { countOf } from '../../output/format.ts';
 import type { Markup } from '../../report/markup.ts';
 import { fixedPart, type Part } from '../../report/parts.ts';
 import { groupsOf, type Chapter, type Section } from '../../report/report.ts';

@@ -1,0 +1,72 @@
+import { describe, expect, test } from 'vitest';
+import { runCli } from '../program.ts';
+import { listCommands } from '../testing/command-tree.ts';
+import { MemoryDatabase } from '../testing/memory-database.ts';
+import { testTerminal } from '../testing/test-terminal.ts';
+import { expandShortcut } from './shortcuts.ts';
+
+const commands = await listCommands();
+
+async function skerry(db: MemoryDatabase, line: string): Promise<{ code: number; out: string; err: string }> {
+  const terminal = testTerminal();
+  const code = await runCli(line.split(' '), terminal, db.connect);
+  return { code, out: terminal.printed(), err: terminal.errors() };
+}
+
+test('every command that is named after deleting also accepts rm', () => {
+  const verb = /^(?:del|delete|remove|revoke|drop|destroy)\b/;
+  const deleting = commands.filter(({ command }) => verb.test(command.name()));
+  expect(deleting.map(({ path }) => path)).toEqual(expect.arrayContaining(['kv del', 'member remove']));
+  for (const { path, command } of deleting)
+    expect(command.aliases(), path).toContain(command.name().replace(verb, 'rm'));
+});
+
+test('member --help shows both aliases of remove', async () => {
+  expect((await skerry(new MemoryDatabase(), 'member --help')).out).toContain('  remove|drain|rm [options] <node>');
+});
+
+test.each(['kv rm', 'rm', 'kv del'])('skerry %s deletes a key', async (words) => {
+  const db = new MemoryDatabase();
+  db.values.set('app/mode', Buffer.from('fast'));
+  expect(await skerry(db, `${words} app/mode`)).toEqual({ code: 0, out: 'deleted\n', err: '' });
+  expect(db.values.size).toBe(0);
+});
+
+test('a common flag before the command also applies to an alias', async () => {
+  const db = new MemoryDatabase();
+  expect((await skerry(db, '--endpoint ws://127.0.0.1:1 kv rm app/mode')).code).toBe(0);
+  expect(db.calls[0]).toEqual(['connect', ['ws://127.0.0.1:1']]);
+});
+
+describe('skerry set rm', () => {
+  test('with a key and an element removes the element, without a warning', async () => {
+    const db = new MemoryDatabase();
+    await skerry(db, 'set add tags red');
+    await skerry(db, 'set add tags blue');
+    expect(await skerry(db, 'set rm tags red')).toMatchObject({ code: 0, err: '' });
+    expect((await skerry(db, 'set values tags')).out).toBe('blue\n');
+  });
+
+  test('with one value writes the key "rm" as in earlier releases, and warns', async () => {
+    const db = new MemoryDatabase();
+    const { code, err } = await skerry(db, 'set rm tags');
+    expect([code, db.values.get('rm')?.toString()]).toEqual([0, 'tags']);
+    expect(err).toContain('Warning: this writes the key "rm"');
+  });
+
+  test.each(['red', '-', '-3', '-- --red'])('counts "%s" as one operand', (operand) => {
+    expect(expandShortcut(`set rm ${operand}`.split(' '))[0]).toBe('kv');
+    expect(expandShortcut(`set rm tags ${operand}`.split(' '))[0]).toBe('set');
+  });
+
+  test('counts no flag of kv set, and no value of a flag, as an operand', () => {
+    const options = commands.find(({ path }) => path === 'kv set')?.command.options ?? [];
+    expect(options.length).toBeGreaterThan(10);
+    for (const { short, long, required } of options) {
+      for (const flag of [short, long].filter((name) => name !== undefined)) {
+        const words = ['set', 'rm', flag, ...(required ? ['1'] : []), 'tags'];
+        expect([expandShortcut(words)[0], expandShortcut([...words, 'red'])[0]], flag).toEqual(['kv', 'set']);
+      }
+    }
+  });
+});

@@ -1,0 +1,91 @@
+import type { Command } from 'commander';
+import { cliTypes } from '../types/registry.ts';
+
+/** Command names from other key-value stores, and their Skerry equivalents. */
+const synonyms: Readonly<Record<string, string>> = {
+  put: 'set',
+  write: 'set',
+  read: 'get',
+  cat: 'get',
+  delete: 'del',
+  remove: 'del',
+  list: 'ls',
+  keys: 'ls',
+  cas: 'swap',
+  incr: 'counter add',
+  version: '--version',
+};
+
+/**
+ * Suggests a corrected command line for one that commander rejected with `error`. Returns '' if there is no suggestion.
+ */
+export function suggestionLine(command: Command, args: readonly string[], error: string): string {
+  const line = suggestCommand(command, args, error);
+  return line === null ? '' : `Try: skerry ${line}\n`;
+}
+
+function suggestCommand(command: Command, args: readonly string[], error: string): string | null {
+  const [, unknown = ''] = /unknown command '(.*)'/s.exec(error) ?? [];
+  const isOfKeys = command.parent === null || command.name() === 'kv';
+  if (isOfKeys && Object.hasOwn(synonyms, unknown)) {
+    const at = args.indexOf(unknown);
+    return [...args.slice(0, at).map(quoted), synonyms[unknown], ...args.slice(at + 1).map(quoted)].join(' ');
+  }
+  if (error.includes("unknown option '--json'"))
+    return args.map((word) => (word === '--json' ? '-o json' : quoted(word))).join(' ');
+  const last = command.registeredArguments.length - 1;
+  const isText = ['value', 'element'].includes(command.registeredArguments[last]?.name() ?? '');
+  if (!isText || !error.includes('too many arguments')) return null;
+  const words = [...command.args.slice(0, last), command.args.slice(last).join(' ')];
+  return [...pathOf(command), ...words.map(quoted)].join(' ');
+}
+
+/**
+ * After a `WRONG_TYPE` error, suggests the command that reads the key or shows its type. `detail` is the node's error
+ * detail.
+ */
+export function wrongTypeHint(command: Command, detail: string): string {
+  const [key] = command.args;
+  if (key === undefined) return '';
+  const [, type] = /^the key is a (\w+)/.exec(detail) ?? [];
+  const group = cliTypes.find((one) => one.type === type)?.command;
+  const reader = group === undefined ? 'get' : `${group} ${group === 'set' ? 'values' : 'get'}`;
+  return type === undefined
+    ? `To see its type, run: skerry ls ${quoted(key)}\n`
+    : `To read it, run: skerry ${reader} ${quoted(key)}\n`;
+}
+
+/** Words after `skerry set` that look like a subcommand for sets, and the real subcommand. */
+const setSynonyms: Readonly<Record<string, string>> = {
+  get: 'values',
+  ls: 'values',
+  list: 'values',
+  members: 'values',
+  del: 'remove',
+  delete: 'remove',
+  rm: 'remove',
+  contains: 'has',
+};
+
+/** A warning if `skerry set WORD …` writes a key named WORD although a set was probably meant; otherwise empty. */
+export function setWarning([first, key = '', ...rest]: readonly string[]): string {
+  if (first !== 'set' || rest.length === 0 || !Object.hasOwn(setSynonyms, key)) return '';
+  return (
+    `Warning: this writes the key "${key}". For a set, use: skerry set ${setSynonyms[key]} ${rest.map(quoted).join(' ')}. ` +
+    'To write the key without this warning, use skerry kv set'
+  );
+}
+
+/** A hint if the key of a delete looks like a directory; otherwise empty. */
+export function prefixHint(key: string): string {
+  return key.endsWith('/') ? `To delete all keys with this prefix, run: skerry kv del ${quoted(key)} --prefix` : '';
+}
+
+function pathOf(command: Command): string[] {
+  return command.parent === null ? [] : [...pathOf(command.parent), command.name()];
+}
+
+/** Quotes a word for the shell, if necessary. */
+function quoted(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,0 +1,60 @@
+import { locateNode, request, type KnownNode, type Located, type NotLocated } from '@skerry/sockets';
+import { CliError } from '../base/exit-code.ts';
+import type { Credentials } from './credentials.ts';
+import type { Database } from './database.ts';
+
+/** A command's connection, through which it reaches the other nodes of the same cluster. */
+export interface AdminConnection {
+  readonly db: Pick<Database, 'cluster' | 'endpoint'>;
+  readonly signal: AbortSignal;
+  readonly credentials: Credentials | undefined;
+}
+
+export type NodeAddresses = Omit<KnownNode, 'cluster'>;
+
+/**
+ * Finds an address at which this specific node responds: through the command's endpoint, or else at an address that the
+ * node advertises.
+ */
+export async function locate(
+  { region, node, clientUrl, adminUrl, peerUrl = '' }: NodeAddresses,
+  { db, signal, credentials }: AdminConnection,
+): Promise<Located | NotLocated> {
+  const cluster = db.cluster();
+  if (cluster === null) return { problem: 'the connection to the cluster was lost' };
+  const known = { cluster, region, node, clientUrl, adminUrl, peerUrl };
+  return locateNode(known, { ...credentials, via: db.endpoint(), signal });
+}
+
+/** The body of an error response. A response from a proxy has neither field. */
+interface Problem {
+  readonly code?: string;
+  readonly detail?: string;
+}
+
+/** A node was reached, and refused the request. */
+export class AdminRefusal extends CliError {
+  readonly status: number;
+  readonly problem: Problem;
+
+  constructor(node: string, status: number, problem: Problem) {
+    super(`${node} returned HTTP ${status}${problem.detail === undefined ? '' : `: ${problem.detail}`}`);
+    this.status = status;
+    this.problem = problem;
+  }
+}
+
+/** Sends a GET, or a POST of `body`. Rejects with {@link AdminRefusal}, or with {@link CliError} if the node is unreachable. */
+export async function requestAdmin(
+  { node, url, body }: { readonly node: string; readonly url: string; readonly body?: object },
+  { signal, credentials }: Omit<AdminConnection, 'db'>,
+): Promise<Response> {
+  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) } as const;
+  const response = await request(url, { ...credentials, signal, ...(body && post) }).catch((error: unknown) => {
+    const { cause, message } = error as Error;
+    const why = (cause as NodeJS.ErrnoException | undefined)?.code ?? message;
+    throw new CliError(`${node} is unreachable at ${new URL(url).origin} (${why})`);
+  });
+  if (response.ok) return response;
+  throw new AdminRefusal(node, response.status, (await response.json().catch(() => ({}))) as Problem);
+}

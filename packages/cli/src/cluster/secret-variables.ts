@@ -1,0 +1,35 @@
+import { statSync } from 'node:fs';
+import { CliError } from '../base/exit-code.ts';
+import { readTextFile, settingsBytesMax } from '../base/text-file.ts';
+import type { CredentialSettings } from './credentials.ts';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The node settings that can hold a secret. The addresses of NATS servers and of a proxy may contain passwords. */
+export const secretSettings = ['SKERRY_BOOTSTRAP_TOKEN', 'SKERRY_NATS_SERVERS', 'SKERRY_ISSUER_PROXY'] as const;
+
+type SecretVariable = (typeof secretSettings)[number] | 'SKERRY_ACCESS_TOKEN';
+
+/** The value of the variable, or else the contents of the file that `NAME_FILE` names; '' if neither is set. */
+export function readSecret(env: Environment, name: SecretVariable): string {
+  const [value = '', path = ''] = [env[name], env[`${name}_FILE`]];
+  if (value !== '' || path === '') return value;
+  let text: string;
+  try {
+    text = readTextFile(path, settingsBytesMax).trim();
+  } catch (error) {
+    throw new CliError(`${name}_FILE: cannot read ${path}: ${(error as Error).message}`);
+  }
+  // Treating it as unset would start a node without access control.
+  if (text === '') throw new CliError(`${name}_FILE: ${path} is empty; write the secret to it, or unset the variable`);
+  return text;
+}
+
+/** The token of the environment. A file is read again for each use, because Kubernetes and CI systems replace it before it expires. */
+export function accessTokenIn(env: Environment): Pick<CredentialSettings, 'accessToken' | 'rereadToken'> {
+  const read = (): string => readSecret(env, 'SKERRY_ACCESS_TOKEN');
+  const accessToken = read();
+  const path = env['SKERRY_ACCESS_TOKEN'] ? '' : (env['SKERRY_ACCESS_TOKEN_FILE'] ?? '');
+  // Opening a pipe again would block.
+  return { accessToken, rereadToken: path !== '' && statSync(path).isFile() ? read : undefined };
+}

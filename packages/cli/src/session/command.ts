@@ -1,0 +1,363 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { parseQuantity, timerMsMax } from '@skerry/base';
+import type { RegionCount } from '@skerry/client';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import type { Terminal } from '../base/terminal.ts';
+import type { NodeAddresses } from '../cluster/admin.ts';
+import type { Credentials } from '../cluster/credentials.ts';
+import type { CallOptions, Database } from '../cluster/database.ts';
+import type { OutputFormat } from '../output/format.ts';
+import { keyFromArgument } from '../output/key-text.ts';
+import { inGroup, sharedGroups } from './help.ts';
+import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
+
+export interface ConnectOptions extends Credentials {
+  /**
+   * Connects only to this node, instead of to the endpoints. The connection `via` verifies the node's identity and, if
+   * possible, relays to it.
+   */
+  readonly node?: NodeAddresses & { readonly via: Database };
+  /** The home region, which serves consistent calls. If null or absent, the region of the endpoints. */
+  readonly home?: string | null;
+  /** If false, consistent calls stay in the home region even while it is unreachable. Default true. */
+  readonly failover?: boolean;
+  /** How long to look for a reachable node. Default 5000. */
+  readonly timeoutMs?: number;
+  /** Called when the search for a node begins, after the client library has loaded. */
+  readonly onSearch?: () => void;
+  /**
+   * Called for each response from a region other than the home region. `known` lists the regions that the client can
+   * reach.
+   */
+  readonly onAway?: (region: string, home: string, known: readonly string[]) => void;
+  /** Called for each response that is marked `behind`. */
+  readonly onBehind?: () => void;
+}
+
+/** The state that all commands share. There is one per run of the program. */
+export interface CliContext {
+  /** The credentials for every connection. The running command sets them from its settings. */
+  credentials?: Credentials;
+  readonly terminal: Terminal;
+  /**
+   * Connects to the cluster. Rejects if no node can be reached. Once connected, calls retry the nodes that are down.
+   */
+  readonly connect: (endpoints: readonly string[], signal: AbortSignal, options?: ConnectOptions) => Promise<Database>;
+  /** The exit code, set by the command that ran. */
+  exit: number;
+}
+
+/**
+ * Makes `body` the action of `command`. It receives the flags and the arguments, and its result becomes the exit code.
+ * Commander parses the flags, so `Flags` must match the declared options.
+ */
+export function onRun<Flags extends object>(
+  context: CliContext,
+  command: Command,
+  body: (flags: Flags, args: readonly string[]) => Promise<number> | number,
+): Command {
+  return command.action(async (): Promise<void> => {
+    context.exit = await body(command.opts<Flags>(), unescapedArgs(command));
+  });
+}
+
+/**
+ * Returns the arguments. A leading key or prefix is unescaped, so that the output of `kv ls --keys-only` is valid
+ * input.
+ */
+function unescapedArgs({ args, registeredArguments: [first] }: Command): readonly string[] {
+  const [named, ...rest] = args;
+  return named !== undefined && (first?.name() === 'key' || first?.name() === 'prefix')
+    ? [keyFromArgument(named), ...rest]
+    : args;
+}
+
+/** Adds the flags of {@link ConnectionFlags}. */
+export function withConnection(command: Command): Command {
+  return inGroup(withOutput(command), sharedGroups.connection, addConnectionOptions);
+}
+
+function addConnectionOptions(command: Command): void {
+  command
+    .option(
+      '--endpoint <addresses>',
+      'comma-separated node addresses (environment: SKERRY_ENDPOINTS; default: the dev cluster in SKERRY_DATA ' +
+        'or ./.skerry)',
+      collectList,
+    )
+    .option(
+      '--home <region>',
+      'home region, which serves consistent calls (environment: SKERRY_HOME; default: the region of the endpoints)',
+    )
+    .addOption(new Option('--failover', 'fail over to another region when the home region is unreachable').hideHelp())
+    .option(
+      '--no-failover',
+      'do not fail over when the home region is unreachable; wait or time out instead (environment: ' +
+        'SKERRY_FAILOVER=false)',
+    )
+    .option('--tls-ca <file>', 'PEM file of CA certificates to trust for wss:// endpoints (environment: SKERRY_TLS_CA)')
+    .option('--tls-cert <file>', 'client certificate for mutual TLS (environment: SKERRY_TLS_CERT)')
+    .option('--tls-key <file>', 'private key of the client certificate (environment: SKERRY_TLS_KEY)')
+    .option('--access-token <token>', 'access token to authenticate with (environment: SKERRY_ACCESS_TOKEN)')
+    .option('--config <file>', 'JSON file of settings such as endpoints and tlsCa (environment: SKERRY_CONFIG)');
+}
+
+export function withOutput(command: Command): Command {
+  return command.addOption(
+    new Option('-o, --output <format>', 'output format (environment: SKERRY_OUTPUT; default: table)')
+      .choices(['json', 'table'])
+      .helpGroup(sharedGroups.general),
+  );
+}
+
+/** Deadline flags: commands block until the outcome is known unless one of these is given. */
+export function withDeadline(command: Command): Command {
+  return inGroup(command, sharedGroups.consistency, () =>
+    command
+      .option('--no-wait', 'time out after one second instead of waiting indefinitely (blocking=false)')
+      .option('--timeout <ms>', 'time out after this many milliseconds, or a duration such as 5s', parseDuration),
+  );
+}
+
+export function withWaitRegions(command: Command): Command {
+  return inGroup(command, sharedGroups.consistency, () =>
+    command.option(
+      '--wait-regions <count>',
+      'wait for this many regions: a number, majority (of the voting regions) or all',
+      parseRegionCount,
+    ),
+  );
+}
+
+function parseRegionCount(text: string): RegionCount {
+  if (text === 'majority' || text === 'all') return text;
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('It must be majority, all or a positive integer.');
+}
+
+export interface DeadlineFlags {
+  readonly waitRegions?: RegionCount;
+  readonly wait: boolean;
+  readonly timeout?: number;
+}
+
+/** Call options for the deadline flags; the user's interrupt aborts the call. */
+export function callOptions(flags: DeadlineFlags, terminal: Terminal): CallOptions {
+  const signal = terminal.interrupted;
+  const regions = flags.waitRegions === undefined ? {} : { regions: flags.waitRegions };
+  if (flags.timeout !== undefined) return { blocking: false, timeoutMs: flags.timeout, signal, ...regions };
+  return { blocking: flags.wait, signal, ...regions };
+}
+
+/** The connection and output settings of a command that calls a cluster. */
+export interface Session {
+  readonly db: Database;
+  readonly terminal: Terminal;
+  readonly output: OutputFormat;
+  /** The home region that a flag, the environment or the configuration file names. */
+  readonly home: string | null;
+}
+
+const connectAgainMs = 250;
+
+type TimedFlags = ConnectionFlags & Partial<DeadlineFlags>;
+type SessionBody<Flags> = (session: Session, flags: Flags, args: readonly string[]) => Promise<number>;
+
+/**
+ * Like {@link onRun}, with a connection that is closed afterwards. `--timeout` covers connecting and the call together.
+ */
+export function onSession<Flags extends ConnectionFlags>(
+  context: CliContext,
+  command: Command,
+  body: SessionBody<Flags>,
+): Command {
+  return onRun<Flags>(context, command, (flags, args) =>
+    runSession(context, flags, (session, connectMs) =>
+      body(session, { ...flags, ...remainingTimeout(flags, connectMs) }, args),
+    ),
+  );
+}
+
+/** Like {@link onSession}, for a command that makes many calls. Connecting and each call get the full `--timeout`. */
+export function onLongSession<Flags extends ConnectionFlags>(
+  context: CliContext,
+  command: Command,
+  body: SessionBody<Flags>,
+): Command {
+  return onRun<Flags>(context, command, (flags, args) =>
+    runSession(context, flags, (session) => body(session, flags, args)),
+  );
+}
+
+/** Like {@link onSession}, but keeps trying while no node can be reached, as when the cluster is starting. */
+export function onRetryingSession<Flags extends ConnectionFlags>(
+  context: CliContext,
+  command: Command,
+  body: SessionBody<Flags>,
+): Command {
+  return onRun<Flags>(context, command, (flags, args) =>
+    runRetryingSession(context, flags, (session, left) => body(session, left, args)),
+  );
+}
+
+/** Like {@link onRetryingSession} if `--timeout` limits the wait, and like {@link onSession} otherwise. */
+export function onSessionUntilTimeout<Flags extends TimedFlags>(
+  context: CliContext,
+  command: Command,
+  body: SessionBody<Flags>,
+): Command {
+  return onRun<Flags>(context, command, (flags, args) =>
+    flags.timeout === undefined
+      ? runSession(context, flags, (session) => body(session, flags, args))
+      : runRetryingSession(context, flags, (session, left) => body(session, left, args)),
+  );
+}
+
+async function runRetryingSession<Flags extends ConnectionFlags>(
+  context: CliContext,
+  flags: Flags,
+  body: (session: Session, left: Flags) => Promise<number>,
+): Promise<number> {
+  const { terminal } = context;
+  const startMs = performance.now();
+  const leftFlags = (): Flags & TimedFlags => ({ ...flags, ...remainingTimeout(flags, performance.now() - startMs) });
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await runSession(context, leftFlags(), (session) => body(session, leftFlags()));
+    } catch (error) {
+      const { code, message } = error as Error & { readonly code?: unknown };
+      if (code !== 'NO_ENDPOINT') throw error;
+      if ((leftFlags().timeout ?? Infinity) <= connectAgainMs)
+        throw new CliError(`timed out while waiting: ${message}`, exitCode.timeout);
+      if (attempt === 0) terminal.err(`Waiting: ${message}\n`);
+      await delay(connectAgainMs, undefined, { signal: terminal.interrupted });
+    }
+  }
+}
+
+/** Connects, runs `body`, and closes the connection. Connecting gets the full `--timeout`. */
+export async function runSession(
+  context: CliContext,
+  flags: TimedFlags,
+  body: (session: Session, connectMs: number) => Promise<number>,
+): Promise<number> {
+  const { terminal } = context;
+  const settings = resolveSettings(flags, terminal.env, terminal.interrupted);
+  const { home, output, credentials } = settings;
+  context.credentials = credentials;
+  let startedMs = performance.now();
+  const onSearch = (): void => {
+    startedMs = performance.now();
+  };
+  const bound = flags.timeout === undefined ? {} : { timeoutMs: flags.timeout };
+  const { endpoints, ...route } = routeOf(settings);
+  const db = await context.connect(endpoints, terminal.interrupted, {
+    ...route,
+    onSearch,
+    ...warnings(terminal),
+    ...bound,
+  });
+  try {
+    return await body({ db, terminal, output, home }, performance.now() - startedMs);
+  } finally {
+    await db.close();
+  }
+}
+
+/** The endpoints to connect to, and the region to stay in. */
+export function routeOf({
+  endpoints,
+  dev,
+  home,
+  failover,
+}: Settings): Pick<Settings, 'endpoints' | 'home' | 'failover'> {
+  // An unreachable region cannot announce the other regions, so add their endpoints here. Set the home region
+  // explicitly, so that it remains the first region even then.
+  const others = failover ? (dev?.otherEndpoints ?? []) : [];
+  const first = others.length === 0 ? null : (dev?.firstRegion ?? null);
+  return { endpoints: [...endpoints, ...others], home: home ?? first, failover };
+}
+
+/** Returns the `timeout` flag reduced by `passedMs`. Less than 10 ms is ignored. */
+function remainingTimeout({ timeout }: TimedFlags, passedMs: number): Partial<DeadlineFlags> {
+  return timeout === undefined || passedMs < 10 ? {} : { timeout: Math.max(1, Math.ceil(timeout - passedMs)) };
+}
+
+/** Each warning goes to standard error once, so the output and the exit code that scripts use stay the same. */
+function warnings(terminal: Terminal): Required<Pick<ConnectOptions, 'onAway' | 'onBehind'>> {
+  const printed = new Set<string>();
+  const warn = (text: string): void => {
+    if (!printed.has(text)) terminal.err(`Warning: ${text}\n`);
+    printed.add(text);
+  };
+  return {
+    onAway: (region, home, known) =>
+      warn(
+        known.includes(home)
+          ? `${home} is unreachable, so this response comes from ${region} (use --no-failover to wait for ${home})`
+          : `no region named ${home} is known, so this response comes from ${region} (known regions: ${known.toSorted().join(', ')})`,
+      ),
+    onBehind: () => warn('the node or its region is behind, so this response may lack data; see skerry status'),
+  };
+}
+
+/** Collects the values of a repeatable flag. */
+export function collect(text: string, before: readonly string[] = []): string[] {
+  return [...before, text];
+}
+
+/** Parses an integer of at least 1. */
+export function parseCount(text: string): number {
+  return parseInteger(text, 1);
+}
+
+/** Parses an integer of at least 0. */
+export function parseIndex(text: string): number {
+  return parseInteger(text, 0);
+}
+
+/** Milliseconds, from a number or a duration such as `5s`. */
+export function parseDuration(text: string): number {
+  return parsePositive('duration', text);
+}
+
+/** A duration for a single timer, such as a polling interval. */
+export function parseDelay(text: string): number {
+  const ms = parseDuration(text);
+  if (ms > timerMsMax) throw new InvalidArgumentError(`It must be at most ${timerMsMax} ms.`);
+  return ms;
+}
+
+/** Bytes, from a number or a size such as `1MiB`. */
+export function parseSize(text: string): number {
+  return parsePositive('size', text);
+}
+
+function parsePositive(kind: 'duration' | 'size', text: string): number {
+  let value: number;
+  try {
+    value = parseQuantity(kind, text);
+  } catch (error) {
+    throw new InvalidArgumentError(`It ${(error as Error).message}.`);
+  }
+  if (Number.isSafeInteger(value) && value >= 1) return value;
+  throw new InvalidArgumentError(`It must be an integer of at least 1 ${kind === 'size' ? 'byte' : 'ms'}.`);
+}
+
+function parseInteger(text: string, min: number): number {
+  const value = Number(text);
+  if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
+  throw new InvalidArgumentError(`It must be an integer of at least ${min}.`);
+}
+
+/** Collects the comma-separated values of a repeatable flag. */
+export function collectList(text: string, before: readonly string[] | undefined): string[] {
+  return [
+    ...(before ?? []),
+    ...text
+      .split(',')
+      .map((part) => part.trim())
+      .filter((part) => part !== ''),
+  ];
+}

@@ -1,0 +1,88 @@
+import type { HttpViolation } from '@skerry/protocol';
+import { currentToken, request, urlUnder } from '@skerry/sockets';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { visible } from '../output/format.ts';
+import type { CliContext } from './command.ts';
+import { resolveSettings, type ConnectionFlags, type Settings } from './settings.ts';
+
+export type Api = Pick<Settings, 'endpoints' | 'credentials'>;
+
+export interface ApiRequest {
+  readonly method?: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  readonly path: string;
+  readonly body?: object;
+  readonly timeoutMs?: number;
+  /** True for a request that changes nothing, even if it is a POST. */
+  readonly isQuery?: boolean;
+}
+
+/** The fields that any response may have. A proxy's response has none. */
+interface CommonResponseFields {
+  readonly code?: string;
+  readonly detail?: string;
+  readonly warnings?: readonly string[];
+  readonly violations?: readonly HttpViolation[];
+}
+
+const timeoutMsDefault = 15_000;
+const refusalCodes: readonly unknown[] = ['SCHEMA_VIOLATION', 'UPGRADE_FIRST'];
+
+/** A node was reached, and responded with an error. */
+export class ApiError extends CliError {
+  readonly status: number;
+  readonly problem: CommonResponseFields;
+
+  constructor(status: number, problem: CommonResponseFields) {
+    const isRefusal = [403, 404].includes(status) || refusalCodes.includes(problem.code);
+    super(
+      `${problem.code ?? status}: ${problem.detail ?? 'the node rejected the request'}`,
+      isRefusal ? exitCode.refused : exitCode.failure,
+    );
+    this.status = status;
+    this.problem = problem;
+  }
+}
+
+/** The settings of a command that uses only the HTTP API. */
+export function settingsOf(context: CliContext, flags: ConnectionFlags): Settings {
+  const settings = resolveSettings(flags, context.terminal.env, context.terminal.interrupted);
+  context.credentials = settings.credentials;
+  return settings;
+}
+
+/** Sends the request to the first endpoint that responds. */
+export async function callApi<Body>(
+  { endpoints, credentials }: Api,
+  { terminal }: Pick<CliContext, 'terminal'>,
+  { method = 'GET', path, body, timeoutMs = timeoutMsDefault, isQuery = method === 'GET' }: ApiRequest,
+): Promise<Body> {
+  const accessToken = await currentToken(credentials.accessToken);
+  const problems: string[] = [];
+  let mayHaveChanged = false;
+  for (const endpoint of endpoints) {
+    const signal = AbortSignal.any([terminal.interrupted, AbortSignal.timeout(timeoutMs)]);
+    let response: Response;
+    try {
+      response = await request(urlUnder(endpoint, path), {
+        ...credentials,
+        accessToken,
+        method,
+        signal,
+        ...(body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
+      });
+    } catch (error) {
+      const { cause, message } = error as Error;
+      const why = (cause as NodeJS.ErrnoException | undefined)?.code ?? message;
+      problems.push(`${endpoint}: ${why}`);
+      mayHaveChanged ||= !isQuery && (signal.aborted || /ECONNRESET|EPIPE|UND_ERR_SOCKET/.test(why));
+      continue;
+    }
+    if (!response.ok)
+      throw new ApiError(response.status, (await response.json().catch(() => ({}))) as CommonResponseFields);
+    const answer = (await response.json()) as Body & CommonResponseFields;
+    for (const warning of answer.warnings ?? []) terminal.err(`Warning: ${visible(warning)}\n`);
+    return answer;
+  }
+  const effect = mayHaveChanged ? 'the change may have been applied' : 'nothing was changed';
+  throw new CliError(`no node responded; ${effect}. ${problems.join('; ')}`);
+}

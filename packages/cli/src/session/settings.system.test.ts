@@ -1,0 +1,138 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { writeDevState, type DevState } from '../cluster/dev-state.ts';
+import { temporaryFolder } from '../testing/fake-node.ts';
+import { resolveOutput, resolveSettings, type ConnectionFlags } from './settings.ts';
+
+const flag = 'ws://flag:1';
+const environment = 'ws://env:1';
+const file = 'ws://file:1';
+
+function withConfig<Result>(content: unknown, use: (path: string) => Result): Result {
+  using folder = temporaryFolder();
+  const path = join(folder.path, 'skerry.json');
+  writeFileSync(path, JSON.stringify(content));
+  return use(path);
+}
+
+describe('settings', () => {
+  test('come from the flag, then the environment, then the config file', () => {
+    withConfig({ endpoints: [file], output: 'json' }, (config) => {
+      const env = { SKERRY_DATA: '/nonexistent', SKERRY_ENDPOINTS: `${environment}, ws://env:2` };
+      expect(resolveSettings({ endpoint: [flag], config }, env).endpoints).toEqual([flag]);
+      expect(resolveSettings({ config }, env).endpoints).toEqual([environment, 'ws://env:2']);
+      expect(resolveSettings({ config }, { ...env, SKERRY_ENDPOINTS: '' }).endpoints).toEqual([file]);
+      expect(resolveSettings({ config }, env).output).toBe('json');
+      expect(resolveSettings({ config }, { ...env, SKERRY_OUTPUT: 'table' }).output).toBe('table');
+      expect(resolveSettings({ config, output: 'json' }, { ...env, SKERRY_OUTPUT: 'table' }).output).toBe('json');
+    });
+  });
+
+  test('default to the first region of the dev cluster in SKERRY_DATA, unless that cluster has stopped', () => {
+    using folder = temporaryFolder();
+    const node = {
+      name: 'region-1-1',
+      client: 'ws://127.0.0.1:9110',
+      admin: '',
+      state: 'running' as const,
+      pid: 1,
+      log: '',
+    };
+    const state: DevState = {
+      format: 1,
+      pid: process.pid,
+      control: { url: '', token: '' },
+      regions: [
+        { name: 'region-1', nodes: [node] },
+        { name: 'region-2', nodes: [{ ...node, client: 'ws://127.0.0.1:9210' }] },
+      ],
+    };
+    writeDevState(folder.path, state);
+    expect(resolveSettings({ home: 'region-2' }, { SKERRY_DATA: folder.path }).endpoints).toHaveLength(2);
+    expect(resolveSettings({}, { SKERRY_DATA: folder.path }).endpoints).toEqual(['ws://127.0.0.1:9110']);
+    // This is above the highest process id on Linux.
+    writeDevState(folder.path, { ...state, pid: 2 ** 30 });
+    expect(() => resolveSettings({}, { SKERRY_DATA: folder.path })).toThrow(
+      `no dev cluster is running in ${folder.path}; the previous one has stopped`,
+    );
+    // Another process has reused the process id, as happens after a reboot.
+    writeDevState(folder.path, { ...state, born: '1' });
+    expect(() => resolveSettings({}, { SKERRY_DATA: folder.path })).toThrow('the previous one has stopped');
+  });
+
+  test('have no default endpoint if no dev cluster is running', () => {
+    using folder = temporaryFolder();
+    const env = { SKERRY_DATA: folder.path };
+    const nobody = `no dev cluster is running in ${folder.path}; start one with: skerry dev`;
+    expect(() => resolveSettings({}, env)).toThrow(nobody);
+    for (const way of ['Nothing was sent', '--endpoint', 'SKERRY_ENDPOINTS', 'SKERRY_DATA'])
+      expect(() => resolveSettings({}, env)).toThrow(way);
+    expect(() => resolveSettings({ endpoint: [] }, env)).toThrow('--endpoint must list at least one address');
+    withConfig({ endpoints: [] }, (config) => {
+      expect(() => resolveSettings({ config }, env)).toThrow('endpoints must list at least one address');
+    });
+    const before = process.cwd();
+    process.chdir(folder.path);
+    try {
+      expect(() => resolveSettings({}, {})).toThrow(`no dev cluster is running in ${join(process.cwd(), '.skerry')}`);
+    } finally {
+      process.chdir(before);
+    }
+  });
+
+  test('take the home region and failover from the flag, then the environment, then the config file', () => {
+    withConfig({ endpoints: [file], home: 'south', failover: false }, (config) => {
+      const of = (flags: ConnectionFlags, env: Record<string, string> = {}) => {
+        const { home, failover } = resolveSettings({ config, ...flags }, env);
+        return [home, failover];
+      };
+      expect(of({})).toEqual(['south', false]);
+      expect(of({}, { SKERRY_HOME: 'west', SKERRY_FAILOVER: 'true' })).toEqual(['west', true]);
+      expect(of({ home: 'east', failover: false }, { SKERRY_HOME: 'west', SKERRY_FAILOVER: '1' })).toEqual([
+        'east',
+        false,
+      ]);
+      expect(() => of({}, { SKERRY_FAILOVER: 'never' })).toThrow('SKERRY_FAILOVER must be true or false');
+    });
+    const { home, failover } = resolveSettings({ endpoint: [flag] }, {});
+    expect([home, failover]).toEqual([null, true]);
+  });
+
+  test('resolve the output format without a cluster', () => {
+    expect(resolveOutput({}, { SKERRY_DATA: '/nonexistent', SKERRY_OUTPUT: 'json' })).toBe('json');
+  });
+
+  test.each([
+    [{ endpoint: [] }, 'unknown field endpoint'],
+    [{ endpoints: 'ws://a:1' }, 'endpoints must be a list'],
+    [{ output: 'yaml' }, 'output must be json or table'],
+    [{ endpoints: ['ws://a:1'], failover: 'no' }, 'failover must be true or false'],
+    [{ endpoints: ['ws://a:1'], home: 1 }, 'home must be the name of a region'],
+    [[], 'must contain a JSON object'],
+    [{ endpoints: ['http://a:1'] }, 'http://a:1 is not an endpoint'],
+  ])('a config file of %j is refused', (content, message) => {
+    withConfig(content, (config) => {
+      expect(() => resolveSettings({ config }, { SKERRY_DATA: '/nonexistent' })).toThrow(message);
+    });
+  });
+
+  test('a config file may have a byte-order mark, CRLF or UTF-16, and encoding and syntax errors name their line', () => {
+    using folder = temporaryFolder();
+    const config = join(folder.path, 'config.json');
+    const endpointsOf = (content: Uint8Array): readonly string[] => {
+      writeFileSync(config, content);
+      return resolveSettings({ config }, {}).endpoints;
+    };
+    const text = `\uFEFF{\r\n  "endpoints": ["${file}"]\r\n}\r\n`;
+    expect(endpointsOf(Buffer.from(text))).toEqual([file]);
+    expect(endpointsOf(Buffer.from(text, 'utf16le'))).toEqual([file]);
+    expect(() => endpointsOf(Buffer.from('{\n"home": "z\u00fcrich"}', 'latin1'))).toThrow('line 2 has the byte 0xFC');
+    expect(() => endpointsOf(Buffer.from('{\n"home": "eu",\n}'))).toThrow('in line 3, column 1');
+    expect(() => endpointsOf(Buffer.from('{"home": "\\ud83d"}'))).toThrow('home contains an unpaired surrogate');
+  });
+
+  test('a missing config file is an error', () => {
+    expect(() => resolveSettings({ config: '/nonexistent/x.json' }, {})).toThrow('cannot read the config file');
+  });
+});

@@ -1,0 +1,214 @@
+import { resolve } from 'node:path';
+import { CliError } from '../base/exit-code.ts';
+import { readSettingsFile } from '../base/text-file.ts';
+import {
+  credentialFields,
+  readCredentials,
+  type Credentials,
+  type CredentialSettings,
+} from '../cluster/credentials.ts';
+import { readDevState, requireRunningDevState, type DevState } from '../cluster/dev-state.ts';
+import { accessTokenIn } from '../cluster/secret-variables.ts';
+import { withLogin } from '../login/login-token.ts';
+import type { OutputFormat } from '../output/format.ts';
+
+/** The flags of every command that connects to a cluster, as commander parses them. */
+export interface ConnectionFlags extends CredentialSettings {
+  readonly endpoint?: readonly string[];
+  readonly output?: OutputFormat;
+  readonly config?: string;
+  readonly home?: string;
+  readonly failover?: boolean;
+}
+
+export interface Settings {
+  readonly endpoints: readonly string[];
+  /** The home region, which serves consistent calls. If null, the region of the endpoints. */
+  readonly home: string | null;
+  /** Whether calls fail over to another region while the home region is unreachable. */
+  readonly failover: boolean;
+  /** Set if the endpoints come from a dev cluster: its first region, and the endpoints of its remaining regions. */
+  readonly dev: { readonly firstRegion: string; readonly otherEndpoints: readonly string[] } | null;
+  readonly output: OutputFormat;
+  readonly credentials: Credentials;
+}
+
+export const defaultDataDir = '.skerry';
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/**
+ * Resolves the settings. A flag overrides the environment, which overrides the config file.
+ *
+ * If no endpoints are set, uses those of the running dev cluster's first region, and of the home region in case the
+ * first is down. Throws if there is no dev cluster either, because another cluster may listen on the default port.
+ */
+export function resolveSettings(flags: ConnectionFlags, env: Environment, interrupted?: AbortSignal): Settings {
+  const file = configOf(flags, env);
+  const named =
+    requireSome('--endpoint', flags.endpoint) ??
+    splitList(env['SKERRY_ENDPOINTS']) ??
+    requireSome('endpoints', file.endpoints);
+  const dev = named === undefined ? devState(env) : devStateWith(named, env);
+  const home = homeOf(flags, env, file);
+  const regions = dev?.regions.filter(({ name }, index) => index === 0 || name === home) ?? [];
+  const endpoints = named ?? regions.flatMap(({ nodes }) => nodes.map(({ client }) => client));
+  const firstRegion = named === undefined ? dev?.regions[0]?.name : undefined;
+  const otherEndpoints = clientsOf(dev).filter((client) => !endpoints.includes(client));
+  for (const endpoint of endpoints) requireEndpoint(endpoint);
+  const failover = flags.failover ?? parseSwitch(env['SKERRY_FAILOVER'], 'SKERRY_FAILOVER') ?? file.failover ?? true;
+  const credentials = readCredentials([flags, credentialsIn(env), file, credentialsFor(dev)]);
+  return {
+    endpoints,
+    dev: firstRegion === undefined ? null : { firstRegion, otherEndpoints },
+    home,
+    failover,
+    output: outputOf(flags, env, file),
+    credentials: withLogin(credentials, endpoints, { env, ...(interrupted && { interrupted }) }),
+  };
+}
+
+/** Resolves only the output format, for commands that do not connect to a cluster. */
+export function resolveOutput(flags: ConnectionFlags, env: Environment): OutputFormat {
+  return outputOf(flags, env, configOf(flags, env));
+}
+
+/** Resolves only the home region that the user named. */
+export function resolveHome(flags: ConnectionFlags, env: Environment): string | null {
+  return homeOf(flags, env, configOf(flags, env));
+}
+
+function homeOf(flags: ConnectionFlags, env: Environment, file: ConfigFile): string | null {
+  return flags.home ?? (env['SKERRY_HOME'] || (file.home ?? null));
+}
+
+function configOf(flags: ConnectionFlags, env: Environment): ConfigFile {
+  const path = flags.config ?? env['SKERRY_CONFIG'];
+  return path === undefined ? {} : readConfigFile(path);
+}
+
+function outputOf(flags: ConnectionFlags, env: Environment, file: ConfigFile): OutputFormat {
+  return flags.output ?? parseOutput(env['SKERRY_OUTPUT'], 'SKERRY_OUTPUT') ?? file.output ?? 'table';
+}
+
+/** The dev cluster's directory: from the flag, else from the environment, else `./.skerry`. */
+export function dataDirOf(flag: string | undefined, env: Environment): string {
+  return flag ?? (env['SKERRY_DATA'] || defaultDataDir);
+}
+
+type ConfigFile = Partial<Omit<Settings, 'credentials' | 'dev'>> & CredentialSettings;
+
+export function credentialsIn(env: Environment): CredentialSettings {
+  return {
+    tlsCa: env['SKERRY_TLS_CA'] ?? '',
+    tlsCert: env['SKERRY_TLS_CERT'] ?? '',
+    tlsKey: env['SKERRY_TLS_KEY'] ?? '',
+    ...accessTokenIn(env),
+  };
+}
+
+/** The certificate files that a dev cluster generated. All are empty if `dev` is null. */
+export function credentialsFor(dev: DevState | null): CredentialSettings {
+  const { ca = '', cert = '', key = '' } = dev?.tls ?? {};
+  return { tlsCa: ca, tlsCert: cert, tlsKey: key };
+}
+
+const fileFields: ReadonlySet<string> = new Set<keyof ConfigFile>([
+  'endpoints',
+  'home',
+  'failover',
+  'output',
+  ...credentialFields,
+]);
+
+function readConfigFile(path: string): ConfigFile {
+  const raw = parseJson(path);
+  for (const field of Object.keys(raw)) {
+    if (!fileFields.has(field))
+      throw new CliError(`${path}: unknown field ${field}; the valid fields are ${[...fileFields].join(', ')}`);
+  }
+  const { endpoints, home, failover, output } = raw;
+  if (endpoints !== undefined && !(Array.isArray(endpoints) && endpoints.every((item) => typeof item === 'string'))) {
+    throw new CliError(`${path}: endpoints must be a list of addresses`);
+  }
+  if (home !== undefined && typeof home !== 'string') throw new CliError(`${path}: home must be the name of a region`);
+  if (failover !== undefined && typeof failover !== 'boolean')
+    throw new CliError(`${path}: failover must be true or false`);
+  const format = parseOutput(output, `${path}: output`);
+  const texts = credentialFields.filter((field) => raw[field] !== undefined);
+  const wrong = texts.find((field) => typeof raw[field] !== 'string');
+  if (wrong !== undefined) throw new CliError(`${path}: ${wrong} must be a string`);
+  return {
+    ...Object.fromEntries(texts.map((field) => [field, raw[field] as string])),
+    ...(home === undefined ? {} : { home }),
+    ...(failover === undefined ? {} : { failover }),
+    ...(endpoints === undefined ? {} : { endpoints: endpoints as string[] }),
+    ...(format === undefined ? {} : { output: format }),
+  };
+}
+
+function parseJson(path: string): Record<string, unknown> {
+  try {
+    return readSettingsFile(path);
+  } catch (error) {
+    throw new CliError(`cannot read the config file ${path}: ${(error as Error).message}`);
+  }
+}
+
+function parseOutput(value: unknown, where: string): OutputFormat | undefined {
+  if (value === undefined || value === '') return undefined;
+  if (value === 'json' || value === 'table') return value;
+  throw new CliError(`${where} must be json or table, not ${JSON.stringify(value)}`);
+}
+
+function parseSwitch(value: string | undefined, where: string): boolean | undefined {
+  if (value === undefined || value === '') return undefined;
+  if (value === 'true' || value === '1') return true;
+  if (value === 'false' || value === '0') return false;
+  throw new CliError(`${where} must be true or false, not ${JSON.stringify(value)}`);
+}
+
+function splitList(text: string | undefined): string[] | undefined {
+  const parts = (text ?? '')
+    .split(',')
+    .map((part) => part.trim())
+    .filter((part) => part !== '');
+  return parts.length === 0 ? undefined : parts;
+}
+
+function requireSome(where: string, endpoints: readonly string[] | undefined): readonly string[] | undefined {
+  if (endpoints?.length === 0) throw new CliError(`${where} must list at least one address`);
+  return endpoints;
+}
+
+const otherClusterHint =
+  '. Nothing was sent. To use another cluster, set --endpoint or SKERRY_ENDPOINTS, or set SKERRY_DATA to ' +
+  'the directory of a dev cluster';
+
+function devState(env: Environment): DevState {
+  return requireRunningDevState(resolve(dataDirOf(undefined, env)), otherClusterHint);
+}
+
+/** Returns the dev cluster if all of `endpoints` belong to it, in any region, so that its certificates are used. */
+function devStateWith(endpoints: readonly string[], env: Environment): DevState | null {
+  const dev = readDevState(resolve(dataDirOf(undefined, env)));
+  return endpoints.every((endpoint) => clientsOf(dev).includes(endpoint)) ? dev : null;
+}
+
+function clientsOf(dev: DevState | null): string[] {
+  return dev?.regions.flatMap(({ nodes }) => nodes.map(({ client }) => client)) ?? [];
+}
+
+function requireEndpoint(text: string): void {
+  try {
+    const { protocol } = new URL(text);
+    if (protocol === 'ws:' || protocol === 'wss:') return;
+  } catch {
+    // The error is reported below.
+  }
+  const meant = text.replace(/^http/, 'ws').replace(/^(?!wss?:)/, 'ws://');
+  const isLikely = /^wss?:\/\/[^/\s]+:\d+\/?$/.test(meant);
+  throw new CliError(
+    `${text} is not an endpoint; ${isLikely ? `use ${meant}` : 'expected an address such as ws://127.0.0.1:7110'}`,
+  );
+}

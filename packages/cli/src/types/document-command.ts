@@ -1,0 +1,187 @@
+import { createReadStream } from 'node:fs';
+import { readProblem, readText } from '@skerry/base';
+import { Command } from 'commander';
+import { CliError, exitCode } from '../base/exit-code.ts';
+import { jsonText, parseJson } from '../base/json.ts';
+import { applyJson, type JsonObject } from '../documents/apply-json.ts';
+import { applyEdit, parseDelete, parseEdit } from '../documents/edits.ts';
+import { formatJson, visible } from '../output/format.ts';
+import { shownText, type Shown } from '../output/shown.ts';
+import {
+  readAtMost,
+  readOptions,
+  withReadFlags,
+  withWriteFlags,
+  writeOptions,
+  type ReadFlags,
+  type WriteFlags,
+} from '../session/call-flags.ts';
+import {
+  onSession,
+  parseCount,
+  parseSize,
+  withConnection,
+  withDeadline,
+  type CliContext,
+  type Session,
+} from '../session/command.ts';
+import { printUpdate, printView } from '../session/print-responses.ts';
+import type { ConnectionFlags } from '../session/settings.ts';
+
+/** Nodes limit a document to 100,000 operations, so larger input is most likely the wrong file. */
+const inputBytesMaxDefault = 4 * 1_024 * 1_024;
+
+interface SetFlags extends WriteFlags {
+  readonly file?: string;
+  readonly maxBytes: number;
+}
+
+export function docCommand(context: CliContext): Command {
+  const doc = new Command('doc').addHelpText(
+    'after',
+    `
+Examples:
+  skerry doc set app/note '{"title":"Shopping","lines":["bread"]}'
+  skerry doc edit app/note title=Groceries 'lines[]=milk'
+  skerry doc edit app/note 'lines[0][0:0]=rye ' count:=2
+  skerry doc get app/note`,
+  );
+  for (const make of [getCommand, setCommand, editCommand, watchCommand]) doc.addCommand(make(context));
+  return doc;
+}
+
+function getCommand(context: CliContext): Command {
+  const command = withReadFlags(withDeadline(withConnection(new Command('get'))))
+    .description('print a document as JSON; exit code 2 if the key does not exist')
+    .argument('<key>');
+  return onSession<ReadFlags>(context, command, async (session, flags, [key = '']) => {
+    const result = await session.db.read(key, 'document', readOptions(flags, session));
+    return printView(session, result, async (shown) => {
+      // Control characters are printed as JSON escapes, so that they cannot affect the terminal.
+      const lines = jsonText(await contentOf(shown), 2).split('\n');
+      return lines.map((line) => `${visible(line)}\n`).join('');
+    });
+  });
+}
+
+function setCommand(context: CliContext): Command {
+  const command = withWriteFlags(withDeadline(withConnection(new Command('set'))))
+    .description('set a document to a JSON object, changing only the parts that differ')
+    .argument('<key>')
+    .argument('[json]', 'a JSON object, or - to read it from standard input')
+    .option('--file <path>', 'read the JSON object from this file')
+    .option('--max-bytes <count>', 'size limit of the file or standard input', parseSize, inputBytesMaxDefault)
+    .addHelpText(
+      'after',
+      `
+The command compares objects by field, lists from both ends, and strings by character, so concurrent edits to other
+parts are preserved. If several clients create a document concurrently, their documents and lists are merged.
+To replace a string as a whole, use skerry doc edit KEY PATH=TEXT.`,
+    );
+  return onSession<SetFlags>(context, command, async (session, flags, [key = '', json]) => {
+    const wanted = parseObject(await readDocument(session, json, flags));
+    const edit = (draft: JsonObject, text: Parameters<typeof applyJson>[2]): void => {
+      applyJson(draft, wanted, text);
+    };
+    const change = { type: 'document', edit, initial: wanted } as const;
+    return printUpdate(session, await session.db.update(key, change, writeOptions(flags, session)));
+  });
+}
+
+function editCommand(context: CliContext): Command {
+  const command = withWriteFlags(withDeadline(withConnection(new Command('edit'))))
+    .description('edit parts of a document, creating it if it does not exist')
+    .argument('<key>')
+    .argument('[edits...]', 'PATH=TEXT, PATH:=JSON, PATH[]=TEXT or PATH[FROM:TO]=TEXT')
+    .option('--delete <path>', 'delete the value at this path; repeatable', (path, all: string[]) => [...all, path], [])
+    .addHelpText(
+      'after',
+      `
+Edits:
+  title=Hello         set a string; if two clients set it concurrently, one value wins
+  count:=3            set any JSON value
+  tags[]=new          append to a list, creating it if needed; tags[]:=JSON appends a JSON value
+  body[0:5]=Howdy     replace characters 0 to 4; body[5:5]=, inserts a comma; concurrent edits merge
+  a.b[0]["x.y"]=1     use a nested path
+
+All edits in one command are applied as a single change.`,
+    );
+  return onSession<WriteFlags & { delete: readonly string[] }>(
+    context,
+    command,
+    async (session, flags, [key = '', ...args]) => {
+      const edits = [...args.map(parseEdit), ...flags.delete.map(parseDelete)];
+      if (edits.length === 0)
+        throw new CliError('no edits given: specify an edit such as title=Hello, or --delete PATH');
+      const edit: Parameters<typeof session.db.update>[1] = {
+        type: 'document',
+        edit: (draft, text) => {
+          for (const each of edits) applyEdit(draft, each, text);
+        },
+      };
+      return printUpdate(session, await session.db.update(key, edit, writeOptions(flags, session)));
+    },
+  );
+}
+
+function watchCommand(context: CliContext): Command {
+  const command = withConnection(new Command('watch'))
+    .description('print a document as one line of JSON, and again after each change, until interrupted')
+    .argument('<key>')
+    .option('--count <count>', 'exit after this many lines', parseCount);
+  return onSession<ConnectionFlags & { count?: number }>(
+    context,
+    command,
+    async ({ db, terminal, output }, flags, [key = '']) => {
+      let left = flags.count ?? Infinity;
+      for await (const { events } of db.watch({ key, prefix: false, cursor: '' }, terminal.interrupted)) {
+        for (const { value, view, version } of events) {
+          if (left-- <= 0) return exitCode.valid;
+          if (value !== null || (view !== undefined && view.type !== 'document'))
+            throw new CliError(`${key} is now a ${view?.type ?? 'register'}, not a document`, exitCode.refused);
+          if (output === 'json')
+            terminal.out(formatJson({ document: view === undefined ? null : await contentOf(view), version }));
+          else terminal.out(view === undefined ? '(deleted)\n' : `${visible(await shownText(view))}\n`);
+        }
+        if (left <= 0) break;
+      }
+      return exitCode.valid;
+    },
+  );
+}
+
+async function contentOf(shown: Shown): Promise<unknown> {
+  return shown.type === 'document' ? shown.read() : null;
+}
+
+async function readDocument(
+  session: Session,
+  argument: string | undefined,
+  { file, maxBytes }: SetFlags,
+): Promise<string> {
+  if ((argument === undefined) === (file === undefined))
+    throw new CliError('doc set needs exactly one document: a JSON argument, - for standard input, or --file PATH');
+  if (file === undefined && argument !== '-') return argument ?? '';
+  const name = file ?? 'standard input';
+  try {
+    const bytes = await readAtMost(file === undefined ? session.terminal.input() : createReadStream(file), maxBytes);
+    if (bytes !== null) return readText(bytes);
+  } catch (error) {
+    throw new CliError(`cannot read ${name}: ${readProblem(error)}`);
+  }
+  throw new CliError(
+    `${name} exceeds ${maxBytes} bytes, which is too large for a document. To allow more, raise --max-bytes`,
+  );
+}
+
+function parseObject(text: string): JsonObject {
+  let value: unknown;
+  try {
+    value = parseJson(text);
+  } catch (error) {
+    throw new CliError(`the document is ${(error as Error).message}`);
+  }
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    throw new CliError('a document must be a JSON object, such as {"title":"Hello"}');
+  return value as JsonObject;
+}
