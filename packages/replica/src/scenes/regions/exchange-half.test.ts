@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import type { Answer } from '@skerry/api';
+import { utf8Encode } from '@skerry/base';
 import { addElement, del, elements, evict, hasRecord, header, healed, connectOnly } from '../../testing/evictions.ts';
 import { RegionsWorld } from '../../testing/regions-world.ts';
 import { set } from '../../testing/world.ts';
 
 /*
- * While a region merges another region's values page by page, its state is ahead of its log positions. No region is
- * evicted.
+ * While a region merges another region's values page by page, its state is ahead of its log positions.
  */
 
 function applied(world: RegionsWorld, at: string, of: string): number {
@@ -19,7 +19,7 @@ function writeMuch(world: RegionsWorld, region: string): void {
 }
 
 /** r2 has merged the first page of r1's state, with the delete of k, when their link fails. */
-function half(): RegionsWorld {
+function half(writeInR1 = (world: RegionsWorld) => world.ask('r1', del('k'))): RegionsWorld {
   const world = new RegionsWorld({
     nodes: [1, 1, 1, 1],
     timing: { tombstoneKeepMs: 100 },
@@ -38,7 +38,7 @@ function half(): RegionsWorld {
   expect(['r1', 'r4'].map((at) => applied(world, at, 'r2'))).toEqual([41, 41]);
   // r1 deletes `k`, and then writes more than fits into its log or into one page.
   connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
-  world.ask('r1', del('k'));
+  writeInR1(world);
   for (let count = 0; count < 15; count++) world.ask('r1', set(`x${count}`, 'x'.repeat(100_000)));
   world.run(3_000);
   let pages = 0;
@@ -63,6 +63,23 @@ it('I11: a tombstone that comes with a state which is half merged waits for the 
   connectOnly(world, 'r3r4');
   world.until(() => applied(world, 'r3', 'r4') === applied(world, 'r4', 'r4'), 30_000, 'r3 has the state of r4');
   expect([hasRecord(world, 'r3', 'k'), elements(world, 'r3')]).toEqual([true, null]);
+});
+
+it('I11: a value from a half merged state that lost to a concurrent delete stays deleted when its evicted region returns', () => {
+  const world = half((one) => {
+    one.ask('r1', set('j', 'old'));
+    return one.ask('r1', del('k'));
+  });
+  const valueInR2 = (): Answer => world.ask('r2', { kind: 'get', key: 'j', consistent: true });
+  expect(valueInR2()).toMatchObject({ value: utf8Encode('old') });
+  world.ask('r3', set('j', 'new'));
+  world.ask('r3', del('j'));
+  world.passes = () => true;
+  connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
+  evict(world, 'r2', 'r1');
+  world.until(() => !hasRecord(world, 'r2', 'j'), 60_000, 'r2 has collected the tombstone');
+  healed(world);
+  expect(valueInR2()).toMatchObject({ value: null });
 });
 
 const read = { kind: 'read', key: 'k', type: 'set', consistent: true } as const;

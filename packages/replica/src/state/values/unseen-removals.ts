@@ -1,5 +1,12 @@
 import { compareText, DecodeError, replicaId, type ByteReader, type ByteWriter, type ReplicaId } from '@skerry/base';
-import { CausalContext, removedWrites, type IncrementSum, type Operation, type OperationBody } from '@skerry/crdt';
+import {
+  CausalContext,
+  removedWrites,
+  type Dot,
+  type IncrementSum,
+  type Operation,
+  type OperationBody,
+} from '@skerry/crdt';
 import type { Field } from '../record.ts';
 
 /**
@@ -31,6 +38,11 @@ export class UnseenRemovals {
     const { dots, sums = [] } = removedWrites(body);
     for (const dot of dots) if (!context.has(dot)) this.#dots.add(dot);
     for (const sum of sums) if (!isSeen(sum, context)) this.#addSum(key, sum);
+  }
+
+  /** Records a write that a merge has discarded before it arrived in a log. */
+  recordDiscarded(dot: Dot): void {
+    this.#dots.add(dot);
   }
 
   /** True if an earlier operation removed this write. The caller must know that the write has not been applied here. */

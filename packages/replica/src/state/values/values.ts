@@ -388,6 +388,7 @@ export class Values {
   /** Deletes the key's record without leaving a tombstone. Watchers see the deletion with the version `stamp`. */
   remove(key: string, current: KeyRecord, stamp: Stamp): void {
     if (current.lease !== null) this.#parts.leases.detach(current.lease, key);
+    this.#recordDisplaced(current.value, null);
     this.digests.replace(key, current.value, null);
     this.history.recordRemove(key, current, stamp);
     this.records.delete(key);
@@ -471,11 +472,25 @@ export class Values {
     header.clock = stampMax(header.clock, valueStamp(record.value));
     recordFeaturesOf(record.value, header);
     if (key.charCodeAt(0) === 0) this.reservedWriteCount++;
+    if (previous !== null) this.#recordDisplaced(previous.value, record.value);
     this.digests.replace(key, previous?.value ?? null, record.value);
     const { value, lease, given, lockIndex, attributes } = record;
     const revisions = this.history.recordPut(key, value, previous, region);
     this.records.put(key, { value, lease, given, revisions, lockIndex, attributes });
     this.#changes.push(changeTo(key, record.value, previous?.value ?? null));
+  }
+
+  /**
+   * Anti-entropy can deliver a register before its dot is in the causal context. If a concurrent write then wins, no
+   * operation names that dot. Without this record, the register would return with its log entry once the winner has been
+   * deleted and collected (I11).
+   */
+  #recordDisplaced(before: Value, after: Value | null): void {
+    const { header } = this.#parts;
+    const register = before.parts[0];
+    if (register?.type !== 'register' || register.value === null || header.context.has(register.dot)) return;
+    if (isAtLeast(header.clusterVersion, 5) && !sameRegister(after, before))
+      header.takenAway.recordDiscarded(register.dot);
   }
 
   /**
