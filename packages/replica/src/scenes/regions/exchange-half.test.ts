@@ -78,8 +78,11 @@ it('I11: a value from a half merged state that lost to a concurrent delete stays
   connectOnly(world, 'r2r3', 'r2r4', 'r3r4');
   evict(world, 'r2', 'r1');
   world.until(() => !hasRecord(world, 'r2', 'j'), 60_000, 'r2 has collected the tombstone');
-  healed(world);
+  world.heal();
+  world.until(() => applied(world, 'r2', 'r1') === applied(world, 'r1', 'r1'), 30_000, 'r2 has the state of r1');
   expect(valueInR2()).toMatchObject({ value: null });
+  world.run(10_000);
+  expect(world.regions.filter((region) => hasRecord(world, region, 'j'))).toEqual([]);
 });
 
 const read = { kind: 'read', key: 'k', type: 'set', consistent: true } as const;
