@@ -40,7 +40,7 @@ const bounded = (action: 'add' | 'take' | 'gather', amount: number) =>
 describe('a bounded counter', () => {
   testLaws({ requests: boundedRequests, view: total, model: balance });
 
-  it('never gives more than was added, at any moment, however regions are cut off and whatever moves', () => {
+  it('never lets regions take more than was added, under any partitions and transfers', () => {
     fc.assert(
       fc.property(steps(boundedRequests, { compacts: true }), (run) => {
         const cluster = new Cluster(replicaCount);
@@ -100,7 +100,7 @@ describe('a bounded counter', () => {
       for (const one of regions) for (const other of regions) if (one !== other) one.mergeFrom(other);
   }
 
-  it('gives every region a share by itself', () => {
+  it('distributes the total among all regions automatically', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 100));
     exchangeStates(r1, r2, r3);
@@ -108,7 +108,7 @@ describe('a bounded counter', () => {
     expect(Math.min(r1.left, r2.left, r3.left)).toBeGreaterThan(10);
   });
 
-  it('refuses what is not here, and has it brought', () => {
+  it('refuses a take above the local share, and accepts it after other regions have transferred rights', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
     exchangeStates(r1, r2);
@@ -119,7 +119,7 @@ describe('a bounded counter', () => {
     expect([total(r1.state), total(r2.state)]).toEqual([10, 10]);
   });
 
-  it('brings together what several regions have, of which one is out of reach', () => {
+  it('gathers the rights of all reachable regions while one region is unreachable', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
     exchangeStates(r1, r2, r3);
@@ -132,7 +132,7 @@ describe('a bounded counter', () => {
     expect(r2.left).toBe(wanted);
   });
 
-  it('does not keep for a large wish, which cannot be met, what others ask for', () => {
+  it('gives up rights that it gathered for an unsatisfiable take when another region needs them', () => {
     const [r1, r2, r3] = [new Region(1), new Region(2), new Region(3)];
     r1.write(bounded('add', 30));
     exchangeStates(r1, r2, r3);
@@ -147,7 +147,7 @@ describe('a bounded counter', () => {
     expect(r2.write(bounded('take', 2))).toBe(true);
   });
 
-  it('ends with a delete, though rights were moving', () => {
+  it('is reset to zero by a delete, even while a transfer of rights is in flight', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
     r2.mergeFrom(r1);
@@ -160,7 +160,7 @@ describe('a bounded counter', () => {
     expect([total(r1.state), total(r2.state)]).toEqual([7, 7]);
   });
 
-  it('loses the share of a region that is gone, and nothing else', () => {
+  it('loses only the share of a region that is permanently lost', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
     exchangeStates(r1, r2);
@@ -170,7 +170,7 @@ describe('a bounded counter', () => {
     expect([total(r1.state), r1.left]).toEqual([left - 1, left - 1]);
   });
 
-  it('does not give twice what went to an account that was deleted', () => {
+  it('does not count a transfer twice if the receiving account was deleted', () => {
     const [r1, r2] = [new Region(1), new Region(2)];
     r1.write(bounded('add', 100));
     r2.mergeFrom(r1);

@@ -88,7 +88,7 @@ const scenarios: Readonly<Record<string, readonly (WriteRequest | ((seen: Value 
  * Later versions must read existing logs and data directories, and the previous version must read the messages between
  * regions.
  */
-it('writes and values have the bytes that they always had', async () => {
+it('the encoding of writes and values matches the recorded bytes', async () => {
   const lines: string[] = [];
   for (const [name, requests] of Object.entries(scenarios)) {
     lines.push(`# ${name}`);

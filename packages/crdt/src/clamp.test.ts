@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { applyOperation, clampStamp, HybridClock, prepareOperation, registerValue, type Value } from './index.ts';
 
 describe('a clock in the future', () => {
-  it('one write from ten years ahead does not win for ever once its stamp is clamped', () => {
+  it('a write with a timestamp ten years ahead loses to later writes once its timestamp is clamped', () => {
     const tenYearsMs = 315_360_000_000;
     const nowMs = 1_700_000_000_000;
     const maxClockSkewMs = 500;

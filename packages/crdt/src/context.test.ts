@@ -36,7 +36,7 @@ function setOf(list: readonly number[]): IntervalSet {
 }
 
 describe('dot', () => {
-  it('bytes and text are inverse', () => {
+  it('round-trips through bytes and through text', () => {
     fc.assert(
       fc.property(dots, (dot) => {
         expect(
@@ -83,7 +83,7 @@ describe('interval set', () => {
     );
   });
 
-  it('minus leaves what a Set would, in ranges, and changes neither side', () => {
+  it('minus() computes the set difference and modifies neither operand', () => {
     fc.assert(
       fc.property(numbers, numbers, ranges, (list, others, spans) => {
         const [set, other] = [setOf(list), setOf(others)];
@@ -129,7 +129,7 @@ describe('causal context', () => {
     );
   });
 
-  it('minus leaves what a Set would, and no entry of a replica of which nothing is left', () => {
+  it('minus() computes the set difference, and drops replicas that have no dots left', () => {
     fc.assert(
       fc.property(dotLists, dotLists, (list, others) => {
         const [context, other] = [CausalContext.of(list), CausalContext.of(others)];
@@ -144,7 +144,7 @@ describe('causal context', () => {
     );
   });
 
-  it('tells the contiguous prefix from the exceptions beyond it', () => {
+  it('separates the contiguous prefix from the dots beyond it', () => {
     const context = CausalContext.of([1, 2, 4, 5, 9].map((sequence) => ({ replica: replicaId(10), sequence })));
     expect(context.prefixEndOf(replicaId(10))).toBe(2);
     expect(context.exceptionsOf(replicaId(10))).toEqual([
@@ -173,7 +173,7 @@ describe('causal context', () => {
     );
   });
 
-  it('refuses what no encoder writes', () => {
+  it('rejects malformed encodings', () => {
     const bad: ((w: ByteWriter) => ByteWriter)[] = [
       (w) => w.varint(1).u48(1).varint(0),
       (w) => w.varint(1).u48(1).varint(1).varint(0).varint(3),

@@ -78,7 +78,7 @@ describe('counter', () => {
     .map((parts) => parts.flat());
 
   it(
-    'I9, I12: counted again where its tombstone is gone, and where it is not yet, it comes to the same',
+    'I9, I12: replicas converge on a counter that is recreated after only some of them collected its tombstone',
     { tags: 'slow' },
     () => {
       let collected = 0;
@@ -103,7 +103,7 @@ describe('counter', () => {
     },
   );
 
-  it('merge is associative, commutative and idempotent on all states of a run in which tombstones are forgotten', () => {
+  it('merge is associative, commutative and idempotent on all states of a run that collects tombstones', () => {
     const merge = (a: Value, b: Value): Value => mergeValues(a, b).state;
     fc.assert(
       fc.property(recounted, fc.tuple(fc.nat(), fc.nat(), fc.nat()), (run, picks) => {
@@ -119,7 +119,7 @@ describe('counter', () => {
     );
   });
 
-  it('a sum that begins after a later increment was forgotten does not claim to hold it', () => {
+  it('keeps a pending increment that is promoted after a later increment was deleted and its tombstone collected', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add(5), { held: true });
     cluster.write(0, add(7), { held: true });
@@ -135,7 +135,7 @@ describe('counter', () => {
     expectTotal(cluster, 6n);
   });
 
-  it('a delete that is promoted when what it saw is forgotten does not begin a sum', () => {
+  it('keeps later increments when a pending delete is promoted after the increments that it saw were collected', () => {
     const cluster = new Cluster(3);
     cluster.write(0, add(5), { held: true });
     promote(cluster, 0);
@@ -157,7 +157,7 @@ describe('counter', () => {
     expectTotal(cluster, 3n);
   });
 
-  it('I8: a reset that is rejected ends nothing, though its writer counted on after it', () => {
+  it('I8: a rejected reset removes no increments, even if its writer incremented again afterwards', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add(5), { held: true });
     promote(cluster, 0);
@@ -168,7 +168,7 @@ describe('counter', () => {
     expectTotal(cluster, 7n);
   });
 
-  it('what was counted before a reset is not kept for ever', () => {
+  it('does not grow with the increments that preceded a reset', () => {
     const cluster = new Cluster(2);
     for (let i = 0; i < 50; i++) {
       cluster.write(0, add(3));
@@ -202,7 +202,7 @@ describe('counter', () => {
     );
   });
 
-  it('a reset that races an increment takes what it saw and leaves the increment, in every order', () => {
+  it('a reset removes the increments that it saw and keeps a concurrent one, in every delivery order', () => {
     for (const request of [{ type: 'counter', action: 'reset' }, { type: 'delete' }] as const) {
       const cluster = new Cluster(2);
       cluster.write(0, add(10));
@@ -215,7 +215,7 @@ describe('counter', () => {
     }
   });
 
-  it('a reset does not come undone by a state that was folded before it', () => {
+  it('a reset is not undone by a replica that compacted its increments before receiving it', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add(10), { skipDots: 3 });
     cluster.write(0, add(1), { skipDots: 3 });
@@ -228,7 +228,7 @@ describe('counter', () => {
     expect(cluster.members.map(({ state }) => counterTotal(state))).toEqual([2n, 2n]);
   });
 
-  it('a delete also takes increments that survived an earlier one and cancel out', () => {
+  it('a delete also removes increments that survived an earlier delete and sum to zero', () => {
     const cluster = new Cluster(3);
     cluster.write(2, add(1));
     cluster.settle();
@@ -248,7 +248,7 @@ describe('counter', () => {
     expect(cluster.members.map(({ state }) => counterTotal(state))).toEqual([null, null, null]);
   });
 
-  it('increments between writes of other keys are folded once their dots are known to be applied', () => {
+  it('compaction combines increments with non-consecutive dots once the dots between them are known to be applied', () => {
     const cluster = new Cluster(1);
     for (let i = 0; i < 300; i++) cluster.write(0, add(1), { skipDots: 9 });
     cluster.step({ do: 'compact', at: 0 });
@@ -264,7 +264,7 @@ describe('counter', () => {
     expect(counterTotal(cluster.member(0).state)).toBe(2n * BigInt(Number.MAX_SAFE_INTEGER));
   });
 
-  it('refuses an amount that is not a safe integer, and increments beyond the limit that nobody folded', () => {
+  it('refuses an amount that is not a safe integer, and increments beyond the limit on uncompacted increments', () => {
     const cluster = new Cluster(1);
     expect(() => cluster.write(0, add(0.5))).toThrow(RangeError);
     // The first increment starts a prefix.

@@ -40,7 +40,7 @@ function use(value: Value | null, operation: Operation | null): void {
 }
 
 describe('decode', () => {
-  it('answers damaged bytes with DecodeError or with a state that can be merged and encoded', () => {
+  it('throws DecodeError for corrupt bytes, or returns a state that can be merged and encoded', () => {
     let refused = 0;
     fc.assert(
       fc.property(steps(anyRequests), damage, (run, hits) => {
@@ -106,7 +106,7 @@ describe('decode', () => {
     }
   });
 
-  it('answers every truncation with DecodeError', () => {
+  it('throws DecodeError for every truncated encoding', () => {
     fc.assert(
       fc.property(steps(anyRequests), (run) => {
         const { states, history } = new Cluster(replicaCount).run(run);
@@ -125,7 +125,7 @@ describe('decode', () => {
     );
   });
 
-  it('answers random bytes without hanging or allocating by what they claim', () => {
+  it('handles random bytes without hanging or trusting their length fields', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat({ max: 6 }), (bytes, tag) => {
         const value = attempt(() => valueFromBytes(new Uint8Array([1, 1, tag, ...bytes])));

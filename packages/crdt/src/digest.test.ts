@@ -46,7 +46,7 @@ const types: readonly (readonly [string, fc.Arbitrary<PlannedRequest>])[] = [
 ];
 
 describe.each(types)('the digest of a %s', (_, requests) => {
-  it('is equal where replicas have seen the same, however far they compacted', () => {
+  it('is equal on replicas that have seen the same writes, however far each has compacted', () => {
     fc.assert(
       fc.property(steps(requests, { compacts: true }), (run) => {
         const cluster = new Cluster(replicaCount).run(run);
@@ -57,7 +57,7 @@ describe.each(types)('the digest of a %s', (_, requests) => {
     );
   });
 
-  it('differs where users see something else, and says nothing of tombstones', () => {
+  it('differs when the visible values differ, and is zero for a tombstone', () => {
     fc.assert(
       fc.property(steps(requests, { compacts: true }), (run) => {
         const { states } = new Cluster(replicaCount).run(run);

@@ -29,8 +29,8 @@ const pushing =
     draft.lines.push(item);
   };
 
-describe('structures that two make at once', () => {
-  it('are one in a new document, whatever is edited besides', () => {
+describe('maps, lists and texts that several editors create concurrently at one path', () => {
+  it('merge into one in a new document, alongside other edits', () => {
     const made = editConcurrently(
       [],
       (draft) => {
@@ -53,7 +53,7 @@ describe('structures that two make at once', () => {
     expect(made.lines.toSorted()).toEqual([1, 2, 3]);
   });
 
-  it('are filled by what is done to them as they are given', () => {
+  it('keep the edits that are made through the result of the assignment', () => {
     const made = editConcurrently(
       [],
       (draft) => (draft.lines ??= []).push(1),
@@ -78,7 +78,7 @@ describe('structures that two make at once', () => {
     expect(value).toMatchObject({ given: ['before', 'after'], old: { now: 2 } });
   });
 
-  it('are one below others, in documents that had been there, and in place of null', () => {
+  it('merge into one when nested in an existing document, also in place of null', () => {
     const old = chain((draft) => void (draft.db = { hosts: { a: null } }));
     const add = (item: number) => (draft: Draft) => {
       draft.db.hosts.a ??= [];
@@ -92,7 +92,7 @@ describe('structures that two make at once', () => {
     expect(hosts.b.tags.toSorted()).toEqual([1, 2]);
   });
 
-  it('are one again after they were taken away, and what was in them stays away', () => {
+  it('merge into one when recreated after a delete, without their old contents', () => {
     const before = chain(
       pushing(0),
       (draft) => void delete draft.lines,
@@ -102,7 +102,7 @@ describe('structures that two make at once', () => {
     expect(editConcurrently(before, pushing(2), pushing(3)).lines.toSorted()).toEqual([2, 3]);
   });
 
-  it('are one text', () => {
+  it('merge into one text that has both insertions', () => {
     const type = (word: string) =>
       engine.change([], word, (draft, text) => {
         draft['title'] ??= '';
@@ -111,12 +111,12 @@ describe('structures that two make at once', () => {
     expect(engine.read([type('aa'), type('bb')])).toMatchObject({ title: expect.stringMatching(/^(aabb|bbaa)$/) });
   });
 
-  it('replace what stands there, when a value is assigned over another one', () => {
+  it('are not reused when an editor assigns a new value over an existing one', () => {
     const before = chain(pushing(1));
     expect(editConcurrently(before, (draft) => void (draft.lines = []))).toEqual({ lines: [] });
   });
 
-  it('are made for few of what one edit makes, and not within tables and lists', () => {
+  it('take a bounded number of changes and bytes when one edit creates hundreds of them', () => {
     const { change } = engine.change([], 'aa', (draft: Draft) => {
       draft.table = {};
       for (let i = 0; i < 300; i++) draft.table[`row ${i}`] = {};
@@ -130,7 +130,7 @@ describe('structures that two make at once', () => {
   });
 });
 
-describe('a document that begins with a content', () => {
+describe('a document with initial content', () => {
   const content = {
     title: 'Untitled',
     lines: ['a'],
@@ -138,7 +138,7 @@ describe('a document that begins with a content', () => {
     meta: { n: 1e300, id: 2n ** 60n + 1n, by: { name: 'x' } },
   };
 
-  it('reads it, once for all who begin it, with the edits of each', () => {
+  it('has that content once when several editors create it, and keeps the edits of each', () => {
     const begun = (item: string) => {
       const { change, value } = engine.begin(content, item, (draft: Draft) => {
         draft.lines.push(item);
@@ -153,7 +153,7 @@ describe('a document that begins with a content', () => {
     expect(both.lines.toSorted()).toEqual(['a', 'bb', 'cc']);
   });
 
-  it('shares the structure with one that begins otherwise', () => {
+  it('shares its lists with a concurrently created document that has different initial content', () => {
     const a = engine.begin(content, 'aa', (draft: Draft) => void draft.tags.push(1)).change!;
     const b = engine.begin({ tags: [], more: {} }, 'bb', (draft: Draft) => void draft.tags.push(2)).change!;
     expect((engine.read([a.bytes, b.bytes]) as Draft).tags.toSorted()).toEqual([1, 2]);
@@ -168,12 +168,12 @@ describe('a document that begins with a content', () => {
     expect(engine.inspect(change!.bytes, []).changes).toBeLessThan(135);
   });
 
-  it('may begin empty', () => {
+  it('produces no change if the content is empty', () => {
     expect(engine.begin({}, 'aa', () => undefined)).toEqual({ change: null, value: {} });
   });
 });
 
-describe('a document of any past', () => {
+describe('a document with a random edit history', () => {
   const maps = fc.array(fc.constantFrom('m', 'n'), { maxLength: 3 });
   const place = fc.record({ maps, list: fc.constantFrom('k', 'l') });
   type Place = typeof place extends fc.Arbitrary<infer P> ? P : never;
@@ -184,7 +184,7 @@ describe('a document of any past', () => {
   };
   const past = fc.array(fc.record({ place, isDelete: fc.boolean() }), { maxLength: 6 });
 
-  it('keeps whatever several add at once, wherever each has to make the way there', () => {
+  it('keeps all concurrent additions, even when each editor has to create the parent maps', () => {
     fc.assert(
       fc.property(
         past,
@@ -211,7 +211,7 @@ describe('a document of any past', () => {
   });
 });
 
-describe('a document that one editor changes after the other', () => {
+describe('a document that editors change sequentially', () => {
   const name = fc.constantFrom('a', 'b');
   const value = fc.constantFrom<unknown>({}, [], '', null, 1, 'text', { a: {} }, ['x']);
   const step = fc.record({ path: fc.array(name, { maxLength: 2 }), name, value: fc.option(value, { nil: undefined }) });
@@ -226,7 +226,7 @@ describe('a document that one editor changes after the other', () => {
     else holder[last] = structuredClone(given);
   };
 
-  it('reads as a plain object would, whatever is made, taken away and made again', () => {
+  it('matches a plain object through creations, deletions and re-creations', () => {
     const edits = fc.array(fc.array(step, { minLength: 1, maxLength: 4 }), { maxLength: 8 });
     fc.assert(
       fc.property(edits, (all) => {

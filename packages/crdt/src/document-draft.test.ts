@@ -39,7 +39,7 @@ const ways: readonly [string, (draft: Draft, value: unknown) => void, (value: un
 ];
 
 describe('numbers in documents', () => {
-  it.each(ways)('come back as they went in: %s', (_, write, expected) => {
+  it.each(ways)('round-trip unchanged: %s', (_, write, expected) => {
     const numbers = fc.oneof(
       fc.constantFrom(0, -0, 2 ** 53 - 1, 2 ** 53, -(2 ** 53), 2 ** 63, 1e19, 1e300, -1e300, 5e-324, NaN, -Infinity),
       fc.double(),
@@ -55,7 +55,7 @@ describe('numbers in documents', () => {
     );
   });
 
-  it('are read where they were stored as integers, and can be edited', () => {
+  it('can be read and edited if version 0.1 stored them as 64-bit integers', () => {
     const stored = Buffer.from(
       'hW9Kg2iPYyUBbwABqwEBAAAACQEEAgQTBBUUNAJCBVYJVyJwAgAEfwAABH8EAAR/AHwBbgRzYWZlBGh1Z2UEbGlzdAABBAEDAX4CAQKEAX2k' +
         'AQCFAYCAgICAgIAQ/////////w////////////8AAAAAAAAAQMMFAA==',
@@ -68,12 +68,12 @@ describe('numbers in documents', () => {
     expect(value).toEqual({ ...content, n: 2 ** 54 });
   });
 
-  it('are numbers where a small bigint was given', () => {
+  it('are read as numbers if they were written as small bigints', () => {
     expect(stored((draft) => void (draft['n'] = 5n))).toEqual({ n: 5 });
   });
 });
 
-describe('what a document cannot keep', () => {
+describe('a value that a document cannot store', () => {
   const deep = (levels: number): unknown => (levels === 0 ? 1 : { a: deep(levels - 1) });
 
   it.each([
@@ -85,7 +85,7 @@ describe('what a document cannot keep', () => {
     ['a typed array', { m: new Uint16Array(2) }, /of type Uint16Array/],
     ['an invalid date', new Date(NaN), /date is invalid/],
     ['600 levels', deep(600), /500 levels/],
-  ])('is refused with its place: %s', (_, value, why) => {
+  ])('is refused with its path: %s', (_, value, why) => {
     for (const [, write] of ways) {
       expect(() => stored((draft) => write(draft, value))).toThrow(why);
       expect(() => stored((draft) => write(draft, value))).toThrow(/^(v|o\.a|l\[)/);
@@ -94,14 +94,14 @@ describe('what a document cannot keep', () => {
     expect(stored((draft) => void (draft['n'] = 1))).toEqual({ n: 1 });
   });
 
-  it('is refused where a member is named __proto__, and never left out in silence', () => {
+  it('is refused, not silently dropped, if a property is named __proto__', () => {
     const value = JSON.parse('{"__proto__":[]}') as Draft;
     for (const [, write] of ways) expect(() => stored((draft) => write(draft, value))).toThrow(/"__proto__"/);
     expect(() => stored((draft) => void (draft['__proto__'] = []))).toThrow(/"__proto__"/);
     expect(() => stored((draft) => fillDocument(draft, value))).toThrow(/"__proto__"/);
   });
 
-  it('is refused also where it is too deep to be looked at', () => {
+  it('is refused with the depth limit even if it is nested 5,000 levels deep', () => {
     expect(() => stored((draft) => void (draft['v'] = deep(5_000)))).toThrow(/500 levels/);
     const fillGiven = (draft: Draft): void => {
       const given: Draft = {};
@@ -112,7 +112,7 @@ describe('what a document cannot keep', () => {
     expect(stored((draft) => void (draft['n'] = 1))).toEqual({ n: 1 });
   });
 
-  it('is refused in texts too, and no character is cut in two', () => {
+  it('is refused in text edits too, so that no edit splits a surrogate pair', () => {
     const base = [engine.edit([], 'aa', (draft) => void (draft['t'] = 'a😀b'))!];
     const splice = (at: number, deleted: number, insert: string) => () =>
       engine.change(base, 'bb', (_, text) => text.splice(['t'], at, deleted, insert)).value;
@@ -122,7 +122,7 @@ describe('what a document cannot keep', () => {
     expect(() => engine.change(base, 'bb', (_, text) => text.update(['t'], '\ud83d'))).toThrow(/^t: /);
   });
 
-  it('is refused where a document grows deep step by step', () => {
+  it('is refused if a document exceeds the depth limit through several assignments', () => {
     const grow = (draft: Draft): void => {
       draft['a'] = deep(499);
       let at = draft;

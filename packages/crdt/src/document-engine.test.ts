@@ -90,7 +90,7 @@ describe('document engine', () => {
     expect(read(cluster, 0)).toEqual(shown);
   });
 
-  it('refuses bytes that are not Automerge, cut off, damaged, or that build on what is missing', () => {
+  it('refuses bytes that are not Automerge, are truncated or corrupt, or depend on a missing change', () => {
     const base = engine.edit([], actor(0), (draft) => {
       draft['n'] = 1;
     })!;
@@ -110,7 +110,7 @@ describe('document engine', () => {
     }
   });
 
-  it('a change is an edit with its operations and the document after it', () => {
+  it('change() returns the encoded edit, its operation count and the resulting document', () => {
     const base = engine.edit([], actor(0), (draft) => {
       Object.assign(draft, { title: 'abc', lines: [1] });
     })!;

@@ -52,7 +52,7 @@ const change = (text: string, operations = 1) =>
 describe('document as a set of chunks', () => {
   testLaws({ requests: documentRequests, view, model });
 
-  it('a change that races a delete is discarded and reported, since what it builds on is gone', () => {
+  it('a change that is concurrent with a delete is discarded and reported, because its base is deleted', () => {
     const cluster = new Cluster(2);
     cluster.write(0, change('base'));
     cluster.settle();

@@ -35,10 +35,10 @@ function applied(state: Value | null, ...ops: readonly Operation[]): Value | nul
   return ops.reduce<Value | null>((value, op) => applyOperation(value, op).state, state);
 }
 
-describe('a dot that stands for another one', () => {
+describe('dot aliases, which map the dot of a retried write to that of the original', () => {
   // The duplicate at replica 8 is folded into a prefix in one case, and not in the other.
   it.each([{ sequence: 1 }, { sequence: 5 }])(
-    'a reset that saw copy $sequence takes away the first one, and nothing else',
+    'a reset that saw the duplicate with sequence $sequence removes the original increment and no other',
     ({ sequence }) => {
       for (const amount of [5, -5]) {
         const copy = made(null, add(amount), { replica: 8, sequence });
@@ -71,7 +71,7 @@ describe('a dot that stands for another one', () => {
     },
   );
 
-  it('a write that saw both copies names the first one once', () => {
+  it('a write that saw both the duplicate and the original refers to the original once', () => {
     const aliases = new DotAliases();
     const second: Dot = { replica: replicaId(8), sequence: 1 };
     aliases.add({ from: second, to: first, amount: 0n, generations: { from: 0, to: null } });
@@ -83,7 +83,7 @@ describe('a dot that stands for another one', () => {
     expect(aliases.rename(op).body).toEqual({ type: 'set', action: 'remove', observed: [first] });
   });
 
-  it('a context with a copy in it gets the first one too, one without does not', () => {
+  it('a causal context gains the original dot only if it contains the duplicate', () => {
     const aliases = new DotAliases();
     const second: Dot = { replica: replicaId(8), sequence: 1 };
     aliases.add({ from: second, to: first, amount: 0n, generations: { from: 0, to: null } });

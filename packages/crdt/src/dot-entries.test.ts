@@ -29,7 +29,7 @@ function contentsOf(entries: DotEntries<number>): Record<string, number> {
 }
 
 describe('entries by dot', () => {
-  it('every version stays as it was, whoever asks whichever of them, and in what order', () => {
+  it('every version is immutable, in whatever order versions are derived and read', () => {
     const step = fc.record({ of: fc.nat(), sequence: fc.integer({ min: 1, max: 9 }), payload: fc.option(fc.nat(99)) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.array(fc.nat(), { maxLength: 30 }), (steps, asked) => {
@@ -53,7 +53,7 @@ describe('entries by dot', () => {
     );
   });
 
-  it('one more costs one, not all', () => {
+  it('adding or removing an entry updates the index incrementally', () => {
     let entries = DotEntries.of(Array.from({ length: 1_000 }, (_, i) => entryOf(i + 1, i)));
     const index = entries.index(() => new Sum());
     expect(index.told).toBe(1_000);
@@ -62,7 +62,7 @@ describe('entries by dot', () => {
     expect(index.told).toBe(1_200);
   });
 
-  it('the digest of a dot is the same while another one is made', () => {
+  it('the digest of a dot is deterministic, and equals that of a collection with only that dot', () => {
     expect(dotDigest(dotOf(7))).toEqual(dotDigest(dotOf(7)));
     expect(DotEntries.of([entryOf(7, 1)]).digest).toEqual(dotDigest(dotOf(7)));
   });

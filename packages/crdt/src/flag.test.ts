@@ -29,7 +29,7 @@ describe('enable-wins flag', () => {
     expect(cluster.members.map(({ state }) => flagValue(state))).toEqual([true, true]);
   });
 
-  it('tells a disabled flag from a deleted one', () => {
+  it('distinguishes a disabled flag from a deleted one', () => {
     const cluster = new Cluster(1);
     cluster.write(0, { type: 'flag', action: 'disable' });
     expect(flagValue(cluster.member(0).state)).toBe(false);

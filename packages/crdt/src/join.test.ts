@@ -32,33 +32,33 @@ const shown = (a: JoinSide, b: JoinSide): number | null => {
 };
 
 it.each<[string, JoinSide, JoinSide, number | null]>([
-  ['stays where the other side has never seen it', side(write(1), []), side(null, []), 1],
-  ['goes where the other side has seen it and holds nothing', side(write(1), []), side(null, [1]), null],
+  ['is kept if the other side has never seen it', side(write(1), []), side(null, []), 1],
+  ['is removed if the other side has seen it and has no value', side(write(1), []), side(null, [1]), null],
   [
-    'stays where no forgotten delete is late enough: its name was used twice',
+    'is kept if no collected tombstone is new enough, because its dot must have been reused',
     side(write(5), []),
     side(null, [5], 4),
     5,
   ],
   [
-    'gives way to an older one that the other side took after it had deleted this',
+    'loses to an older write that the other side accepted after deleting the register',
     side(write(5), []),
     side(write(2), [5]),
     2,
   ],
-  ['loses against a delete that is remembered', side(write(2), [5]), side(write(5, false), []), null],
-  ['goes with the one that overwrote it', side(write(2), [5]), side(write(5), [2], 0), null],
+  ['loses to a delete whose tombstone still exists', side(write(2), [5]), side(write(5, false), []), null],
+  ['is removed together with the deleted write that overwrote it', side(write(2), [5]), side(write(5), [2], 0), null],
   [
-    'goes where only what it took away took effect, under its name',
+    'is removed if the other side has a tombstone with the same dot',
     side(write(2), []),
     side(write(2, false), []),
     null,
   ],
-])('a register %s', (_, a, b, wanted) => {
+])('in a join of two states, a register %s', (_, a, b, wanted) => {
   expect([shown(a, b), shown(b, a)]).toEqual([wanted, wanted]);
 });
 
-it('both sides come to the same register, and to none that the other has seen go', () => {
+it('a join of registers is commutative, and never yields a write that either side has seen removed', () => {
   const number = fc.integer({ min: 1, max: 5 });
   const sides = fc
     .tuple(fc.option(number), fc.boolean(), fc.array(number))

@@ -39,7 +39,7 @@ describe('multi-value register', () => {
     expect(view(cluster.member(0).state)).toEqual(['d']);
   });
 
-  it('a write replaces what its context names, also where that has not arrived yet', () => {
+  it('a write replaces the values in its causal context, even those that have not arrived yet', () => {
     const cluster = new Cluster(2);
     cluster.write(0, set('a', null));
     cluster.write(0, set('b', null));
@@ -51,7 +51,7 @@ describe('multi-value register', () => {
     for (const member of [0, 1]) expect([...view(cluster.member(member).state)].sort()).toEqual(['c', 'late']);
   });
 
-  it('a context of far more dots than a read names suppresses nothing of the future', () => {
+  it('an oversized causal context does not suppress future writes', () => {
     const cluster = new Cluster(2);
     const future = CausalContext.empty();
     future.addRange(cluster.member(1).replica, 1, 1_000);

@@ -35,7 +35,7 @@ const set = (text: string) => ({ type: 'register', value: utf8Encode(text) }) as
 describe('register', () => {
   testLaws({ requests: registerRequests, view, model });
 
-  it('reports the loser of two concurrent writes, and no loser where the writer saw what it replaced', () => {
+  it('reports the loser of two concurrent writes, and no loser if the writer saw the value that it replaced', () => {
     const cluster = new Cluster(2);
     cluster.write(0, set('first'));
     cluster.write(0, set('second'));
@@ -50,7 +50,7 @@ describe('register', () => {
     expect(losers).toContainEqual(['laterStamp', 'second']);
   });
 
-  it('I12: every write is visible, replaced by one who saw it, or reported as discarded', () => {
+  it('I12: every write is visible, replaced by a write that saw it, or reported as discarded', () => {
     fc.assert(
       fc.property(steps(registerRequests), (run) => {
         const cluster = new Cluster(replicaCount).run(run);
@@ -70,7 +70,7 @@ describe('register', () => {
     );
   });
 
-  it('a delete leaves a tombstone that an older write does not lift', () => {
+  it('a delete wins over a concurrent write with an older timestamp', () => {
     const cluster = new Cluster(2);
     cluster.write(0, set('old'));
     cluster.write(1, { type: 'delete' }, { skewMs: 100 });

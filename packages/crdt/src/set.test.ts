@@ -39,7 +39,7 @@ describe('add-wins set', () => {
     expect(cluster.members.map(({ state }) => setHas(state, utf8Encode('x')))).toEqual([true, true]);
   });
 
-  it('an old state does not bring back what was removed', () => {
+  it('merging an old state does not restore a removed element', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add('x'));
     cluster.settle();
@@ -48,7 +48,7 @@ describe('add-wins set', () => {
     expect(view(cluster.member(0).state)).toEqual([]);
   });
 
-  it('tells an empty set from a deleted one', () => {
+  it('distinguishes an empty set from a deleted one', () => {
     const cluster = new Cluster(1);
     cluster.write(0, add('x'));
     cluster.write(0, remove('x'));

@@ -25,7 +25,7 @@ function joinWithStale(other: Value | null, seen: CausalContext): Value | null {
     .state;
 }
 
-it('a restored element survives the stale write again, before its replica has seen the skipped dots', () => {
+it('an element that was restored after a stale write survives a second join with that stale write', () => {
   const repaired = joinWithStale(added(old), afterSkip);
   const again = joinWithStale(repaired, beforeSkip);
   expect([repaired, again].map((value) => value && valueDots(value))).toEqual([[old], [old]]);

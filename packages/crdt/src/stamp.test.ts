@@ -33,8 +33,8 @@ function bytesOf(stamp: Stamp): Uint8Array {
   return w.finish();
 }
 
-describe('stamp', () => {
-  it('bytes and text are inverse and sort like stamps', () => {
+describe('timestamp', () => {
+  it('round-trips through bytes and text, and both encodings preserve the order', () => {
     fc.assert(
       fc.property(stamps, stamps, (a, b) => {
         expect(decodeStamp(new ByteReader(bytesOf(a)))).toEqual(a);
@@ -47,12 +47,12 @@ describe('stamp', () => {
     );
   });
 
-  it('refuses text that is no stamp', () => {
+  it('rejects malformed text', () => {
     for (const text of ['', '0'.repeat(27), '0'.repeat(29), 'g'.repeat(28), 'A'.repeat(28)])
       expect(stampFromText(text)).toBeNull();
   });
 
-  it('the stamp after a floor lies above it and not below the clock', () => {
+  it('stampAfter() returns a timestamp above the floor and not below the clock', () => {
     fc.assert(
       fc.property(admitted, fc.integer({ min: 0, max: stampWallMsMax }), replicas, (floor, nowMs, replica) => {
         const next = stampAfter(floor, nowMs, replica);
@@ -76,7 +76,7 @@ describe('stamp', () => {
     expect(stampAfter(stampZero, 7.9, replicaId(1)).wallMs).toBe(7);
   });
 
-  it('a clamped stamp keeps to the limit, and the order of a replica is kept among clamped and unclamped ones', () => {
+  it("a clamped timestamp stays within the limit, and clamping preserves the order of a replica's writes", () => {
     const run = fc.array(fc.tuple(fc.integer({ min: 0, max: 9 }), fc.integer({ min: 1, max: 5 })), { maxLength: 30 });
     fc.assert(
       fc.property(run, (writes) => {
@@ -96,14 +96,14 @@ describe('stamp', () => {
     );
   });
 
-  it('order beats the limit when a new leader with a slower clock clamps the next write', () => {
+  it('clamping exceeds the limit to preserve order when a new leader has a slower clock', () => {
     const floor = { wallMs: 100, counter: 4, replica: replicaId(1) };
     expect(clampStamp({ wallMs: 500, counter: 0, replica: replicaId(1) }, 50, floor)).toEqual({ ...floor, counter: 5 });
   });
 });
 
 describe('hybrid clock', () => {
-  it('issues stamps that rise and lie above all that was observed, whatever the wall clock does', () => {
+  it('issues increasing timestamps above all observed ones, whatever the wall clock does', () => {
     const events = fc.array(
       fc.oneof(fc.record({ observe: admitted }), fc.record({ nowMs: fc.integer({ min: 0, max: stampWallMsMax - 1 }) })),
     );
@@ -124,7 +124,7 @@ describe('hybrid clock', () => {
     );
   });
 
-  it('a restart with the clock set back reuses no stamp', () => {
+  it('reuses no timestamp after a restart with the clock set back', () => {
     const before = new HybridClock(replicaId(7));
     const issued = [before.next(1_000), before.next(1_000), before.next(1_001)];
     const after = new HybridClock(replicaId(7), before.last);

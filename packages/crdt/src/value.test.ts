@@ -45,7 +45,7 @@ const add = (amount: number) => ({ type: 'counter', action: 'add', amount }) as 
 describe('value of a key written as any type', () => {
   testLaws({ requests: anyRequests, view, model: null });
 
-  it('two types at once: the later stamp is visible everywhere, the other one is reported', () => {
+  it('if two types are written concurrently, the later timestamp wins everywhere and the loser is reported', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add(5));
     cluster.write(1, text('later'), { skewMs: 10 });
@@ -63,7 +63,7 @@ describe('value of a key written as any type', () => {
     ]);
   });
 
-  it('I12: what the visible type hides was reported as discarded', () => {
+  it('I12: every value that is hidden by another type was reported as discarded', () => {
     fc.assert(
       fc.property(steps(anyRequests), (run) => {
         const cluster = new Cluster(replicaCount).run(run);
@@ -81,7 +81,7 @@ describe('value of a key written as any type', () => {
     );
   });
 
-  it('a third write of the first type counts what the conflict hid: dropping it would not be associative', () => {
+  it('a later increment makes a hidden counter visible again with its earlier increments, so merge stays associative', () => {
     const cluster = new Cluster(3);
     cluster.write(0, add(5));
     cluster.write(1, text('between'), { skewMs: 10 });
@@ -101,7 +101,7 @@ describe('value of a key written as any type', () => {
     expect(valueType(cluster.member(0).state)).toBe('register');
   });
 
-  it('a delete takes away the hidden type too', () => {
+  it('a delete also removes the hidden value of the other type', () => {
     const cluster = new Cluster(2);
     cluster.write(0, add(5));
     cluster.write(1, text('later'), { skewMs: 10 });
@@ -111,7 +111,7 @@ describe('value of a key written as any type', () => {
     for (const { state } of cluster.members) expect(isTombstone(state!)).toBe(true);
   });
 
-  it('a delete by a node that does not hold the key kills an earlier write and spares a later one', () => {
+  it('a delete by a node that does not have the key removes an earlier write and keeps a later one', () => {
     for (const [skewMs, expected] of [
       [-50, null],
       [50, 'v'],
@@ -124,7 +124,7 @@ describe('value of a key written as any type', () => {
     }
   });
 
-  it('Cassandra, Riak: a tombstone holds against a replica that missed the delete; collected too early it would not', () => {
+  it('Cassandra, Riak: a tombstone keeps a replica that missed the delete from restoring the value, unless it is collected too early', () => {
     for (const request of [text('v'), element('v')]) {
       const cluster = new Cluster(2);
       const born = cluster.write(0, request)!;
@@ -140,7 +140,7 @@ describe('value of a key written as any type', () => {
     }
   });
 
-  it('a replica id reused after its disk was lost costs one write and not convergence', () => {
+  it('replicas still converge if a replica ID is reused after a disk loss, although one write is lost', () => {
     const pairs = [
       [element('x'), element('y')],
       [add(5), add(7)],
@@ -154,7 +154,7 @@ describe('value of a key written as any type', () => {
     }
   });
 
-  it('a fresh replica id after a lost disk costs nothing', () => {
+  it('no write is lost if a replica takes a new ID after a disk loss', () => {
     const afterLoss = (request: PlannedRequest): Operation => {
       const operation = new Cluster(1).write(0, request)!;
       return { ...operation, dot: { ...operation.dot, replica: replicaId(99) } };
@@ -163,7 +163,7 @@ describe('value of a key written as any type', () => {
     expect(setValues(applyAll([new Cluster(1).write(0, element('x'))!, afterLoss(element('y'))]))).toHaveLength(2);
   });
 
-  it('the version never falls, whatever is merged', () => {
+  it('the version increases with every write, across deletes and changes of type', () => {
     const cluster = new Cluster(2);
     let version = '';
     for (const request of [add(1), add(2), { type: 'delete' }, text('x'), { type: 'delete' }, add(3)] as const) {

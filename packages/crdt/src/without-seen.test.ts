@@ -38,29 +38,29 @@ function total(value: Value): bigint | null {
   return part?.type === 'counter' ? counterSum(part) : null;
 }
 
-it('leaves out what was here and is gone, and says so to whoever merges the result', () => {
+it('withoutSeen() drops elements that were seen and removed locally, and merging its result removes them too', () => {
   const theirs = valueOf(add(1), add(2), add(3));
   const left = withoutSeen(theirs, { mine: valueOf(add(2)), seen: seen(1, 2), collected: stampZero });
   expect(elements(left)).toEqual([2, 3]);
   expect(elements(mergeValues(theirs, left).state)).toEqual([2, 3]);
 });
 
-it('is the value itself where nothing of it is gone', () => {
+it('withoutSeen() returns the value unchanged if no part of it was removed locally', () => {
   const theirs = valueOf(add(1), count(2, 2));
   expect(withoutSeen(theirs, { mine: null, seen: seen(3), collected: stamp(9) })).toBe(theirs);
   expect(withoutSeen(theirs, { mine: theirs, seen: seen(1, 2), collected: stamp(9) })).toBe(theirs);
 });
 
 it.each([
-  ['a tombstone where a delete of then may be forgotten', 9, null],
-  ['empty where no delete as late was forgotten', 0, 'set'],
-])('leaves %s', (_, collected, shown) => {
+  ['a tombstone if its delete may have been collected', 9, null],
+  ['an empty set if no tombstone that recent was collected', 0, 'set'],
+])('withoutSeen() turns a fully removed set into %s', (_, collected, shown) => {
   const left = withoutSeen(valueOf(add(1)), { mine: null, seen: seen(1), collected: stamp(collected) });
   expect(visiblePart(left)?.type ?? null).toBe(shown);
   expect(elements(left)).toEqual([]);
 });
 
-it('resets increments that were here, be they summed up, and keeps those that were not', () => {
+it('withoutSeen() resets the increments that were already seen, even compacted ones, and keeps the others', () => {
   const theirs = valueOf(count(1, 1), count(2, 1), count(4, 4), count(6, 6));
   expect(total(theirs)).toBe(13n);
   const left = withoutSeen(theirs, { mine: null, seen: seen(1, 2, 4), collected: stampZero });
@@ -68,7 +68,7 @@ it('resets increments that were here, be they summed up, and keeps those that we
   expect(total(mergeValues(theirs, left).state)).toBe(6n);
 });
 
-it('ends generations of a document of which the first chunk was here and none is left', () => {
+it('a document generation counts as deleted if its first chunk was seen and none of its chunks remain', () => {
   const chunk = (sequence: number, generation: number): readonly [number, OperationBody] => [
     sequence,
     {
@@ -90,7 +90,7 @@ it('ends generations of a document of which the first chunk was here and none is
   expect(visiblePart(given)).toBeNull();
 });
 
-it('does not end a generation of which the chunk went with a compaction that held a deleted one', () => {
+it('a document generation survives if its chunk was compacted together with a deleted generation', () => {
   const at = (sequence: number, body: OperationBody): Operation => ({
     dot: dot(sequence),
     stamp: stamp(sequence),
